@@ -17,6 +17,9 @@ import (
 // answerWithin bounds a connection attempt and a write to a syslog server.
 const answerWithin = 5 * time.Second
 
+// maxDatagram is the largest payload of UDP. Longer messages are cut, as RFC 5424 asks: one that cannot be sent would hold up all later ones for good.
+const maxDatagram = 65507
+
 // syslog is a server that takes messages of RFC 5424. It confirms none: what is under way when it dies is lost.
 type syslog struct {
 	network, address, host string
@@ -39,6 +42,8 @@ func (s *syslog) Write(ctx context.Context, at time.Time, line []byte) error {
 	if s.network == "tcp" {
 		// The length before each message, as RFC 6587 has it.
 		message = append([]byte(strconv.Itoa(len(message))+" "), message...)
+	} else {
+		message = message[:min(len(message), maxDatagram)]
 	}
 	err := s.conn.SetWriteDeadline(time.Now().Add(answerWithin))
 	if err == nil {

@@ -62,6 +62,10 @@ func TestSyslogOverDatagrams(t *testing.T) {
 		if err != nil || string(got[:n]) != message+"{}" {
 			t.Errorf("%s: %q, %v", network, got[:n], err)
 		}
+		write(t, open(t, name), strings.Repeat("x", 1<<20))
+		if n, _, err := server.ReadFrom(make([]byte, 2<<20)); err != nil || n != maxDatagram {
+			t.Errorf("%s: of a long entry, %d bytes arrive: %v", network, n, err)
+		}
 	}
 }
 
