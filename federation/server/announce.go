@@ -18,17 +18,25 @@ import (
 // Announce brings this node's entry in the replicated state up to date, by way of the leader: its addresses may have changed since it joined. A node that the
 // state does not hold stays out of it: it was removed, or its join is under way.
 func (s *Server) Announce(ctx context.Context) error {
-	own := s.cfg.Node
-	held, ok := s.view().Nodes[own.Name]
-	// Its role is the state's to say, and what it may be sent: an operator may have changed the one, and commits to the other.
-	own.Replica, own.CommandMax = held.Replica, held.CommandMax
-	if !ok || held == own {
+	if held, ok := s.view().Nodes[s.cfg.Node.Name]; !ok || held == s.ownEntry() {
 		return nil
 	}
-	_, err := s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_PutNode{
-		PutNode: &hansev1.PutNode{Node: codec.NodeToProto(own)},
-	}})
+	_, err := s.putOwnEntry(ctx)
 	return err
+}
+
+// ownEntry returns this node as the state should hold it. Role and command version stay as they are there: only an operator changes them.
+func (s *Server) ownEntry() model.Node {
+	own := s.cfg.Node
+	held := s.view().Nodes[own.Name]
+	own.Replica, own.CommandMax = held.Replica, held.CommandMax
+	return own
+}
+
+func (s *Server) putOwnEntry(ctx context.Context) (*hansev1.ForwardResponse, error) {
+	return s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_PutNode{
+		PutNode: &hansev1.PutNode{Node: codec.NodeToProto(s.ownEntry())},
+	}})
 }
 
 // AnnounceAuthority has the federation list this node's issuing CA. It does nothing while a node runs a build that does not know of such lists. keysOrder is the

@@ -74,6 +74,9 @@ func TestNodesSpeakForThemselvesOnly(t *testing.T) {
 func TestCatchingUpChangesNothing(t *testing.T) {
 	f := newFederation(t)
 	before := f.raft.proposed()
+	// Its build is newer than the operator has committed to, and it was promoted since its start.
+	f.nodes["n2"].cfg.Node.CommandMax++
+	f.nodes["n2"].cfg.Node.Replica = true
 	if err := f.nodes["n2"].CatchUp(f.ctx); err != nil || f.raft.proposed() != before {
 		t.Errorf("%d entries became %d: %v", before, f.raft.proposed(), err)
 	}

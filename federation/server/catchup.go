@@ -4,17 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/hanse-mesh/hanse/api/codec"
-	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // CatchUp returns when this node has applied all that the leader had when it was asked. The question is the node's own entry, which changes nothing: so
 // leaders of earlier releases answer it, too.
 func (s *Server) CatchUp(ctx context.Context) error {
-	answer, err := s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_PutNode{
-		PutNode: &hansev1.PutNode{Node: codec.NodeToProto(s.cfg.Node)},
-	}})
+	answer, err := s.putOwnEntry(ctx)
 	if err != nil {
 		return err
 	}
