@@ -89,7 +89,7 @@ tar -czf agent.tar.gz -C /var/lib/hanse agent
 systemctl stop hanse-server hanse-agent
 rm -r /var/lib/hanse/server /var/lib/hanse/agent
 tar -xzf agent.tar.gz -C /var/lib/hanse
-hanse snapshot restore federation.snapshot --root-key-file hanse-root.key --region eu >/dev/null
+hanse snapshot restore federation.snapshot --root-key-file hanse-root.key --region eu --yes --others-are-gone >/dev/null
 systemctl start hanse-server hanse-agent
 eventually ready 7704
 eventually ready 7711
