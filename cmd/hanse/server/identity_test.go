@@ -169,11 +169,15 @@ func TestAFoundingCanBeRepeated(t *testing.T) {
 	dir := t.TempDir()
 	o := optionsIn(filepath.Join(dir, "node"))
 	tokenFile, rootKeyFile := filepath.Join(dir, "token"), filepath.Join(dir, "root.key")
-	if err := os.MkdirAll(filepath.Join(tokenFile, "a folder in its place"), 0o700); err != nil {
+	foreign := filepath.Join(o.dataDir, "agent")
+	if err := errors.Join(os.MkdirAll(filepath.Join(tokenFile, "a folder in its place"), 0o700), os.MkdirAll(foreign, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := foundFederation(o, "example.org", tokenFile, rootKeyFile); err == nil {
 		t.Fatal("a folder was written over")
+	}
+	if _, err := os.Stat(foreign); err != nil {
+		t.Errorf("what the data folder had before is lost: %v", err)
 	}
 	process.UnlockDataDir()
 	if err := errors.Join(os.RemoveAll(tokenFile), os.WriteFile(tokenFile, []byte("another federation's"), 0o600)); err != nil {

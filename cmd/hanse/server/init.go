@@ -151,13 +151,17 @@ func statusCommand(tokenFile string) string {
 	return "hanse status --operator-token-file " + tokenFile
 }
 
-// foundFederation makes a federation in an empty data folder.
+// foundFederation makes a federation in a data folder that belongs to no node yet.
 func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile string) (foundingReport, error) {
 	if err := process.OpenDataDir(opts.dataDir); err != nil {
 		return foundingReport{}, err
 	}
 	if _, err := os.Stat(filepath.Join(opts.dataDir, node.NodeFile)); !errors.Is(err, fs.ErrNotExist) {
 		return foundingReport{}, fmt.Errorf("--data-dir %s already belongs to a node: start it with 'hanse server', or choose an empty folder", opts.dataDir)
+	}
+	foreign, err := contentOf(opts.dataDir)
+	if err != nil {
+		return foundingReport{}, err
 	}
 	own, err := opts.node()
 	if err != nil {
@@ -186,11 +190,10 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 	}
 	if err != nil {
 		// The command can be repeated.
-		err = errors.Join(err, clearFolder(opts.dataDir))
 		if made.RootKeyFile != "" {
 			err = errors.Join(err, os.Remove(made.RootKeyFile))
 		}
-		return foundingReport{}, err
+		return foundingReport{}, errors.Join(err, clearFolder(opts.dataDir, foreign...))
 	}
 	return made, nil
 }

@@ -275,11 +275,13 @@ func emptyFolder(dir string) error {
 	return err
 }
 
-// clearFolder removes what a failed command has left in a folder that was empty before.
-func clearFolder(dir string) error {
+// clearFolder removes what a failed command has left in a folder: all but the files that were there before.
+func clearFolder(dir string, before ...string) error {
 	held, err := contentOf(dir)
 	for _, name := range held {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		if !slices.Contains(before, name) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		}
 	}
 	return err
 }
