@@ -239,6 +239,7 @@ const (
 	EventTypeNodeLeft           EventType = "NodeLeft"
 	EventTypeRecordRefused      EventType = "RecordRefused"
 	EventTypeRemovalsHeld       EventType = "RemovalsHeld"
+	EventTypeRenewalDue         EventType = "RenewalDue"
 	EventTypeRightsLacking      EventType = "RightsLacking"
 	EventTypeServiceDown        EventType = "ServiceDown"
 	EventTypeSlowedDown         EventType = "SlowedDown"
@@ -285,6 +286,8 @@ func (e EventType) Valid() bool {
 	case EventTypeRecordRefused:
 		return true
 	case EventTypeRemovalsHeld:
+		return true
+	case EventTypeRenewalDue:
 		return true
 	case EventTypeRightsLacking:
 		return true
@@ -1199,6 +1202,7 @@ const (
 	ListEventsParamsTypeNodeLeft           ListEventsParamsType = "NodeLeft"
 	ListEventsParamsTypeRecordRefused      ListEventsParamsType = "RecordRefused"
 	ListEventsParamsTypeRemovalsHeld       ListEventsParamsType = "RemovalsHeld"
+	ListEventsParamsTypeRenewalDue         ListEventsParamsType = "RenewalDue"
 	ListEventsParamsTypeRightsLacking      ListEventsParamsType = "RightsLacking"
 	ListEventsParamsTypeServiceDown        ListEventsParamsType = "ServiceDown"
 	ListEventsParamsTypeSlowedDown         ListEventsParamsType = "SlowedDown"
@@ -1245,6 +1249,8 @@ func (e ListEventsParamsType) Valid() bool {
 	case ListEventsParamsTypeRecordRefused:
 		return true
 	case ListEventsParamsTypeRemovalsHeld:
+		return true
+	case ListEventsParamsTypeRenewalDue:
 		return true
 	case ListEventsParamsTypeRightsLacking:
 		return true

@@ -32,7 +32,7 @@ func ApplyStateChange(from *hansev1.State, c *hansev1.StateChange) *hansev1.Stat
 		trusted = now
 	}
 	out.Root, out.FormerRoots = trusted.GetRoot(), trusted.GetFormerRoots()
-	out.Authorities, out.AuthoritiesSince = trusted.GetAuthorities(), trusted.GetAuthoritiesSince()
+	out.Authorities, out.AuthoritiesSince, out.RetiredAuthorities = trusted.GetAuthorities(), trusted.GetAuthoritiesSince(), trusted.GetRetiredAuthorities()
 	if len(now.GetClusters()) > 0 || slices.ContainsFunc(c.GetRemoved(), func(r *hansev1.RemovedObject) bool { return r.GetKind() == model.KindCluster }) {
 		out.EndedCas = now.GetEndedCas()
 	}

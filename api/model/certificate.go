@@ -10,3 +10,13 @@ func CertificateOverdue(life time.Duration) time.Duration {
 	}
 	return min(time.Hour, life/4)
 }
+
+// ExpiryNotice returns the number of days within which something ends that an operator must renew: 7, 30, 90 or 365. It is 0 while more than a year is left.
+func ExpiryNotice(left time.Duration) int {
+	for _, days := range []int{7, 30, 90, 365} {
+		if left < time.Duration(days)*24*time.Hour {
+			return days
+		}
+	}
+	return 0
+}

@@ -20,6 +20,8 @@ import (
 func certified(t *testing.T) (*session, *ca.Authority) {
 	t.Helper()
 	s := newSession(t)
+	// The command signs by the machine's clock.
+	s.clock.Advance(time.Since(s.clock.Now()))
 	root := newRoot(t)
 	s.apply(state.CertifyAuthorities{Roots: [][]byte{root.Root()}})
 	for _, n := range s.View().NodeList() {
@@ -80,6 +82,15 @@ func TestTheRootCertifiesTheNodes(t *testing.T) {
 	log := s.View().Audit()
 	if last := log[len(log)-1]; last.Kind != model.KindRoot || !bytes.Contains(last.After, []byte(`"certified":["n1","n2"]`)) {
 		t.Errorf("the audit log says %+v", last)
+	}
+}
+
+func TestCertificatesByAClockThatIsAheadAreRefused(t *testing.T) {
+	s, root := certified(t)
+	s.clock.Advance(-365 * 24 * time.Hour)
+	s.does("hanse ca renew --root-key-file root.key --new-root-key-file next.key", process.ExitConflict, "set the clock")
+	if _, err := os.Stat("next.key"); err == nil || !bytes.Equal(s.View().Root, root.Root()) {
+		t.Error("there is another root, or its key")
 	}
 }
 

@@ -122,12 +122,17 @@ groups:
           summary: 'The root certificate of {{ $labels.trust_domain }} ends in {{ $value | humanizeDuration }}.'
           description: 'All certificates that it has signed end with it. See: hanse check --only certificate-expiring'
       - alert: HanseRootPathEnds
-        expr: hanse_root_path_expiry_seconds < 90 * 24 * 3600
+        # The label "within" makes each notice another alert: who has silenced one is told of the next.
+        expr: |
+          label_replace(hanse_root_path_expiry_seconds < 7 * 86400, "within", "7d", "", "")
+          or ignoring (within) label_replace(hanse_root_path_expiry_seconds < 30 * 86400, "within", "30d", "", "")
+          or ignoring (within) label_replace(hanse_root_path_expiry_seconds < 90 * 86400, "within", "90d", "", "")
+          or ignoring (within) label_replace(hanse_root_path_expiry_seconds < 365 * 86400, "within", "365d", "", "")
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: 'Holders of tokens believe {{ $labels.instance }} for another {{ $value | humanizeDuration }}.'
-          description: "They know only the federation's root. Have it certify the nodes anew: hanse ca renew --root-key-file FILE."
+          description: "They know only the federation's root. Its key is needed; for what, see: hanse check --only node-trouble"
       - alert: HanseDiskFull
         expr: hanse_raft_disk_free_bytes < 1024 ^ 3 and hanse_raft_disk_free_bytes / hanse_raft_disk_size_bytes < 0.1
         for: 1m

@@ -186,10 +186,10 @@ tests:
       - alertname: HanseRootPathEnds
         eval_time: 90m
         exp_alerts:
-          - exp_labels: {severity: warning, instance: n1}
+          - exp_labels: {severity: warning, instance: n1, within: 30d}
             exp_annotations:
               summary: Holders of tokens believe n1 for another 10d 0h 0m 0s.
-              description: "They know only the federation's root. Have it certify the nodes anew: hanse ca renew --root-key-file FILE."
+              description: "They know only the federation's root. Its key is needed; for what, see: hanse check --only node-trouble"
       - alertname: HanseLeaderUnsteady
         eval_time: 40m
         exp_alerts:

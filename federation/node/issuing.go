@@ -139,16 +139,26 @@ func OwnCertificates(a *ca.Authority, known model.NodeAuthority, now time.Time) 
 	return own
 }
 
-// madeAt returns the time at which a CA's certificate was signed; the zero time if it cannot be read.
+// madeAt returns the time at which an issuing CA was made; the zero time if it cannot be read.
 func madeAt(der []byte) time.Time {
 	c, err := x509.ParseCertificate(der)
 	if err != nil {
 		return time.Time{}
 	}
-	return c.NotBefore.Add(ca.Skew)
+	return c.NotAfter.Add(-model.IssuingTTL)
 }
 
 // Trusted returns the CAs that count by the federation's state.
 func Trusted(v *state.View) identity.Authorities {
-	return identity.Authorities{Roots: [][]byte{v.Root}, Issuing: v.Issuing(), Since: v.AuthoritiesSince}
+	return identity.Authorities{Roots: [][]byte{v.Root}, Issuing: v.Issuing(), Retired: v.Retired, Since: v.AuthoritiesSince, Index: v.Index}
+}
+
+// IsCurrent reports whether a state is new enough for a node to go by its list of CAs. followed is the index of the list that the node has; 0 without one.
+// A node that starts or joins reads its log from a snapshot on, which may be years old: by its list, the node would refuse all present ones.
+func (i *Issuing) IsCurrent(v *state.View, node string, followed uint64) bool {
+	if followed > 0 {
+		return v.Index >= followed
+	}
+	listed := v.Authorities[node].Own
+	return len(listed) > 0 && bytes.Equal(listed[0], i.Authority().Chain()[0])
 }

@@ -125,28 +125,31 @@ func (f *federation) newNode() *lifeNode {
 	}
 }
 
-// admit lets a node join by one that is there, as the federation's servers do it.
-func (f *federation) admit() {
+// admit lets a node join, and starts it.
+func (f *federation) admit() { f.start(f.join()) }
+
+// join lets a node join by one that is there, as the federation's servers do it.
+func (f *federation) join() *lifeNode {
 	n, by := f.newNode(), f.nodes[f.made%len(f.nodes)].issuing.Authority()
 	now := f.clock.Now()
-	csr := must(rpc.CSRFor(filepath.Join(n.dir, NodeKeyFile), n.name))
-	chain, err := by.Issue(ca.LeafRequest{CSR: csr, SPIFFEID: model.NodeID("acme", n.name), TTL: model.NodeTTL, Now: now})
-	if err == nil {
-		err = identity.SaveChain(filepath.Join(n.dir, NodeChainFile), chain)
-	}
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	csr = must(rpc.CSRFor(filepath.Join(n.dir, issuingKeyFile), issuingName(n.name)))
+	csr := must(rpc.CSRFor(filepath.Join(n.dir, issuingKeyFile), issuingName(n.name)))
 	issuing, err := by.Intermediate(csr, ca.IntermediateOptions{CommonName: issuingName(n.name), TTL: model.RootTTL, Now: now})
 	if err == nil {
 		err = identity.SaveChain(filepath.Join(n.dir, issuingChainFile), issuing)
+	}
+	if err == nil {
+		err = IssueCertificate(n.dir, must(OpenIssuing(n.dir)).Authority(), "acme", n.node, now)
 	}
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	f.apply(state.PutNode{Node: n.node})
-	f.start(n)
+	f.load(n)
+	if !f.rootLost {
+		// It gets the list of CAs from the leader, whom it must believe without.
+		f.believes(&n.member, &f.nodes[0].member)
+	}
+	return n
 }
 
 // start brings a node up from its folder.
@@ -169,17 +172,7 @@ func (f *federation) load(n *lifeNode) {
 func (f *federation) keep() {
 	f.t.Helper()
 	for _, n := range f.nodes {
-		own, err := n.issuing.Keep(f.state.View(), n.name, f.clock.Now())
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		if held, _ := n.identity.Get(); !n.issuing.Authority().Presents(held.Chain) || n.identity.Expiry().Sub(f.clock.Now()) < model.NodeTTL/3 {
-			if err := IssueCertificate(n.dir, n.issuing.Authority(), "acme", n.node, f.clock.Now()); err != nil {
-				f.t.Fatal(err)
-			}
-			f.load(n)
-		}
-		f.apply(state.PutAuthority{Node: n.name, Own: own})
+		f.keepNode(n)
 	}
 	for _, a := range f.agents {
 		if a.identity.Expiry().Sub(f.clock.Now()) < model.AgentTTL*2/3 {
@@ -189,10 +182,26 @@ func (f *federation) keep() {
 	f.follow()
 }
 
+func (f *federation) keepNode(n *lifeNode) {
+	f.t.Helper()
+	own, err := n.issuing.Keep(f.state.View(), n.name, f.clock.Now())
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	if held, _ := n.identity.Get(); !n.issuing.Authority().Presents(held.Chain) || n.identity.Due(f.clock.Now(), model.NodeTTL/3) {
+		if err := IssueCertificate(n.dir, n.issuing.Authority(), "acme", n.node, f.clock.Now()); err != nil {
+			f.t.Fatal(err)
+		}
+		f.load(n)
+	}
+	f.apply(state.PutAuthority{Node: n.name, Own: own})
+}
+
 // follow makes everybody follow the list of issuing CAs when it has changed, or somebody is new.
 func (f *federation) follow() {
 	f.t.Helper()
 	trusted, members := Trusted(f.state.View()), f.made+len(f.agents)
+	f.followed.Index = trusted.Index
 	if f.followers == members && reflect.DeepEqual(f.followed, trusted) {
 		return
 	}
@@ -295,20 +304,34 @@ func (f *federation) useRootKey() {
 	}
 }
 
+// remove takes a node out of the federation, and returns it.
+func (f *federation) remove(i int) *member {
+	f.t.Helper()
+	gone := f.nodes[i]
+	f.nodes = slices.Delete(f.nodes, i, i+1)
+	f.apply(state.RemoveNode{Name: gone.name})
+	f.keep()
+	return &gone.member
+}
+
+// refuses fails the test if a node or an agent believes the certificate of somebody.
+func (f *federation) refuses(other *member) {
+	f.t.Helper()
+	for _, one := range []*member{&f.nodes[0].member, f.agents[0]} {
+		if _, err := one.identity.VerifyState(connectionOf(other)); err == nil {
+			f.t.Fatalf("%s: %s still believes %s", f.clock.Now(), one.name, other.name)
+		}
+	}
+}
+
 // live lets days pass, with a node replaced every so many.
 func (f *federation) live(days, replaceEvery int) {
 	f.t.Helper()
 	for today := 1; today <= days; today++ {
 		f.clock.Advance(day)
 		if today%replaceEvery == 0 {
-			gone := f.nodes[0]
 			f.admit()
-			f.nodes = f.nodes[1:]
-			f.apply(state.RemoveNode{Name: gone.name})
-			f.keep()
-			if _, err := f.nodes[0].identity.VerifyState(connectionOf(&gone.member)); err == nil {
-				f.t.Fatalf("%s: the removed node %s is still believed", f.clock.Now(), gone.name)
-			}
+			f.refuses(f.remove(f.made / 2 % 3))
 		}
 		f.useRootKey()
 		f.keep()

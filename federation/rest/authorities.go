@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/pem"
@@ -89,7 +90,7 @@ func (s *service) certifyAuthorities(ctx context.Context, in *struct {
 		return nil, unprocessable(documentFault("body", err))
 	}
 	v := s.Consensus.View()
-	if err := command.Check(v); err != nil {
+	if err := cmp.Or(command.Check(v), command.CheckTime(s.Clock.Now())); err != nil {
 		return nil, asProblem(err)
 	}
 	r, err := s.do(ctx, write{command: command, verb: access.Administer, on: model.Ref{Kind: model.KindRoot, Name: v.Federation}, options: WriteOptions{DryRun: in.DryRun}})

@@ -48,6 +48,7 @@ const (
 	EventServiceDown        EventType = "ServiceDown"
 	EventClusterLost        EventType = "ClusterLost"
 	EventWorkloadLost       EventType = "WorkloadLost"
+	EventRenewalDue         EventType = "RenewalDue"
 )
 
 // EventTypes lists the types of events.
@@ -76,7 +77,7 @@ type Event struct {
 	// Sequence rises with each event of a node, also over its restarts.
 	Sequence uint64    `json:"sequence"`
 	At       time.Time `json:"at"`
-	Type     EventType `json:"type" enum:"ClusterJoined,ClusterLeft,NodeJoined,NodeLeft,LeaderChanged,CredentialRefused,RightsLacking,NoLeader,NodeDead,AgentConnected,FeedSilent,FeedStale,SlowedDown,Conflict,RecordRefused,RemovalsHeld,Dropped,Nack,GatewayUnreachable,GatewayMissing,ServiceDown,ClusterLost,WorkloadLost"`
+	Type     EventType `json:"type" enum:"ClusterJoined,ClusterLeft,NodeJoined,NodeLeft,LeaderChanged,CredentialRefused,RightsLacking,NoLeader,NodeDead,AgentConnected,FeedSilent,FeedStale,SlowedDown,Conflict,RecordRefused,RemovalsHeld,Dropped,Nack,GatewayUnreachable,GatewayMissing,ServiceDown,ClusterLost,WorkloadLost,RenewalDue"`
 	Phase    Phase     `json:"phase,omitempty" enum:"began,ended" doc:"Absent for what happens in a moment"`
 	// Recovered tells an end after which it is well again from one by which nothing is better: what had the problem may be gone.
 	Recovered bool      `json:"recovered,omitempty" doc:"True at an end after which it is well again; absent if that is not known, or if what had the problem is gone"`
@@ -92,7 +93,7 @@ the role admin, and is left out for others.`
 // EventFilter chooses events.
 type EventFilter struct {
 	After uint64    `query:"after" maximum:"9007199254740991" doc:"Only events with a higher sequence"`
-	Type  EventType `query:"type" enum:"ClusterJoined,ClusterLeft,NodeJoined,NodeLeft,LeaderChanged,CredentialRefused,RightsLacking,NoLeader,NodeDead,AgentConnected,FeedSilent,FeedStale,SlowedDown,Conflict,RecordRefused,RemovalsHeld,Dropped,Nack,GatewayUnreachable,GatewayMissing,ServiceDown,ClusterLost,WorkloadLost" doc:"Only events of this type"`
+	Type  EventType `query:"type" enum:"ClusterJoined,ClusterLeft,NodeJoined,NodeLeft,LeaderChanged,CredentialRefused,RightsLacking,NoLeader,NodeDead,AgentConnected,FeedSilent,FeedStale,SlowedDown,Conflict,RecordRefused,RemovalsHeld,Dropped,Nack,GatewayUnreachable,GatewayMissing,ServiceDown,ClusterLost,WorkloadLost,RenewalDue" doc:"Only events of this type"`
 	Kind  string    `query:"kind" enum:"Cluster,Node,Federation,Service" doc:"Only events about objects of this kind"`
 	Name  string    `query:"name" maxLength:"253" doc:"Only events about objects of this name"`
 }

@@ -30,6 +30,8 @@ func (o *observer) isWell(c condition) bool {
 	case EventNack, EventWorkloadLost:
 		status := o.read[cluster].status
 		return status != nil && slices.ContainsFunc(status.Proxies, func(p model.ProxyStatus) bool { return p.Workload == c.Detail })
+	case EventRenewalDue:
+		return o.renewalNotice() == 0
 	case EventGatewayMissing:
 		gateways, _ := o.siteRecords(cluster)
 		return len(gateways) > 0

@@ -115,8 +115,29 @@ func (o *observer) look(v *state.View, lastLeader string, findings []diagnose.Fi
 		}
 	}
 	out.noteFindings(findings)
+	out.noteRenewal(o.Node, o.renewalNotice())
 	o.forget(v)
 	return out
+}
+
+// renewalNotice returns the number of days within which the root must certify this node anew, as model.ExpiryNotice counts them.
+func (o *observer) renewalNotice() int {
+	if o.PathEnd == nil {
+		return 0
+	}
+	return model.ExpiryNotice(o.PathEnd().Sub(o.Clock.Now()))
+}
+
+// noteRenewal records that the root's key is needed within some days. Each notice is a condition of its own, so that it makes an event.
+func (o observation) noteRenewal(node string, days int) {
+	if days == 0 {
+		return
+	}
+	o.conditions[condition{Type: EventRenewalDue, Subject: model.Ref{Kind: model.KindNode, Name: node}, Detail: strconv.Itoa(days)}] = wording{
+		began: fmt.Sprintf("within %d days, holders of tokens will not believe node %s any more: 'hanse check' says how to renew its certificates", days, node),
+		well:  "the root has certified node " + node + " anew",
+		over:  fmt.Sprintf("the notice of %d days for node %s is replaced by another", days, node),
+	}
 }
 
 // records decodes a cluster's status record and its verdicts on other clusters.

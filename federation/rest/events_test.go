@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -283,5 +284,26 @@ func TestEventsInPages(t *testing.T) {
 	}
 	for query, says := range map[string]string{"?type=Sunrise": "type", "?limit=0": "limit", "?after=-1": "after"} {
 		g.do("lead", http.MethodGet, "/v1/events"+query, "").problem(http.StatusUnprocessableEntity, says)
+	}
+}
+
+func TestEachNoticeOfARenewalIsAnEvent(t *testing.T) {
+	g := newGroup(t)
+	var left atomic.Int64
+	g.pathEnd = func() time.Time { return g.clock.Now().AddDate(0, 0, int(left.Load())) }
+	g.serve(rest.Limits{})
+	look := observed(g, "lead")
+	for _, days := range []int64{400, 364, 200, 89, 29, 6, 1, 3650} {
+		left.Store(days)
+		look()
+	}
+	var got []string
+	for _, e := range eventsOf(g, "?type=RenewalDue").Items {
+		if first, _, _ := strings.Cut(e.Message, ","); e.Phase == rest.PhaseBegan || e.Recovered {
+			got = append(got, first)
+		}
+	}
+	if want := []string{"within 365 days", "within 90 days", "within 30 days", "within 7 days", "the root has certified node lead anew"}; !slices.Equal(got, want) {
+		t.Errorf("%q", got)
 	}
 }

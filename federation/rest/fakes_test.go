@@ -33,8 +33,10 @@ var (
 
 // group is a federation of two nodes, "lead" and "follow", with one replicated state that is applied without a log.
 type group struct {
-	t     testing.TB
-	clock *clock.Fake
+	// pathEnd is given to the nodes by serve.
+	pathEnd func() time.Time
+	t       testing.TB
+	clock   *clock.Fake
 	// mu guards state, changed, stale and forwarded.
 	mu    sync.Mutex
 	state *state.State
@@ -117,6 +119,7 @@ func (g *group) serve(limits rest.Limits) {
 			NewGossipKey: func() (state.NewGossipKey, error) {
 				return state.NewGossipKey{Present: make([]byte, state.GossipKeySize), Next: bytes.Repeat([]byte{1}, state.GossipKeySize)}, nil
 			},
+			PathEnd:      g.pathEnd,
 			MayTakeRole:  func(context.Context, string, bool) error { return g.roleRefusal },
 			Certificates: g.people, Providers: oidc.New(oidc.Config{Clock: g.clock, Logger: g.logger}),
 			Limits: limits, BundleRule: bundle.Accept, Clock: g.clock, Logger: g.logger,

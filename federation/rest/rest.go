@@ -118,6 +118,8 @@ type Config struct {
 	Builds func(ctx context.Context) []model.NodeBuild
 	// NewGossipKey makes the next gossip key. It is asked on the leader.
 	NewGossipKey func() (state.NewGossipKey, error)
+	// PathEnd, when it is set, returns the time until which holders of tokens believe this node.
+	PathEnd func() time.Time
 	// Troubles, when it is set, says what this node cannot do now.
 	Troubles func() []string
 	Limits   Limits

@@ -127,35 +127,50 @@ func rootInAudit(root []byte, nodes []string) json.RawMessage {
 
 func (s *State) setAuthority(node string, a model.NodeAuthority, at time.Time) {
 	s.touch(model.KindNode, node)
+	s.retire(s.view.Authorities[node].Own, a.Own)
 	own(s, authorities, &s.view.Authorities)[node] = a
 	s.authoritiesChanged(at)
 }
 
 // dropAuthority makes a removed node's issuing CA count no more.
 func (s *State) dropAuthority(node string, at time.Time) {
-	if _, ok := s.view.Authorities[node]; ok {
+	if held, ok := s.view.Authorities[node]; ok {
+		s.retire(held.Own, nil)
 		delete(own(s, authorities, &s.view.Authorities), node)
-		s.authoritiesChanged(at)
+	}
+	s.authoritiesChanged(at)
+}
+
+// maxRetired bounds the retired CAs that are remembered. Those of the last day are enough: verifiers refuse older ones by their age.
+const maxRetired = 128
+
+// retire remembers the CAs that a node had before and does not have now.
+func (s *State) retire(before, now [][]byte) {
+	for _, der := range before {
+		if !slices.ContainsFunc(now, func(other []byte) bool { return bytes.Equal(der, other) }) {
+			// Views share the list.
+			all := append(slices.Clip(s.view.Retired), der)
+			s.view.Retired = all[max(0, len(all)-maxRetired):]
+		}
 	}
 }
 
-// authoritiesChanged notes the time, which never goes back: what a root has certified later counts beside the list.
+// authoritiesChanged notes the time of a change, once the list has been complete. The time may go back: that of a leader whose clock was ahead must not last.
 func (s *State) authoritiesChanged(at time.Time) {
-	if at.After(s.view.AuthoritiesSince) {
+	if !s.view.AuthoritiesSince.IsZero() || len(s.view.Authorities) == len(s.view.Nodes) {
 		s.view.AuthoritiesSince = at
 	}
 }
 
-// Issuing returns the certificates of the issuing CAs that count, DER; none while a node has not announced its own: then every CA below the root
-// counts.
+// Issuing returns the certificates of the issuing CAs that count, DER. There are none until all nodes have announced theirs for the first time: so long, every CA
+// below the root counts.
 func (v *View) Issuing() [][]byte {
+	if v.AuthoritiesSince.IsZero() {
+		return nil
+	}
 	var out [][]byte
-	for _, name := range slices.Sorted(maps.Keys(v.Nodes)) {
-		a, ok := v.Authorities[name]
-		if !ok {
-			return nil
-		}
-		out = append(out, a.Own...)
+	for _, name := range slices.Sorted(maps.Keys(v.Authorities)) {
+		out = append(out, v.Authorities[name].Own...)
 	}
 	return out
 }
@@ -165,7 +180,7 @@ func (v *View) Roots() [][]byte { return append([][]byte{v.Root}, v.FormerRoots.
 
 // addAuthorities adds the nodes' issuing CAs and the root to what a state tells.
 func (v *View) addAuthorities(p *hansev1.State) {
-	p.Root, p.FormerRoots, p.Authorities = v.Root, v.FormerRoots, nil
+	p.Root, p.FormerRoots, p.RetiredAuthorities, p.Authorities = v.Root, v.FormerRoots, v.Retired, nil
 	for _, name := range slices.Sorted(maps.Keys(v.Authorities)) {
 		p.Authorities = append(p.Authorities, codec.NodeAuthorityToProto(name, v.Authorities[name]))
 	}
@@ -175,7 +190,7 @@ func (v *View) addAuthorities(p *hansev1.State) {
 }
 
 func (s *State) readAuthorities(p *hansev1.State) error {
-	s.view.FormerRoots = p.GetFormerRoots()
+	s.view.FormerRoots, s.view.Retired = p.GetFormerRoots(), p.GetRetiredAuthorities()
 	for _, e := range p.GetAuthorities() {
 		node, a, err := codec.NodeAuthorityFromProto(e)
 		if err != nil {

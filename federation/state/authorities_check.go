@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"slices"
+	"time"
 )
 
 // Check verifies a command's signatures against the state. Whoever proposes it does so first; applying it does not, as builds may differ in what they read.
@@ -31,6 +32,18 @@ func (c CertifyAuthorities) Check(v *View) error {
 		own, byRoot := pair[0], pair[1]
 		if !bytes.Equal(own.RawSubjectPublicKeyInfo, byRoot.RawSubjectPublicKeyInfo) || !bytes.Equal(own.RawSubject, byRoot.RawSubject) || byRoot.CheckSignatureFrom(roots[0]) != nil {
 			return refuse(Invalid, "the certificate for node %.80q is not the root's for its issuing CA", x.Node)
+		}
+	}
+	return nil
+}
+
+// CheckTime refuses certificates for nodes that are not valid now, as after they were signed by a wrong clock: no holder of a token would believe the nodes.
+func (c CertifyAuthorities) CheckTime(now time.Time) error {
+	for _, x := range c.Certified {
+		byRoot, err := x509.ParseCertificate(x.ByRoot)
+		if err == nil && (now.Before(byRoot.NotBefore) || now.After(byRoot.NotAfter)) {
+			return refuse(Conflict, "the certificate for node %.80q is valid from %s to %s, and the federation's clock says %s: set the clock of the machine that has the root's key",
+				x.Node, byRoot.NotBefore.Format(time.DateOnly), byRoot.NotAfter.Format(time.DateOnly), now.UTC().Format(time.DateOnly))
 		}
 	}
 	return nil

@@ -105,7 +105,7 @@ func TestAgentsAreToldTheIssuingCAs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !reflect.DeepEqual(held.Issuing(), v.Issuing()) || !reflect.DeepEqual(held.Roots(), v.Roots()) || !held.AuthoritiesSince.Equal(v.AuthoritiesSince) {
+		if !reflect.DeepEqual(held.Issuing(), v.Issuing()) || !reflect.DeepEqual(held.Retired, v.Retired) || !reflect.DeepEqual(held.Roots(), v.Roots()) || !held.AuthoritiesSince.Equal(v.AuthoritiesSince) {
 			t.Errorf("after %T an agent holds %q below %q since %s", c, held.Issuing(), held.Roots(), held.AuthoritiesSince)
 		}
 	}

@@ -73,6 +73,9 @@ func (s *State) redeemNodeToken(c RedeemNodeToken, at time.Time) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if changed {
+		s.authoritiesChanged(at)
+	}
 	return s.bind(t, c.KeyHash, c.Node.Name) || changed, nil
 }
 

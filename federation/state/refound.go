@@ -46,7 +46,7 @@ func (v *View) Refound(first model.Node, tokens []model.Token, by model.Actor, a
 	s.touch(model.KindNode, first.Name)
 	s.view.Nodes = map[string]model.Node{first.Name: first}
 	// The first node announces its issuing CA when it starts. Until then agents believe it because the root has certified it since.
-	s.view.Authorities = map[string]model.NodeAuthority{}
+	s.view.Authorities, s.view.AuthoritiesSince = map[string]model.NodeAuthority{}, time.Time{}
 	s.view.Gossip, s.view.NodeKeys = GossipRing{}, map[string]NodeKeysOrder{}
 	for _, t := range tokens {
 		if _, err := s.createToken(t, at); err != nil {

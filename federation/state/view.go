@@ -22,9 +22,12 @@ type View struct {
 	// FormerRoots lead from Root to those that it has replaced, DER.
 	FormerRoots [][]byte
 	Nodes       map[string]model.Node
-	// Authorities are the issuing CAs of those nodes that have announced theirs, by node. AuthoritiesSince is the time of the last change of them.
+	// Authorities are the issuing CAs of those nodes that have announced theirs, by node. AuthoritiesSince is the time of the last change of them
+	// or of the nodes; it is zero until all nodes have announced theirs for the first time.
 	Authorities      map[string]model.NodeAuthority
 	AuthoritiesSince time.Time
+	// Retired are the last issuing CAs that have left Authorities, DER, oldest first.
+	Retired [][]byte
 	// Gossip has the keys of the nodes' gossip. NodeKeys are the orders for new keys that nodes have not carried out, by node.
 	Gossip   GossipRing
 	NodeKeys map[string]NodeKeysOrder

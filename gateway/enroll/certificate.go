@@ -13,6 +13,7 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/internal/backoff"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -33,8 +34,10 @@ const (
 	newTokenPatience = 15 * time.Second
 )
 
-// certificate holds the expiry of the certificate in use, and the time of its renewal.
+// certificate holds the validity of the certificate in use, and the time of its renewal.
 type certificate struct {
+	// begins is the start of its validity, or the time of its arrival if that is earlier. A clock that is before it was set back.
+	begins  time.Time
 	expiry  time.Time
 	renewAt time.Time
 }
@@ -110,7 +113,7 @@ func (c *Client) stored() (use func(), err error) {
 	return func() {
 		// The certificate does not tell its age, as its validity began long before it was signed. So it is renewed soon: a young one leaves more time for
 		// an agent that is away.
-		c.use(chain, roots, certificate{expiry: leaf.NotAfter, renewAt: now.Add(jitter(leaf.NotAfter.Sub(now)))})
+		c.use(chain, roots, certificate{begins: leaf.NotBefore, expiry: leaf.NotAfter, renewAt: now.Add(jitter(leaf.NotAfter.Sub(now)))})
 	}, nil
 }
 
@@ -141,8 +144,9 @@ func (c *Client) RunRenewal(ctx context.Context) error {
 func (c *Client) sleepUntilDue(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		// Round strips the monotonic reading, which stands still while the machine sleeps.
-		left := c.certificate().renewAt.Sub(c.cfg.Clock.Now().Round(0))
-		if left <= 0 {
+		held, now := c.certificate(), c.cfg.Clock.Now().Round(0)
+		left := held.renewAt.Sub(now)
+		if left <= 0 || now.Before(held.begins) {
 			return true
 		}
 		c.pause(ctx, min(left, longestNap), nil)
@@ -151,7 +155,7 @@ func (c *Client) sleepUntilDue(ctx context.Context) bool {
 }
 
 func (c *Client) renew(ctx context.Context) error {
-	if c.hasToken() && !c.cfg.Clock.Now().Before(c.certificate().expiry) {
+	if held, now := c.certificate(), c.cfg.Clock.Now(); c.hasToken() && (now.Before(held.begins) || !now.Before(held.expiry)) {
 		return c.enroll(ctx)
 	}
 	err := c.prolong(ctx)
@@ -253,7 +257,7 @@ func (c *Client) accept(chain, roots [][]byte) (stored bool, err error) {
 	}
 	now := c.cfg.Clock.Now().Round(0)
 	left := leaf.NotAfter.Sub(now)
-	c.use(chain, roots, certificate{expiry: leaf.NotAfter, renewAt: now.Add(max(left/3+jitter(left), soonestRenewal))})
+	c.use(chain, roots, certificate{begins: clock.Sooner(leaf.NotBefore, now), expiry: leaf.NotAfter, renewAt: now.Add(max(left/3+jitter(left), soonestRenewal))})
 	return saved == nil, nil
 }
 

@@ -207,16 +207,18 @@ func TestRenewalKeepsTheOldOneWhileTheAgentIsAway(t *testing.T) {
 	receiveFrom(t, a.ctx, p.certificates)
 }
 
-// A machine that slept longer than its certificate lives comes back with the token that it enrolled with.
-func TestExpiredCertificateIsReplacedByEnrolling(t *testing.T) {
-	a := newAgent(t)
-	c := clock.NewFake(time.Now())
-	p := a.enrolled(func(cfg *Config) { cfg.Clock = c })
-	receiveFrom(t, a.ctx, p.pinned)
-	c.Advance(25 * time.Hour)
-	a.background(p.RunRenewal)
-	receiveFrom(t, a.ctx, p.certificates)
-	receiveFrom(t, a.ctx, p.pinned)
+// A machine that slept longer than its certificate lives comes back with the token that it enrolled with. So does one whose clock was set back.
+func TestInvalidCertificateIsReplacedByEnrolling(t *testing.T) {
+	for _, step := range []time.Duration{25 * time.Hour, -365 * 24 * time.Hour} {
+		a := newAgent(t)
+		c := clock.NewFake(time.Now())
+		p := a.enrolled(func(cfg *Config) { cfg.Clock = c })
+		receiveFrom(t, a.ctx, p.pinned)
+		c.Advance(step)
+		a.background(p.RunRenewal)
+		receiveFrom(t, a.ctx, p.certificates)
+		receiveFrom(t, a.ctx, p.pinned)
+	}
 }
 
 // While no agent answers, a workload with a new token goes on as who it was: a machine that starts without its agent is not lost.

@@ -60,14 +60,18 @@ func NewRoot(o RootOptions) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make root of %q: %w", o.TrustDomain, err)
 	}
+	if o.TTL == 0 {
+		o.TTL = RootTTL
+	}
+	return newSelfSigned(td, o.CommonName, o.Now.Add(-Skew), o.Now.Add(o.TTL))
+}
+
+func newSelfSigned(td spiffeid.TrustDomain, commonName string, notBefore, notAfter time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("make root of %s: %w", td, err)
 	}
-	if o.TTL == 0 {
-		o.TTL = RootTTL
-	}
-	template, err := caTemplate(td, o.CommonName, o.Now.Add(-Skew), o.Now.Add(o.TTL))
+	template, err := caTemplate(td, commonName, notBefore, notAfter)
 	if err != nil {
 		return nil, fmt.Errorf("make root of %s: %w", td, err)
 	}

@@ -20,25 +20,39 @@ func (a *Authority) SelfSigned(ttl time.Duration) (*Authority, error) {
 	if a.isSelfSigned() {
 		return a, nil
 	}
-	template, err := a.template(a.cert, a.cert.NotBefore, a.cert.NotBefore.Add(Skew+ttl))
-	if err != nil {
-		return nil, fmt.Errorf("sign the issuing CA's own certificate: %w", err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key)
+	der, err := a.signOwn(a.cert.NotBefore.Add(Skew + ttl))
 	if err != nil {
 		return nil, fmt.Errorf("sign the issuing CA's own certificate: %w", err)
 	}
 	return NewAuthority(a.key, append([][]byte{der}, a.chain...))
 }
 
-// Successor makes the CA that follows this one: another key, with a self-signed certificate, which this one certifies. Who knows this CA, or the root
-// at the end of its chain, believes the next one, too.
-func (a *Authority) Successor(ttl time.Duration, now time.Time) (*Authority, error) {
-	next, err := NewRoot(RootOptions{TrustDomain: a.TrustDomain(), CommonName: a.cert.Subject.CommonName, TTL: ttl, Now: now})
+// signOwn returns a self-signed certificate, DER, with the name, key and beginning of the present one.
+func (a *Authority) signOwn(notAfter time.Time) ([]byte, error) {
+	template, err := a.template(a.cert, a.cert.NotBefore, notAfter)
 	if err != nil {
 		return nil, err
 	}
-	link, err := a.Certify(next.chain[0], now)
+	return x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key)
+}
+
+// Successor makes the CA that follows this one: another key, with a self-signed certificate, which this one certifies. Who knows this CA, or the root
+// at the end of its chain, believes the next one, too. It is valid from the same time on as this one, so that a clock which is ahead does no harm.
+func (a *Authority) Successor(ttl time.Duration, now time.Time) (*Authority, error) {
+	return a.newBelow(a.cert.NotBefore, ttl, now)
+}
+
+// Subordinate makes another CA that is valid from now on, and certifies it.
+func (a *Authority) Subordinate(ttl time.Duration, now time.Time) (*Authority, error) {
+	return a.newBelow(now.Add(-Skew), ttl, now)
+}
+
+func (a *Authority) newBelow(from time.Time, ttl time.Duration, now time.Time) (*Authority, error) {
+	next, err := newSelfSigned(a.td, a.cert.Subject.CommonName, from, now.Add(ttl))
+	if err != nil {
+		return nil, err
+	}
+	link, err := a.certify(next.chain[0], from, now)
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +62,10 @@ func (a *Authority) Successor(ttl time.Duration, now time.Time) (*Authority, err
 // Certify signs a certificate for another CA, given by its self-signed one, DER: same name, same key. It counts for as long as the path from this CA to
 // its root does, so that it need not be repeated when the other CA renews its own.
 func (a *Authority) Certify(self []byte, now time.Time) ([]byte, error) {
+	return a.certify(self, now.Add(-Skew), now)
+}
+
+func (a *Authority) certify(self []byte, from, now time.Time) ([]byte, error) {
 	other, err := ParseSelfSigned(self, a.TrustDomain())
 	if err != nil {
 		return nil, fmt.Errorf("certify a CA: %w", err)
@@ -56,7 +74,7 @@ func (a *Authority) Certify(self []byte, now time.Time) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("certify %s: %w", other.Subject.CommonName, err)
 	}
-	template, err := a.template(other, now.Add(-Skew), notAfter)
+	template, err := a.template(other, from, notAfter)
 	if err != nil {
 		return nil, fmt.Errorf("certify %s: %w", other.Subject.CommonName, err)
 	}

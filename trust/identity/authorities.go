@@ -19,9 +19,13 @@ import (
 type Authorities struct {
 	// Roots are the federation's root, DER. One that was replaced counts no more, as its key may be known to others.
 	Roots [][]byte `json:"roots"`
-	// Issuing are the issuing CAs of the present nodes, DER. When there are none, every CA below a root counts: so it is while a node runs a build that
-	// does not announce its own.
+	// Issuing are the issuing CAs of the present nodes, DER. When there are none, every CA below a root counts: so it is until an operator has
+	// committed to the upgrade from the first release.
 	Issuing [][]byte `json:"issuing,omitempty"`
+	// Retired are CAs that were among them lately, DER. They count no more, whoever has certified them.
+	Retired [][]byte `json:"retired,omitempty"`
+	// Index is the Raft index of the state that a node has them from.
+	Index uint64 `json:"index,omitempty"`
 	// Since is the time at which Issuing last changed.
 	Since time.Time `json:"since,omitzero"`
 	// KeyOf returns the public key, PKIX DER, that the federation has recorded for an identity, or nil. Who has that key is believed whoever has signed the
@@ -62,6 +66,16 @@ func (s *Source) Roots() [][]byte {
 	return out
 }
 
+// FollowedIndex returns the Index of the CAs that are followed; 0 when there are none.
+func (s *Source) FollowedIndex() uint64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.authorities == nil {
+		return 0
+	}
+	return s.authorities.Index
+}
+
 // Recall follows the CAs in a file that Keep wrote. Without the file nothing changes.
 func (s *Source) Recall(path string) error {
 	a, ok, err := LoadAuthorities(path)
@@ -90,8 +104,8 @@ func (s *Source) follows(a Authorities) bool {
 		return false
 	}
 	held := *s.authorities
-	// Functions cannot be compared.
-	held.KeyOf, a.KeyOf = nil, nil
+	// Functions cannot be compared, and a later state may have the same list.
+	held.KeyOf, a.KeyOf, a.Index = nil, nil, held.Index
 	return reflect.DeepEqual(held, a)
 }
 
@@ -113,6 +127,14 @@ func (a Authorities) trust() (trust, error) {
 			return trust{}, fmt.Errorf("issuing CA %q is not of trust domain %s", c.Subject.CommonName, t.domain)
 		}
 		t.issuing.AddCert(c)
+	}
+	t.retired = map[string]bool{}
+	for _, der := range a.Retired {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return trust{}, fmt.Errorf("retired issuing CA: %w", err)
+		}
+		t.retired[string(c.RawSubjectPublicKeyInfo)] = true
 	}
 	return t, nil
 }

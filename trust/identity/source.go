@@ -98,6 +98,12 @@ func (s *Source) Validity() (from, until time.Time) {
 	return h.certificate.Leaf.NotBefore, h.certificate.Leaf.NotAfter
 }
 
+// Due reports whether the certificate held must be renewed: less than so much of it is left, or it is not valid yet, because a clock was ahead when it was signed.
+func (s *Source) Due(now time.Time, left time.Duration) bool {
+	from, until := s.Validity()
+	return now.Before(from) || until.Sub(now) < left
+}
+
 // Life returns for how long the certificate held counts in all, 0 without one.
 func (s *Source) Life() time.Duration {
 	from, until := s.Validity()

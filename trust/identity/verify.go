@@ -23,7 +23,9 @@ type trust struct {
 	domain spiffeid.TrustDomain
 	// issuing are the CAs that count; nil while all below the roots do.
 	issuing *x509.CertPool
-	// since is the time after which a CA that a root has certified counts beside them.
+	// retired are the public keys, PKIX DER, of CAs that count no more.
+	retired map[string]bool
+	// since is the time of the list of issuing CAs: newer ones count beside them.
 	since time.Time
 	// keyOf returns the recorded public key of an identity, PKIX DER, or nil.
 	keyOf func(spiffeid.ID) []byte
@@ -107,8 +109,10 @@ func (t trust) verifyIssuer(id spiffeid.ID, certs []*x509.Certificate, now time.
 		return err
 	}
 	o.Roots = t.issuing
-	if _, err = leaf.Verify(o); err == nil {
+	if chains, err = leaf.Verify(o); slices.ContainsFunc(chains, t.isUnannounced) {
 		return nil
+	} else if err == nil {
+		err = errors.New("its node was removed, or its key replaced")
 	}
 	if key := t.keyOf(id); key != nil && bytes.Equal(key, leaf.RawSubjectPublicKeyInfo) {
 		return nil
@@ -119,8 +123,28 @@ func (t trust) verifyIssuer(id spiffeid.ID, certs []*x509.Certificate, now time.
 // isNew reports whether a chain leads through one CA only, which a root has certified after the list of issuing CAs was made. So a federation that was
 // restored with its root's key is believed, and a node that was removed from the list is not.
 func (t trust) isNew(chain []*x509.Certificate) bool {
-	return len(chain) == 3 && chain[1].NotBefore.Add(model.CertificateSkew).After(t.since)
+	return len(chain) == 3 && !t.isRetired(chain[1]) && signedAt(chain[1]).After(t.since)
 }
+
+// announceWithin is the time from its admission within which a node must announce its issuing CA. It takes seconds; the rest is for clocks that differ.
+const announceWithin = 24 * time.Hour
+
+// isUnannounced reports whether a chain, which ends with a listed CA, leads through CAs that the list cannot have yet: that CA's successor, which has its name, or
+// that of a node which it has admitted lately. A removed node's chain ends with the CA that has admitted it, too, so that the signatures alone say nothing.
+func (t trust) isUnannounced(chain []*x509.Certificate) bool {
+	between, listed := chain[1:len(chain)-1], chain[len(chain)-1]
+	if len(between) == 0 || slices.ContainsFunc(between, t.isRetired) {
+		return false
+	}
+	certified := between[len(between)-1]
+	return certified.Subject.CommonName == listed.Subject.CommonName || signedAt(certified).Add(announceWithin).After(t.since)
+}
+
+func (t trust) isRetired(c *x509.Certificate) bool {
+	return t.retired[string(c.RawSubjectPublicKeyInfo)]
+}
+
+func signedAt(c *x509.Certificate) time.Time { return c.NotBefore.Add(model.CertificateSkew) }
 
 // checkTime checks a leaf's validity period; it may have expired up to grace ago.
 func checkTime(leaf *x509.Certificate, now time.Time, grace time.Duration) error {

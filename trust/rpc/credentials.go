@@ -1,7 +1,10 @@
 package rpc
 
 import (
+	"bytes"
 	"crypto"
+	"crypto/x509"
+	"slices"
 
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -29,7 +32,14 @@ func LoadCredentials(src *identity.Source, keyPath, chainPath string) error {
 	return SetCredentials(src, key, chain)
 }
 
-// SetCredentials sets an identity source's credentials. The root at the end of the chain is the one that it trusts.
+// SetCredentials sets an identity source's credentials. It trusts the first root in the chain: those behind it were replaced, and may have ended.
 func SetCredentials(src *identity.Source, key crypto.Signer, chain [][]byte) error {
-	return src.Set(identity.Credentials{Chain: chain, Key: key, Roots: chain[len(chain)-1:]})
+	at := slices.IndexFunc(chain, func(der []byte) bool {
+		c, err := x509.ParseCertificate(der)
+		return err == nil && bytes.Equal(c.RawIssuer, c.RawSubject)
+	})
+	if at < 0 {
+		at = len(chain) - 1
+	}
+	return src.Set(identity.Credentials{Chain: chain, Key: key, Roots: chain[at : at+1]})
 }

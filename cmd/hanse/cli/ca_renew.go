@@ -50,7 +50,7 @@ func (r renewal) run(ctx context.Context, c *client.Client, now time.Time) (rene
 		return renewed{}, fmt.Errorf("%s has the key of another root than this federation's: was the root replaced since, or is it another federation's?", r.rootFile)
 	}
 	if len(issuing) == 0 {
-		return renewed{}, errors.New("no node has announced its CA yet: try again in some seconds; if that does not help, upgrade all nodes")
+		return renewed{}, errors.New("no node has announced its CA yet: try again in some seconds; if that does not help, upgrade all nodes, and run 'hanse upgrade commit'")
 	}
 	var next *ca.Authority
 	if r.newRootFile != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -26,12 +27,15 @@ func (p *serverParts) keepAuthorities(ctx context.Context) error {
 	for {
 		view, changed := p.consensus.Watch()
 		again := authorityLook
-		if view.Federation != "" {
+		followed := p.identity.FollowedIndex()
+		if p.issuing.IsCurrent(view, p.node.Name, followed) {
 			trusted := node.Trusted(view)
 			trusted.KeyOf = p.agentKey
 			if err := p.identity.Keep(p.authoritiesFile(), trusted); err != nil {
 				p.logger.Error("the federation's list of issuing CAs is not in force, or not on the disk", "error", err)
 			}
+		}
+		if view.Federation != "" && view.Index >= followed {
 			if err := p.keepOwnAuthority(ctx, view); err != nil && ctx.Err() == nil {
 				p.logger.Warn("this node's issuing CA is not up to date yet; trying again", "error", rpc.PlainStatus(err))
 				again = authorityRetry
@@ -79,23 +83,24 @@ func (p *serverParts) keepOwnAuthority(ctx context.Context, view *state.View) er
 	return p.server.AnnounceAuthority(ctx, announced, p.kept.Get().KeysOrder)
 }
 
-// pathNotice is how long before its end a path to the root is a trouble.
-const pathNotice = 365 * 24 * time.Hour
+// pathEnd returns the time until which holders of tokens believe this node.
+func (p *serverParts) pathEnd() time.Time { return p.issuing.Authority().PathEnd() }
 
-// rootTroubles says whether the holders of tokens, who know only the federation's root, will soon not believe this node any more.
-func (p *serverParts) rootTroubles() []string {
-	issuing, now := p.issuing.Authority(), p.clock.Now()
-	root, err := x509.ParseCertificate(p.consensus.View().Root)
+// rootTroubles says whether the holders of tokens, who know only the federation's root, will soon not believe a node any more.
+func rootTroubles(rootDER []byte, issuing *ca.Authority, now time.Time) []string {
+	root, err := x509.ParseCertificate(rootDER)
 	if err != nil {
 		// This node has not caught up with the federation yet.
 		return nil
 	}
 	end := issuing.PathEnd()
-	switch {
-	case root.NotAfter.Sub(now) < pathNotice:
-		return []string{fmt.Sprintf("the federation's root ends on %s, and with it all tokens: replace it with 'hanse ca renew --new-root-key-file FILE'", root.NotAfter.UTC().Format(time.DateOnly))}
-	case end.Sub(now) < pathNotice:
-		return []string{fmt.Sprintf("holders of tokens believe this node until %s: run 'hanse ca renew' with the root's key", end.UTC().Format(time.DateOnly))}
+	switch days := model.ExpiryNotice(end.Sub(now)); {
+	case model.ExpiryNotice(root.NotAfter.Sub(now)) > 0:
+		return []string{fmt.Sprintf("less than %d days are left for all tokens, and the federation's root ends on %s: replace it with 'hanse ca renew --new-root-key-file FILE'",
+			days, root.NotAfter.UTC().Format(time.DateOnly))}
+	case days > 0:
+		return []string{fmt.Sprintf("less than %d days are left in which holders of tokens believe this node, until %s: run 'hanse ca renew' with the root's key",
+			days, end.UTC().Format(time.DateOnly))}
 	case issuing.Steps() > node.MaxSteps:
 		return []string{fmt.Sprintf("%d CAs stand between this node and the federation's root, and verifiers refuse long chains: run 'hanse ca renew' with the root's key", issuing.Steps())}
 	}

@@ -31,7 +31,7 @@ func (p *serverParts) restAPI() *rest.API {
 		Node: p.node.Name, Version: process.Version, Consensus: p.consensus, Catalog: p.store, Live: liveView{p}, Agents: p.server,
 		Forward: others.forward, CatchUp: p.server.CatchUp, Answered: p.control.answered, Mint: p.mint, BundleRule: bundle.Accept, Clock: p.clock, Logger: p.logger,
 		Limits: p.opts.limits, Certificates: restCertificates{p.identity, p.issuing.Authority}, Providers: oidc.New(oidc.Config{Clock: p.clock, Logger: p.logger}),
-		Page: ui.Handler(p.signIns), Changed: p.traces.changed(), Troubles: p.troubles, Validity: p.identity.Validity,
+		Page: ui.Handler(p.signIns), Changed: p.traces.changed(), Troubles: p.troubles, PathEnd: p.pathEnd, Validity: p.identity.Validity,
 		MayTakeRole: p.server.MayTakeRole, RoleTaken: p.server.RoleTaken, Builds: p.server.Builds, NewGossipKey: p.newGossipKey,
 	})
 	p.registry.MustRegister(refusalMetrics{api.Refused}, faultMetrics{api.Faults})
@@ -149,17 +149,18 @@ func (p *serverParts) announce(ctx context.Context) error {
 }
 
 // renewCertificate renews this node's certificate when two thirds of its life are over, or when its flags give it names that the certificate lacks.
+// It looks often, because a clock may be set at any time.
 func (p *serverParts) renewCertificate(ctx context.Context) error {
 	for {
-		if left := p.identity.Expiry().Sub(p.clock.Now()); left < model.NodeTTL/3 || !p.certifiedNames() {
+		if p.identity.Due(p.clock.Now(), model.NodeTTL/3) || !p.certifiedNames() {
 			if err := p.issueAnew(); err != nil {
-				p.logger.Error("could not renew this node's certificate", "error", err, "left", left)
+				p.logger.Error("could not renew this node's certificate", "error", err, "expires", p.identity.Expiry())
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-p.clock.After(time.Hour):
+		case <-p.clock.After(time.Minute):
 		}
 	}
 }
@@ -226,6 +227,6 @@ func (p *serverParts) measure() {
 	})
 	process.Gauge(p.registry, "certificate_life_seconds", "time for which this node's certificate counts in all", func() float64 { return p.identity.Life().Seconds() })
 	process.Gauge(p.registry, "root_path_expiry_seconds", "time for which holders of tokens, who know only the federation's root, go on believing this node", func() float64 {
-		return p.issuing.Authority().PathEnd().Sub(p.clock.Now()).Seconds()
+		return p.pathEnd().Sub(p.clock.Now()).Seconds()
 	})
 }

@@ -133,7 +133,7 @@ func askFormer(cmd *cobra.Command, root *ca.Authority, b backup.Backup, self str
 		unled:     "see in their logs why they have no leader, then " + restoreInto,
 	})
 	// Nodes believe a CA that the root has certified lately, but no certificate of the root itself.
-	issuing, err := root.Successor(time.Hour, time.Now())
+	issuing, err := root.Subordinate(time.Hour, time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -273,7 +273,7 @@ export interface Event {
   "recovered"?: boolean
   "sequence": number
   "subject": Ref
-  "type": "ClusterJoined" | "ClusterLeft" | "NodeJoined" | "NodeLeft" | "LeaderChanged" | "CredentialRefused" | "RightsLacking" | "NoLeader" | "NodeDead" | "AgentConnected" | "FeedSilent" | "FeedStale" | "SlowedDown" | "Conflict" | "RecordRefused" | "RemovalsHeld" | "Dropped" | "Nack" | "GatewayUnreachable" | "GatewayMissing" | "ServiceDown" | "ClusterLost" | "WorkloadLost"
+  "type": "ClusterJoined" | "ClusterLeft" | "NodeJoined" | "NodeLeft" | "LeaderChanged" | "CredentialRefused" | "RightsLacking" | "NoLeader" | "NodeDead" | "AgentConnected" | "FeedSilent" | "FeedStale" | "SlowedDown" | "Conflict" | "RecordRefused" | "RemovalsHeld" | "Dropped" | "Nack" | "GatewayUnreachable" | "GatewayMissing" | "ServiceDown" | "ClusterLost" | "WorkloadLost" | "RenewalDue"
 }
 
 export interface ExplainedEndpoint {

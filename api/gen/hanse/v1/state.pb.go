@@ -3270,11 +3270,14 @@ type State struct {
 	Answered []*AnsweredRequest `protobuf:"bytes,12,rep,name=answered,proto3" json:"answered,omitempty"`
 	// ended_cas are the last hundred, oldest first.
 	EndedCas []*EndedCA `protobuf:"bytes,13,rep,name=ended_cas,json=endedCas,proto3" json:"ended_cas,omitempty"`
-	// authorities are the issuing CAs of the nodes, authorities_since is the time of the last change of them.
+	// authorities are the issuing CAs of the nodes, authorities_since is the time of the last change of them or of the nodes; it is absent
+	// until all nodes have announced theirs for the first time.
 	Authorities      []*NodeAuthority       `protobuf:"bytes,14,rep,name=authorities,proto3" json:"authorities,omitempty"`
 	AuthoritiesSince *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=authorities_since,json=authoritiesSince,proto3" json:"authorities_since,omitempty"`
 	// former_roots lead from root to those that it has replaced, DER.
 	FormerRoots [][]byte `protobuf:"bytes,16,rep,name=former_roots,json=formerRoots,proto3" json:"former_roots,omitempty"`
+	// retired_authorities are the last issuing CAs that have left authorities, DER, oldest first.
+	RetiredAuthorities [][]byte `protobuf:"bytes,17,rep,name=retired_authorities,json=retiredAuthorities,proto3" json:"retired_authorities,omitempty"`
 	// gossip_ring and node_keys_orders are for Raft snapshots only; the orders are in the order of the nodes' names.
 	GossipRing     *GossipRing      `protobuf:"bytes,20,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
 	NodeKeysOrders []*NodeKeysOrder `protobuf:"bytes,21,rep,name=node_keys_orders,json=nodeKeysOrders,proto3" json:"node_keys_orders,omitempty"`
@@ -3424,6 +3427,13 @@ func (x *State) GetFormerRoots() [][]byte {
 	return nil
 }
 
+func (x *State) GetRetiredAuthorities() [][]byte {
+	if x != nil {
+		return x.RetiredAuthorities
+	}
+	return nil
+}
+
 func (x *State) GetGossipRing() *GossipRing {
 	if x != nil {
 		return x.GossipRing
@@ -3444,7 +3454,7 @@ type StateChange struct {
 	// from is the index of the state that is changed.
 	From uint64 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
 	// now has the later state's index and version, and of its objects those that were made or changed. Its ended_cas count when a cluster is among what
-	// changed, its root, former_roots and authorities when a node is.
+	// changed, its roots and all about authorities when a node is.
 	Now *State `protobuf:"bytes,2,opt,name=now,proto3" json:"now,omitempty"`
 	// removed are the objects that are gone.
 	Removed       []*RemovedObject `protobuf:"bytes,3,rep,name=removed,proto3" json:"removed,omitempty"`
@@ -3802,7 +3812,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\bModified\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"\xad\x06\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\xde\x06\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1e\n" +
 	"\n" +
@@ -3822,7 +3832,8 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\tended_cas\x18\r \x03(\v2\x11.hanse.v1.EndedCAR\bendedCas\x129\n" +
 	"\vauthorities\x18\x0e \x03(\v2\x17.hanse.v1.NodeAuthorityR\vauthorities\x12G\n" +
 	"\x11authorities_since\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\x10authoritiesSince\x12!\n" +
-	"\fformer_roots\x18\x10 \x03(\fR\vformerRoots\x125\n" +
+	"\fformer_roots\x18\x10 \x03(\fR\vformerRoots\x12/\n" +
+	"\x13retired_authorities\x18\x11 \x03(\fR\x12retiredAuthorities\x125\n" +
 	"\vgossip_ring\x18\x14 \x01(\v2\x14.hanse.v1.GossipRingR\n" +
 	"gossipRing\x12A\n" +
 	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\"w\n" +
