@@ -13,31 +13,14 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/deploy/local"
-	"github.com/hanse-mesh/hanse/deploy/sample"
-	"github.com/hanse-mesh/hanse/e2e/load"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
-// quiet is the time of calls before the loss.
-const quiet = 5 * time.Second
-
-// lostMajority is a federation of three nodes under calls, of which two die with their disks.
-type lostMajority struct {
-	*local.Small
-	t     *testing.T
-	ctx   context.Context
-	begin time.Time
-}
-
 // TestNoCallFailsWhileTheFederationIsRecovered carries out what the manual says for the loss of the majority, and prints how long each step takes.
 func TestNoCallFailsWhileTheFederationIsRecovered(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if envoy == "" {
-		t.Skip("no Envoy: set HANSE_ENVOY")
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	defer cancel()
-	l := raiseForLoss(t, ctx, envoy)
+	l := raiseUnderCalls(t, ctx, newLocal(t))
 	var left *local.Node
 	for _, name := range []string{"n2", "n3"} {
 		left = l.join(name, l.Run)
@@ -47,19 +30,7 @@ func TestNoCallFailsWhileTheFederationIsRecovered(t *testing.T) {
 	}
 	l.read(left, &before, "get", "clusters")
 
-	var calls load.Record
-	calling, stop := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		load.Run(calling, load.Config{
-			Rate: 200, Timeout: 10 * time.Second, Kept: 20, PostEvery: 5, Done: calls.Add,
-			Dial: func(keep bool) load.Client { return sample.NewHTTPClient(l.Web.Upstreams[local.Cart], keep) },
-		})
-	}()
-	sleep(ctx, quiet)
-
-	l.begin = time.Now()
+	judge := l.call()
 	for _, name := range []string{l.Node.Name, "n2"} {
 		l.Processes.Kill(name)
 		l.must(os.RemoveAll(l.Data(name)))
@@ -86,9 +57,7 @@ func TestNoCallFailsWhileTheFederationIsRecovered(t *testing.T) {
 		l.join(name, l.at(left))
 		l.step(name + " has joined, and votes")
 	}
-	sleep(ctx, 3*time.Second)
-	stop()
-	<-ended
+	judge()
 
 	var after struct {
 		Items []struct{ Name, Incarnation any }
@@ -97,56 +66,9 @@ func TestNoCallFailsWhileTheFederationIsRecovered(t *testing.T) {
 	if fmt.Sprint(before) != fmt.Sprint(after) || len(after.Items) != 2 {
 		t.Errorf("the clusters were %v, and are %v", before, after)
 	}
-	l.judge(&calls)
 }
 
-// judge fails the test if a call has failed since the loss. On a machine that cannot serve the calls without any loss either, that says nothing.
-func (l *lostMajority) judge(calls *load.Record) {
-	l.t.Helper()
-	before, all := calls.Between(l.begin.Add(-quiet), quiet, nil), calls.Between(l.begin, 0, nil)
-	l.t.Logf("before the loss: %s", before)
-	l.t.Logf("since the loss: %s", all)
-	switch {
-	case all.Calls < 200*5:
-		l.t.Errorf("there were too few calls: %s", all)
-	case all.Failed > 0 && before.Failed+before.Slow > 0:
-		l.t.Skip("this machine is too busy to tell: calls were slow or failed before the loss, too")
-	case all.Failed > 0:
-		l.t.Error("calls have failed")
-	}
-}
-
-func raiseForLoss(t *testing.T, ctx context.Context, envoy string) *lostMajority {
-	t.Helper()
-	folder, err := local.NewFolder("hanse-loss-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = folder.Remove() })
-	f, err := local.New(local.Config{Name: "loss.test", Hanse: binary(t), Envoy: envoy, App: []string{binary(t), "demo", "app"}, Dir: folder.Path})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { f.Processes.KillLeft() })
-	s, err := local.RaiseSmall(ctx, f, func(step string) { t.Log(step) })
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &lostMajority{Small: s, t: t, ctx: ctx}
-}
-
-func (l *lostMajority) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-}
-
-func (l *lostMajority) step(what string) {
-	l.t.Logf("%5.1f s  %s", time.Since(l.begin).Seconds(), what)
-}
-
-func (l *lostMajority) run(args ...string) {
+func (l *underCalls) run(args ...string) {
 	l.t.Helper()
 	text, err := l.Run(l.ctx, args...)
 	l.must(err)
@@ -154,19 +76,19 @@ func (l *lostMajority) run(args ...string) {
 }
 
 // at returns a way to run commands on a node's own socket: the address in the first operator's token is that of a node that is gone.
-func (l *lostMajority) at(n *local.Node) func(context.Context, ...string) (string, error) {
+func (l *underCalls) at(n *local.Node) func(context.Context, ...string) (string, error) {
 	return func(ctx context.Context, args ...string) (string, error) {
 		return l.Run(ctx, append([]string{"--socket", filepath.Join(l.Data(n.Name), "admin.sock")}, args...)...)
 	}
 }
 
-func (l *lostMajority) read(n *local.Node, into any, args ...string) {
+func (l *underCalls) read(n *local.Node, into any, args ...string) {
 	l.t.Helper()
 	l.must(l.Read(l.ctx, into, append([]string{"--socket", filepath.Join(l.Data(n.Name), "admin.sock")}, args...)...))
 }
 
 // join has a new node join, and waits until it votes.
-func (l *lostMajority) join(name string, run func(context.Context, ...string) (string, error)) *local.Node {
+func (l *underCalls) join(name string, run func(context.Context, ...string) (string, error)) *local.Node {
 	l.t.Helper()
 	token, err := run(l.ctx, "token", "create", "node")
 	l.must(err)

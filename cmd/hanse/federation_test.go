@@ -66,7 +66,7 @@ func newFederation(t *testing.T) *federation {
 	f.fill(operator)
 	eu := sitetest.NewPeer(t, "eu", 1)
 	f.site, err = proxies.New(proxies.Config{
-		Dir: t.TempDir(), TrustDomain: eu.TrustDomain, Cluster: eu.Name, Federation: "acme", Signer: ca.WorkloadSigner{Authority: eu.Authority, Clock: f.clock}, Peer: identity.WorkloadPeer,
+		Dir: t.TempDir(), TrustDomain: eu.TrustDomain, Cluster: eu.Name, Federation: "acme", Signer: &ca.WorkloadSigner{Authority: eu.Authority, Clock: f.clock}, Peer: identity.WorkloadPeer,
 		Clock: f.clock, Declarable: []string{"shop"}, Region: "eu",
 	})
 	if err != nil {

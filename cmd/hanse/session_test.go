@@ -59,7 +59,7 @@ func agentFolder(t *testing.T) string {
 		}
 	}
 	sites, err := proxies.New(proxies.Config{
-		Dir: t.TempDir(), TrustDomain: own.TrustDomain, Cluster: own.Name, Federation: "acme", Signer: ca.WorkloadSigner{Authority: own.Authority, Clock: site.Clock}, Peer: identity.WorkloadPeer,
+		Dir: t.TempDir(), TrustDomain: own.TrustDomain, Cluster: own.Name, Federation: "acme", Signer: &ca.WorkloadSigner{Authority: own.Authority, Clock: site.Clock}, Peer: identity.WorkloadPeer,
 		Clock: site.Clock, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

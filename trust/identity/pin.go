@@ -19,6 +19,8 @@ type PinOption func(*pinned)
 type pinned struct {
 	clock Clock
 	match func(spiffeid.ID) error
+	// renewed lets other certificates for the pinned root's key count, too.
+	renewed bool
 }
 
 // PinClock sets the clock by which certificates are judged; the default is the machine's.
@@ -26,6 +28,9 @@ func PinClock(c Clock) PinOption { return func(p *pinned) { p.clock = c } }
 
 // PinMatch sets the identities to accept; the default is the control plane's.
 func PinMatch(match func(spiffeid.ID) error) PinOption { return func(p *pinned) { p.match = match } }
+
+// PinRenewed accepts a renewed certificate of the pinned root, one for the same key, in its place: a proxy keeps its token for longer than the first one lasts.
+func PinRenewed() PinOption { return func(p *pinned) { p.renewed = true } }
 
 // PinnedClientTLS returns the configuration of a client that has no identity yet and knows its peers by the SHA-256 of their root certificate (DER):
 // the presented chain must lead to that root, which need not be its end: a root that was replaced follows its successor. Only the control plane is
@@ -48,8 +53,10 @@ func PinnedClientTLS(pin []byte, options ...PinOption) *tls.Config {
 			return fmt.Errorf("the server's root certificate has SHA-256 %x, but the token pins %x: this is not the one that issued the token",
 				sha256.Sum256(certs[len(certs)-1].Raw), pin)
 		}
-		root := certs[at]
-		t, err := newTrust([][]byte{root.Raw})
+		if key := certs[at].RawSubjectPublicKeyInfo; p.renewed {
+			at = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubjectPublicKeyInfo, key) })
+		}
+		t, err := newTrust([][]byte{certs[at].Raw})
 		if err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ type Admin struct {
 // admin returns this agent's admin API.
 func (a *agentParts) admin() Admin {
 	return Admin{
-		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, Authority: a.authority, Address: a.siteAddress,
+		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, Authority: a.siteCA.Authority, Address: a.siteAddress,
 		Explain: a.explain,
 	}
 }

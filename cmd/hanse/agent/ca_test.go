@@ -1,11 +1,15 @@
 package agent
 
 import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +18,10 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/recorded"
+	"github.com/hanse-mesh/hanse/trust/bundle"
+	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/token"
 )
 
 func TestALostSiteCAIsNotReplaced(t *testing.T) {
@@ -44,5 +52,34 @@ func TestALostSiteCAIsNotReplaced(t *testing.T) {
 	}
 	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal("a new CA was made")
+	}
+}
+
+// A site that the first release has made lives for twenty years. Each day its agent is believed by the holder of a token of the first day, and by another site
+// that hears of its bundle once a year.
+func TestTheSitesCAIsRenewed(t *testing.T) {
+	r := recorded.All(t)[0]
+	a, now := assembleRecorded(t, r), clock.NewFake(r.At)
+	a.clock, a.siteCA.Clock = now, now
+	withToken := identity.PinnedClientTLS(token.PinOf(a.siteCA.Authority.Root()), identity.PinClock(now), identity.PinRenewed())
+	heard, _ := a.core.OwnBundle()
+	content, err := bundle.Parse(heard)
+	other := identity.RootedClientTLS(func() ([][]byte, error) { return content.Roots, nil }, identity.PinClock(now))
+	for day := 1; day <= 20*365 && err == nil; day++ {
+		now.Advance(24 * time.Hour)
+		if next, _ := a.core.OwnBundle(); day%365 == 0 && !bytes.Equal(next.Statement, heard.Statement) {
+			content, err = bundle.Accept(&heard, next)
+			heard = next
+		}
+		if a.siteIdentity.Due(now.Now(), siteIdentityTTL*2/3) {
+			err = errors.Join(err, a.certifySite())
+		}
+		own, _ := a.siteIdentity.Get()
+		certs, unread := x509.ParseCertificates(slices.Concat(own.Chain...))
+		shown := tls.ConnectionState{PeerCertificates: certs}
+		err = errors.Join(err, unread, withToken.VerifyConnection(shown), other.VerifyConnection(shown))
+	}
+	if err != nil {
+		t.Errorf("%s: %v", now.Now(), err)
 	}
 }

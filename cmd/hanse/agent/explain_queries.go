@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -99,10 +98,8 @@ func (a *agentParts) agentClock() model.AgentClock {
 		Now: a.clock.Now().UTC(), Version: process.Version, Instance: a.instance, Index: a.core.StateIndex(),
 		Certificates: []model.CertificateExpiry{
 			{Of: "agent", ExpiresAt: a.identity.Expiry().UTC()}, {Of: "site", ExpiresAt: a.siteIdentity.Expiry().UTC()},
+			{Of: "ca", ExpiresAt: a.siteCA.Present().NotAfter().UTC()},
 		},
-	}
-	if root, err := x509.ParseCertificate(a.authority.Root()); err == nil {
-		out.Certificates = append(out.Certificates, model.CertificateExpiry{Of: "ca", ExpiresAt: root.NotAfter.UTC()})
 	}
 	for _, r := range a.site.Reports() {
 		if !r.CertificateExpiry.IsZero() {

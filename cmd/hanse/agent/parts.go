@@ -26,7 +26,6 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/oidc"
@@ -42,13 +41,13 @@ type agentParts struct {
 	logger   *slog.Logger
 	registry *process.Registry
 
-	// member, identity and key are the agent's membership, certificate and key in the federation.
+	// member and identity are the agent's membership and certificate in the federation.
 	member   model.Membership
 	identity *identity.Source
 	// instance is a random id of this process, as others may run as the same cluster's agent.
 	instance string
-	// authority is the site's CA, siteIdentity the agent's certificate from it.
-	authority    *ca.Authority
+	// siteCA is the site's CA, siteIdentity the agent's certificate from it.
+	siteCA       *ca.WorkloadSigner
 	siteIdentity *identity.Source
 	siteAddress  string
 
@@ -91,17 +90,16 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	if err := a.core.Load(); err != nil {
 		return err
 	}
-	own, err := a.ownBundle()
-	if err != nil {
+	if err := a.assembleUplink(); err != nil {
+		return err
+	}
+	if err := a.certifySite(); err != nil {
 		return err
 	}
 	a.witness = witness.New(witness.Config{
 		Servers: a.witnesses, Member: a.core.IsMember, Shown: a.shownBy, Introduce: a.core.Introduce, Clock: a.clock, Logger: a.logger,
 	})
 	a.assembleServing(ctx)
-	if err := a.assembleUplink(own); err != nil {
-		return err
-	}
 	a.prober = probe.New(probe.Config{Dial: dialGateway, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
 	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Authorities: a.followAuthorities, Member: a.followMember})
 	a.measure()
@@ -111,21 +109,8 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	return nil
 }
 
-// ownBundle returns the site's own signed bundle, which it makes at the first start.
-func (a *agentParts) ownBundle() (model.SignedBundle, error) {
-	if held, ok := a.core.OwnBundle(); ok {
-		return held, nil
-	}
-	own := model.Bundle{TrustDomain: a.member.TrustDomain, Sequence: 1, Roots: [][]byte{a.authority.Root()}}
-	signed, err := bundle.Sign(own, a.authority.Signer())
-	if err != nil {
-		return model.SignedBundle{}, err
-	}
-	return signed, a.core.Introduce(signed, false, false)
-}
-
 // assembleUplink makes the session with the federation.
-func (a *agentParts) assembleUplink(own model.SignedBundle) error {
+func (a *agentParts) assembleUplink() error {
 	var random [16]byte
 	if _, err := rand.Read(random[:]); err != nil {
 		return err
@@ -138,7 +123,6 @@ func (a *agentParts) assembleUplink(own model.SignedBundle) error {
 		Epochs: epochFileStore{filepath.Join(a.opts.dataDir, site.EpochFile)}, Handler: a.core, Answer: a.answer, Clock: a.clock, Logger: a.logger,
 		Refused: func() { run.Signal(a.refused) },
 	})
-	a.uplink.SetBundle(own)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -14,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
@@ -22,17 +24,16 @@ import (
 // siteIdentityTTL is the life of the agent's certificate from the site's CA. It is renewed at each start, and from a third of its life on.
 const siteIdentityTTL = 30 * 24 * time.Hour
 
-// openSite loads or makes the site's CA, the agent's certificate from it, and the registry.
+// openSite loads or makes the site's CA, and the registry.
 func (a *agentParts) openSite(ctx context.Context) error {
-	var err error
-	a.authority, err = ca.Load(a.opts.dataDir, site.SiteCAName)
+	first, err := ca.Load(a.opts.dataDir, site.SiteCAName)
 	if errors.Is(err, fs.ErrNotExist) {
 		// Bundles are written after the CA, so where they are, there was one. Nobody would accept the certificates of a new one.
 		if _, stat := os.Stat(filepath.Join(a.opts.dataDir, site.BundlesFile)); stat == nil {
 			return fmt.Errorf("the site's CA is gone from --data-dir, although the site had one: restore it from a backup, "+
 				"or remove %s too and enrol every workload anew under a new CA", site.BundlesFile)
 		}
-		if a.authority, err = a.newAuthority(); err != nil {
+		if first, err = a.newAuthority(); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -41,10 +42,7 @@ func (a *agentParts) openSite(ctx context.Context) error {
 	if err := a.storeKeys(ctx); err != nil {
 		return err
 	}
-	a.siteIdentity = identity.NewSource(a.clock)
-	if err := a.certifySelf(); err != nil {
-		return err
-	}
+	a.siteCA, a.siteIdentity = &ca.WorkloadSigner{Authority: first, Clock: a.clock}, identity.NewSource(a.clock)
 	if a.siteAddress, err = a.opts.site.Dialled(); err != nil {
 		return err
 	}
@@ -55,7 +53,7 @@ func (a *agentParts) openSite(ctx context.Context) error {
 	})
 	a.site, err = proxies.New(proxies.Config{
 		Dir: filepath.Join(a.opts.dataDir, site.SiteFolder), TrustDomain: a.member.TrustDomain, Cluster: a.member.Cluster,
-		Federation: a.member.Federation, Signer: ca.WorkloadSigner{Authority: a.authority, Clock: a.clock}, Peer: identity.WorkloadPeer, Pods: a.pods(),
+		Federation: a.member.Federation, Signer: a.siteCA, Peer: identity.WorkloadPeer, Pods: a.pods(),
 		Clock: a.clock, Logger: a.logger, SVIDTTL: a.opts.svidTTL, WithdrawTTL: a.opts.withdrawTTL, Declarable: a.opts.declarable, Region: a.opts.region,
 		Calls: a.calls.Add, Accepted: a.accepted, Outliers: func() []policy.TrafficPolicy { return a.core.Outliers() },
 	})
@@ -78,7 +76,7 @@ func (a *agentParts) certifySelf() error {
 	if err != nil {
 		return err
 	}
-	chain, err := a.authority.Issue(ca.LeafRequest{
+	chain, err := a.siteCA.Present().Issue(ca.LeafRequest{
 		PublicKey:  key.Public(),
 		SPIFFEID:   model.WorkloadID(a.member.TrustDomain, model.SystemNamespace, model.AgentServiceAccount),
 		CommonName: "agent", TTL: siteIdentityTTL, Now: a.clock.Now(),
@@ -86,21 +84,58 @@ func (a *agentParts) certifySelf() error {
 	if err != nil {
 		return err
 	}
-	return rpc.SetCredentials(a.siteIdentity, key, chain)
+	return rpc.SetCredentials(a.siteIdentity, key, slices.Concat(chain[:1], a.siteCA.Roots()))
 }
 
-// renewSite renews the agent's certificate from the site's CA: an agent that runs for long would otherwise lose its proxies.
+// ownBundle returns the site's own signed bundle. It makes one at the first start, and the next one when the CA's certificate is renewed: the bundle is the only
+// place that keeps that certificate.
+func (a *agentParts) ownBundle() (model.SignedBundle, error) {
+	own := model.Bundle{TrustDomain: a.member.TrustDomain, Sequence: 1, Roots: [][]byte{a.siteCA.Authority.Root()}}
+	signed, held := a.core.OwnBundle()
+	if held {
+		var err error
+		if own, err = bundle.Parse(signed); err != nil {
+			return signed, err
+		}
+	}
+	renewed, err := a.siteCA.Renew(own.Roots[0])
+	if err != nil || held && !renewed {
+		return signed, err
+	}
+	present := a.siteCA.Present()
+	if renewed {
+		// By a counter, an agent that was restored from a copy would give two bundles one number.
+		own.Sequence, own.Roots = uint64(present.NotAfter().Unix()), [][]byte{present.Root()}
+		a.logger.Info("the certificate of the site's CA is renewed", "until", present.NotAfter())
+	}
+	if signed, err = bundle.Sign(own, present.Signer()); err != nil {
+		return signed, err
+	}
+	return signed, a.core.Introduce(signed, false, false)
+}
+
+// certifySite publishes the site's bundle and issues the agent's certificate in the site.
+func (a *agentParts) certifySite() error {
+	own, err := a.ownBundle()
+	if err != nil {
+		return err
+	}
+	a.uplink.SetBundle(own)
+	return a.certifySelf()
+}
+
+// renewSite renews the agent's certificate from the site's CA, and that of the CA when it is due. It looks often, because a clock may be set at any time.
 func (a *agentParts) renewSite(ctx context.Context) error {
 	for {
-		if left := a.siteIdentity.Expiry().Sub(a.clock.Now()); left < siteIdentityTTL*2/3 {
-			if err := a.certifySelf(); err != nil {
-				a.logger.Error("could not renew the agent's certificate towards its site", "error", err, "left", left.Round(time.Second))
+		if a.siteIdentity.Due(a.clock.Now(), siteIdentityTTL*2/3) {
+			if err := a.certifySite(); err != nil {
+				a.logger.Error("could not renew the agent's certificate towards its site", "error", err, "expires", a.siteIdentity.Expiry())
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-a.clock.After(time.Hour):
+		case <-a.clock.After(time.Minute):
 		}
 	}
 }

@@ -182,7 +182,7 @@ func serveSite(t *testing.T, authority *ca.Authority, pods proxies.Pods) (*proxi
 	t.Helper()
 	own := sitetest.CredentialsOf(t, authority, model.WorkloadID("eu.acme", model.SystemNamespace, model.AgentServiceAccount))
 	site, err := proxies.New(proxies.Config{
-		Dir: t.TempDir(), TrustDomain: "eu.acme", Cluster: "eu", Federation: "acme", Signer: ca.WorkloadSigner{Authority: authority, Clock: clock.Real{}}, Peer: identity.WorkloadPeer, Pods: pods,
+		Dir: t.TempDir(), TrustDomain: "eu.acme", Cluster: "eu", Federation: "acme", Signer: &ca.WorkloadSigner{Authority: authority, Clock: clock.Real{}}, Peer: identity.WorkloadPeer, Pods: pods,
 	})
 	if err != nil {
 		t.Fatal(err)

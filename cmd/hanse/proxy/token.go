@@ -41,7 +41,7 @@ func (p *proxyParts) proveByToken(ctx context.Context, cfg *enroll.Config) error
 	cfg.TokenID, cfg.TokenSecret, cfg.NewToken = t.ID, t.Secret, t.fresh
 	cfg.Store = siteStore{svidStore{p.opts.dataDir}, t.Pin}
 	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
-		return rpc.Dial(p.agent, identity.PinnedClientTLS(t.Pin))
+		return rpc.Dial(p.agent, identity.PinnedClientTLS(t.Pin, identity.PinRenewed()))
 	}
 	if !t.fresh {
 		return p.keepToken(t)
