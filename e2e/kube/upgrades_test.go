@@ -23,11 +23,13 @@ const newImage = lab.HanseImage + "-again"
 // parts are the Deployments of Hanse in a cluster.
 var parts = []string{"hanse-agent", "hanse-gateway", "hanse-egress", "hanse-dns"}
 
-// upgrades replace all of Hanse in a cluster at once. They are given how many there were before, as each must change something.
-var upgrades = []struct {
+// way replaces all of Hanse in a cluster at once. It is told how often it has done so before, as each time must change something.
+type way struct {
 	name string
 	do   func(ctx context.Context, m *member, before int) error
-}{
+}
+
+var upgrades = []way{
 	{"hanse cluster join with a changed value", func(ctx context.Context, m *member, before int) error {
 		values := filepath.Join(world.dir, "upgrade.yaml")
 		if err := os.WriteFile(values, fmt.Appendf(nil, "logLevel: %s\n", []string{"warn", "info"}[before%2]), 0o644); err != nil {
@@ -67,9 +69,17 @@ func TestUpgrades(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	publish(t, "upgrades.txt", s.upgradeEach(t, rounds, upgrades))
+	if err := world.lab.Federation.Join(ctx, s.first.Cluster, lab.HanseImage); err != nil {
+		t.Error(err)
+	}
+}
+
+// upgradeEach tries each way in a test of its own, and returns a table of what became of calls.
+func (s *stage) upgradeEach(t *testing.T, rounds int, ways []way) string {
 	table := fmt.Sprintf("%d calls/s each, half on new connections, none made twice, %v for each, while all of Hanse in %s is replaced %d times\n",
 		upgradeRate, callTimeout, s.first.Name, rounds)
-	for _, u := range upgrades {
+	for _, u := range ways {
 		t.Run(u.name, func(t *testing.T) {
 			rows, err := s.upgrade(u.do, rounds)
 			for _, row := range rows {
@@ -81,10 +91,7 @@ func TestUpgrades(t *testing.T) {
 			}
 		})
 	}
-	publish(t, "upgrades.txt", table+"\nfailed and slow calls:\n"+strings.Join(s.evidence, "\n")+"\n")
-	if err := world.lab.Federation.Join(ctx, s.first.Cluster, lab.HanseImage); err != nil {
-		t.Error(err)
-	}
+	return table + "\nfailed and slow calls:\n" + strings.Join(s.evidence, "\n") + "\n"
 }
 
 // upgradeRate is how many calls each caller makes per second.

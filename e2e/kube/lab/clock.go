@@ -27,7 +27,7 @@ func (c *Cluster) SetClock(ctx context.Context, b *binaries.Set, off time.Durati
 
 // ImportWrongClock gives the cluster an image of Hanse whose programs, Envoy included, have a clock that is off, and returns its name.
 func (c *Cluster) ImportWrongClock(ctx context.Context, b *binaries.Set, hanse, envoy string, off time.Duration) (string, error) {
-	setting, archive := c.file("wrongclock"), c.file("wrongclock.tar")
+	setting := c.file("wrongclock")
 	if err := os.WriteFile(setting, []byte(off.String()), 0o644); err != nil {
 		return "", err
 	}
@@ -36,9 +36,5 @@ func (c *Cluster) ImportWrongClock(ctx context.Context, b *binaries.Set, hanse, 
 		return "", err
 	}
 	i = images.WithClock(i, b.WrongClock, setting)
-	defer func() { _ = os.Remove(archive) }()
-	if err := i.Write(archive); err != nil {
-		return "", err
-	}
-	return i.Name, c.importImages(ctx, []string{archive})
+	return i.Name, c.Import(ctx, i)
 }

@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/restmapper"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
 )
 
@@ -157,6 +158,16 @@ func (c *Cluster) importImages(ctx context.Context, images []string) error {
 		})
 	}
 	return all.Wait()
+}
+
+// Import gives the cluster a further image.
+func (c *Cluster) Import(ctx context.Context, i image.Image) error {
+	archive := c.file("further-image.tar")
+	defer func() { _ = os.Remove(archive) }()
+	if err := i.Write(archive); err != nil {
+		return err
+	}
+	return c.importImages(ctx, []string{archive})
 }
 
 // TagImage gives an image of the cluster another name.

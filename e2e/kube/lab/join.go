@@ -45,11 +45,16 @@ func (l *Lab) Join(ctx context.Context, log io.Writer) error {
 
 // Join runs `hanse cluster join` with an image that the cluster has, and with more flags; what it says is kept beside the cluster's logs.
 func (f *Federation) Join(ctx context.Context, c *Cluster, image string, flags ...string) error {
+	return f.JoinBy(ctx, f.hanse, c, image, flags...)
+}
+
+// JoinBy is Join by another hanse binary, which applies its own chart.
+func (f *Federation) JoinBy(ctx context.Context, hanse string, c *Cluster, image string, flags ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Minute)
 	defer cancel()
 	flags = append([]string{"cluster", "join", "--kubeconfig", c.KubeconfigFile(), "--name", c.Name, "--region", c.Region,
 		"--image", image, "--proxy-image", image, "--wait", "3m"}, flags...)
-	cmd := exec.CommandContext(ctx, f.hanse, flags...)
+	cmd := exec.CommandContext(ctx, hanse, flags...)
 	cmd.Env = f.Environment()
 	out, err := cmd.CombinedOutput()
 	if write := os.WriteFile(c.file("log/join.log"), out, 0o644); err == nil {

@@ -1,0 +1,89 @@
+//go:build e2ekube
+
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/deploy/image"
+	"github.com/hanse-mesh/hanse/e2e/kube/lab"
+)
+
+// releasedImage has the newest release.
+const releasedImage = lab.HanseImage + "-released"
+
+// A cluster that the newest release has joined gets this build's chart and image, goes back, and is upgraded again, under calls. It stays the same member.
+func TestFromTheReleaseAndBack(t *testing.T) {
+	if world.lab == nil {
+		t.Skip("the clusters are not of this suite's making")
+	}
+	ctx, cancel := context.WithTimeout(world.ctx, 20*time.Minute)
+	defer cancel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	m, federation, released := world.members[0], world.lab.Federation, filepath.Join(t.TempDir(), "hanse")
+	forward := func(ctx context.Context, m *member, _ int) error {
+		return federation.Join(ctx, m.Cluster, lab.HanseImage)
+	}
+	back := func(ctx context.Context, m *member, _ int) error {
+		return federation.JoinBy(ctx, released, m.Cluster, releasedImage)
+	}
+	must(importRelease(ctx, m, released))
+	must(leave(ctx, m))
+	must(back(ctx, m, 0))
+	s, err := newStage(ctx, world.members[:2])
+	defer s.close()
+	must(err)
+	must(s.each(func(m *member) error { return s.crew(m, "crew-of-"+m.Name) }))
+	joined, err := incarnation(ctx, m)
+	must(err)
+
+	table := s.upgradeEach(t, 1, []way{{"from the release", forward}, {"back to the release", back}, {"from the release again", forward}})
+	publish(t, "release.txt", table)
+	if now, err := incarnation(ctx, m); err != nil || now != joined {
+		t.Errorf("the cluster was member %d, and is %d: %v", joined, now, err)
+	}
+}
+
+// importRelease builds the newest release into a file, and gives a cluster its image.
+func importRelease(ctx context.Context, m *member, binary string) error {
+	tree, err := exec.CommandContext(ctx, "../../deploy/scripts/released.sh").Output()
+	if err != nil {
+		return fmt.Errorf("deploy/scripts/released.sh: %w", err)
+	}
+	build := exec.CommandContext(ctx, "go", "build", "-C", strings.TrimSpace(string(tree)), "-buildvcs=false", "-o", binary, "./cmd/hanse")
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the release: %w\n%s", err, out)
+	}
+	i, err := image.Hanse(releasedImage, binary, os.Getenv("HANSE_ENVOY"))
+	if err != nil {
+		return err
+	}
+	return m.Import(ctx, i)
+}
+
+// incarnation returns the number that tells a cluster's memberships apart.
+func incarnation(ctx context.Context, m *member) (uint64, error) {
+	var c model.Cluster
+	text, err := world.lab.Federation.CLI(ctx, "get", "cluster", m.Name, "-o", "json")
+	if err == nil {
+		err = json.Unmarshal(text, &c)
+	}
+	if err == nil && c.Incarnation == 0 {
+		err = fmt.Errorf("no incarnation in %s", text)
+	}
+	return c.Incarnation, err
+}
