@@ -131,6 +131,8 @@ func (a *agentParts) renewSite(ctx context.Context) error {
 			if err := a.certifySite(); err != nil {
 				a.logger.Error("could not renew the agent's certificate towards its site", "error", err, "expires", a.siteIdentity.Expiry())
 			}
+			// The site's status tells when its certificates end.
+			a.core.Touch()
 		}
 		select {
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -137,8 +138,9 @@ func writeOnce(path string, text []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if closed := f.Close(); err == nil {
-		err = closed
+	if err = errors.Join(err, f.Close()); err != nil {
+		// Half a file could be taken for the key.
+		return errors.Join(err, os.Remove(path))
 	}
-	return err
+	return nil
 }

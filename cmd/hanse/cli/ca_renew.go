@@ -123,7 +123,7 @@ func (r renewal) saveRoot(next *ca.Authority, roots [][]byte) error {
 	if err := writeOnce(r.newRootFile, text); errors.Is(err, os.ErrExist) {
 		return process.UsageError("--new-root-key-file %s exists: choose another path", r.newRootFile)
 	} else if err != nil {
-		return err
+		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	return nil
 }

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
 func TestTheEndOfTheRootIsATroubleAYearAhead(t *testing.T) {
@@ -22,5 +26,25 @@ func TestTheEndOfTheRootIsATroubleAYearAhead(t *testing.T) {
 		if got, _, _ := strings.Cut(text, " days"); got != want || text != "" && !strings.Contains(text, "--new-root-key-file") {
 			t.Errorf("%d days ahead: %q", left, text)
 		}
+	}
+}
+
+// A connection with a certificate that was revoked or has ended would be answered with 401 for as long as it is in use.
+func TestRequestsAreForwardedWithThePresentCertificate(t *testing.T) {
+	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, other := &forwarder{identity: identity.NewSource(clock.Real{}), federation: "acme"}, model.Node{Name: "n2"}
+	var before *http.Transport
+	for range 2 {
+		if _, err := dialerBy(root, "acme", "n1", f.identity); err != nil {
+			t.Fatal(err)
+		}
+		now := f.to(other)
+		if now == before || f.to(other) != now {
+			t.Error("connections outlive their certificate, or are not kept while it stays")
+		}
+		before = now
 	}
 }

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"bytes"
 	"log/slog"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,18 +31,22 @@ type forwarder struct {
 type forwardTo struct {
 	node      model.Node
 	transport *http.Transport
+	// shown is the chain that this node shows on the transport's connections.
+	shown [][]byte
 }
 
 // forwardIdle is shorter than the time after which a node closes idle connections: a request is never sent into one that closes.
 const forwardIdle = 30 * time.Second
 
-// to returns the transport for a node. If the node's entry has changed, such as its address, the old connections are closed.
+// to returns the transport for a node. If the node's entry has changed, such as its address, the old connections are closed. So they are when
+// this node has another certificate: the other one judges that of a connection at each request.
 func (f *forwarder) to(node model.Node) *http.Transport {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	own, _ := f.identity.Get()
 	held, ok := f.known[node.Name]
 	switch {
-	case ok && held.node == node:
+	case ok && held.node == node && slices.EqualFunc(held.shown, own.Chain, bytes.Equal):
 		return held.transport
 	case ok:
 		held.transport.CloseIdleConnections()
@@ -52,7 +58,7 @@ func (f *forwarder) to(node model.Node) *http.Transport {
 	transport := &http.Transport{
 		TLSClientConfig: config, ResponseHeaderTimeout: rpc.CallTimeout, IdleConnTimeout: forwardIdle, MaxIdleConnsPerHost: 64,
 	}
-	f.known[node.Name] = forwardTo{node, transport}
+	f.known[node.Name] = forwardTo{node, transport, own.Chain}
 	return transport
 }
 

@@ -268,6 +268,10 @@ func plant(dir string, own model.Node, v *state.View) error {
 // emptyFolder refuses a folder that holds anything: the data of a node or an agent, or what an interrupted restore has left.
 func emptyFolder(dir string) error {
 	held, err := contentOf(dir)
+	if slices.Contains(held, node.NodeFile) {
+		return fmt.Errorf("--data-dir %s is not empty: it belongs to a node. If that has lost the others, 'hanse server recover' loses less than a backup does; a federation "+
+			"that works needs no --root-key-file. Otherwise choose an empty folder", dir)
+	}
 	if err == nil && len(held) > 0 {
 		err = fmt.Errorf("--data-dir %s is not empty (%s): choose an empty folder, or empty it if an earlier restore was interrupted; a federation that works needs no "+
 			"--root-key-file, restore into it without", dir, model.Few(held, 3))
