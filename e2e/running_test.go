@@ -402,12 +402,12 @@ func (o *operator) voters(want ...string) error {
 	return err
 }
 
-// misses waits until the federation takes a node for dead.
+// misses waits until the leader takes a node for dead: other nodes may do so sooner.
 func (o *operator) misses(name string) {
 	o.t.Helper()
 	o.f.eventually(o.ctx, 30*time.Second, name+" is missed", func() error {
 		var got rest.NodeView
-		_, err := o.f.nodes[0].api.get(o.ctx, "/v1/nodes/"+name, &got)
+		_, err := o.f.nodes[0].api.get(o.ctx, "/v1/nodes/"+name+"?consistent=true", &got)
 		if err == nil && got.Alive {
 			err = errors.New("it is alive")
 		}
