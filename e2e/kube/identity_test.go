@@ -118,6 +118,15 @@ func TestIdentities(t *testing.T) {
 	}
 	join("--egress-namespace", s.namespace)
 	s.sail(t, voyage{"without a proxy, in a namespace with an egress", "request", plain, "crew", s.namespace + "/sa/egress"})
+	for _, then := range []struct {
+		agents     int
+		name, peer string
+	}{{0, "the same while no agent confirms the pod's address", systemNamespace}, {2, "the same when the agents are back", s.namespace}} {
+		if err := scaleAgents(ctx, then.agents); err != nil {
+			t.Error(err)
+		}
+		s.sail(t, voyage{then.name, "request", plain, "crew", then.peer + "/sa/egress"})
+	}
 	join()
 	s.sail(t, voyage{"without a proxy, in a namespace that had one", "request", plain, "crew", "hanse-system/sa/egress"})
 }
@@ -129,7 +138,7 @@ type voyage struct{ name, pod, url, service, peer string }
 func (s *stage) sail(t *testing.T, v voyage) {
 	t.Helper()
 	want := sample.Answer{Service: v.service, Region: s.second.Name, Peer: "spiffe://" + s.first.TrustDomain() + "/ns/" + v.peer}
-	err := lab.Eventually(s.ctx, 30*time.Second, func(ctx context.Context) error {
+	err := lab.Eventually(s.ctx, time.Minute, func(ctx context.Context) error {
 		got, err := s.ask(ctx, v.pod, v.url)
 		if got.Instance = ""; err == nil && got != want {
 			err = fmt.Errorf("answer %+v, want %+v", got, want)

@@ -95,6 +95,41 @@ func (r *real) sees(when, chosen string, exports ...string) {
 	})
 }
 
+// locates has a node come as EKS makes it: with the cloud's name for its region, and without a podCIDR. A pod behind no Service is in the operator's region.
+func (r *real) locates() {
+	r.t.Helper()
+	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ip-10-0-1-7", Labels: map[string]string{
+		corev1.LabelTopologyRegion: "eu-central-1", corev1.LabelTopologyZone: "eu-central-1a",
+	}}}
+	mustDo[any](r.t)(r.Client.CoreV1().Nodes().Create(r.t.Context(), n, metav1.CreateOptions{}))
+	behind := sliceOf(model.ServiceKey{Namespace: "shop", Name: "located"}, "located", "10.0.1.8")
+	behind.Endpoints[0].NodeName, behind.Endpoints[0].Zone = &n.Name, nil
+	mustDo[any](r.t)(r.Client.DiscoveryV1().EndpointSlices("shop").Create(r.t.Context(), behind, metav1.CreateOptions{}))
+	for address, zone := range map[string]string{"10.0.1.8": "eu-central-1a", "10.0.1.9": ""} {
+		r.Await("a pod is located", func() error {
+			if got, known := r.Locality(address); !known || got.Region != "eu" || got.Zone != zone {
+				return fmt.Errorf("%s is in %+v", address, got)
+			}
+			return nil
+		})
+	}
+}
+
+// terminates has the pod of an exported service terminate, as Kubernetes tells it of a Service that publishes addresses which are not ready.
+func (r *real) terminates(name string) {
+	r.t.Helper()
+	ending := sliceOf(model.ServiceKey{Namespace: "shop", Name: name}, name, "10.1.0.9")
+	ending.Endpoints[0].Conditions = conditions(true, true, true)
+	mustDo[any](r.t)(r.Client.DiscoveryV1().EndpointSlices("shop").Update(r.t.Context(), ending, metav1.UpdateOptions{}))
+	r.Await("a terminating pod drains and keeps its name", func() error {
+		drains := r.Ending(model.Pod{Namespace: "shop", Name: ending.Endpoints[0].TargetRef.Name})
+		if f, _ := r.Facts(); !drains || !f.Exports[0].Export.Endpoints[0].Ready {
+			return fmt.Errorf("it drains: %t, and is exported as %+v", drains, f.Exports[0].Export.Endpoints)
+		}
+		return nil
+	})
+}
+
 // TestRealAPIServer has a source watch a cluster whose etcd is restored from a snapshot.
 func TestRealAPIServer(t *testing.T) {
 	r := newReal(t)
@@ -102,6 +137,8 @@ func TestRealAPIServer(t *testing.T) {
 	r.export("early")
 	r.choose("cart")
 	r.sees("a service is exported", "cart", "early")
+	r.locates()
+	r.terminates("early")
 	r.Save()
 	if err := r.multi.MulticlusterV1beta1().ServiceExports("shop").Delete(t.Context(), "early", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
