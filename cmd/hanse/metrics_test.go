@@ -26,6 +26,7 @@ var circumstantial = map[string]string{
 	"hanse_audit_export_lost_total":       "no node exports the audit log",
 	"hanse_backup_age_seconds":            "no node keeps backups",
 	"hanse_backup_bytes":                  "no node keeps backups",
+	"hanse_backup_failing":                "no node keeps backups",
 	"hanse_backup_failures_total":         "no node keeps backups",
 	"hanse_backup_interval_seconds":       "no node keeps backups",
 }
