@@ -12,14 +12,20 @@ type ExportSet struct {
 	// named are the rules by the namespaces that they name, open those that are about all.
 	named map[string][]ExportRule
 	open  []ExportRule
-	// scopes have one rule for all that have the same From and To: with the namespaces of all of them.
-	scopes []ExportRule
+	// scopes are listed under each name of their rules' To, Any too.
+	scopes map[string][]*scope
+}
+
+// scope is the union of the rules that have the same From and To.
+type scope struct {
+	from       []string
+	namespaces map[string]bool
 }
 
 // NewExportSet prepares rules.
 func NewExportSet(rules []ExportRule) ExportSet {
-	s := ExportSet{named: map[string][]ExportRule{}}
-	scopes := map[string]int{}
+	s := ExportSet{named: map[string][]ExportRule{}, scopes: map[string][]*scope{}}
+	scopes := map[string]*scope{}
 	for _, r := range rules {
 		if slices.Contains(r.Spec.Namespaces, Any) {
 			s.open = append(s.open, r)
@@ -28,22 +34,21 @@ func NewExportSet(rules []ExportRule) ExportSet {
 				s.named[namespace] = append(s.named[namespace], r)
 			}
 		}
-		scope := strings.Join(r.Spec.From, ",") + ">" + strings.Join(r.Spec.To, ",")
-		at, known := scopes[scope]
-		if !known {
-			at = len(s.scopes)
-			scopes[scope] = at
-			s.scopes = append(s.scopes, ExportRule{Spec: ExportRuleSpec{From: r.Spec.From, To: r.Spec.To}})
+		key := strings.Join(r.Spec.From, ",") + ">" + strings.Join(r.Spec.To, ",")
+		if scopes[key] == nil {
+			scopes[key] = &scope{from: r.Spec.From, namespaces: map[string]bool{}}
+			for _, importer := range r.Spec.To {
+				s.scopes[importer] = append(s.scopes[importer], scopes[key])
+			}
 		}
-		s.scopes[at].Spec.Namespaces = append(s.scopes[at].Spec.Namespaces, r.Spec.Namespaces...)
-	}
-	for i := range s.scopes {
-		s.scopes[i].Spec.Namespaces = distinct(s.scopes[i].Spec.Namespaces)
+		for _, namespace := range r.Spec.Namespaces {
+			scopes[key].namespaces[namespace] = true
+		}
 	}
 	return s
 }
 
-// distinct returns the names sorted, each once: Any comes first.
+// distinct returns the names sorted, each once.
 func distinct(names []string) []string {
 	out := slices.Clone(names)
 	slices.Sort(out)
@@ -62,7 +67,16 @@ func (s ExportSet) About(namespace string) []ExportRule {
 	return slices.Concat(named, s.open)
 }
 
-// Anything is ExportsAnything for the rules of the set.
+// Anything is ExportsAnything for the rules of the set. A node asks it for every pair of clusters when a rule changes, so its cost must not grow with the
+// number of namespaces, nor with the rules for other importers.
 func (s ExportSet) Anything(origin model.Cluster, importer model.ClusterName) bool {
-	return ExportsAnything(s.scopes, origin, importer)
+	opens := func(c *scope) bool { return c.opens(origin) }
+	return origin.Name != importer && (slices.ContainsFunc(s.scopes[Any], opens) || slices.ContainsFunc(s.scopes[string(importer)], opens))
+}
+
+// opens reports whether the scope has a namespace that the origin may export.
+func (c *scope) opens(origin model.Cluster) bool {
+	return len(c.namespaces) > 0 && matches(c.from, string(origin.Name)) && slices.ContainsFunc(origin.ExportNamespaces, func(allowed string) bool {
+		return allowed == Any || c.namespaces[Any] || c.namespaces[allowed]
+	})
 }
