@@ -40,7 +40,7 @@ func (w proxyDialer) dial(ctx context.Context, address string) (net.Conn, error)
 		return nil, fmt.Errorf("HTTPS_PROXY in the environment: %w", err)
 	}
 	if proxy == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return dialDirect(ctx, address)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -54,7 +54,7 @@ func (w proxyDialer) dial(ctx context.Context, address string) (net.Conn, error)
 		refused, proxied = a.err, nil
 	case <-time.After(w.headStart):
 	}
-	direct := begin(func() (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) })
+	direct := begin(func() (net.Conn, error) { return dialDirect(ctx, address) })
 	var unreached error
 	for refused == nil || unreached == nil {
 		select {
