@@ -28,6 +28,7 @@ const Manager = "hanse-join"
 const (
 	labelManagedBy = "app.kubernetes.io/managed-by"
 	labelName      = "app.kubernetes.io/name"
+	labelComponent = "app.kubernetes.io/component"
 	helmManager    = "Helm"
 	agentName      = "hanse-agent"
 	identitySecret = "hanse-agent-identity"

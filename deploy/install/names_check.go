@@ -104,7 +104,7 @@ func (i *Installer) checkingPod(ctx context.Context) (*corev1.Pod, error) {
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{
-			Name: checkPod, Namespace: helm.Namespace, Labels: map[string]string{labelManagedBy: Manager, labelName: helm.Release, "app.kubernetes.io/component": "names-check"},
+			Name: checkPod, Namespace: helm.Namespace, Labels: map[string]string{labelManagedBy: Manager, labelName: helm.Release, labelComponent: "names-check"},
 		},
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever, ActiveDeadlineSeconds: &seconds, AutomountServiceAccountToken: &no, EnableServiceLinks: &no,

@@ -83,7 +83,7 @@ func (i *Installer) progress(ctx context.Context, s Step) (progress, error) {
 		text += ", a former pod is still there"
 		return progress{text, text, false}, nil
 	}
-	why, stage, err := i.trouble(ctx, o.GetLabels()["app.kubernetes.io/component"])
+	why, stage, err := i.trouble(ctx, o.GetLabels()[labelComponent])
 	if why == "" {
 		return progress{text, text, false}, err
 	}
@@ -97,7 +97,7 @@ func number(o *unstructured.Unstructured, path ...string) int64 {
 
 // trouble is what keeps the pods of a component from being ready, in the cluster's words; stage is as in progress.
 func (i *Installer) trouble(ctx context.Context, component string) (why, stage string, err error) {
-	selector := labelName + "=" + helm.Release + ",app.kubernetes.io/component=" + component
+	selector := labelName + "=" + helm.Release + "," + labelComponent + "=" + component
 	pods, err := i.Cluster.CoreV1().Pods(helm.Namespace).List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 100})
 	if err != nil {
 		return "", "", fmt.Errorf("list pods: %w", err)

@@ -38,7 +38,7 @@ func (s *Site) Attach(stream hansev1.SiteService_AttachServer) error {
 		return err
 	}
 	a := newAttachment(who.id)
-	a.since = s.cfg.Clock.Now()
+	a.since, a.protocol = s.cfg.Clock.Now(), protocol
 	err = s.admit(who, a, r)
 	s.noteRefusal(who.id, err)
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *Site) handle(ctx context.Context, who peer, a *attachment, m *hansev1.A
 	case *hansev1.AttachRequest_Report:
 		s.takeStatus(a, readReport(m.Report))
 	case *hansev1.AttachRequest_Withdraw:
-		if err := s.awaitUncalled(ctx, a.id); err != nil {
+		if err := s.awaitUncalled(ctx, a); err != nil {
 			return false, err
 		}
 		s.withdraw(a)

@@ -41,6 +41,8 @@ type attachment struct {
 	id string
 	// since is the time at which the proxy has attached.
 	since time.Time
+	// protocol is the version that was negotiated.
+	protocol uint32
 	// end takes the reason why the stream must end.
 	end chan error
 	// wake signals that problems may have changed.

@@ -244,7 +244,7 @@ func (j *clusterJoin) carryOut(cmd *cobra.Command, opts *client.Options, todo jo
 
 // do applies the manifests and waits. CoreDNS forwards queries to the name server only once that runs.
 func (j *clusterJoin) do(ctx context.Context, opts *client.Options, todo joinPlan, report *Joined) error {
-	err := todo.Apply(ctx, todo.plan)
+	err := todo.ApplyInOrder(ctx, todo.plan, j.wait)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,38 @@
+package install
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// ApplyInOrder is Apply, except that egress pods are replaced only once all others are, for which it waits up to patience.
+//
+// Only an agent takes an ending egress pod out of the EndpointSlices of imported services. The pods of the first release do not wait for that: they refuse
+// connections if they end while the agents hand over, or while kube-proxy is busy with other pods. And agents that do not start leave the egress as it is.
+func (i *Installer) ApplyInOrder(ctx context.Context, p Plan, patience time.Duration) error {
+	if patience == 0 || !slices.ContainsFunc(p.Steps, Step.replacesEgress) {
+		return i.Apply(ctx, p)
+	}
+	// What is removed may be in use by the egress pods that are there.
+	late := func(s Step) bool { return s.replacesEgress() || s.Action == Remove }
+	early := p.only(func(s Step) bool { return !late(s) })
+	if err := i.Apply(ctx, early); err != nil {
+		return err
+	}
+	waiting, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := i.Wait(waiting, early); err != nil {
+		return err
+	}
+	return i.Apply(ctx, p.only(late))
+}
+
+func (s Step) replacesEgress() bool {
+	return s.Action == Change && s.Kind == "Deployment" && s.object.GetLabels()[labelComponent] == "egress"
+}
+
+// only returns a plan with some of the steps, in their order.
+func (p Plan) only(keep func(Step) bool) Plan {
+	return Plan{Steps: slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !keep(s) })}
+}
