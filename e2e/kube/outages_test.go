@@ -42,6 +42,7 @@ func TestOutages(t *testing.T) {
 		{"the agent's rights are taken away, and it is replaced meanwhile", outage{span: time.Minute, strike: withoutRights}},
 		{"the definitions of the Multi-Cluster Services API are deleted", outage{span: time.Minute, strike: withoutDefinitions, withdraws: true}},
 		{fmt.Sprintf("the API server is away for %v", away), outage{span: away + time.Minute, strike: withoutAPIServer(away)}},
+		{"etcd is restored from a snapshot", outage{span: 2 * time.Minute, strike: withRestoredEtcd}},
 	} {
 		// One after the other: each is the only thing that is wrong.
 		outcomes = append(outcomes, judge(world.ctx, []rule{{i + 1, x.text, x.check}}, world.members)...)
@@ -254,4 +255,34 @@ func withoutAPIServer(away time.Duration) func(*stage) error {
 		}
 		return s.awaitNews("news")
 	}
+}
+
+// withRestoredEtcd takes the second cluster back to a moment before it imported a service. Its agent has written that import, and must notice that it is gone.
+func withRestoredEtcd(s *stage) error {
+	if err := s.second.SaveEtcd(s.ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(s.news("news"), s.awaitNews("news")); err != nil {
+		return err
+	}
+	before, err := s.second.mcs.MulticlusterV1beta1().ServiceImports(s.namespace).Get(s.ctx, "news", metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
+	if err := s.second.RestoreEtcd(s.ctx, world.lab.Binaries); err != nil {
+		return err
+	}
+	if err := s.awaitNews("news"); err != nil {
+		return err
+	}
+	return s.resolves(s.second, "news."+s.namespace+".svc.clusterset.local", func(ctx context.Context) ([]string, error) {
+		after, err := s.second.mcs.MulticlusterV1beta1().ServiceImports(s.namespace).Get(ctx, "news", metav1.GetOptions{})
+		if err != nil {
+			return nil, err
+		}
+		if after.UID == before.UID {
+			return nil, errors.New("the import has outlived the restore")
+		}
+		return after.Spec.IPs, nil
+	})
 }

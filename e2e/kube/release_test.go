@@ -7,15 +7,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
 // releasedImage has the newest release.
@@ -60,13 +59,8 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 
 // importRelease builds the newest release into a file, and gives a cluster its image.
 func importRelease(ctx context.Context, m *member, binary string) error {
-	tree, err := exec.CommandContext(ctx, "../../deploy/scripts/released.sh").Output()
-	if err != nil {
-		return fmt.Errorf("deploy/scripts/released.sh: %w", err)
-	}
-	build := exec.CommandContext(ctx, "go", "build", "-C", strings.TrimSpace(string(tree)), "-buildvcs=false", "-o", binary, "./cmd/hanse")
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the release: %w\n%s", err, out)
+	if _, err := suite.BuildRelease(ctx, binary); err != nil {
+		return err
 	}
 	i, err := image.Hanse(releasedImage, binary, os.Getenv("HANSE_ENVOY"))
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
 // release is what the newest release was built into.
@@ -27,15 +29,12 @@ func releaseIn(dir string) release {
 
 // buildRelease builds the release from the repository's history.
 func buildRelease(ctx context.Context, dir string) error {
-	out, err := output(exec.CommandContext(ctx, "../../deploy/scripts/released.sh"))
+	r := releaseIn(dir)
+	tree, err := suite.BuildRelease(ctx, r.hanse)
 	if err != nil {
 		return err
 	}
-	tree, r := strings.TrimSpace(out), releaseIn(dir)
 	if err := os.Symlink(tree, r.tree); err != nil {
-		return err
-	}
-	if err := build(ctx, tree, r.hanse, "./cmd/hanse"); err != nil {
 		return err
 	}
 	source, err := filepath.Abs("writer/main.go")
@@ -50,15 +49,7 @@ func buildRelease(ctx context.Context, dir string) error {
 	if err := os.WriteFile(path, overlay, 0o600); err != nil {
 		return err
 	}
-	return build(ctx, tree, r.writer, "-overlay", path, "./e2e/upgrade/writer")
-}
-
-// build runs "go build" in a source tree.
-func build(ctx context.Context, tree, to string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-buildvcs=false", "-o", to}, args...)...)
-	cmd.Dir = tree
-	_, err := output(cmd)
-	return err
+	return suite.Build(ctx, tree, r.writer, "-overlay", path, "./e2e/upgrade/writer")
 }
 
 // output runs a command that must succeed, and returns what it says.

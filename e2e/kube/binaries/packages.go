@@ -16,6 +16,7 @@ const CNIFolder = "/usr/lib/cni"
 // packages names the Debian package of each program that the machine must have.
 var packages = []struct{ program, name string }{
 	{"etcd", "etcd-server"},
+	{"etcdctl", "etcd-client"},
 	{"containerd", "containerd"},
 	{"ctr", "containerd"},
 	{"runc", "runc"},
