@@ -152,9 +152,14 @@ type fate struct {
 	removed bool
 }
 
-// askFate asks the other nodes what became of this one.
+// askFate asks the other nodes what became of this one. Its log says who they are: a node that has started again applies none of it until a leader tells it to.
 func (p *serverParts) askFate(ctx context.Context) fate {
-	return fateOf(askProgress(ctx, asking{self: p.node.Name, root: p.consensus.View().Root, dial: p.dialNode}, p.others()), p.group, p.clock.Now())
+	view, _, err := p.consensus.Newest()
+	if err != nil {
+		view = p.consensus.View()
+	}
+	others := slices.DeleteFunc(view.NodeList(), func(n model.Node) bool { return n.Name == p.node.Name })
+	return fateOf(askProgress(ctx, asking{self: p.node.Name, root: view.Root, dial: p.dialNode}, others), p.group, p.clock.Now())
 }
 
 func fateOf(answers []progressAnswer, own node.Group, now time.Time) fate {
@@ -171,17 +176,6 @@ func fateOf(answers []progressAnswer, own node.Group, now time.Time) fate {
 		}
 	}
 	return fate{removed: unknown && !known}
-}
-
-// others returns the other nodes that the state knows.
-func (p *serverParts) others() []model.Node {
-	var out []model.Node
-	for _, n := range p.consensus.View().NodeList() {
-		if n.Name != p.node.Name {
-			out = append(out, n)
-		}
-	}
-	return out
 }
 
 // progress is what this node tells others about itself.
@@ -208,8 +202,8 @@ type asking struct {
 	dial dialNode
 }
 
-// askProgress asks nodes for their progress, all at once. Those that refuse the certificate are asked again without one: the CA that has signed it may count no
-// more, and they still tell what became of the federation.
+// askProgress asks nodes for their progress, all at once. After any failure a node is asked again without a certificate: the CA that has signed it may count no
+// more, and the node still tells what became of the federation. Which error a refused certificate causes depends on who notices first that the connection ends.
 func askProgress(ctx context.Context, by asking, nodes []model.Node) []progressAnswer {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
@@ -219,11 +213,11 @@ func askProgress(ctx context.Context, by asking, nodes []model.Node) []progressA
 	var each sync.WaitGroup
 	for i, n := range nodes {
 		each.Go(func() {
-			out[i] = by.ask(ctx, n, by.dial)
-			if out[i].err != nil && answerOf(out[i]) == answerAlive {
-				if again := by.ask(ctx, n, anonymous); again.err == nil {
-					out[i] = again
-				}
+			if out[i] = by.ask(ctx, n, by.dial); out[i].err == nil {
+				return
+			}
+			if again := by.ask(ctx, n, anonymous); again.err == nil || answerOf(out[i]) == answerSilent {
+				out[i] = again
 			}
 		})
 	}

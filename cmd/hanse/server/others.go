@@ -101,6 +101,10 @@ func (o *others) ask(ctx context.Context, say io.Writer, by asking) error {
 		}
 		answers = askProgress(ctx, by, o.nodes)
 	}
+	if ctx.Err() != nil {
+		// Questions that were cut short say nothing of the nodes.
+		return ctx.Err()
+	}
 	for i, a := range answers {
 		o.lost[i].Answer = answerOf(a)
 		if err := o.refusalOf(a); err != nil {
@@ -125,7 +129,7 @@ func onlyHearsay(answers []progressAnswer) bool {
 }
 
 // hungUp are parts of gRPC's texts when a node has ended a connection that it does not accept. Its reason may not arrive.
-var hungUp = []string{"authentication handshake failed", "remote error: tls", "server preface", "connection reset by peer", "EOF"}
+var hungUp = []string{"authentication handshake failed", "remote error: tls", "server preface", "connection reset by peer", "broken pipe", "EOF"}
 
 // answerOf tells from an answer, or from its error, what is at the node's address.
 func answerOf(a progressAnswer) answer {
