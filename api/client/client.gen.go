@@ -4181,7 +4181,10 @@ type Status struct {
 
 	// Troubles What the answering node itself cannot do now, such as send traces
 	Troubles []string `json:"troubles,omitempty"`
-	Version  string   `json:"version"`
+
+	// Unreached The nodes that have answered none of the leader's Raft heartbeats for 15 s. Only the leader's answer has it
+	Unreached []string `json:"unreached,omitempty"`
+	Version   string   `json:"version"`
 }
 
 // Subject defines model for Subject.

@@ -36,7 +36,8 @@ type Node struct {
 	// settled is the last term in which Settle succeeded.
 	settled atomic.Uint64
 	// leaders is how often this node has learnt of a leader.
-	leaders atomic.Uint64
+	leaders   atomic.Uint64
+	unreached unreached
 }
 
 // Open reads the node's log and snapshots and takes part in the group.
@@ -44,7 +45,7 @@ func Open(cfg Config) (*Node, error) {
 	if err := cfg.fill(); err != nil {
 		return nil, fmt.Errorf("open raft node: %w", err)
 	}
-	n := &Node{cfg: cfg, failed: make(chan struct{})}
+	n := &Node{cfg: cfg, failed: make(chan struct{}), unreached: unreached{since: map[raft.ServerID]time.Time{}}}
 	n.fsm = newFSM(cfg.BundleRule, n.fail)
 	logger := newLogger(cfg.Logger, cfg.Clock.Now)
 	var err error
@@ -61,7 +62,7 @@ func Open(cfg Config) (*Node, error) {
 	if err := n.checkAddress(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft node %s in %s: %w", cfg.Name, cfg.Dir, err), n.raft.Shutdown().Error(), n.trans.Close(), n.disk.close())
 	}
-	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.countLeader))
+	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.observe))
 	n.fsm.running.Store(true)
 	n.disk.store.running.Store(true)
 	committed := n.raft.CommitIndex
@@ -69,8 +70,9 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// countLeader counts leaders that raft tells of. It is raft's filter of what observers hear: none hears anything.
-func (n *Node) countLeader(o *raft.Observation) bool {
+// observe records what raft tells of leaders and heartbeats. It is raft's filter of what observers hear: none hears anything.
+func (n *Node) observe(o *raft.Observation) bool {
+	n.unreached.note(o.Data, n.cfg.Clock.Now())
 	if l, is := o.Data.(raft.LeaderObservation); is && l.LeaderID != "" {
 		n.leaders.Add(1)
 	}

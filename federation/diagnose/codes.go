@@ -51,7 +51,7 @@ func Codes(g Group) []Code {
 
 // kinds are all kinds of fault.
 var kinds = []kind{
-	noLeader, leaderDisputed, nodeDead, nodeBehind, nodeTrouble, quorumAtRisk, clockSkew, ownClockSkew, versionDiffers, upgradeOpen, protocolGap,
+	noLeader, leaderDisputed, nodeDead, nodeCutOff, nodeBehind, nodeTrouble, quorumAtRisk, clockSkew, ownClockSkew, versionDiffers, upgradeOpen, protocolGap,
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
@@ -64,6 +64,7 @@ var (
 	noLeader       = kind{"no-leader", Error, Nodes, "start the nodes that are down until a majority of the voters is up; calls go on meanwhile, changes do not; if the majority is lost for good, use 'hanse server recover'"}
 	leaderDisputed = kind{"leader-disputed", Warning, Nodes, "ask again in some seconds; if it stays, look at the network between the nodes' Raft ports"}
 	nodeDead       = kind{"node-dead", Error, Nodes, "start it, or look at the network to its gossip port (7703 by default, TCP and UDP); if it is gone for good: 'hanse node remove NAME'"}
+	nodeCutOff     = kind{"node-cut-off", Error, Nodes, "look at the network from the leader to its Raft port (7702 by default), at its clock, by which certificates must be valid, and at its log"}
 	nodeTrouble    = kind{"node-trouble", Warning, Nodes, "mend what the text names, at the node"}
 	nodeBehind     = kind{"node-behind", Warning, Nodes, "look at its log and disk, and at the network between its Raft port and the leader's"}
 	quorumAtRisk   = kind{"quorum-at-risk", Error, Nodes, "start the dead voters now: with one more down nothing can be changed any more"}
@@ -85,7 +86,7 @@ var (
 	regionLost      = kind{"region-lost", Error, Feeds, "look at the region itself: its power, network and cloud. Calls go on to other regions where a service is there and policies allow it: 'hanse status' names those that do not"}
 	clusterLost     = kind{"cluster-lost", Error, Feeds, "look at the cluster itself: its machines and its network. Calls go on to other clusters where a service is there and policies allow it. If it is gone for good: 'hanse leave NAME'"}
 	neverJoined     = kind{"never-joined", Warning, Feeds, "look whether its agent runs, and what its log says; in Kubernetes: 'kubectl --namespace hanse-system get pods'. If nobody waits for it: 'hanse token revoke ID'"}
-	neverPublished  = kind{"never-published", Warning, Feeds, "look at its agent: is it running, and does 'hanse agent status' there show a session?"}
+	neverPublished  = kind{"never-published", Warning, Feeds, "look at its agent: is it running, and does 'hanse agent status' there show a session? After a restore on new nodes it may need their address (--server)"}
 	feedSilent      = kind{"feed-silent", Warning, Feeds, "look at its agent: is it running, and does it reach a node? Its last known state stays in force"}
 	feedStale       = kind{"feed-stale", Error, Feeds, "look at its agent: is it running, and does it reach a node? Calls prefer whatever is fresh"}
 	feedStuck       = kind{"feed-stuck", Warning, Feeds, "look at the network between this node's gRPC port and the others': agents that are connected to it work with what is old"}

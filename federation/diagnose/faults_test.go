@@ -38,6 +38,9 @@ var faults = map[string]fault{
 	"a node that cannot send traces": {
 		with(node("n1", func(_ *Node, s *NodeSelf) { s.Troubles = []string{"the collector does not answer"} })), Warning, "node-trouble", "node/n1", []string{"collector"}, 0,
 	},
+	"a voter that gossips, and is out of Raft": {
+		with(node("n1", func(_ *Node, s *NodeSelf) { s.Unreached = []string{"n3"} }), node("n2"), node("n3")), Error, "node-cut-off", "node/n3", []string{"over Raft"}, 1,
+	},
 	"one more and no quorum": {with(node("n1"), node("n2"), node("n3", dead)), Error, "quorum-at-risk", "federation", []string{"1 of 3", "n3"}, 1},
 	"a node that lags":       {with(node("n1"), node("n2", func(_ *Node, s *NodeSelf) { s.Behind = time.Minute })), Warning, "node-behind", "node/n2", []string{"1m0s"}, 0},
 

@@ -11,7 +11,7 @@ import (
 const behindAfter = 10 * time.Second
 
 func (d *diagnosis) nodes() {
-	voters, dead := 0, []string{}
+	voters, dead, unreached := 0, []string{}, d.outOfRaft()
 	for _, n := range d.report.Nodes.Value() {
 		if !n.Replica {
 			voters++
@@ -19,13 +19,18 @@ func (d *diagnosis) nodes() {
 		for _, trouble := range n.Self.Value().Troubles {
 			d.add(nodeTrouble, "node/"+n.Name, trouble, nil, trouble)
 		}
-		if n.Alive {
+		switch {
+		case !n.Alive:
+			d.add(nodeDead, "node/"+n.Name, "does not answer the other nodes", nil, fmt.Sprintf("%s in region %s, gossip address %s", n.Role(), n.Region, n.GossipAddress))
+		case unreached[n.Name]:
+			d.add(nodeCutOff, "node/"+n.Name, "runs, but the leader does not reach it over Raft: it gets no changes, and counts for no majority", nil,
+				fmt.Sprintf("%s in region %s, Raft address %s", n.Role(), n.Region, n.RaftAddress))
+		default:
 			continue
 		}
 		if !n.Replica {
 			dead = append(dead, n.Name)
 		}
-		d.add(nodeDead, "node/"+n.Name, "does not answer the other nodes", nil, fmt.Sprintf("%s in region %s, gossip address %s", n.Role(), n.Region, n.GossipAddress))
 	}
 	slices.Sort(dead)
 	if quorum := voters/2 + 1; len(dead) > 0 && voters-len(dead) == quorum {
@@ -33,6 +38,17 @@ func (d *diagnosis) nodes() {
 			"dead: "+names(dead))
 	}
 	d.leader()
+}
+
+// outOfRaft returns the nodes that the leader does not reach over Raft.
+func (d *diagnosis) outOfRaft() map[string]bool {
+	out := map[string]bool{}
+	for _, n := range d.report.Nodes.Value() {
+		for _, name := range n.Self.Value().Unreached {
+			out[name] = true
+		}
+	}
+	return out
 }
 
 // leader compares whom the nodes take for the leader, and how far they follow it.

@@ -86,6 +86,8 @@ type NodeSelf struct {
 	CommandVersion uint32
 	// Leader is whom it takes for the leader; empty for nobody.
 	Leader string
+	// Unreached are the nodes that it does not reach over Raft, if it leads.
+	Unreached []string
 	// Behind is how old its knowledge of the leader's log is.
 	Behind time.Duration
 	Clock  Known[Clock]

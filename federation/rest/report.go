@@ -39,7 +39,7 @@ func (s *service) report(by sight) diagnose.Report {
 // reportNodes says of the other nodes only whether they are alive.
 func (s *service) reportNodes(clusters []ClusterView) []diagnose.Node {
 	leader, _, _ := s.Consensus.Leader()
-	self := diagnose.NodeSelf{Version: s.Version, Leader: leader, Troubles: s.troubles(), Sights: ReportSights(clusters)}
+	self := diagnose.NodeSelf{Version: s.Version, Leader: leader, Troubles: s.troubles(), Unreached: s.unreached(), Sights: ReportSights(clusters)}
 	if age, known := s.Live.Age(); known {
 		self.Behind = age
 	}

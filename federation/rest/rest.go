@@ -122,9 +122,11 @@ type Config struct {
 	PathEnd func() time.Time
 	// Troubles, when it is set, says what this node cannot do now.
 	Troubles func() []string
-	Limits   Limits
-	Clock    Clock
-	Logger   *slog.Logger
+	// Unreached, when it is set, names the nodes that this one, as the leader, has not reached over Raft for at least a time.
+	Unreached func(atLeast time.Duration) []string
+	Limits    Limits
+	Clock     Clock
+	Logger    *slog.Logger
 }
 
 // Mint makes a new token of a kind: the part that is stored, and the text that is shown once.

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +37,8 @@ type Status struct {
 	Certificates []model.CertificateExpiry `json:"certificates,omitempty" doc:"The certificate that the answering node shows (node), and that of the federation's root (root)"`
 	// Troubles are the answering node's own.
 	Troubles []string `json:"troubles,omitempty" doc:"What the answering node itself cannot do now, such as send traces"`
+	// Unreached is set by the leader only.
+	Unreached []string `json:"unreached,omitempty" doc:"The nodes that have answered none of the leader's Raft heartbeats for 15 s. Only the leader's answer has it"`
 	// Problems need an operator's attention. The worst come first: no leader, dead nodes, then those of clusters.
 	Problems []string `json:"problems" doc:"What this node sees go wrong with nodes, clusters, gateways and proxies. 'hanse check' also looks at policies, certificates and clocks, and asks every node and agent"`
 }
@@ -54,13 +57,24 @@ func (s *service) troubles() []string {
 	return s.Troubles()
 }
 
+// unreachedAfter is longer than a restart of a node, and than the time in which gossip misses one that has died.
+const unreachedAfter = 15 * time.Second
+
+func (s *service) unreached() []string {
+	if s.Unreached == nil {
+		return nil
+	}
+	return s.Unreached(unreachedAfter)
+}
+
 func (s *service) status() Status {
 	v := s.Consensus.View()
 	leader, _, _ := s.Consensus.Leader()
 	services := s.services(nil)
 	st := Status{
 		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CommandVersion, Leader: leader, Index: v.Index,
-		Nodes: s.nodes(), Clusters: s.clusters(), Services: len(services), Now: s.Clock.Now().UTC(), Certificates: s.certificates(v), Troubles: s.troubles(), Problems: []string{},
+		Nodes: s.nodes(), Clusters: s.clusters(), Services: len(services), Now: s.Clock.Now().UTC(), Certificates: s.certificates(v), Troubles: s.troubles(),
+		Unreached: s.unreached(), Problems: []string{},
 	}
 	if leader == "" {
 		st.Problems = append(st.Problems, "no leader: policy and membership cannot change until a majority of the nodes is up")
@@ -68,6 +82,8 @@ func (s *service) status() Status {
 	for _, n := range st.Nodes {
 		if !n.Alive {
 			st.Problems = append(st.Problems, fmt.Sprintf("node %s does not answer", n.Name))
+		} else if slices.Contains(st.Unreached, n.Name) {
+			st.Problems = append(st.Problems, fmt.Sprintf("node %s runs, but the leader does not reach it over Raft", n.Name))
 		}
 	}
 	for _, trouble := range st.Troubles {

@@ -32,7 +32,7 @@ func (p *serverParts) restAPI() *rest.API {
 		Forward: others.forward, CatchUp: p.server.CatchUp, Answered: p.control.answered, Mint: p.mint, BundleRule: bundle.Accept, Clock: p.clock, Logger: p.logger,
 		Limits: p.opts.limits, Certificates: restCertificates{p.identity, p.issuing.Authority}, Providers: oidc.New(oidc.Config{Clock: p.clock, Logger: p.logger}),
 		Page: ui.Handler(p.signIns), Changed: p.traces.changed(), Troubles: p.troubles, PathEnd: p.pathEnd, Validity: p.identity.Validity,
-		MayTakeRole: p.server.MayTakeRole, RoleTaken: p.server.RoleTaken, Builds: p.server.Builds, NewGossipKey: p.newGossipKey,
+		MayTakeRole: p.server.MayTakeRole, RoleTaken: p.server.RoleTaken, Builds: p.server.Builds, NewGossipKey: p.newGossipKey, Unreached: p.consensus.Unreached,
 	})
 	p.registry.MustRegister(refusalMetrics{api.Refused}, faultMetrics{api.Faults})
 	return api

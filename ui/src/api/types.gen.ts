@@ -1377,6 +1377,7 @@ export interface Status {
   "problems": Array<string>
   "services": number
   "troubles"?: Array<string>
+  "unreached"?: Array<string>
   "version": string
 }
 
