@@ -2,6 +2,10 @@ package model
 
 import "time"
 
+// ShortcutCA is the common name of the CA that nodes hand on to each other, so that their paths to the root stay short. Only holders of tokens accept a path
+// through it: see package federation/node.
+const ShortcutCA = "Hanse shortcut to the root"
+
 // CertificateOverdue returns what is left of a workload's certificate that should have been renewed long ago: those of 24 hours are renewed after 16. A life
 // of 0 is not known.
 func CertificateOverdue(life time.Duration) time.Duration {

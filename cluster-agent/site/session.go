@@ -109,7 +109,9 @@ func (c *Core) readPolicies(before *state.View) {
 // passOn tells others of a state that was put in force.
 func (c *Core) passOn(s toldState) {
 	if c.out.Authorities != nil {
-		c.out.Authorities(identity.Authorities{Roots: [][]byte{s.view.Root}, Issuing: s.view.Issuing(), Retired: s.view.Retired, Since: s.view.AuthoritiesSince})
+		c.out.Authorities(identity.Authorities{
+			Roots: [][]byte{s.view.Root}, Issuing: s.view.Issuing(), Retired: s.view.Retired, Since: s.view.AuthoritiesSince, Complete: s.view.AllAnnounced(),
+		})
 	}
 	if c.out.Member != nil {
 		c.out.Member(s.view.Clusters[c.cfg.Member.Cluster])

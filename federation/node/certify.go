@@ -12,7 +12,8 @@ import (
 	"github.com/hanse-mesh/hanse/trust/ca"
 )
 
-// MaxSteps is the number of steps from a node's issuing CA to the root that is fine. Beyond it the root should certify them anew: verifiers refuse long chains.
+// MaxSteps is the number of steps from a node's issuing CA to the root that is fine. Beyond it the node takes the shortcut, or, if that is no shorter, the root
+// should certify it anew: verifiers refuse long chains.
 const MaxSteps = 4
 
 // CertifyAll has the federation's root certify the issuing CAs of all nodes anew, so that whoever knows only the root reaches each in one step. issuing has

@@ -45,6 +45,11 @@ const (
 	AuthoritiesFile = "authorities.json"
 )
 
+// Overwrites reports whether a new node writes over a file of this name in its data folder. Keys that are there are used, as a join that failed leaves them.
+func Overwrites(name string) bool {
+	return slices.Contains([]string{NodeFile, NodeChainFile, issuingChainFile, FoundingFile, MarkFile, AuthoritiesFile}, name)
+}
+
 // Identity is the content of NodeFile: a node's federation, name, role and gossip keys.
 type Identity struct {
 	Federation string   `json:"federation"`
@@ -204,6 +209,15 @@ func CertifiedKey(dir string) (bool, error) {
 	return ok && public.Equal(key.Public()), nil
 }
 
+// CheckKey returns an error if the node's key or its certificate is damaged. A key that is missing is made at the next start.
+func CheckKey(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, NodeKeyFile)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	_, err := CertifiedKey(dir)
+	return err
+}
+
 // HostNames returns the host names and IP addresses by which a node is reached.
 func HostNames(n model.Node) (names []string, ips []net.IP) {
 	for _, address := range []string{n.GRPCAddress, n.RESTAddress, n.RaftAddress, n.GossipAddress} {
@@ -256,6 +270,9 @@ func Join(ctx context.Context, dir string, node model.Node, text string) (Identi
 		return Identity{}, err
 	}
 	if err := identity.SaveChain(filepath.Join(dir, issuingChainFile), resp.GetCaCertificates()); err != nil {
+		return Identity{}, err
+	}
+	if err := saveShortcut(dir, resp.GetShortcut()); err != nil {
 		return Identity{}, err
 	}
 	// node.json comes last: with it the join is complete, without it the same keys simply repeat it.

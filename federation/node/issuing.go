@@ -27,6 +27,8 @@ type Issuing struct {
 
 	mu  sync.Mutex
 	now *ca.Authority
+	// shortcut is nil until the node has been admitted with one, or has admitted another node.
+	shortcut *ca.Authority
 }
 
 // OpenIssuing loads the node's issuing CA from its data folder.
@@ -43,7 +45,11 @@ func OpenIssuing(dir string) (*Issuing, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Issuing{dir: dir, now: a}, nil
+	shortcut, err := loadShortcut(dir)
+	if err != nil {
+		return nil, err
+	}
+	return &Issuing{dir: dir, now: a, shortcut: shortcut}, nil
 }
 
 // loadFirstIssuing loads the issuing CA as founding and joining leave it.
@@ -72,6 +78,9 @@ func (i *Issuing) Keep(v *state.View, node string, now time.Time) (own [][]byte,
 	defer i.mu.Unlock()
 	known := v.Authorities[node]
 	next, err := NextIssuing(i.now, known, v.Roots(), now)
+	if err == nil {
+		next, err = shortened(next, i.shortcut, known, v.Root, now)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +159,7 @@ func madeAt(der []byte) time.Time {
 
 // Trusted returns the CAs that count by the federation's state.
 func Trusted(v *state.View) identity.Authorities {
-	return identity.Authorities{Roots: [][]byte{v.Root}, Issuing: v.Issuing(), Retired: v.Retired, Since: v.AuthoritiesSince, Index: v.Index}
+	return identity.Authorities{Roots: [][]byte{v.Root}, Issuing: v.Issuing(), Retired: v.Retired, Since: v.AuthoritiesSince, Complete: v.AllAnnounced(), Index: v.Index}
 }
 
 // IsCurrent reports whether a state is new enough for a node to go by its list of CAs. followed is the index of the list that the node has; 0 without one.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -23,12 +24,14 @@ func TestARemovedNodeIsRefused(t *testing.T) {
 
 // The federation has no certificate of a node that went before it announced one, as all did that the first release removed.
 func TestARemovedNodeThatWasNeverListedIsRefused(t *testing.T) {
-	f := newFederation(t, 1, 0)
-	gone := f.join()
-	f.clock.Advance(2 * day)
-	f.apply(state.RemoveNode{Name: gone.name})
-	f.keep()
-	f.refuses(&gone.member)
+	for _, after := range []time.Duration{0, time.Minute, 2 * day} {
+		f := newFederation(t, 1, 0)
+		gone := f.join()
+		f.clock.Advance(after)
+		f.apply(state.RemoveNode{Name: gone.name})
+		f.keep()
+		f.refuses(&gone.member)
+	}
 }
 
 func TestARevokedCAIsRefused(t *testing.T) {

@@ -130,12 +130,19 @@ func (f *federation) admit() { f.start(f.join()) }
 
 // join lets a node join by one that is there, as the federation's servers do it.
 func (f *federation) join() *lifeNode {
-	n, by := f.newNode(), f.nodes[f.made%len(f.nodes)].issuing.Authority()
-	now := f.clock.Now()
+	n := f.newNode()
+	return f.joinBy(n, f.nodes[f.made%len(f.nodes)].issuing)
+}
+
+func (f *federation) joinBy(n *lifeNode, admitting *Issuing) *lifeNode {
+	by, now := admitting.Authority(), f.clock.Now()
 	csr := must(rpc.CSRFor(filepath.Join(n.dir, issuingKeyFile), issuingName(n.name)))
 	issuing, err := by.Intermediate(csr, ca.IntermediateOptions{CommonName: issuingName(n.name), TTL: model.RootTTL, Now: now})
 	if err == nil {
 		err = identity.SaveChain(filepath.Join(n.dir, issuingChainFile), issuing)
+	}
+	if err == nil {
+		err = saveShortcut(n.dir, must(admitting.Shortcut(f.state.View().Root, now)))
 	}
 	if err == nil {
 		err = IssueCertificate(n.dir, must(OpenIssuing(n.dir)).Authority(), "acme", n.node, now)
@@ -277,8 +284,7 @@ func (f *federation) useRootKey() {
 	now := f.clock.Now()
 	ends := f.root.NotAfter().Sub(now) < year
 	if !ends && !slices.ContainsFunc(f.nodes, func(n *lifeNode) bool {
-		a := n.issuing.Authority()
-		return a.Steps() > MaxSteps || a.PathEnd().Sub(now) < year
+		return n.issuing.Steps(f.state.View().Root) > MaxSteps || n.issuing.Authority().PathEnd().Sub(now) < year
 	}) {
 		return
 	}

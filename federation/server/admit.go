@@ -110,8 +110,12 @@ func (s *Server) JoinNode(ctx context.Context, r *hansev1.JoinNodeRequest) (*han
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "node %s cannot certify the new node's issuing CA: %v", s.cfg.Node.Name, err)
 	}
+	shortcut, err := s.cfg.Issuer.Shortcut(view.Root, now)
+	if err != nil {
+		return nil, status.Errorf(codes.Internal, "node %s cannot give the new node a shortcut to the root: %v", s.cfg.Node.Name, err)
+	}
 	s.cfg.Logger.Info("node admitted", "node", command.Node.Name, "token", r.GetTokenId())
-	answer := &hansev1.JoinNodeResponse{Federation: view.Federation, Certificates: own, CaCertificates: issuing, Group: string(s.cfg.RaftGroup)}
+	answer := &hansev1.JoinNodeResponse{Federation: view.Federation, Certificates: own, CaCertificates: issuing, Shortcut: shortcut, Group: string(s.cfg.RaftGroup)}
 	answer.GossipKeys, answer.GossipRing = s.cfg.GossipRing()
 	for _, n := range view.NodeList() {
 		answer.Nodes = append(answer.Nodes, codec.NodeToProto(n))

@@ -89,6 +89,8 @@ func (i issuer) IssueCA(csr []byte, name string, ttl time.Duration, now time.Tim
 	return i.Intermediate(csr, ca.IntermediateOptions{CommonName: name, TTL: ttl, Now: now})
 }
 
+func (issuer) Shortcut([]byte, time.Time) ([]byte, error) { return nil, nil }
+
 // federation is two nodes, n1 (the leader) and n2, that share one state and one catalog.
 type federation struct {
 	t     *testing.T

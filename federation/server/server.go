@@ -81,6 +81,8 @@ type Leaf struct {
 type Issuer interface {
 	IssueLeaf(l Leaf) ([][]byte, error)
 	IssueCA(csr []byte, commonName string, ttl time.Duration, now time.Time) ([][]byte, error)
+	// Shortcut returns the CA, PEM with its key, that nodes hand on to each other; root is the federation's.
+	Shortcut(root []byte, now time.Time) ([]byte, error)
 }
 
 // Peers verifies the certificate of a call's peer against the federation's root, now. It may have expired up to grace ago.

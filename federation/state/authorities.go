@@ -157,10 +157,13 @@ func (s *State) retire(before, now [][]byte) {
 
 // authoritiesChanged notes the time of a change, once the list has been complete. The time may go back: that of a leader whose clock was ahead must not last.
 func (s *State) authoritiesChanged(at time.Time) {
-	if !s.view.AuthoritiesSince.IsZero() || len(s.view.Authorities) == len(s.view.Nodes) {
+	if !s.view.AuthoritiesSince.IsZero() || s.view.AllAnnounced() {
 		s.view.AuthoritiesSince = at
 	}
 }
+
+// AllAnnounced reports whether every node has announced its issuing CA.
+func (v *View) AllAnnounced() bool { return len(v.Nodes) > 0 && len(v.Authorities) == len(v.Nodes) }
 
 // Issuing returns the certificates of the issuing CAs that count, DER. There are none until all nodes have announced theirs for the first time: so long, every CA
 // below the root counts.

@@ -24,9 +24,24 @@ const (
 // Save writes the authority to DIR/NAME.pem, readable by its owner only. Key and chain are in one file, so that a crash can never
 // leave one without the other.
 func (a *Authority) Save(dir, name string) error {
-	der, err := x509.MarshalPKCS8PrivateKey(a.key)
+	text, err := a.Text()
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err == nil {
+		err = atomicfile.Write(path(dir, name), text, 0o600)
+	}
 	if err != nil {
 		return fmt.Errorf("save authority %s: %w", name, err)
+	}
+	return nil
+}
+
+// Text returns the private key and the chain as PEM, which Parse reads.
+func (a *Authority) Text() ([]byte, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(a.key)
+	if err != nil {
+		return nil, err
 	}
 	var out bytes.Buffer
 	// Writing to a buffer and encoding without headers cannot fail.
@@ -34,13 +49,7 @@ func (a *Authority) Save(dir, name string) error {
 	for _, c := range a.chain {
 		_ = pem.Encode(&out, &pem.Block{Type: certBlock, Bytes: c})
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("save authority %s: %w", name, err)
-	}
-	if err := atomicfile.Write(path(dir, name), out.Bytes(), 0o600); err != nil {
-		return fmt.Errorf("save authority %s: %w", name, err)
-	}
-	return nil
+	return out.Bytes(), nil
 }
 
 // Load reads what Save wrote. The error satisfies errors.Is(err, fs.ErrNotExist) when there is none.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // SelfSigned returns the issuing CA with a certificate that it has signed for itself, for the same name and key, which counts for ttl from the time at
@@ -39,16 +41,30 @@ func (a *Authority) signOwn(notAfter time.Time) ([]byte, error) {
 // Successor makes the CA that follows this one: another key, with a self-signed certificate, which this one certifies. Who knows this CA, or the root
 // at the end of its chain, believes the next one, too. It is valid from the same time on as this one, so that a clock which is ahead does no harm.
 func (a *Authority) Successor(ttl time.Duration, now time.Time) (*Authority, error) {
-	return a.newBelow(a.cert.NotBefore, ttl, now)
+	return a.newBelow(a.cert.Subject.CommonName, a.cert.NotBefore, ttl, now)
 }
 
 // Subordinate makes another CA that is valid from now on, and certifies it.
 func (a *Authority) Subordinate(ttl time.Duration, now time.Time) (*Authority, error) {
-	return a.newBelow(now.Add(-Skew), ttl, now)
+	return a.newBelow(a.cert.Subject.CommonName, now.Add(-Skew), ttl, now)
 }
 
-func (a *Authority) newBelow(from time.Time, ttl time.Duration, now time.Time) (*Authority, error) {
-	next, err := newSelfSigned(a.td, a.cert.Subject.CommonName, from, now.Add(ttl))
+// Shortcut makes a CA with the name model.ShortcutCA below this one. It counts for as long as the path to the root does.
+func (a *Authority) Shortcut(now time.Time) (*Authority, error) {
+	return a.newBelow(model.ShortcutCA, a.cert.NotBefore, RootTTL, now)
+}
+
+// Via returns the CA with a path to the root that leads through another one, which certifies it.
+func (a *Authority) Via(other *Authority, now time.Time) (*Authority, error) {
+	link, err := other.certify(a.chain[0], a.cert.NotBefore, now)
+	if err != nil {
+		return nil, err
+	}
+	return a.Under(other.below(link))
+}
+
+func (a *Authority) newBelow(name string, from time.Time, ttl time.Duration, now time.Time) (*Authority, error) {
+	next, err := newSelfSigned(a.td, name, from, now.Add(ttl))
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +123,11 @@ func ParseSelfSigned(der []byte, trustDomain string) (*x509.Certificate, error) 
 
 // Steps returns the number of certificates that lead from the authority to its root; 0 for a root itself.
 func (a *Authority) Steps() int { return len(a.toRoot()) - 1 }
+
+// LeadsTo reports whether the authority's path has a root certificate, DER.
+func (a *Authority) LeadsTo(root []byte) bool {
+	return slices.ContainsFunc(a.path(), func(der []byte) bool { return bytes.Equal(der, root) })
+}
 
 // ByRoot returns the certificate, DER, that a root itself has signed for the authority; nil when another CA stands between them.
 func (a *Authority) ByRoot(root []byte) []byte {

@@ -28,6 +28,8 @@ type Authorities struct {
 	Index uint64 `json:"index,omitempty"`
 	// Since is the time at which Issuing last changed.
 	Since time.Time `json:"since,omitzero"`
+	// Complete is true if every node that was present then had its CA in Issuing.
+	Complete bool `json:"complete,omitempty"`
 	// KeyOf returns the public key, PKIX DER, that the federation has recorded for an identity, or nil. Who has that key is believed whoever has signed the
 	// certificate: an agent stays a member when the node that certified it is removed.
 	KeyOf func(spiffeid.ID) []byte `json:"-"`
@@ -114,7 +116,7 @@ func (a Authorities) trust() (trust, error) {
 	if err != nil || len(a.Issuing) == 0 {
 		return t, err
 	}
-	t.issuing, t.since, t.keyOf = x509.NewCertPool(), a.Since, a.KeyOf
+	t.issuing, t.since, t.complete, t.keyOf = x509.NewCertPool(), a.Since, a.Complete, a.KeyOf
 	if t.keyOf == nil {
 		t.keyOf = func(spiffeid.ID) []byte { return nil }
 	}

@@ -36,6 +36,20 @@ func nodeCA(t *testing.T, parent *ca.Authority, at time.Time) *ca.Authority {
 	return a
 }
 
+// belowRecertified returns a CA that a parent admitted at the start, with a path through a certificate that the root signs for the parent now.
+func belowRecertified(t *testing.T, root, parent *ca.Authority, now time.Time) *ca.Authority {
+	t.Helper()
+	old := nodeCA(t, parent, start)
+	link, err := root.Certify(parent.Chain()[0], now)
+	if err == nil {
+		old, err = old.Under([][]byte{old.Chain()[1], link, root.Root()})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return old
+}
+
 // Only the issuing CAs of present nodes count, and those that the root has certified since the list was made.
 func TestFollowedAuthorities(t *testing.T) {
 	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: start})
@@ -68,6 +82,8 @@ func TestFollowedAuthorities(t *testing.T) {
 		"of a present node":                             {newSource(t, c, present, "spiffe://acme/server/n1", c.Now()), true},
 		"of a node that a present one admits":           {newSource(t, c, admitted, "spiffe://acme/server/n2", c.Now()), true},
 		"of a node that was restored with the root":     {newSource(t, c, restored, "spiffe://acme/server/n3", c.Now()), true},
+		"of a node that a restored one admits":          {newSource(t, c, nodeCA(t, restored, c.Now()), "spiffe://acme/server/n4", c.Now()), true},
+		"of an old CA below one that is new":            {newSource(t, c, belowRecertified(t, root, removed, c.Now()), "spiffe://acme/server/n4", c.Now()), false},
 		"of a removed node":                             {newSource(t, c, removed, "spiffe://acme/server/n1", c.Now()), false},
 		"of a removed node, for an operator":            {newSource(t, c, removed, "spiffe://acme/operator/ann", c.Now()), false},
 		"of one that a removed node admits":             {newSource(t, c, byRemoved, "spiffe://acme/server/n1", c.Now()), false},

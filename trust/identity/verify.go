@@ -27,6 +27,8 @@ type trust struct {
 	retired map[string]bool
 	// since is the time of the list of issuing CAs: newer ones count beside them.
 	since time.Time
+	// complete is true if no node was left to announce its CA.
+	complete bool
 	// keyOf returns the recorded public key of an identity, PKIX DER, or nil.
 	keyOf func(spiffeid.ID) []byte
 }
@@ -120,10 +122,11 @@ func (t trust) verifyIssuer(id spiffeid.ID, certs []*x509.Certificate, now time.
 	return fmt.Errorf("no issuing CA that counts now has signed it: %w", err)
 }
 
-// isNew reports whether a chain leads through one CA only, which a root has certified after the list of issuing CAs was made. So a federation that was
-// restored with its root's key is believed, and a node that was removed from the list is not.
+// isNew reports whether all CAs between a leaf and the root were certified after the list of issuing CAs was made. So the nodes of a federation that was
+// restored with its root's key are believed, and a node that was removed from the list is not.
 func (t trust) isNew(chain []*x509.Certificate) bool {
-	return len(chain) == 3 && !t.isRetired(chain[1]) && signedAt(chain[1]).After(t.since)
+	between := chain[1 : len(chain)-1]
+	return len(between) > 0 && !slices.ContainsFunc(between, func(c *x509.Certificate) bool { return t.isBarred(c) || !signedAt(c).After(t.since) })
 }
 
 // announceWithin is the time from its admission within which a node must announce its issuing CA. It takes seconds; the rest is for clocks that differ.
@@ -133,15 +136,20 @@ const announceWithin = 24 * time.Hour
 // that of a node which it has admitted lately. A removed node's chain ends with the CA that has admitted it, too, so that the signatures alone say nothing.
 func (t trust) isUnannounced(chain []*x509.Certificate) bool {
 	between, listed := chain[1:len(chain)-1], chain[len(chain)-1]
-	if len(between) == 0 || slices.ContainsFunc(between, t.isRetired) {
+	if len(between) == 0 || slices.ContainsFunc(between, t.isBarred) {
 		return false
 	}
-	certified := between[len(between)-1]
-	return certified.Subject.CommonName == listed.Subject.CommonName || signedAt(certified).Add(announceWithin).After(t.since)
+	certified, admittedAfter := between[len(between)-1], t.since
+	if !t.complete {
+		// Otherwise a CA that is older than the list is that of a node which was removed before it announced it.
+		admittedAfter = t.since.Add(-announceWithin)
+	}
+	return certified.Subject.CommonName == listed.Subject.CommonName || signedAt(certified).After(admittedAfter)
 }
 
-func (t trust) isRetired(c *x509.Certificate) bool {
-	return t.retired[string(c.RawSubjectPublicKeyInfo)]
+// isBarred reports whether a CA is retired, or is a shortcut, whose key removed nodes have, too.
+func (t trust) isBarred(c *x509.Certificate) bool {
+	return t.retired[string(c.RawSubjectPublicKeyInfo)] || c.Subject.CommonName == model.ShortcutCA
 }
 
 func signedAt(c *x509.Certificate) time.Time { return c.NotBefore.Add(model.CertificateSkew) }

@@ -12,7 +12,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/state"
-	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -86,14 +85,14 @@ func (p *serverParts) keepOwnAuthority(ctx context.Context, view *state.View) er
 // pathEnd returns the time until which holders of tokens believe this node.
 func (p *serverParts) pathEnd() time.Time { return p.issuing.Authority().PathEnd() }
 
-// rootTroubles says whether the holders of tokens, who know only the federation's root, will soon not believe a node any more.
-func rootTroubles(rootDER []byte, issuing *ca.Authority, now time.Time) []string {
+// rootTroubles says whether the holders of tokens, who know only the federation's root, will soon not believe a node any more, whose path to the root has
+// an end and a number of steps.
+func rootTroubles(rootDER []byte, end time.Time, steps int, now time.Time) []string {
 	root, err := x509.ParseCertificate(rootDER)
 	if err != nil {
 		// This node has not caught up with the federation yet.
 		return nil
 	}
-	end := issuing.PathEnd()
 	switch days := model.ExpiryNotice(end.Sub(now)); {
 	case model.ExpiryNotice(root.NotAfter.Sub(now)) > 0:
 		return []string{fmt.Sprintf("less than %d days are left for all tokens, and the federation's root ends on %s: replace it with 'hanse ca renew --new-root-key-file FILE'",
@@ -101,8 +100,8 @@ func rootTroubles(rootDER []byte, issuing *ca.Authority, now time.Time) []string
 	case days > 0:
 		return []string{fmt.Sprintf("less than %d days are left in which holders of tokens believe this node, until %s: run 'hanse ca renew' with the root's key",
 			days, end.UTC().Format(time.DateOnly))}
-	case issuing.Steps() > node.MaxSteps:
-		return []string{fmt.Sprintf("%d CAs stand between this node and the federation's root, and verifiers refuse long chains: run 'hanse ca renew' with the root's key", issuing.Steps())}
+	case steps > node.MaxSteps:
+		return []string{"many CAs stand between this node and the federation's root, and holders of tokens refuse long chains: run 'hanse ca renew' with the root's key"}
 	}
 	return nil
 }

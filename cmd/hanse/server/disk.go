@@ -37,7 +37,8 @@ func (p *serverParts) measureDisk() {
 
 // troubles returns what this node cannot do now, or soon. The texts stay the same while nothing changes.
 func (p *serverParts) troubles() []string {
-	out := slices.Concat(p.traces.troubles(), p.audit.troubles(), p.backups.troubles(), rootTroubles(p.consensus.View().Root, p.issuing.Authority(), p.clock.Now()))
+	root := p.consensus.View().Root
+	out := slices.Concat(p.traces.troubles(), p.audit.troubles(), p.backups.troubles(), rootTroubles(root, p.pathEnd(), p.issuing.Steps(root), p.clock.Now()))
 	if roomFor(p.logFolder()).nearlyFull() {
 		out = append(out, fmt.Sprintf("the disk that holds this node's log (%s) is nearly full: when it is full, the node stops", p.logFolder()))
 	}

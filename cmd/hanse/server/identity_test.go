@@ -192,3 +192,16 @@ func TestAFoundingCanBeRepeated(t *testing.T) {
 		t.Errorf("what the token's file had is lost: %q, %v", kept, err)
 	}
 }
+
+func TestAFoundingWritesOverNoFile(t *testing.T) {
+	dir := t.TempDir()
+	theirs := filepath.Join(dir, "node.crt")
+	if err := os.WriteFile(theirs, []byte("another program's"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err := foundFederation(optionsIn(dir), "example.org", printInstead, printInstead)
+	process.UnlockDataDir()
+	if kept, _ := os.ReadFile(theirs); err == nil || !strings.Contains(err.Error(), "node.crt") || string(kept) != "another program's" {
+		t.Errorf("the file has %q after: %v", kept, err)
+	}
+}

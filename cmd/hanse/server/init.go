@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -162,6 +163,9 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 	foreign, err := contentOf(opts.dataDir)
 	if err != nil {
 		return foundingReport{}, err
+	}
+	if at := slices.IndexFunc(foreign, node.Overwrites); at >= 0 {
+		return foundingReport{}, fmt.Errorf("--data-dir %s has a file %s, which the node would write over: move it away, or choose an empty folder", opts.dataDir, foreign[at])
 	}
 	own, err := opts.node()
 	if err != nil {

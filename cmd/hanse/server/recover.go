@@ -151,6 +151,9 @@ func (r *recovery) open() error {
 	if err != nil {
 		return err
 	}
+	if err := node.CheckKey(r.dataDir); err != nil {
+		return fmt.Errorf("nothing has changed, as this node could not start: %w. Recover another node", err)
+	}
 	dir := r.dataDir
 	if r.dryRun {
 		if r.copied, err = os.MkdirTemp("", "hanse-recover-"); err != nil {

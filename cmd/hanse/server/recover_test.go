@@ -2,18 +2,24 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"io"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 func TestAnswersTellWhatIsAtANodesAddress(t *testing.T) {
@@ -27,6 +33,7 @@ func TestAnswersTellWhatIsAtANodesAddress(t *testing.T) {
 		{status.Error(codes.Unavailable, `connection error: desc = "error reading server preface: remote error: tls: bad certificate"`), answerAlive},
 		{status.Error(codes.Unavailable, `connection error: desc = "error reading server preface: read tcp 10.0.0.2:1-\u003e10.0.0.1:7700: read: connection reset by peer"`), answerAlive},
 		{status.Error(codes.Unavailable, "error reading from server: EOF"), answerAlive},
+		{status.Error(codes.Unavailable, "write tcp 10.0.0.2:1->10.0.0.1:7700: write: broken pipe"), answerAlive},
 		{status.Error(codes.Unavailable, `connection error: desc = "transport: Error while dialing: dial tcp 10.0.0.1:7700: connect: connection refused"`), answerStopped},
 		{status.Error(codes.Unavailable, `connection error: desc = "transport: Error while dialing: dial tcp 10.0.0.1:7700: connect: no route to host"`), answerSilent},
 		{status.Error(codes.DeadlineExceeded, "context deadline exceeded"), answerSilent},
@@ -149,5 +156,31 @@ func TestAFlagThatIsOutOfDateDoesNotKeepANodeFromStarting(t *testing.T) {
 	p := &serverParts{opts: serverOptions{roleGiven: true}, node: model.Node{Name: "n1", Replica: true}, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	if err := p.takeRole(node.Identity{Name: "n1", RoleSet: true}); err != nil || p.node.Replica || !strings.Contains(log.String(), "leave the flag out") {
 		t.Errorf("%v, replica %t, it says %s", err, p.node.Replica, log.String())
+	}
+}
+
+func TestAnInterruptedQuestionJudgesNobody(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	o := newOthers([]model.Node{{Name: "n2", GRPCAddress: "127.0.0.1:1"}}, "", advice{})
+	cut := func(ctx context.Context, _ string) (*grpc.ClientConn, error) { return nil, ctx.Err() }
+	if err := o.ask(ctx, io.Discard, asking{dial: cut}); !errors.Is(err, context.Canceled) {
+		t.Errorf("it says %v", err)
+	}
+}
+
+func TestANodeThatCouldNotStartIsNotRecovered(t *testing.T) {
+	var r recovery
+	r.dataDir = t.TempDir()
+	if _, err := foundFederation(optionsIn(r.dataDir), "example.org", printInstead, printInstead); err != nil {
+		t.Fatal(err)
+	}
+	process.UnlockDataDir()
+	defer process.UnlockDataDir()
+	if err := os.Truncate(filepath.Join(r.dataDir, node.NodeKeyFile), 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(r.open(), r.close()); err == nil || !strings.Contains(err.Error(), "could not start") {
+		t.Errorf("it says %v", err)
 	}
 }

@@ -158,7 +158,8 @@ func explainRefounded(w io.Writer, flags string, made refounded) {
 
 Others are told to reach it at %s (agents, nodes) and %s (operators). Agents go on by themselves if they find a node at an
 address that they know; else start them with --server. Operator tokens count as before: if none of the nodes that they name is there, add
---server %s. Clusters that joined after the backup need a new token.
+--server %s. Clusters that joined after the backup need a new token. If the root was replaced after the backup, this must have been its newest
+key: agents refuse the nodes of a former one.
 
 The former nodes are members no more: see to it that none of them starts again. Add two more nodes, each with a token of its own (valid for %s):
 

@@ -275,7 +275,7 @@ func (p *serverParts) assemble() error {
 	}
 	p.server = server.New(server.Config{
 		Node: p.node, Version: process.Version, Consensus: p.consensus, Store: p.store, Subscribe: func() server.Subscription { return p.store.Subscribe() },
-		Issuer: nodeIssuer{p.issuing.Authority}, Peers: p.identity, Sync: p.mesh.ServeSync,
+		Issuer: nodeIssuer{p.issuing}, Peers: p.identity, Sync: p.mesh.ServeSync,
 		DialNode: p.dialNode, Policies: clusterPolicies{p},
 		RaftGroup: p.group, Progress: p.progress,
 		Group: p.raftMembers, Dismiss: p.dismiss, Reachable: p.reachable, GossipRing: p.gossipRing, Alive: liveView{p}.Alive,

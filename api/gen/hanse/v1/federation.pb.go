@@ -1587,7 +1587,9 @@ type JoinNodeResponse struct {
 	// group names the Raft group that 'hanse server recover' has made; empty for a federation's first one.
 	Group string `protobuf:"bytes,9,opt,name=group,proto3" json:"group,omitempty"`
 	// gossip_ring is the Raft index of the ring that gossip_keys are of.
-	GossipRing    uint64 `protobuf:"varint,10,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
+	GossipRing uint64 `protobuf:"varint,10,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
+	// shortcut is a CA near the root with its private key, PEM, by which the node keeps its path to the root short.
+	Shortcut      []byte `protobuf:"bytes,11,opt,name=shortcut,proto3" json:"shortcut,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1669,6 +1671,13 @@ func (x *JoinNodeResponse) GetGossipRing() uint64 {
 		return x.GossipRing
 	}
 	return 0
+}
+
+func (x *JoinNodeResponse) GetShortcut() []byte {
+	if x != nil {
+		return x.Shortcut
+	}
+	return nil
 }
 
 type GetProgressRequest struct {
@@ -2668,7 +2677,7 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x10\n" +
 	"\x03csr\x18\x03 \x01(\fR\x03csr\x12\x15\n" +
 	"\x06ca_csr\x18\x04 \x01(\fR\x05caCsr\x12\"\n" +
-	"\x04node\x18\x05 \x01(\v2\x0e.hanse.v1.NodeR\x04node\"\xfd\x01\n" +
+	"\x04node\x18\x05 \x01(\v2\x0e.hanse.v1.NodeR\x04node\"\x99\x02\n" +
 	"\x10JoinNodeResponse\x12\x1e\n" +
 	"\n" +
 	"federation\x18\x01 \x01(\tR\n" +
@@ -2681,7 +2690,8 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\x05group\x18\t \x01(\tR\x05group\x12\x1f\n" +
 	"\vgossip_ring\x18\n" +
 	" \x01(\x04R\n" +
-	"gossipRing\"(\n" +
+	"gossipRing\x12\x1a\n" +
+	"\bshortcut\x18\v \x01(\fR\bshortcut\"(\n" +
 	"\x12GetProgressRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\xca\x02\n" +
 	"\x13GetProgressResponse\x12\x12\n" +
