@@ -113,6 +113,28 @@ func TestTheRootIsReplaced(t *testing.T) {
 	s.does("hanse ca renew --root-key-file next.key", 0, "n1, n2")
 }
 
+func TestAFourthFormerRootNeedsRoom(t *testing.T) {
+	s, first := certified(t)
+	s.does("hanse ca renew --root-key-file root.key --drop-oldest-root", process.ExitUsage, "no former root")
+	s.does("hanse ca renew --root-key-file root.key --new-root-key-file 2.key", 0)
+	s.does("hanse ca renew --root-key-file 2.key --new-root-key-file 3.key", 0)
+	s.does("hanse ca renew --root-key-file 3.key --new-root-key-file 4.key", 0)
+	s.does("hanse ca renew --root-key-file 4.key --new-root-key-file 5.key", process.ExitFailure, "--drop-oldest-root")
+	s.does("hanse ca renew --root-key-file 4.key --new-root-key-file 5.key --drop-oldest-root", 0)
+	if roots := s.View().Roots(); len(roots) != 7 || bytes.Equal(roots[6], first.Root()) {
+		t.Errorf("%d certificates, the last may be the first root", len(roots))
+	}
+}
+
+func TestABackupReplacesNoKey(t *testing.T) {
+	s, root := certified(t)
+	saveRoot(t, root, "saved-again.key", asWindowsSaves)
+	for _, file := range []string{"root.key", "saved-again.key"} {
+		s.does("hanse snapshot save --force "+file, process.ExitFailure, "private key")
+		s.does("hanse ca renew --dry-run --root-key-file "+file, 0)
+	}
+}
+
 // What the API takes is signed by the federation's root: an admin's token alone replaces nothing.
 func TestCertificatesOfAnotherRootAreRefused(t *testing.T) {
 	s, root := certified(t)

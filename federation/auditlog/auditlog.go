@@ -75,7 +75,9 @@ func Line(federation string, e model.AuditEntry) ([]byte, error) {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(line{ID: strconv.FormatUint(e.Index, 10) + "/" + e.Ref.String(), Federation: federation, AuditEntry: e})
+	// After the restore of an old backup, an index may be given out a second time.
+	id := strconv.FormatUint(e.Index, 10) + "/" + e.Ref.String() + "@" + strconv.FormatInt(e.At.UnixMilli(), 10)
+	err := encoder.Encode(line{ID: id, Federation: federation, AuditEntry: e})
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), err
 }
 

@@ -115,7 +115,7 @@ func TestALineIsJSONThatNamesItsEntry(t *testing.T) {
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	if got["id"] != "7/ExportRule/shop/<cart>" || got["federation"] != "example.org" || got["name"] != "shop/<cart>" || fmt.Sprint(got["after"]) != "map[a:x\n<&]" {
+	if got["id"] != fmt.Sprint("7/ExportRule/shop/<cart>@", e.At.UnixMilli()) || got["federation"] != "example.org" || got["name"] != "shop/<cart>" || fmt.Sprint(got["after"]) != "map[a:x\n<&]" {
 		t.Errorf("%v", got)
 	}
 }

@@ -81,7 +81,7 @@ func (p *Plan) members(now, then *state.View, exact bool) {
 				p.change(model.KindCluster, string(c.Name), Deleted)
 			}
 		case was:
-			p.keep(model.KindCluster, string(c.Name), "it has joined since with another key, which it keeps")
+			p.keep(model.KindCluster, string(c.Name), "it has got another key since, which it keeps")
 		default:
 			p.keep(model.KindCluster, string(c.Name), "it has joined since, and stays a member")
 		}

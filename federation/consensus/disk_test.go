@@ -287,7 +287,13 @@ func TestACrashBetweenFillingAndNotingASegment(t *testing.T) {
 func TestADamagedListOfSegmentsIsAnError(t *testing.T) {
 	dir, meta := t.TempDir(), &metadb.BoltMetaDB{}
 	closeLog(t, logOf(t, dir, meta, 10), meta)
-	for name, content := range map[string][]byte{"empty": nil, "noise": bytes.Repeat([]byte{0xa5}, 32<<10)} {
+	whole, err := os.ReadFile(filepath.Join(dir, metadb.FileName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, content := range map[string][]byte{"empty": nil, "cut": whole[:2*os.Getpagesize()+800], "noise": bytes.Repeat([]byte{0xa5}, 32<<10)} {
+		// A database that has panicked keeps its lock.
+		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, metadb.FileName), content, 0o600); err != nil {
 			t.Fatal(err)
 		}

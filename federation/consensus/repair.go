@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -69,11 +70,13 @@ func checkList(dir string) error {
 		filepath.Join(dir, metadb.FileName), len(segments), joinAnew)
 }
 
-// loadMeta reads the list of the log's segments. Its library panics on a file that has the form of a database and not its content.
+// loadMeta reads the list of the log's segments. Its library panics on a file that has the form of a database and not its content, and reads beyond the
+// end of one that was cut short, which it has mapped into memory.
 func loadMeta(dir string, meta types.MetaStore) (log types.PersistentState, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("its list of segments in %s is damaged (%v); %s", dir, p, joinAnew)
+		if recover() != nil {
+			err = fmt.Errorf("its list of segments, %s, is damaged; %s", filepath.Join(dir, metadb.FileName), joinAnew)
 		}
 	}()
 	return meta.Load(dir)

@@ -180,6 +180,9 @@ func (s *service) passOn(ctx context.Context, to model.Node, cluster model.Clust
 	switch {
 	case w.status == http.StatusNotFound, w.status == http.StatusMethodNotAllowed:
 		return passedOn{}, errors.New("it does not know this cluster or this question yet: upgrade it if it is of an older version")
+	case w.status == http.StatusServiceUnavailable:
+		// So does Forward itself answer for a node that it does not reach.
+		return passedOn{}, errors.New("it cannot be reached, or is not ready")
 	case w.status != http.StatusOK:
 		return passedOn{}, fmt.Errorf("it answers with status %d", w.status)
 	}

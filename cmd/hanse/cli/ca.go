@@ -108,6 +108,7 @@ ends, those made afterwards know the new one. Nodes and agents notice nothing. D
 	}
 	cmd.Flags().StringVar(&r.rootFile, "root-key-file", "hanse-root.key", "file with the root's key, as 'hanse server init' wrote it")
 	cmd.Flags().StringVar(&r.newRootFile, "new-root-key-file", "", "make another root, and write its key to this file: keep it offline")
+	cmd.Flags().BoolVar(&r.dropOldest, "drop-oldest-root", false, "forget the oldest former root: tokens and backups that were made under it count no more")
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "check everything, and change nothing")
 	out.Bind(cmd)
 	return cmd

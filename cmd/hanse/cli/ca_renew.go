@@ -9,6 +9,7 @@ import (
 	"time"
 
 	restapi "github.com/hanse-mesh/hanse/api/client"
+	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/rest"
@@ -20,7 +21,7 @@ import (
 // renewal is what 'hanse ca renew' is asked for.
 type renewal struct {
 	rootFile, newRootFile string
-	dryRun                bool
+	dryRun, dropOldest    bool
 }
 
 // renewed is the output of 'hanse ca renew'.
@@ -38,64 +39,84 @@ func (r renewal) run(ctx context.Context, c *client.Client, now time.Time) (rene
 	if err != nil {
 		return renewed{}, err
 	}
-	var held rest.Authorities
-	if err := client.Into(&held)(c.API().ListAuthorities(ctx, nil)); err != nil {
-		return renewed{}, err
-	}
-	roots, issuing, err := readAuthorities(held)
+	roots, issuing, err := r.authorities(ctx, c, root)
 	if err != nil {
 		return renewed{}, err
 	}
-	if !slices.Equal(root.Root(), roots[0]) {
-		return renewed{}, fmt.Errorf("%s has the key of another root than this federation's: was the root replaced since, or is it another federation's?", r.rootFile)
-	}
-	if len(issuing) == 0 {
-		return renewed{}, errors.New("no node has announced its CA yet: try again in some seconds; if that does not help, upgrade all nodes, and run 'hanse upgrade commit'")
+	made := renewed{DryRun: r.dryRun, Until: root.NotAfter()}
+	if made.Left, err = withoutAuthority(ctx, c, issuing); err != nil {
+		return renewed{}, err
 	}
 	var next *ca.Authority
 	if r.newRootFile != "" {
 		if next, err = ca.NewRoot(ca.RootOptions{TrustDomain: root.TrustDomain(), CommonName: "Hanse federation root", Now: now}); err != nil {
 			return renewed{}, err
 		}
+		made.Until = next.NotAfter()
 	}
 	command, err := node.CertifyAll(root, next, roots, issuing, now)
 	if err != nil {
 		return renewed{}, err
 	}
+	if len(command.Roots) > codec.MaxRoots {
+		return renewed{}, errors.New("nothing was changed: the federation keeps three former roots for their tokens, and has no room for a fourth. Replace the " +
+			"operator tokens that were made under the oldest one, your own too, and repeat this with --drop-oldest-root")
+	}
 	if err := r.saveRoot(next, command.Roots); err != nil {
 		return renewed{}, err
 	}
-	made := renewed{DryRun: r.dryRun}
 	if !r.dryRun {
 		made.NewRootKeyFile = r.newRootFile
 	}
-	if made.Left, err = withoutAuthority(ctx, c, issuing); err != nil {
-		return renewed{}, err
-	}
-	contentType, body, err := client.AsJSON(request(command))
-	if err != nil {
-		return renewed{}, err
-	}
-	var written rest.Written
-	if err := client.Into(&written)(c.API().CertifyAuthoritiesWithBody(ctx, &restapi.CertifyAuthoritiesParams{DryRun: r.dryRun}, contentType, body)); err != nil {
-		switch code := process.CodeOf(err); {
-		case made.NewRootKeyFile == "":
-		case code == process.ExitDenied || code == process.ExitConflict || code == process.ExitUsage:
-			// Nothing was changed, so that the key is of no use.
-			err = errors.Join(err, os.Remove(made.NewRootKeyFile))
-		default:
-			err = fmt.Errorf("%w\nThe key in %s is of no use unless 'hanse ca list' shows a root that ends on %s: remove it before you try again", err, r.newRootFile, dayOf(next.NotAfter()))
-		}
-		return renewed{}, err
+	if err := r.send(ctx, c, command); err != nil {
+		return renewed{}, aboutNewKey(err, made.NewRootKeyFile)
 	}
 	for _, x := range command.Certified {
 		made.Nodes = append(made.Nodes, x.Node)
 	}
-	made.Until = root.NotAfter()
-	if next != nil {
-		made.Until = next.NotAfter()
-	}
 	return made, nil
+}
+
+// authorities returns the roots that are to stay, and the nodes' issuing CAs.
+func (r renewal) authorities(ctx context.Context, c *client.Client, root *ca.Authority) (roots [][]byte, issuing map[string][]byte, err error) {
+	var held rest.Authorities
+	if err := client.Into(&held)(c.API().ListAuthorities(ctx, nil)); err != nil {
+		return nil, nil, err
+	}
+	switch roots, issuing, err = readAuthorities(held); {
+	case err != nil:
+		return nil, nil, err
+	case !slices.Equal(root.Root(), roots[0]):
+		return nil, nil, fmt.Errorf("%s has the key of another root than this federation's: was the root replaced since, or is it another federation's?", r.rootFile)
+	case len(issuing) == 0:
+		return nil, nil, errors.New("no node has announced its CA yet: try again in some seconds; if that does not help, upgrade all nodes, and run 'hanse upgrade commit'")
+	case !r.dropOldest:
+		return roots, issuing, nil
+	case len(roots) == 1:
+		return nil, nil, process.UsageError("--drop-oldest-root: the federation has no former root")
+	}
+	// Each former root comes with the certificate that it has signed for the next one.
+	return roots[:len(roots)-2], issuing, nil
+}
+
+func (r renewal) send(ctx context.Context, c *client.Client, command state.CertifyAuthorities) error {
+	contentType, body, err := client.AsJSON(request(command))
+	if err != nil {
+		return err
+	}
+	var written rest.Written
+	return client.Into(&written)(c.API().CertifyAuthoritiesWithBody(ctx, &restapi.CertifyAuthoritiesParams{DryRun: r.dryRun}, contentType, body))
+}
+
+// aboutNewKey removes the new root's key if the federation has refused that root, and otherwise says how to find out whether it counts.
+func aboutNewKey(err error, file string) error {
+	switch code := process.CodeOf(err); {
+	case file == "":
+		return err
+	case code == process.ExitDenied || code == process.ExitConflict || code == process.ExitUsage:
+		return errors.Join(err, os.Remove(file))
+	}
+	return fmt.Errorf("%w\nKeep both keys: the new root may be in force, or come into force once there is a leader. It is if 'hanse ca renew --dry-run --root-key-file %s' succeeds", err, file)
 }
 
 // loadRoot reads the file that 'hanse server init' wrote.

@@ -133,7 +133,8 @@ func (r *rotation) await(ctx context.Context, c *client.Client, what string, don
 		select {
 		case <-c.Clock.After(waitPause):
 		case <-limit.C():
-			return process.WithCode(process.ExitDifferences, fmt.Errorf("%s: not replaced within %s; the federation goes on with it: see 'hanse keys status'", what, r.limit))
+			return process.WithCode(process.ExitDifferences, fmt.Errorf("%s: not replaced within %s; the federation goes on with it: see 'hanse keys status'. "+
+				"'hanse check' tells whether somebody is down, or has a full disk", what, r.limit))
 		case <-ctx.Done():
 			return fmt.Errorf("%s: the federation goes on with it: see 'hanse keys status' (%w)", what, ctx.Err())
 		}

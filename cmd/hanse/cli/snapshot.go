@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/textfile"
 )
 
 func newSnapshotCommand(opts *client.Options, first Refounding) *cobra.Command {
@@ -59,6 +61,9 @@ func (s *saveOptions) run(cmd *cobra.Command, path string) error {
 	if _, err := os.Stat(path); path != standardOutput && !s.force && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s exists already: choose another name, or replace it with --force", path)
 	}
+	if holdsKey(path) {
+		return fmt.Errorf("%s holds a private key, which a backup would replace for good: choose another name", path)
+	}
 	c, err := s.Client()
 	if err != nil {
 		return err
@@ -80,6 +85,19 @@ func (s *saveOptions) run(cmd *cobra.Command, path string) error {
 		return err
 	}
 	return printBackup(cmd, s.out, path, int64(len(data)), b)
+}
+
+// maxKeyFile is far more than the file of a root key has.
+const maxKeyFile = 1 << 20
+
+// holdsKey reports whether a file has a private key: the root's is kept beside backups.
+func holdsKey(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxKeyFile {
+		return false
+	}
+	data, _ := os.ReadFile(path)
+	text, _ := textfile.Text(data)
+	return strings.Contains(text, "PRIVATE KEY-----")
 }
 
 // standardOutput is the file name that stands for standard output, or input.

@@ -74,6 +74,10 @@ func answerError(status int, data []byte) error {
 		if len(lines) > 1 && strings.HasPrefix(lines[0], lines[1]) {
 			lines = lines[1:]
 		}
+		// Operators do not see the request, so that its body as a whole is no place for them.
+		for i := range lines {
+			lines[i] = strings.TrimPrefix(lines[i], "body: ")
+		}
 		text = strings.Join(lines, "\n  ")
 	}
 	if request, unknown := strings.CutSuffix(text, notInAPI); unknown {

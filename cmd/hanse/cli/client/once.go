@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -35,7 +36,7 @@ func (c *Client) once(ctx context.Context, request outgoing) (*http.Response, er
 			resp, sent, err := c.attempt(ctx, node, request)
 			switch {
 			case ctx.Err() != nil:
-				return nil, ctx.Err()
+				return nil, interrupted(ctx, request, sent || doubt != nil)
 			case err == nil && decided(resp, doubt != nil):
 				return resp, nil
 			case err == nil:
@@ -57,10 +58,18 @@ func (c *Client) once(ctx context.Context, request outgoing) (*http.Response, er
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, interrupted(ctx, request, true)
 		case <-c.Clock.After(oncePause):
 		}
 	}
+}
+
+// interrupted is the error of a request whose context has ended. One that was sent is not taken back by that.
+func interrupted(ctx context.Context, request outgoing, sent bool) error {
+	if !sent || daemon.Harmless(request.method, request.path) {
+		return ctx.Err()
+	}
+	return fmt.Errorf("interrupted after the request was sent, so it may still take effect: look before you repeat it (%w)", ctx.Err())
 }
 
 func unknownOutcome(why error) error {

@@ -1,10 +1,13 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -128,5 +131,14 @@ func TestDoubtIsSettledOrSaid(t *testing.T) {
 	client.Clock, client.timeout = eager{}, time.Millisecond
 	if err := client.Call(t.Context(), http.MethodDelete, "/v1/tokens/x", nil, nil); process.CodeOf(err) != process.ExitUnknown {
 		t.Errorf("nobody answers any more: %v", err)
+	}
+}
+
+func TestAnInterruptedChangeMayStillTakeEffect(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	d := &deeds{keeps: true, byKey: map[string]int{}}
+	client, _, _ := clientOf(t, d.node(func(http.ResponseWriter, func()) { interrupt() }))
+	if err := client.Call(ctx, http.MethodDelete, "/v1/tokens/x", nil, nil); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "may still take effect") {
+		t.Errorf("it says %v", err)
 	}
 }
