@@ -60,7 +60,7 @@ bench: build ## Measure how fast a change travels from one region's workload to 
 
 # One suite at a time: each wants the machine for itself.
 E2E = mkdir -p .run && envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BINARY="$(CURDIR)/$(BIN)" \
-	HANSE_MATRIX_JSON="$(CURDIR)/.run/matrix.json" $(1) $(GO) test -tags e2e -p 1 -count=1 -timeout 60m -v
+	HANSE_MATRIX_JSON="$(CURDIR)/.run/matrix.json" $(1) $(GO) test -tags e2e -p 1 -parallel 3 -count=1 -timeout 60m -v
 
 bench-policy: build ## Measure how soon an authorization policy is in force at 50 Envoys (BENCH="-workloads 50 -policies 1000")
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/refusal -hanse $(BIN) -envoy "$$envoy" $(BENCH)

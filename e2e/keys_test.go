@@ -17,6 +17,7 @@ import (
 
 // TestKeysRotate replaces the gossip key while a node is down and the leader is killed, and then the nodes' own keys.
 func TestKeysRotate(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)

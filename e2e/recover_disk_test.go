@@ -16,6 +16,7 @@ import (
 
 // TestARecoveryOnAFullDiskCanBeRepeated recovers a node whose disk has no room: first for nothing at all, then for the new log only.
 func TestARecoveryOnAFullDiskCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 2, func(i int, n *node) {

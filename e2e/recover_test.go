@@ -55,6 +55,7 @@ func (n *node) write(ctx context.Context, name string) error {
 
 // TestTheLastNodeGoesOn loses two of three voters. What is left, a voter and a replica, is recovered, and nothing that comes back disturbs it.
 func TestTheLastNodeGoesOn(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)
@@ -135,6 +136,7 @@ func TestTheLastNodeGoesOn(t *testing.T) {
 
 // TestAReplicaGoesOnAlone loses the only voter. The replica that is left becomes one, although its unit still says --replica.
 func TestAReplicaGoesOnAlone(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 1, nil)
@@ -160,12 +162,21 @@ func TestAReplicaGoesOnAlone(t *testing.T) {
 
 // TestARemovedNodeStops starts a node again that was removed while it was down.
 func TestARemovedNodeStops(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 1, nil)
-	removed := f.addWith(ctx, f.nodes[0], "r1", "--replica")
+	leader := f.nodes[0]
+	removed := f.addWith(ctx, leader, "r1", "--replica")
 	removed.proc.kill()
-	f.eventually(ctx, time.Minute, "the node can be removed", func() error { return f.nodes[0].api.remove(ctx, "/v1/nodes/r1") })
+	f.eventually(ctx, time.Minute, "the node can be removed", func() error { return leader.api.remove(ctx, "/v1/nodes/r1") })
+	// From then on no leader tells it how far its log is committed.
+	f.eventually(ctx, 30*time.Second, "it has left the Raft group", func() error {
+		if !leader.proc.said(t, `"node has left the raft group" node=r1`) {
+			return errors.New(leader.proc.tail())
+		}
+		return nil
+	})
 	f.start(removed, "--replica")
 	if !removed.proc.ends(time.Minute) || !removed.proc.said(t, "was removed from the federation") {
 		t.Errorf("it goes on, or does not say what to do:\n%s", removed.proc.tail())
@@ -174,6 +185,7 @@ func TestARemovedNodeStops(t *testing.T) {
 
 // TestAMajorityThatWasThoughtLostLivesOn recovers a node while the others are only silent, against the warning. They do not yield to it.
 func TestAMajorityThatWasThoughtLostLivesOn(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)

@@ -16,6 +16,7 @@ import (
 
 // TestNodesThatAreRemovedCountForNoMajority kills two of five nodes for good and removes them: of the three that remain, one more may die.
 func TestNodesThatAreRemovedCountForNoMajority(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)

@@ -77,6 +77,7 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 
 // TestRestoreIntoARunningFederation undoes what somebody deleted by mistake. The agent of a cluster that was removed goes on without joining again.
 func TestRestoreIntoARunningFederation(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)

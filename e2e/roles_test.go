@@ -15,6 +15,7 @@ import (
 
 // TestNodesChangeTheirRoles gives the vote of one node to a replica, under restarts and with a leader that is demoted itself.
 func TestNodesChangeTheirRoles(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
 	f := newFederation(t, ctx, 3, nil)

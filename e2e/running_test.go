@@ -36,6 +36,7 @@ const later = 1100 * time.Millisecond
 
 // TestThePageForOperators types the commands of docs/running.md, each after the loss for which it is there.
 func TestThePageForOperators(t *testing.T) {
+	t.Parallel()
 	if os.Getenv("HANSE_ENVOY") == "" {
 		t.Skip("no Envoy: set HANSE_ENVOY")
 	}
