@@ -20,6 +20,10 @@ import (
 // releasedImage has the newest release.
 const releasedImage = lab.HanseImage + "-released"
 
+// lostByTheRelease bounds the calls that the pods of the first release cost a plain pod as they end, which their successors cannot prevent. Its DNS pods end while
+// they are still asked, and so do its egress pods if they have not found the new agent yet.
+const lostByTheRelease = 8
+
 // A cluster that the newest release has joined gets this build's chart and image, goes back, and is upgraded again, under calls. It stays the same member.
 func TestFromTheReleaseAndBack(t *testing.T) {
 	if world.lab == nil {
@@ -50,7 +54,9 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	joined, err := incarnation(ctx, m)
 	must(err)
 
-	table := s.upgradeEach(t, 1, []way{{"from the release", forward}, {"back to the release", back}, {"from the release again", forward}})
+	table := s.upgradeEach(t, 1, []way{
+		{"from the release", forward, lostByTheRelease}, {"back to the release", back, 0}, {"from the release again", forward, lostByTheRelease},
+	})
 	publish(t, "release.txt", table)
 	if now, err := incarnation(ctx, m); err != nil || now != joined {
 		t.Errorf("the cluster was member %d, and is %d: %v", joined, now, err)

@@ -27,20 +27,22 @@ var parts = []string{"hanse-agent", "hanse-gateway", "hanse-egress", "hanse-dns"
 type way struct {
 	name string
 	do   func(ctx context.Context, m *member, before int) error
+	// mayFail is the number of a plain pod's calls that may fail.
+	mayFail int
 }
 
 var upgrades = []way{
-	{"hanse cluster join with a changed value", func(ctx context.Context, m *member, before int) error {
+	{name: "hanse cluster join with a changed value", do: func(ctx context.Context, m *member, before int) error {
 		values := filepath.Join(world.dir, "upgrade.yaml")
 		if err := os.WriteFile(values, fmt.Appendf(nil, "logLevel: %s\n", []string{"warn", "info"}[before%2]), 0o644); err != nil {
 			return err
 		}
 		return world.lab.Federation.Join(ctx, m.Cluster, lab.HanseImage, "--values", values)
 	}},
-	{"hanse cluster join with a new image", func(ctx context.Context, m *member, before int) error {
+	{name: "hanse cluster join with a new image", do: func(ctx context.Context, m *member, before int) error {
 		return world.lab.Federation.Join(ctx, m.Cluster, []string{newImage, lab.HanseImage}[before%2])
 	}},
-	{"kubectl rollout restart of everything", func(ctx context.Context, m *member, _ int) error {
+	{name: "kubectl rollout restart of everything", do: func(ctx context.Context, m *member, _ int) error {
 		var failed error
 		for _, name := range parts {
 			failed = errors.Join(failed, m.restart(ctx, name))
@@ -81,7 +83,7 @@ func (s *stage) upgradeEach(t *testing.T, rounds int, ways []way) string {
 		upgradeRate, callTimeout, s.first.Name, rounds)
 	for _, u := range ways {
 		t.Run(u.name, func(t *testing.T) {
-			rows, err := s.upgrade(u.do, rounds)
+			rows, err := s.upgrade(u, rounds)
 			for _, row := range rows {
 				t.Log(row)
 				table += fmt.Sprintf("%-42s %s\n", u.name, row)
@@ -98,33 +100,35 @@ func (s *stage) upgradeEach(t *testing.T, rounds int, ways []way) string {
 const upgradeRate = 50
 
 // upgrade replaces all of Hanse in the first cluster, again and again, under calls, and says what became of those.
-func (s *stage) upgrade(do func(context.Context, *member, int) error, rounds int) (rows []string, err error) {
+func (s *stage) upgrade(u way, rounds int) (rows []string, err error) {
 	type caller struct {
-		who string
+		who     string
+		mayFail int
 		calling
 	}
 	var callers []caller
 	for _, c := range []struct {
 		who, pod string
 		from, to *member
+		mayFail  int
 	}{
-		{"from a pod", callerPod, s.first, s.second},
-		{"from a pod with a proxy", proxiedCallerPod, s.first, s.second},
-		{"from the other cluster", callerPod, s.second, s.first},
+		{"from a pod", callerPod, s.first, s.second, u.mayFail},
+		{"from a pod with a proxy", proxiedCallerPod, s.first, s.second, 0},
+		{"from the other cluster", callerPod, s.second, s.first, 0},
 	} {
 		calls, err := s.loadBy(s.ctx, c.pod, c.from, "crew-of-"+c.to.Name, upgradeRate, time.Hour)
 		if err != nil {
 			return nil, err
 		}
 		defer calls.end()
-		callers = append(callers, caller{c.who, calls})
+		callers = append(callers, caller{c.who, c.mayFail, calls})
 	}
 	if err := clock.Sleep(s.ctx, clock.Real{}, calm); err != nil {
 		return nil, err
 	}
 	began := time.Now()
 	for n := range rounds {
-		if err := s.first.replaced(s.ctx, func() error { return do(s.ctx, s.first, n) }, parts...); err != nil {
+		if err := s.first.replaced(s.ctx, func() error { return u.do(s.ctx, s.first, n) }, parts...); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +146,7 @@ func (s *stage) upgrade(do func(context.Context, *member, int) error, rounds int
 			s.saw("%s: due %.1f s after the first upgrade began, %d ms, kept %v, %s %s", c.who, o.Due.Sub(began).Seconds(), o.Latency.Milliseconds(), o.Kept, o.Region, o.Err)
 		}
 		rows = append(rows, fmt.Sprintf("%-24s %s; slowest %d ms; upgrades took %.0f s", c.who, w, w.Worst.Milliseconds(), took.Seconds()))
-		if w.Failed > 0 || w.Calls < int(took.Seconds())*upgradeRate/2 {
+		if w.Failed > c.mayFail || w.Calls < int(took.Seconds())*upgradeRate/2 {
 			err = errors.Join(err, fmt.Errorf("%s: %s", c.who, w))
 		}
 	}
