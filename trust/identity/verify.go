@@ -139,9 +139,9 @@ func (t trust) isUnannounced(chain []*x509.Certificate) bool {
 	if len(between) == 0 || slices.ContainsFunc(between, t.isBarred) {
 		return false
 	}
+	// A CA that is older than a complete list, and not in it, is that of a node which was removed before it announced it.
 	certified, admittedAfter := between[len(between)-1], t.since
 	if !t.complete {
-		// Otherwise a CA that is older than the list is that of a node which was removed before it announced it.
 		admittedAfter = t.since.Add(-announceWithin)
 	}
 	return certified.Subject.CommonName == listed.Subject.CommonName || signedAt(certified).After(admittedAfter)
