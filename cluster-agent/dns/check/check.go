@@ -22,9 +22,10 @@ const (
 	// patience is the time within which an answer must come.
 	patience = 5 * time.Second
 	// every is the time between two questions of a Watch.
-	every = 30 * time.Second
-	// silent is the number of failures that a Watch does not tell of: when a cluster joins, its DNS learns of the name server last.
-	silent = 4
+	every = 10 * time.Second
+	// silent is the number of failures in a row that a Watch does not tell of. silentAtFirst is that until the first answer: when a cluster joins, its DNS
+	// learns of the name server last.
+	silent, silentAtFirst = 2, 12
 )
 
 // Resolver looks names up; a *net.Resolver is one.
@@ -64,12 +65,12 @@ func (w *Watch) Problem() string {
 
 // Run asks until ctx ends.
 func (w *Watch) Run(ctx context.Context) error {
-	failures := 0
+	left := silentAtFirst
 	for {
 		problem := ""
 		if err := Names(ctx, w.Resolver); err == nil {
-			failures = 0
-		} else if failures++; failures > silent {
+			left = silent
+		} else if left--; left < 0 {
 			problem = err.Error() + ". Run 'hanse cluster join' again, or have the cluster's DNS ask the Service hanse-dns"
 		}
 		if ctx.Err() != nil {

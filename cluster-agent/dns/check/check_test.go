@@ -42,7 +42,7 @@ func TestWhyNamesAreNotAnswered(t *testing.T) {
 	}
 }
 
-// A cluster that joins is given its time. Later, a rule that is lost is told of within minutes, and its return at once.
+// A cluster that joins is given its time. Later, a rule that is lost is told of within half a minute, and its return at once.
 func TestAWatchTellsOfWhatLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r answers
@@ -61,9 +61,14 @@ func TestAWatchTellsOfWhatLasts(t *testing.T) {
 			t.Errorf("after 160 s it says %q", w.Problem())
 		}
 		r.fails.Store(nil)
-		time.Sleep(every)
+		time.Sleep(every + time.Second)
 		if w.Problem() != "" {
 			t.Errorf("there are answers, and it says %s", w.Problem())
+		}
+		r.fails.Store(&none)
+		time.Sleep(30 * time.Second)
+		if w.Problem() == "" {
+			t.Error("it says nothing of a rule that was lost")
 		}
 	})
 }
