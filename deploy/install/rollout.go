@@ -44,7 +44,8 @@ func (i *Installer) Wait(ctx context.Context, p Plan) error {
 		return len(missing) == 0, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) && len(missing) > 0 {
-		return fmt.Errorf("%w: %s", ErrLate, strings.Join(missing, "; "))
+		return fmt.Errorf("%w:\n  %s\nKubernetes goes on trying, and keeps the pods from before until then. Mend the cause, and run the command again",
+			ErrLate, strings.Join(missing, "\n  "))
 	}
 	return err
 }
@@ -76,11 +77,15 @@ func (i *Installer) progress(ctx context.Context, s Step) (progress, error) {
 		return progress{text, text, true}, nil
 	}
 	if !current {
-		there, available = 0, 0
+		there = 0
 	}
-	text := fmt.Sprintf("%s: %d of %d ready", s.Name, min(there, available), wanted)
-	if current && there == wanted && available >= wanted {
-		text += ", a former pod is still there"
+	// The status does not tell which of the available pods are new. Former ones go last.
+	former := min(available, max(0, number(o, "status", "replicas")-there))
+	text := fmt.Sprintf("%s: %d of %d ready", s.Name, min(there, available-former), wanted)
+	if former > 0 {
+		text += fmt.Sprintf(", %d from before still at work", former)
+	}
+	if available-former >= wanted {
 		return progress{text, text, false}, nil
 	}
 	why, stage, err := i.trouble(ctx, o.GetLabels()[labelComponent])

@@ -224,3 +224,18 @@ func TestCoreDNSIsLeftAloneWhereItMustBe(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A new pod that does not start is not counted as ready because those before it are.
+func TestPodsFromBeforeAreCountedApart(t *testing.T) {
+	l := newLab(t)
+	p := l.install(t, values())
+	o := l.Get("apps/v1", "deployments", helm.Namespace, "hanse-dns")
+	o.SetGeneration(2)
+	o.Object["status"] = map[string]any{"observedGeneration": int64(2), "replicas": int64(3), "updatedReplicas": int64(1), "availableReplicas": int64(2)}
+	l.Put("apps/v1", "deployments", helm.Namespace, "hanse-dns", o.Object)
+	ctx, end := context.WithCancelCause(t.Context())
+	l.paused = func() { end(context.DeadlineExceeded) }
+	if err := l.Wait(ctx, p); !errors.Is(err, ErrLate) || !strings.Contains(err.Error(), "hanse-dns: 0 of 2 ready, 2 from before still at work\n") {
+		t.Errorf("got %v", err)
+	}
+}
