@@ -28,7 +28,7 @@ done
 
 if [ ! -f .cache/debian.tar ]; then
   mkdir -p .cache
-  mmdebstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,iproute2,curl,ca-certificates bookworm .cache/debian.tar.new >&2
+  mmdebstrap --format=tar --variant=minbase --include=systemd,systemd-sysv,dbus,procps,iproute2,curl,ca-certificates bookworm .cache/debian.tar.new >&2
   mv .cache/debian.tar.new .cache/debian.tar
 fi
 mkdir "$work/root"
