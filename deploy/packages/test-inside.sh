@@ -83,7 +83,7 @@ if grep -q '!' found; then cat found; fi
 step "a call goes through Envoy, at a port below 1024, and a gateway runs beside it"
 
 # What docs/running.md says after losses, typed by root: the roles must be able to use what that leaves.
-eventually ls /var/lib/hanse/backups/*
+eventually compgen -G "/var/lib/hanse/backups/*"
 hanse snapshot save federation.snapshot >/dev/null
 tar -czf agent.tar.gz -C /var/lib/hanse agent
 systemctl stop hanse-server hanse-agent
