@@ -18,27 +18,41 @@ func newRulebook(v *state.View) *rulebook {
 	return &rulebook{policy.NewExportSet(v.ExportList()), v.ImportList()}
 }
 
-// rulebooks keep the rulebook of the newest view.
+// keptRulebooks is the number of rulebooks that are kept. While rules change in quick succession, sessions are some views apart.
+const keptRulebooks = 4
+
+// rulebooks keep the rulebooks of the newest views.
 type rulebooks struct {
-	mu    sync.Mutex
-	index uint64
-	book  *rulebook
+	mu sync.Mutex
+	// kept are the oldest first.
+	kept []keptRulebook
+}
+
+// keptRulebook is the rulebook of the views from one index to another.
+type keptRulebook struct {
+	*rulebook
+	first, last uint64
 }
 
 // of returns a view's rulebook. It is the same one for as long as no rule changes.
 func (r *rulebooks) of(v *state.View) *rulebook {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.book != nil && v.Index == r.index:
-	case r.book != nil && v.Index < r.index:
-		// A session that lags must not go by rules that its agent has not heard of.
-		return newRulebook(v)
-	case r.book == nil || changed(v, r.index, string(policy.KindExportRule), string(policy.KindImportRule)):
-		r.book = newRulebook(v)
+	// at is the place of the first rulebook that begins after the view: a session that lags must not go by rules that its agent has not heard of.
+	at := len(r.kept)
+	for at > 0 && r.kept[at-1].first > v.Index {
+		at--
 	}
-	r.index = v.Index
-	return r.book
+	if at > 0 {
+		if k := &r.kept[at-1]; v.Index <= k.last || !changed(v, k.last, string(policy.KindExportRule), string(policy.KindImportRule)) {
+			k.last = max(k.last, v.Index)
+			return k.rulebook
+		}
+	}
+	made := newRulebook(v)
+	r.kept = slices.Insert(r.kept, at, keptRulebook{made, v.Index, v.Index})
+	r.kept = slices.Delete(r.kept, 0, max(0, len(r.kept)-keptRulebooks))
+	return made
 }
 
 // changed reports whether objects of some kinds may have changed since an index.
