@@ -20,9 +20,9 @@ import (
 // releasedImage has the newest release.
 const releasedImage = lab.HanseImage + "-released"
 
-// lostByTheRelease bounds the calls that the pods of the first release cost a plain pod as they end, which their successors cannot prevent. Its DNS pods end while
-// they are still asked, and so do its egress pods if they have not found the new agent yet.
-const lostByTheRelease = 8
+// lostByTheRelease bounds the calls that the pods of the first release cost a plain pod as they end, which their successors cannot prevent. Its DNS pods can end while
+// they are still asked.
+const lostByTheRelease = 5
 
 // A cluster that the newest release has joined gets this build's chart and image, goes back, and is upgraded again, under calls. It stays the same member.
 func TestFromTheReleaseAndBack(t *testing.T) {
