@@ -73,18 +73,6 @@ const (
 	maxSubject  = 256
 )
 
-func (b *RoleBinding) policyName() string        { return b.Name }
-func (b *RoleBinding) policyLabels() Labels      { return b.Labels }
-func (b RoleBinding) withLabels(l Labels) Policy { b.Labels = l; return &b }
-func (b *RoleBinding) policySpec() any           { return b.Spec }
-func (b *RoleBinding) canonicalSpec() any {
-	s := b.Spec
-	if s.Subjects == nil {
-		s.Subjects = []Subject{}
-	}
-	return s
-}
-
 // Validate checks the binding. known are the names of identity providers; references to others give warnings.
 func (b RoleBinding) Validate(known []string) (warnings []string, err error) {
 	if err := model.ValidateLabel("name", b.Name); err != nil {
@@ -149,16 +137,6 @@ func (s Subject) validate(at string) error {
 		return fmt.Errorf("%s.name: must have 1 to %d printable characters", at, maxSubject)
 	}
 	return nil
-}
-
-func (i *IdentityProvider) policyName() string        { return i.Name }
-func (i *IdentityProvider) policyLabels() Labels      { return i.Labels }
-func (i IdentityProvider) withLabels(l Labels) Policy { i.Labels = l; return &i }
-func (i *IdentityProvider) policySpec() any           { return i.Spec }
-func (i *IdentityProvider) canonicalSpec() any {
-	s := i.Spec
-	s.Audiences = orEmpty(s.Audiences)
-	return s
 }
 
 // Validate checks the provider. It has no references, so there are no warnings.

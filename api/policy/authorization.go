@@ -218,13 +218,3 @@ func (s AuthorizationPolicySpec) EnforcedIn() []string { return s.Target.Cluster
 
 // Affects returns the namespaces whose services the document concerns.
 func (s AuthorizationPolicySpec) Affects() []string { return s.Target.Namespaces }
-
-func (p *AuthorizationPolicy) policyName() string        { return p.Name }
-func (p *AuthorizationPolicy) policyLabels() Labels      { return p.Labels }
-func (p AuthorizationPolicy) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *AuthorizationPolicy) policySpec() any           { return p.Spec }
-func (p *AuthorizationPolicy) canonicalSpec() any {
-	s := p.Spec
-	s.Target = s.Target.canonical()
-	return s
-}

@@ -148,9 +148,3 @@ func (ExternalAuthorizerSpec) EnforcedIn() []string { return nil }
 
 // Affects returns the namespaces whose services the document concerns: any policy may name the authorizer, and no policy has calls to it asked about.
 func (ExternalAuthorizerSpec) Affects() []string { return []string{Any} }
-
-func (p *ExternalAuthorizer) policyName() string        { return p.Name }
-func (p *ExternalAuthorizer) policyLabels() Labels      { return p.Labels }
-func (p ExternalAuthorizer) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *ExternalAuthorizer) policySpec() any           { return p.Spec }
-func (p *ExternalAuthorizer) canonicalSpec() any        { return p.Spec }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
+	"iter"
 	"reflect"
 	"slices"
 	"strconv"
@@ -15,39 +15,25 @@ import (
 // Coverage finds the policies that requests escape. A policy applies to the service at which a request arrives, so a route or rollout that sends requests
 // to another service takes them out of the first one's policies. It is not safe for concurrent use.
 type Coverage struct {
-	// read returns the policies of some kinds. The results are kept in guards, by namespace, and escapes, by policy.
-	read    func(kinds ...Kind) Enforced
-	guards  map[string][]guard
+	set Set
+	// escapes has the escapes of the routes in noted, by the policy that is escaped.
 	escapes map[model.Ref][]string
+	noted   map[*Entry]bool
 }
 
-// NewCoverage returns the coverage of some policies.
-func NewCoverage(all Enforced) *Coverage {
-	return &Coverage{read: func(...Kind) Enforced { return all }}
+// NewCoverage returns the coverage of a set. A question costs as much as the policies about the services in question.
+func NewCoverage(s Set) *Coverage {
+	return &Coverage{set: s, escapes: map[model.Ref][]string{}, noted: map[*Entry]bool{}}
 }
 
-// ReadCoverage returns the coverage of stored documents, with the given ones in place of those of the same names. It decodes only the kinds that a
-// question needs.
-func ReadCoverage(stored map[model.Ref]json.RawMessage, given ...Document) *Coverage {
-	return &Coverage{read: func(kinds ...Kind) Enforced {
-		var out Enforced
-		replaced := map[model.Ref]bool{}
-		for _, d := range given {
-			replaced[d.ref()] = out.add(d.Policy)
-		}
-		for _, ref := range slices.SortedFunc(maps.Keys(stored), model.Ref.Compare) {
-			if replaced[ref] || !slices.Contains(kinds, Kind(ref.Kind)) {
-				continue
-			}
-			if p := newPolicy(Kind(ref.Kind)); json.Unmarshal(stored[ref], p) == nil {
-				out.add(p)
-			}
-		}
-		return out
-	}}
+// ReadCoverage returns the coverage of stored documents, with the given ones in place of those of the same names. It decodes all of them.
+func ReadCoverage(stored iter.Seq2[model.Ref, json.RawMessage], given ...Document) *Coverage {
+	var s Set
+	for ref, text := range stored {
+		s = s.Store(ref, text)
+	}
+	return NewCoverage(s.With(given...))
 }
-
-func (d Document) ref() model.Ref { return model.Ref{Kind: string(d.Kind), Name: d.Name()} }
 
 // guard is an enforced policy that protects its target.
 type guard struct {
@@ -59,30 +45,33 @@ type guard struct {
 	allows bool
 }
 
-// guardsOf returns the policies that act where a request arrives.
-func guardsOf(all Enforced) []guard {
-	var out []guard
-	add := func(kind Kind, name string, t Target, effect any, allows bool) {
-		out = append(out, guard{model.Ref{Kind: string(kind), Name: name}, t, effect, allows})
-	}
-	for _, p := range all.Authorization {
-		if s := p.Spec; s.Enforced() {
-			add(KindAuthorizationPolicy, p.Name, s.Target, AuthorizationPolicySpec{Action: s.Action, Authorizer: s.Authorizer, Rules: s.Rules}, s.Action == ActionAllow)
-		}
-	}
-	for _, p := range all.RateLimits {
-		if p.Spec.Enforced() {
-			add(KindRateLimit, p.Name, p.Spec.Target, p.Spec.Limits, false)
-		}
-	}
-	for _, p := range all.Traffic {
-		if s := p.Spec.ofBackend(); !reflect.ValueOf(s).IsZero() {
-			s.From = p.Spec.From
-			add(KindTrafficPolicy, p.Name, p.Spec.Target, s, false)
-		}
-	}
-	return out
+// guarding is a policy with a target that acts where a request arrives.
+type guarding interface {
+	// guard returns false if the policy has no such effect, as in a dry run. It leaves out the Ref.
+	guard() (guard, bool)
 }
+
+func (p AuthorizationPolicy) guard() (guard, bool) {
+	s := p.Spec
+	return guard{target: s.Target, effect: AuthorizationPolicySpec{Action: s.Action, Authorizer: s.Authorizer, Rules: s.Rules}, allows: s.Action == ActionAllow}, s.Enforced()
+}
+
+func (p RateLimit) guard() (guard, bool) {
+	return guard{target: p.Spec.Target, effect: p.Spec.Limits}, p.Spec.Enforced()
+}
+
+func (p TrafficPolicy) guard() (guard, bool) {
+	s := p.Spec.ofBackend()
+	acts := !reflect.ValueOf(s).IsZero()
+	s.From = p.Spec.From
+	return guard{target: p.Spec.Target, effect: s}, acts
+}
+
+// The kinds of guarding policies, and of routes.
+var (
+	guardKinds = kindsWhere(func(d Descriptor) bool { return d.Type.Implements(reflect.TypeFor[guarding]()) })
+	routeKinds = kindsWhere(func(d Descriptor) bool { _, ok := d.New().Route(); return ok })
+)
 
 // ofBackend returns the settings that are taken from a route's backend. The others are those of the service that was asked for, whichever answers.
 func (s TrafficPolicySpec) ofBackend() TrafficPolicySpec {
@@ -98,11 +87,12 @@ func (s TrafficPolicySpec) ofBackend() TrafficPolicySpec {
 
 // at returns the guards that may apply to a backend. Port 0 and no clusters stand for all; a port that a target names by name may be any.
 func (c *Coverage) at(b BackendReference) []guard {
-	if c.guards == nil {
-		c.guards = map[string][]guard{}
-		for _, g := range guardsOf(c.read(KindAuthorizationPolicy, KindRateLimit, KindTrafficPolicy)) {
-			for _, namespace := range g.target.Namespaces {
-				c.guards[namespace] = append(c.guards[namespace], g)
+	var guards []guard
+	for _, kind := range guardKinds {
+		for _, e := range c.set.About(kind, TargetOf(b.Service())) {
+			if g, acts := e.Policy.(guarding).guard(); acts {
+				g.Ref = e.Ref
+				guards = append(guards, g)
 			}
 		}
 	}
@@ -110,7 +100,7 @@ func (c *Coverage) at(b BackendReference) []guard {
 		n, err := strconv.Atoi(port)
 		return err != nil || n == int(b.Port)
 	}
-	return slices.DeleteFunc(slices.Concat(c.guards[b.Namespace], c.guards[Any]), func(g guard) bool {
+	return slices.DeleteFunc(guards, func(g guard) bool {
 		return !g.target.Covers(b.Service()) || !g.target.Overlaps(Target{Clusters: b.Clusters}) ||
 			b.Port != 0 && len(g.target.Ports) > 0 && !slices.ContainsFunc(g.target.Ports, mayBePort)
 	})
@@ -199,50 +189,40 @@ func (r BackendReference) place() string {
 
 // Coverable reports whether documents of the kind guard requests or divert them, so that Coverage may have something to say of them.
 func (k Kind) Coverable() bool {
-	return slices.Contains([]Kind{KindAuthorizationPolicy, KindRateLimit, KindTrafficPolicy, KindHTTPRoute, KindGRPCRoute, KindTCPRoute, KindRollout}, k)
+	return k == KindRollout || slices.Contains(guardKinds, k) || slices.Contains(routeKinds, k)
 }
 
 // Escapes says which policies the requests of a route or rollout escape; for a policy, by which routes requests escape it.
 func (c *Coverage) Escapes(d Document) []string {
+	if p, ok := d.Policy.(guarding); ok {
+		g, _ := p.guard()
+		c.noteRoutes(g.target)
+		return distinct(c.escapes[d.Ref()])
+	}
 	var out []string
-	switch d.Kind {
-	case KindAuthorizationPolicy, KindRateLimit, KindTrafficPolicy:
-		out = slices.Clone(c.byPolicy()[d.ref()])
-	default:
-		for _, m := range diverted(d) {
-			for _, e := range c.escaped(m) {
-				out = append(out, "lets requests bypass a policy: "+e.text)
-			}
+	for _, m := range diverted(d) {
+		for _, e := range c.escaped(m) {
+			out = append(out, "lets requests bypass a policy: "+e.text)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return distinct(out)
 }
 
-// byPolicy returns the escapes of all routes, by the policy that is escaped.
-func (c *Coverage) byPolicy() map[model.Ref][]string {
-	if c.escapes != nil {
-		return c.escapes
-	}
-	c.escapes = map[model.Ref][]string{}
-	note := func(kind Kind, name string, spec HTTPRouteSpec) {
-		for _, m := range spec.diverted() {
-			for _, e := range c.escaped(m) {
-				c.escapes[e.policy] = append(c.escapes[e.policy], fmt.Sprintf("%s/%s lets requests bypass it: %s", kind, name, e.text))
+// noteRoutes adds the escapes of the routes from and to a target.
+func (c *Coverage) noteRoutes(t Target) {
+	for _, kind := range routeKinds {
+		for _, route := range c.set.About(kind, t) {
+			if c.noted[route] {
+				continue
+			}
+			c.noted[route] = true
+			for _, m := range diverted(route.Document) {
+				for _, e := range c.escaped(m) {
+					c.escapes[e.policy] = append(c.escapes[e.policy], fmt.Sprintf("%s lets requests bypass it: %s", route.Ref, e.text))
+				}
 			}
 		}
 	}
-	all := c.read(KindHTTPRoute, KindGRPCRoute, KindTCPRoute)
-	for _, r := range all.HTTPRoutes {
-		note(KindHTTPRoute, r.Name, r.Spec)
-	}
-	for _, r := range all.GRPCRoutes {
-		note(KindGRPCRoute, r.Name, r.HTTP().Spec)
-	}
-	for _, r := range all.TCPRoutes {
-		note(KindTCPRoute, r.Name, r.HTTP().Spec)
-	}
-	return c.escapes
 }
 
 // Differences says which policies treat a rollout's canary otherwise than its stable version: with those, it would be more open, or fail requests that the

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 	"testing"
 
@@ -20,7 +21,7 @@ func storedAs(t *testing.T, texts ...string) (map[model.Ref]json.RawMessage, []D
 		if err != nil {
 			t.Fatal(err)
 		}
-		if stored[documents[0].ref()], err = documents[0].CanonicalJSON(); err != nil {
+		if stored[documents[0].Ref()], err = documents[0].CanonicalJSON(); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, documents[0])
@@ -61,7 +62,7 @@ func TestRoutesAndRolloutsEscapePolicies(t *testing.T) {
 			"HTTPRoute/r {parentRefs: [{kind: Service, namespace: shop, name: cart, port: 80}], rules: [{backendRefs: [{name: cart}, {name: next}]}]}",
 			"Rollout/r {service: {namespace: shop, name: cart, port: 80}, canary: {name: next}, steps: [{weight: 1}]}",
 		}, c.policies...)...)
-		coverage := ReadCoverage(stored)
+		coverage := ReadCoverage(maps.All(stored))
 		expect := func(what string, texts []string, policy string) {
 			if got := strings.Join(texts, "\n"); !strings.Contains(got, policy) || (got == "") != (policy == "") {
 				t.Errorf("%s: %s: %q, want %q", name, what, got, policy)
@@ -81,7 +82,7 @@ func TestACanaryInAnotherClusterNeedsThePoliciesOfTheStableOne(t *testing.T) {
 	const rollout = "Rollout/r {service: {namespace: shop, name: cart}, stable: {name: cart, clusters: [eu]}, canary: {name: cart, clusters: [us]}, steps: [{weight: 1}]}"
 	for clusters, differs := range map[string]bool{"[eu]": true, "[us]": true, "[eu, us]": false, "['*']": false, "[ap]": false} {
 		stored, documents := storedAs(t, rollout, "AuthorizationPolicy/p {target: {namespaces: [shop], clusters: "+clusters+"}, action: Deny, rules: [{}]}")
-		if got := ReadCoverage(stored).Differences(documents[0].Spec().(RolloutSpec)); (len(got) > 0) != differs {
+		if got := ReadCoverage(maps.All(stored)).Differences(documents[0].Spec().(RolloutSpec)); (len(got) > 0) != differs {
 			t.Errorf("a policy for %s: %q", clusters, got)
 		}
 	}
@@ -91,7 +92,7 @@ func TestARouteToAnotherPortEscapesAPolicyForTheFirst(t *testing.T) {
 	const route = "HTTPRoute/r {parentRefs: [{kind: Service, namespace: shop, name: cart, port: 80}], rules: [{backendRefs: [{name: cart, port: 81}]}]}"
 	for ports, escapes := range map[string]bool{"[http]": true, "['80']": true, "['80', '81']": false, "[http, '81']": false, "['*']": false} {
 		stored, documents := storedAs(t, route, "AuthorizationPolicy/p {target: {namespaces: [shop], ports: "+ports+"}, action: Deny, rules: [{}]}")
-		if got := ReadCoverage(stored).Escapes(documents[0]); (len(got) > 0) != escapes {
+		if got := ReadCoverage(maps.All(stored)).Escapes(documents[0]); (len(got) > 0) != escapes {
 			t.Errorf("a policy for %s: %q", ports, got)
 		}
 	}

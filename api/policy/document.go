@@ -9,6 +9,9 @@ import (
 	"io"
 	"maps"
 	"reflect"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // Document is one policy document.
@@ -23,59 +26,29 @@ type Policy interface {
 	// Validate checks the policy. known are the names that its references may have: regions for a FailoverPolicy, clusters for an ExportRule or an
 	// ImportRule, identity providers for a RoleBinding, clusters for all newer kinds. Other names give warnings; when known is empty, there are none.
 	Validate(known []string) (warnings []string, err error)
-
-	policyName() string
-	policyLabels() Labels
-	// withLabels returns a copy of the policy with other labels. Its receivers are values, so each is the copy.
-	withLabels(Labels) Policy
-	policySpec() any
-	// canonicalSpec returns the spec with empty slices for required lists that are nil, so that JSON has [] and never null.
-	canonicalSpec() any
 }
 
-// newPolicy returns an empty policy of a kind, or nil for an unknown kind.
-func newPolicy(k Kind) Policy {
-	switch k {
-	case KindFailoverPolicy:
-		return &FailoverPolicy{}
-	case KindExportRule:
-		return &ExportRule{}
-	case KindImportRule:
-		return &ImportRule{}
-	case KindRoleBinding:
-		return &RoleBinding{}
-	case KindIdentityProvider:
-		return &IdentityProvider{}
-	case KindAuthorizationPolicy:
-		return &AuthorizationPolicy{}
-	case KindRateLimit:
-		return &RateLimit{}
-	case KindHTTPRoute:
-		return &HTTPRoute{}
-	case KindGRPCRoute:
-		return &GRPCRoute{}
-	case KindTrafficPolicy:
-		return &TrafficPolicy{}
-	case KindTCPRoute:
-		return &TCPRoute{}
-	case KindRollout:
-		return &Rollout{}
-	case KindJWTProvider:
-		return &JWTProvider{}
-	case KindExternalService:
-		return &ExternalService{}
-	case KindExternalAuthorizer:
-		return &ExternalAuthorizer{}
-	}
-	return nil
-}
+// The fields of every policy's struct.
+const (
+	nameField = iota
+	labelsField
+	specField
+)
+
+func (d Document) field(i int) reflect.Value { return reflect.ValueOf(d.Policy).Elem().Field(i) }
+
+// DocumentOf returns the document of a policy.
+func DocumentOf[P Policy](p P) Document { return Document{Kind: KindOf[P](), Policy: any(&p).(Policy)} }
+
+// Ref returns the document's kind and name.
+func (d Document) Ref() model.Ref { return model.Ref{Kind: string(d.Kind), Name: d.Name()} }
 
 // Name returns the document's name.
 func (d Document) Name() string {
 	if d.Policy == nil {
 		return ""
 	}
-	return d.Policy.policyName()
+	return d.field(nameField).String()
 }
 
 // Labels returns the document's labels.
@@ -83,7 +56,7 @@ func (d Document) Labels() Labels {
 	if d.Policy == nil {
 		return nil
 	}
-	return d.Policy.policyLabels()
+	return d.field(labelsField).Interface().(Labels)
 }
 
 // Set returns the value of the document's set label; said is false without the label. A document whose label is empty belongs to no set.
@@ -99,7 +72,10 @@ func (d Document) InSet(name string) Document {
 		labels = Labels{}
 	}
 	labels[SetLabel] = name
-	return Document{Kind: d.Kind, Policy: d.Policy.withLabels(labels)}
+	out := d.Kind.Descriptor().New()
+	reflect.ValueOf(out.Policy).Elem().Set(reflect.ValueOf(d.Policy).Elem())
+	out.field(labelsField).Set(reflect.ValueOf(labels))
+	return out
 }
 
 // Spec returns the document's spec, for example an ExportRuleSpec; nil for an empty Document.
@@ -107,7 +83,7 @@ func (d Document) Spec() any {
 	if d.Policy == nil {
 		return nil
 	}
-	return d.Policy.policySpec()
+	return d.field(specField).Interface()
 }
 
 // Validate checks a document that is about to be written: the policy, its labels, its size, and that its patterns mean what they seem to (see Misleading).
@@ -115,7 +91,7 @@ func (d Document) Validate(known []string) (warnings []string, err error) {
 	if d.Policy == nil {
 		return nil, errors.New("the document is empty")
 	}
-	if err := d.Policy.policyLabels().validate(); err != nil {
+	if err := d.Labels().validate(); err != nil {
 		return nil, err
 	}
 	if warnings, err = d.Policy.Validate(known); err != nil {
@@ -135,37 +111,48 @@ func (d Document) CanonicalJSON() ([]byte, error) {
 	if d.Policy == nil {
 		return nil, errors.New("the document is empty")
 	}
-	return json.Marshal(struct {
-		Kind   Kind   `json:"kind"`
-		Name   string `json:"name"`
-		Labels Labels `json:"labels,omitempty"`
-		Spec   any    `json:"spec"`
-	}{d.Kind, d.Name(), d.Policy.policyLabels(), d.Policy.canonicalSpec()})
-}
-
-func (p *FailoverPolicy) policyName() string        { return p.Name }
-func (p *FailoverPolicy) policyLabels() Labels      { return p.Labels }
-func (p FailoverPolicy) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *FailoverPolicy) policySpec() any           { return p.Spec }
-func (p *FailoverPolicy) canonicalSpec() any {
-	s := p.Spec
-	orders := make([]RegionOrder, len(s.Failover))
-	for i, o := range s.Failover {
-		o.To = orEmpty(o.To)
-		orders[i] = o
+	text, err := json.Marshal(d.Policy)
+	if err == nil && bytes.Contains(text, []byte(":null")) {
+		// A required list is written as [], never as null. The policy may be shared, so a copy is completed.
+		own := reflect.New(reflect.TypeOf(d.Policy).Elem())
+		if err = json.Unmarshal(text, own.Interface()); err == nil {
+			fillLists(own)
+			text, err = json.Marshal(own.Interface())
+		}
 	}
-	s.Failover = orders
-	return s
+	if err != nil {
+		return nil, err
+	}
+	return append([]byte(`{"kind":"`+d.Kind+`",`), text[1:]...), nil
 }
 
-func (r *ExportRule) policyName() string        { return r.Name }
-func (r *ExportRule) policyLabels() Labels      { return r.Labels }
-func (r ExportRule) withLabels(l Labels) Policy { r.Labels = l; return &r }
-func (r *ExportRule) policySpec() any           { return r.Spec }
-func (r *ExportRule) canonicalSpec() any {
-	s := r.Spec
-	s.From, s.Namespaces, s.To = orEmpty(s.From), orEmpty(s.Namespaces), orEmpty(s.To)
-	return s
+// fillLists replaces the nil slices in a value with empty ones.
+func fillLists(v reflect.Value) {
+	v = reflect.Indirect(v)
+	if v.Kind() == reflect.Struct {
+		for i := range v.NumField() {
+			fillLists(v.Field(i))
+		}
+	} else if v.Kind() == reflect.Slice {
+		if v.IsNil() {
+			v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+		}
+		for i := range v.Len() {
+			fillLists(v.Index(i))
+		}
+	}
+}
+
+// Decode reads a document that was checked when it was written. It ignores unknown fields, which a newer release may have added.
+func Decode(kind Kind, data []byte) (Document, error) {
+	if !kind.Known() {
+		return Document{Kind: kind}, unknownKind(string(kind), true)
+	}
+	d := kind.Descriptor().New()
+	if err := json.Unmarshal(data, d.Policy); err != nil {
+		return Document{Kind: kind}, err
+	}
+	return d, nil
 }
 
 func orEmpty(list []string) []string {
@@ -192,6 +179,11 @@ func ParseJSON(kind Kind, data []byte) (Document, error) {
 	if fields == nil {
 		return Document{}, errors.New("document is null")
 	}
+	return ParseFields(kind, fields)
+}
+
+// ParseFields is ParseJSON for a JSON object that is already decoded. It adds the field "kind" if that is missing.
+func ParseFields(kind Kind, fields map[string]any) (Document, error) {
 	if _, ok := fields["kind"]; !ok {
 		fields["kind"] = string(kind)
 	}
@@ -211,25 +203,13 @@ func fromFields(fields map[string]any) (Document, []fault) {
 		return Document{}, []fault{{[]string{"apiVersion"}, "this is a Kubernetes manifest: remove apiVersion and metadata, set name next to kind, and specify the services' namespace in the spec"}}
 	}
 	name, isText := fields["kind"].(string)
-	d := Document{Kind: Kind(name), Policy: newPolicy(Kind(name))}
-	if d.Policy == nil {
+	if !Kind(name).Known() {
 		return Document{}, []fault{unknownKind(name, isText)}
 	}
-	rest := make(map[string]any, len(fields))
-	for k, v := range fields {
-		if k != "kind" {
-			rest[k] = v
-		}
-	}
-	if faults := check(rest, reflect.TypeOf(d.Policy).Elem(), nil); len(faults) > 0 {
+	d, rest := Kind(name).Descriptor().New(), maps.Clone(fields)
+	delete(rest, "kind")
+	if faults := decode(rest, reflect.ValueOf(d.Policy).Elem()); len(faults) > 0 {
 		return Document{}, faults
-	}
-	text, err := json.Marshal(rest)
-	if err == nil {
-		err = json.Unmarshal(text, d.Policy)
-	}
-	if err != nil {
-		return Document{}, []fault{{text: err.Error()}}
 	}
 	return d, nil
 }
@@ -243,4 +223,70 @@ func unknownKind(name string, isText bool) fault {
 		return fault{[]string{"kind"}, "is missing: specify " + oneOf(names)}
 	}
 	return fault{[]string{"kind"}, fmt.Sprintf("%.40q is not known%s", name, didYouMean(name, names))}
+}
+
+// Route returns a route of any kind in the form of an HTTPRoute; false for other documents.
+func (d Document) Route() (HTTPRouteSpec, bool) {
+	switch p := d.Policy.(type) {
+	case *HTTPRoute:
+		return p.Spec, true
+	case interface{ HTTP() HTTPRoute }:
+		return p.HTTP().Spec, true
+	}
+	return HTTPRouteSpec{}, false
+}
+
+// Target returns the field spec.target; false for kinds without one.
+func (d Document) Target() (Target, bool) {
+	if d.Policy != nil {
+		if f := d.field(specField).FieldByName("Target"); f.IsValid() {
+			t, ok := f.Interface().(Target)
+			return t, ok
+		}
+	}
+	return Target{}, false
+}
+
+// Targets returns the services that the document selects or defines. A route selects its parents.
+func (d Document) Targets() []Target {
+	if t, ok := d.Target(); ok {
+		return []Target{t}
+	}
+	if route, ok := d.Route(); ok {
+		return mapped(route.ParentRefs, ParentReference.target)
+	}
+	switch s := d.Spec().(type) {
+	case RolloutSpec:
+		return []Target{ParentReference{Namespace: s.Service.Namespace, Name: s.Service.Name, Port: s.Service.Port}.target()}
+	case ExternalServiceSpec:
+		return []Target{TargetOf(s.Key())}
+	case FailoverPolicySpec:
+		return []Target{{Namespaces: []string{cmp.Or(s.Namespace, Any)}, Services: s.Services}}
+	case ExportRuleSpec:
+		return []Target{{Namespaces: s.Namespaces, Services: s.Services}}
+	}
+	return nil
+}
+
+// Affects returns the namespaces for which the document's author needs permission. An ImportRule excludes what it does not name, so it affects all.
+func (d Document) Affects() []string {
+	if spec, ok := d.Spec().(interface{ Affects() []string }); ok {
+		return spec.Affects()
+	}
+	if d.Policy == nil || d.Kind.Descriptor().Reader == API {
+		return nil
+	}
+	if targets := d.Targets(); len(targets) > 0 {
+		return slices.Concat(mapped(targets, func(t Target) []string { return t.Namespaces })...)
+	}
+	return []string{Any}
+}
+
+// EnforcedIn returns the clusters whose proxies enforce the document; none means all. enforced is false for kinds that proxies do not read.
+func (d Document) EnforcedIn() (clusters []string, enforced bool) {
+	if spec, ok := d.Spec().(interface{ EnforcedIn() []string }); ok {
+		return spec.EnforcedIn(), true
+	}
+	t, _ := d.Target()
+	return t.Clusters, d.Kind.Descriptor().Reader == Proxies
 }

@@ -1,17 +1,17 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
+	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // Enforced are the policies that agents turn into configuration of Envoys, sorted by name. Rules of exports, imports and failover are not among them:
-// they have lists of their own.
+// they have lists of their own. The lists are views of Set, and a new kind needs none.
 type Enforced struct {
 	Authorization []AuthorizationPolicy
 	RateLimits    []RateLimit
@@ -30,21 +30,9 @@ type Enforced struct {
 	Former []ParentReference
 	// Unsupported are documents that this release cannot read: their kind, or a field, is of a newer one.
 	Unsupported []model.Ref
-}
 
-// EnforcedKinds are the kinds of the policies in Enforced.
-func EnforcedKinds() []Kind {
-	return []Kind{
-		KindAuthorizationPolicy,
-		KindRateLimit,
-		KindHTTPRoute,
-		KindGRPCRoute,
-		KindTCPRoute,
-		KindTrafficPolicy,
-		KindJWTProvider,
-		KindExternalService,
-		KindExternalAuthorizer,
-	}
+	// stored has the documents that the fields were read from; supported has those of them that are not Unsupported.
+	stored, supported Set
 }
 
 // EnforcedAt reports whether a cluster is among those in which a document is enforced, as its EnforcedIn lists them: an empty list is all.
@@ -54,45 +42,84 @@ func EnforcedAt(where []string, cluster model.ClusterName) bool {
 
 // ReadEnforced decodes stored documents; since has the Raft index at which each was made.
 func ReadEnforced(documents map[model.Ref]json.RawMessage, since map[model.Ref]uint64) Enforced {
-	out := Enforced{Since: since}
-	for _, ref := range slices.SortedFunc(maps.Keys(documents), model.Ref.Compare) {
-		d, err := ParseJSON(Kind(ref.Kind), documents[ref])
-		if err == nil {
-			// Not d.Validate: a stored policy with a misleading pattern stays in force.
-			_, err = d.Policy.Validate(nil)
-		}
-		if err != nil || !out.add(d.Policy) {
-			out.Unsupported = append(out.Unsupported, ref)
-		}
+	return (*Enforced)(nil).Next(documents, since)
+}
+
+// Next is ReadEnforced for the successor of e, which may be nil. It decodes only the documents that differ, and shares the lists of unchanged kinds.
+func (e *Enforced) Next(documents map[model.Ref]json.RawMessage, since map[model.Ref]uint64) Enforced {
+	var out Enforced
+	if e != nil && e.stored.Len() > 0 {
+		out = *e
 	}
+	before, changed := out.stored, map[Kind]bool{}
+	out.stored, out.Since, out.Keys, out.Former = before.Sync(documents), since, nil, nil
+	out.Unsupported = append([]model.Ref(nil), out.Unsupported...)
+	for _, c := range out.stored.Changes(before) {
+		ref, entry := c.Ref(), c.After
+		at, listed := slices.BinarySearchFunc(out.Unsupported, ref, model.Ref.Compare)
+		if listed {
+			out.Unsupported = slices.Delete(out.Unsupported, at, at+1)
+		}
+		if entry != nil && (entry.Err != nil || entry.Kind.Descriptor().Reader != Proxies) {
+			out.Unsupported, entry = slices.Insert(out.Unsupported, at, ref), nil
+		}
+		out.supported, changed[Kind(ref.Kind)] = out.supported.put(ref, entry), true
+	}
+	out.fill(changed)
 	return out
 }
 
-// add files a policy under its kind. It returns false if Envoys do not enforce policies of that kind.
-func (e *Enforced) add(p Policy) bool {
-	switch p := p.(type) {
-	case *AuthorizationPolicy:
-		e.Authorization = append(e.Authorization, *p)
-	case *RateLimit:
-		e.RateLimits = append(e.RateLimits, *p)
-	case *HTTPRoute:
-		e.HTTPRoutes = append(e.HTTPRoutes, *p)
-	case *GRPCRoute:
-		e.GRPCRoutes = append(e.GRPCRoutes, *p)
-	case *TCPRoute:
-		e.TCPRoutes = append(e.TCPRoutes, *p)
-	case *TrafficPolicy:
-		e.Traffic = append(e.Traffic, *p)
-	case *JWTProvider:
-		e.JWTProviders = append(e.JWTProviders, *p)
-	case *ExternalAuthorizer:
-		e.Authorizers = append(e.Authorizers, *p)
-	case *ExternalService:
-		e.External = append(e.External, *p)
-	default:
-		return false
+// Enforced returns the documents of the set that proxies enforce, whether or not they are valid.
+func (s Set) Enforced() Enforced {
+	out, all := Enforced{supported: s}, map[Kind]bool{}
+	for _, d := range table {
+		all[d.Kind] = true
 	}
-	return true
+	out.fill(all)
+	return out
+}
+
+// lists yields the fields that hold the policies of one kind.
+func (e *Enforced) lists(yield func(Kind, reflect.Value) bool) {
+	for f, list := range reflect.ValueOf(e).Elem().Fields() {
+		if f.Type.Kind() == reflect.Slice {
+			if kind := Kind(f.Type.Elem().Name()); kind.Known() && !yield(kind, list) {
+				return
+			}
+		}
+	}
+}
+
+// fill rebuilds the lists of some kinds.
+func (e *Enforced) fill(kinds map[Kind]bool) {
+	for kind, list := range e.lists {
+		if !kinds[kind] {
+			continue
+		}
+		entries := slices.Collect(e.supported.OfKind(kind))
+		if list.SetZero(); len(entries) > 0 {
+			list.Set(reflect.MakeSlice(list.Type(), len(entries), len(entries)))
+		}
+		for i, entry := range entries {
+			list.Index(i).Set(reflect.ValueOf(entry.Policy).Elem())
+		}
+	}
+}
+
+// Set returns the policies of all kinds. For an Enforced that was written as a literal, each call builds a new set from the lists.
+func (e *Enforced) Set() Set {
+	if e == nil {
+		return Set{}
+	}
+	out := e.supported
+	if out.Len() == 0 {
+		for kind, list := range e.lists {
+			for i := range list.Len() {
+				out = out.With(Document{Kind: kind, Policy: list.Index(i).Addr().Interface().(Policy)})
+			}
+		}
+	}
+	return out
 }
 
 // Succeeds returns the policies as successors of others, which may be nil. Envoys that have followed a route to a service keep their listener for it when
@@ -115,6 +142,10 @@ func (e Enforced) Succeeds(before *Enforced) Enforced {
 			former[p] = true
 		}
 	}
-	e.Former = slices.SortedFunc(maps.Keys(former), func(x, y ParentReference) int { return strings.Compare(fmt.Sprint(x), fmt.Sprint(y)) })
+	if e.Former = before.Former; len(former) != len(before.Former) {
+		e.Former = slices.SortedFunc(maps.Keys(former), func(x, y ParentReference) int {
+			return cmp.Or(cmp.Compare(x.Group, y.Group), cmp.Compare(x.Kind, y.Kind), x.Service().Compare(y.Service()), cmp.Compare(x.SectionName, y.SectionName), cmp.Compare(x.Port, y.Port))
+		})
+	}
 	return e
 }

@@ -165,24 +165,3 @@ func (ExternalServiceSpec) EnforcedIn() []string { return nil }
 
 // Affects returns the namespaces whose services the document concerns.
 func (s ExternalServiceSpec) Affects() []string { return []string{s.Namespace} }
-
-func (p *ExternalService) policyName() string        { return p.Name }
-func (p *ExternalService) policyLabels() Labels      { return p.Labels }
-func (p ExternalService) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *ExternalService) policySpec() any           { return p.Spec }
-func (p *ExternalService) canonicalSpec() any {
-	s := p.Spec
-	if s.Ports == nil {
-		s.Ports = []ExternalPort{}
-	}
-	steps := make([]ExternalStep, len(s.Steps))
-	for i, step := range s.Steps {
-		step.Addresses = orEmpty(step.Addresses)
-		steps[i] = step
-	}
-	s.Steps = steps
-	if s.From == nil {
-		s.From = []ExternalCaller{}
-	}
-	return s
-}

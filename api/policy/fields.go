@@ -3,12 +3,12 @@ package policy
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // fault is an error in one field of a document. The path's elements are names and "[INDEX]".
@@ -33,90 +33,117 @@ func (f fault) Error() string {
 	return b.String()
 }
 
-// check compares decoded content with the Go type that it is meant for. encoding/json is not strict enough: it matches names without regard to case
-// and stops at the first fault, and YAML's "no" and "5" would pass for text.
-func check(content any, t reflect.Type, path []string) []fault {
-	if content == nil {
-		return nil
-	}
-	switch t.Kind() {
-	case reflect.Struct:
-		fields, ok := content.(map[string]any)
-		if !ok {
-			return []fault{{path, "must be an object with the fields " + strings.Join(fieldNames(t), ", ") + ", but is " + describe(content)}}
+// decode stores decoded JSON or YAML in a value, and returns what does not fit its type. encoding/json is not strict enough: it matches names without
+// regard to case and stops at the first fault, and YAML's "no" and "5" would pass for text.
+func decode(content any, to reflect.Value) []fault {
+	expected, t := "", to.Type()
+	switch kind := t.Kind(); {
+	case content == nil:
+	case kind == reflect.Pointer:
+		to.Set(reflect.New(t.Elem()))
+		return decode(content, to.Elem())
+	case kind == reflect.Struct || kind == reflect.Map:
+		if fields, ok := content.(map[string]any); ok {
+			return decodeObject(fields, to)
 		}
-		return checkStruct(fields, t, path)
-	case reflect.Slice:
-		items, ok := content.([]any)
-		if !ok {
-			return []fault{{path, "must be a list, but is " + describe(content)}}
+		if expected = "a map"; kind == reflect.Struct {
+			expected = "an object with the fields " + strings.Join(shapeOf(t).names, ", ")
 		}
-		var faults []fault
-		for i, item := range items {
-			at := join(path, fmt.Sprintf("[%d]", i))
-			if item == nil {
-				faults = append(faults, fault{at, "is empty: specify a value or remove it"})
-			}
-			faults = append(faults, check(item, t.Elem(), at)...)
+	case kind == reflect.Slice:
+		if items, ok := content.([]any); ok {
+			return decodeList(items, to)
 		}
-		return faults
-	case reflect.Map:
-		entries, ok := content.(map[string]any)
-		if !ok {
-			return []fault{{path, "must be a map, but is " + describe(content)}}
-		}
-		var faults []fault
-		for _, name := range slices.Sorted(maps.Keys(entries)) {
-			faults = append(faults, check(entries[name], t.Elem(), join(path, name))...)
-		}
-		return faults
-	case reflect.Pointer:
-		return check(content, t.Elem(), path)
-	case reflect.Int, reflect.Int32, reflect.Int64, reflect.Uint32, reflect.Uint64:
-		if !isWhole(content) {
-			return []fault{{path, "must be an integer, but is " + describe(content)}}
-		}
-	case reflect.Bool:
-		if _, ok := content.(bool); !ok {
-			return []fault{{path, "must be true or false, but is " + describe(content)}}
-		}
+		expected = "a list"
 	default:
-		if _, ok := content.(string); !ok && t == reflect.TypeFor[Duration]() {
-			return []fault{{path, "must be a duration, such as 10s or 500ms, but is " + describe(content)}}
-		} else if !ok {
-			return []fault{{path, "must be a string, but is " + describe(content) + ": put it in quotes"}}
-		}
+		return decodeScalar(content, to)
+	}
+	if expected != "" {
+		return []fault{{text: "must be " + expected + ", but is " + describe(content)}}
 	}
 	return nil
 }
 
-// isWhole reports whether decoded content is a whole number that fits every type of field.
-func isWhole(content any) bool {
-	switch n := content.(type) {
-	case json.Number:
-		_, err := strconv.ParseInt(n.String(), 10, 32)
-		return err == nil
-	case float64:
-		return n == math.Trunc(n) && math.Abs(n) < math.MaxInt32
+func decodeScalar(content any, to reflect.Value) []fault {
+	text, isText := content.(string)
+	truth, isTruth := content.(bool)
+	number, isNumber := whole(content)
+	expected, remedy := "a string", ""
+	switch {
+	case to.Kind() == reflect.String && isText:
+		to.SetString(text)
+		return nil
+	case to.Kind() == reflect.Bool && isTruth:
+		to.SetBool(truth)
+		return nil
+	case to.CanInt() && isNumber:
+		to.SetInt(number)
+		return nil
+	case to.CanInt():
+		expected = "an integer"
+	case to.Kind() == reflect.Bool:
+		expected = "true or false"
+	case to.Type() == reflect.TypeFor[Duration]():
+		expected = "a duration, such as 10s or 500ms"
+	default:
+		remedy = ": put it in quotes"
 	}
-	return false
+	return []fault{{text: "must be " + expected + ", but is " + describe(content) + remedy}}
 }
 
-func checkStruct(fields map[string]any, t reflect.Type, path []string) []fault {
-	var faults []fault
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		f, ok := t.FieldByNameFunc(func(n string) bool {
-			f, _ := t.FieldByName(n)
-			return jsonName(f) == name
-		})
-		at := join(path, name)
-		if !ok {
-			faults = append(faults, fault{at, "unknown field" + didYouMean(name, fieldNames(t))})
-			continue
+func decodeList(items []any, to reflect.Value) (faults []fault) {
+	to.Set(reflect.MakeSlice(to.Type(), len(items), len(items)))
+	for i, item := range items {
+		found := decode(item, to.Index(i))
+		if item == nil {
+			found = []fault{{text: "is empty: specify a value or remove it"}}
 		}
-		faults = append(faults, check(fields[name], f.Type, at)...)
+		if len(found) > 0 {
+			faults = append(faults, below("["+strconv.Itoa(i)+"]", found)...)
+		}
 	}
 	return faults
+}
+
+// decodeObject fills a struct or a map. The faults are sorted by field.
+func decodeObject(fields map[string]any, to reflect.Value) (faults []fault) {
+	if to.Kind() == reflect.Map {
+		to.Set(reflect.MakeMap(to.Type()))
+	}
+	for name, content := range fields {
+		var found []fault
+		if to.Kind() == reflect.Map {
+			value := reflect.New(to.Type().Elem()).Elem()
+			found = decode(content, value)
+			to.SetMapIndex(reflect.ValueOf(name), value)
+		} else if names := shapeOf(to.Type()).names; slices.Contains(names, name) {
+			found = decode(content, to.Field(slices.Index(names, name)))
+		} else {
+			found = []fault{{text: "unknown field" + didYouMean(name, names)}}
+		}
+		faults = append(faults, below(name, found)...)
+	}
+	slices.SortStableFunc(faults, func(a, b fault) int { return strings.Compare(a.path[0], b.path[0]) })
+	return faults
+}
+
+// below puts a name in front of the paths of faults.
+func below(name string, faults []fault) []fault {
+	for i := range faults {
+		faults[i].path = append([]string{name}, faults[i].path...)
+	}
+	return faults
+}
+
+// whole returns decoded content that is a whole number and fits every type of field.
+func whole(content any) (int64, bool) {
+	switch n := content.(type) {
+	case json.Number:
+		i, err := strconv.ParseInt(n.String(), 10, 32)
+		return i, err == nil
+	case float64:
+		return int64(n), n == math.Trunc(n) && math.Abs(n) < math.MaxInt32
+	}
+	return 0, false
 }
 
 func join(path []string, name string) []string { return append(slices.Clone(path), name) }
@@ -126,12 +153,22 @@ func jsonName(f reflect.StructField) string {
 	return name
 }
 
-func fieldNames(t reflect.Type) []string {
-	var out []string
-	for i := range t.NumField() {
-		out = append(out, jsonName(t.Field(i)))
+// shape holds the parsed tags of a struct's fields, in their order.
+type shape struct{ names []string }
+
+// shapes caches shapeOf, because parsing tags costs more than decoding a document.
+var shapes sync.Map
+
+func shapeOf(t reflect.Type) *shape {
+	if s, ok := shapes.Load(t); ok {
+		return s.(*shape)
 	}
-	return out
+	s := &shape{}
+	for f := range t.Fields() {
+		s.names = append(s.names, jsonName(f))
+	}
+	shapes.Store(t, s)
+	return s
 }
 
 func describe(content any) string {

@@ -136,18 +136,3 @@ func (s GRPCRouteSpec) Affects() []string { return GRPCRoute{Spec: s}.HTTP().Spe
 
 // EnforcedIn returns the clusters whose Envoys must follow the route: those of all callers.
 func (s GRPCRouteSpec) EnforcedIn() []string { return nil }
-
-func (p *GRPCRoute) policyName() string        { return p.Name }
-func (p *GRPCRoute) policyLabels() Labels      { return p.Labels }
-func (p GRPCRoute) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *GRPCRoute) policySpec() any           { return p.Spec }
-func (p *GRPCRoute) canonicalSpec() any {
-	s := p.Spec
-	if s.ParentRefs == nil {
-		s.ParentRefs = []ParentReference{}
-	}
-	if s.Rules == nil {
-		s.Rules = []GRPCRouteRule{}
-	}
-	return s
-}

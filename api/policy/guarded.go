@@ -7,7 +7,7 @@ func Unguarded(d Document, policies func() []AuthorizationPolicy) []string {
 	if len(diverted(d)) == 0 {
 		return nil
 	}
-	return NewCoverage(Enforced{Authorization: policies()}).Escapes(d)
+	return NewCoverage(NewSet(mapped(policies(), DocumentOf)...)).Escapes(d)
 }
 
 // diversion is a service whose requests go to a backend, also in part.
@@ -18,19 +18,13 @@ type diversion struct {
 }
 
 func diverted(d Document) []diversion {
-	switch p := d.Policy.(type) {
-	case *Rollout:
+	if p, ok := d.Policy.(*Rollout); ok {
 		service := BackendReference{Namespace: p.Spec.Service.Namespace, Name: p.Spec.Service.Name, Port: p.Spec.Service.Port}
 		stable, canary := p.Spec.versions()
 		return []diversion{{from: service, to: stable}, {from: service, to: canary}}
-	case *HTTPRoute:
-		return p.Spec.diverted()
-	case *GRPCRoute:
-		return p.HTTP().Spec.diverted()
-	case *TCPRoute:
-		return p.HTTP().Spec.diverted()
 	}
-	return nil
+	route, _ := d.Route()
+	return route.diverted()
 }
 
 func (s HTTPRouteSpec) diverted() []diversion {

@@ -270,18 +270,3 @@ func (r HTTPRouteRule) backends() []BackendReference {
 	}
 	return out
 }
-
-func (p *HTTPRoute) policyName() string        { return p.Name }
-func (p *HTTPRoute) policyLabels() Labels      { return p.Labels }
-func (p HTTPRoute) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *HTTPRoute) policySpec() any           { return p.Spec }
-func (p *HTTPRoute) canonicalSpec() any {
-	s := p.Spec
-	if s.ParentRefs == nil {
-		s.ParentRefs = []ParentReference{}
-	}
-	if s.Rules == nil {
-		s.Rules = []HTTPRouteRule{}
-	}
-	return s
-}

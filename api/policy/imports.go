@@ -91,13 +91,3 @@ func (r ImportRule) Validate(knownClusters []string) (warnings []string, err err
 	warnings = append(warnings, unknown("spec.from", "cluster", r.Spec.From, knownClusters)...)
 	return warnings, nil
 }
-
-func (r *ImportRule) policyName() string        { return r.Name }
-func (r *ImportRule) policyLabels() Labels      { return r.Labels }
-func (r ImportRule) withLabels(l Labels) Policy { r.Labels = l; return &r }
-func (r *ImportRule) policySpec() any           { return r.Spec }
-func (r *ImportRule) canonicalSpec() any {
-	s := r.Spec
-	s.To, s.From, s.Namespaces = orEmpty(s.To), orEmpty(s.From), orEmpty(s.Namespaces)
-	return s
-}

@@ -111,9 +111,3 @@ func (JWTProviderSpec) EnforcedIn() []string { return nil }
 
 // Affects returns the namespaces whose services the document concerns: any policy may name the provider.
 func (JWTProviderSpec) Affects() []string { return []string{Any} }
-
-func (p *JWTProvider) policyName() string        { return p.Name }
-func (p *JWTProvider) policyLabels() Labels      { return p.Labels }
-func (p JWTProvider) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *JWTProvider) policySpec() any           { return p.Spec }
-func (p *JWTProvider) canonicalSpec() any        { return p.Spec }

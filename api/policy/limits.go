@@ -10,12 +10,6 @@ import (
 	"unicode/utf8"
 )
 
-// readsLoosely reports whether files of a kind may have fields without a value, and are held against the limits of size by the federation only. The first
-// kinds do, and files rely on it.
-func (k Kind) readsLoosely() bool {
-	return slices.Contains([]Kind{KindFailoverPolicy, KindExportRule, KindImportRule, KindRoleBinding, KindIdentityProvider}, k)
-}
-
 // valueless returns the fields that are named without a value, as "tls:" is in YAML. The REST API refuses them, too: taken for left out, they would switch
 // off what their writer wants.
 func valueless(content any, t reflect.Type, path []string) []fault {

@@ -155,8 +155,8 @@ func (r AuthorizationRule) AsMeant() AuthorizationRule {
 }
 
 // mapped returns a new list with f of each entry; nil for none.
-func mapped[T any](list []T, f func(T) T) []T {
-	var out []T
+func mapped[A, B any](list []A, f func(A) B) []B {
+	var out []B
 	for _, entry := range list {
 		out = append(out, f(entry))
 	}

@@ -27,15 +27,13 @@ type ObjectKind struct {
 
 // ObjectKinds lists these kinds. Documents about access are not among them: who may write objects in a cluster must not decide who may write here.
 func ObjectKinds() []ObjectKind {
-	return []ObjectKind{
-		{Kind: KindAuthorizationPolicy, Namespaces: "target.namespaces"},
-		{Kind: KindTrafficPolicy, Namespaces: "target.namespaces"},
-		{Kind: KindRateLimit, Namespaces: "target.namespaces"},
-		{Kind: KindFailoverPolicy, Namespaces: "namespace"},
-		{Kind: KindExportRule, Namespaces: "namespaces"},
-		{Kind: KindExternalService, Namespaces: "namespace"},
-		{Kind: KindRollout, Namespaces: "service.namespace", Others: []string{"stable.namespace", "canary.namespace"}},
+	var out []ObjectKind
+	for _, d := range table {
+		if fields := d.NamespaceFields; len(fields) > 0 {
+			out = append(out, ObjectKind{Kind: d.Kind, Namespaces: fields[0], Others: append([]string(nil), fields[1:]...)})
+		}
 	}
+	return out
 }
 
 // ObjectKindNamed finds the kind of object with a name.
@@ -52,12 +50,7 @@ func ObjectKindNamed(name string) (ObjectKind, bool) {
 func (k ObjectKind) Singular() string { return strings.ToLower(string(k.Kind)) }
 
 // Plural returns for example "authorizationpolicies".
-func (k ObjectKind) Plural() string {
-	if stem, ok := strings.CutSuffix(k.Singular(), "y"); ok {
-		return stem + "ies"
-	}
-	return k.Singular() + "s"
-}
+func (k ObjectKind) Plural() string { return plural(k.Singular()) }
 
 // The labels of a document that stands for a Kubernetes object: the cluster, the namespace and the name of that.
 const (

@@ -13,7 +13,7 @@ import (
 // Every kind has the field by which its objects are kept to their namespace, as text or as a list.
 func TestObjectKindsNameTheirNamespace(t *testing.T) {
 	for _, k := range ObjectKinds() {
-		at := reflect.TypeOf(newPolicy(k.Kind).policySpec())
+		at := reflect.TypeOf(k.Kind.Descriptor().New().Spec())
 		path := strings.Split(k.Namespaces, ".")
 		for _, name := range path {
 			f, ok := at.FieldByNameFunc(func(n string) bool {

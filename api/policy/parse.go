@@ -155,7 +155,7 @@ func parseContent(content any) (Document, []fault) {
 	if len(faults) > 0 {
 		return Document{}, faults
 	}
-	spec, strict := reflect.TypeOf(d.Spec()), !d.Kind.readsLoosely()
+	spec, strict := reflect.TypeOf(d.Spec()), !d.Kind.Descriptor().Original()
 	if given, ok := fields["spec"]; ok && strict {
 		if faults := valueless(given, spec, []string{"spec"}); len(faults) > 0 {
 			return Document{}, faults

@@ -4,71 +4,7 @@
 // names the line and field that is wrong.
 package policy
 
-import (
-	"strings"
-
-	"github.com/hanse-mesh/hanse/api/model"
-)
-
-// Kind names a type of document.
-type Kind string
-
-// The kinds of document.
-const (
-	KindFailoverPolicy   Kind = "FailoverPolicy"
-	KindExportRule       Kind = "ExportRule"
-	KindImportRule       Kind = "ImportRule"
-	KindRoleBinding      Kind = "RoleBinding"
-	KindIdentityProvider Kind = "IdentityProvider"
-
-	KindAuthorizationPolicy Kind = "AuthorizationPolicy"
-	KindRateLimit           Kind = "RateLimit"
-	KindHTTPRoute           Kind = "HTTPRoute"
-	KindGRPCRoute           Kind = "GRPCRoute"
-	KindTrafficPolicy       Kind = "TrafficPolicy"
-	KindTCPRoute            Kind = "TCPRoute"
-	KindRollout             Kind = "Rollout"
-	KindJWTProvider         Kind = "JWTProvider"
-	KindExternalService     Kind = "ExternalService"
-	KindExternalAuthorizer  Kind = "ExternalAuthorizer"
-)
-
-// KindRolloutStatus is the kind of the documents in which the federation notes how far rollouts are. Operators cannot write them.
-const KindRolloutStatus Kind = "RolloutStatus"
-
-// Kinds lists the kinds of document.
-func Kinds() []Kind {
-	return []Kind{
-		KindFailoverPolicy,
-		KindExportRule,
-		KindImportRule,
-		KindRoleBinding,
-		KindIdentityProvider,
-		KindAuthorizationPolicy,
-		KindRateLimit,
-		KindHTTPRoute,
-		KindGRPCRoute,
-		KindTrafficPolicy,
-		KindTCPRoute,
-		KindRollout,
-		KindJWTProvider,
-		KindExternalService,
-		KindExternalAuthorizer,
-	}
-}
-
-// ForNodes reports whether documents of a kind are for the federation's nodes alone. Agents get all others, also those of kinds that only newer agents
-// know.
-func (k Kind) ForNodes() bool { return k == KindRollout || k == KindRolloutStatus }
-
-// Names lists kinds for a person.
-func Names(kinds []Kind) string {
-	out := make([]string, len(kinds))
-	for i, k := range kinds {
-		out[i] = string(k)
-	}
-	return strings.Join(out, ", ")
-}
+import "github.com/hanse-mesh/hanse/api/model"
 
 // Any, in a list of names, means every name.
 const Any = "*"

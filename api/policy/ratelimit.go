@@ -134,16 +134,3 @@ func (s RateLimitSpec) EnforcedIn() []string { return s.Target.Clusters }
 
 // Affects returns the namespaces whose services the document concerns.
 func (s RateLimitSpec) Affects() []string { return s.Target.Namespaces }
-
-func (p *RateLimit) policyName() string        { return p.Name }
-func (p *RateLimit) policyLabels() Labels      { return p.Labels }
-func (p RateLimit) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *RateLimit) policySpec() any           { return p.Spec }
-func (p *RateLimit) canonicalSpec() any {
-	s := p.Spec
-	s.Target = s.Target.canonical()
-	if s.Limits == nil {
-		s.Limits = []CallLimit{}
-	}
-	return s
-}

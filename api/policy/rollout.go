@@ -272,15 +272,3 @@ func (s RolloutSpec) Affects() []string {
 	slices.Sort(out)
 	return slices.Compact(out)
 }
-
-func (p *Rollout) policyName() string        { return p.Name }
-func (p *Rollout) policyLabels() Labels      { return p.Labels }
-func (p Rollout) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *Rollout) policySpec() any           { return p.Spec }
-func (p *Rollout) canonicalSpec() any {
-	s := p.Spec
-	if s.Steps == nil {
-		s.Steps = []RolloutStep{}
-	}
-	return s
-}

@@ -73,9 +73,19 @@ func notEmpty[T any](field string, list []T, all string) error {
 	return fmt.Errorf("%s is an empty list: add entries, or omit the field if you mean %s", field, all)
 }
 
-// canonical returns the target with an empty list for the required one if it is nil.
-func (t Target) canonical() Target {
-	t.Namespaces = orEmpty(t.Namespaces)
+// TargetOf returns the target that selects one service.
+func TargetOf(service model.ServiceKey) Target {
+	return Target{Namespaces: []string{service.Namespace}, Services: []string{service.Name}}
+}
+
+func (r ParentReference) target() Target {
+	t := TargetOf(r.Service())
+	if r.Port != 0 {
+		t.Ports = append(t.Ports, strconv.Itoa(int(r.Port)))
+	}
+	if r.SectionName != "" {
+		t.Ports = append(t.Ports, r.SectionName)
+	}
 	return t
 }
 

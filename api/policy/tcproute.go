@@ -75,18 +75,3 @@ func (s TCPRouteSpec) Affects() []string { return TCPRoute{Spec: s}.HTTP().Spec.
 
 // EnforcedIn returns the clusters whose Envoys must follow the route: those of all callers.
 func (s TCPRouteSpec) EnforcedIn() []string { return nil }
-
-func (p *TCPRoute) policyName() string        { return p.Name }
-func (p *TCPRoute) policyLabels() Labels      { return p.Labels }
-func (p TCPRoute) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *TCPRoute) policySpec() any           { return p.Spec }
-func (p *TCPRoute) canonicalSpec() any {
-	s := p.Spec
-	if s.ParentRefs == nil {
-		s.ParentRefs = []ParentReference{}
-	}
-	if s.Rules == nil {
-		s.Rules = []TCPRouteRule{}
-	}
-	return s
-}

@@ -387,13 +387,3 @@ func (s TrafficPolicySpec) EnforcedIn() []string { return s.From }
 
 // Affects returns the namespaces whose services the document concerns.
 func (s TrafficPolicySpec) Affects() []string { return s.Target.Namespaces }
-
-func (p *TrafficPolicy) policyName() string        { return p.Name }
-func (p *TrafficPolicy) policyLabels() Labels      { return p.Labels }
-func (p TrafficPolicy) withLabels(l Labels) Policy { p.Labels = l; return &p }
-func (p *TrafficPolicy) policySpec() any           { return p.Spec }
-func (p *TrafficPolicy) canonicalSpec() any {
-	s := p.Spec
-	s.Target = s.Target.canonical()
-	return s
-}

@@ -30,7 +30,7 @@ func (a *analysis) authorization() {
 			}
 		}
 	}
-	coverage := policy.NewCoverage(a.after.Enforced)
+	coverage := policy.NewCoverage(a.after.Enforced.Set())
 	for _, d := range a.given {
 		if p, ok := d.Policy.(*policy.AuthorizationPolicy); ok {
 			a.requestless(p)

@@ -29,7 +29,7 @@ func PlainServices(services []Service) (out policy.Exposure) {
 // uncovered names the requests to which policies do not apply: those that pass no Envoy, and those that routes divert.
 func (d *diagnosis) uncovered() {
 	all := d.report.Enforced()
-	coverage, exposure := policy.NewCoverage(all), PlainServices(d.report.Services.Value())
+	coverage, exposure := policy.NewCoverage(all.Set()), PlainServices(d.report.Services.Value())
 	for _, c := range d.report.Clusters.Value() {
 		if c.Status != nil && c.Status.Kubernetes {
 			exposure.Kubernetes = append(exposure.Kubernetes, c.Name)

@@ -3,6 +3,7 @@ package rollout
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -22,7 +23,7 @@ func Load(v *state.View, name string, now time.Time) (s Situation, found bool, e
 	}
 	s.Rollout, s.Now = *p, now
 	s.Ahead = func() string { return ahead(v, p.Spec.Service) }
-	s.Differences = func() []string { return policy.ReadCoverage(v.Documents).Differences(p.Spec) }
+	s.Differences = func() []string { return policy.ReadCoverage(maps.All(v.Documents)).Differences(p.Spec) }
 	s.Route, err = read(v, p.RouteRef())
 	return s, true, err
 }

@@ -25,7 +25,7 @@ func (x *explainer) uncovered(cluster model.ClusterName) []string {
 			documents = append(documents, policy.Document{Kind: policy.KindRateLimit, Policy: &p})
 		}
 	}
-	coverage, exposure := policy.NewCoverage(*all), x.exposure(cluster)
+	coverage, exposure := policy.NewCoverage(all.Set()), x.exposure(cluster)
 	var out []string
 	for _, d := range documents {
 		if text, _ := exposure.Bypass(d); text != "" {

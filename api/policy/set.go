@@ -1,0 +1,196 @@
+package policy
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"iter"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// Set is an immutable collection of documents of all kinds; the zero value is empty. A successor shares the entries that did not change, so a change
+// costs the same in a set of any size, up to a logarithm.
+type Set struct {
+	// byName has each entry under KIND NAME; byService has it under KIND NAMESPACE SERVICE NAME for the services that it is about.
+	byName, byService *tree
+	size              int
+}
+
+// Entry is a document in a Set. It must not be modified: the same pointer means the same document.
+type Entry struct {
+	// Document has no Policy if the kind is unknown or the text cannot be decoded. Fields of newer releases are left out.
+	Document
+	Ref model.Ref
+	// Err says why this release cannot enforce a stored document.
+	Err error
+	// text is the stored form; nil for a document that was given decoded.
+	text []byte
+}
+
+// Change is a document that differs between two sets. Before is nil if it was created, After if it was deleted.
+type Change struct{ Before, After *Entry }
+
+// Ref returns the kind and name of the document.
+func (c Change) Ref() model.Ref { return cmp.Or(c.After, c.Before).Ref }
+
+// NewSet returns a set of documents.
+func NewSet(documents ...Document) Set { return Set{}.With(documents...) }
+
+// With returns the set with documents, which replace those of the same kind and name.
+func (s Set) With(documents ...Document) Set {
+	for _, d := range documents {
+		s = s.put(d.Ref(), &Entry{Document: d, Ref: d.Ref()})
+	}
+	return s
+}
+
+// Store returns the set with a document in its stored form, or without it if text is nil. An unchanged text is not decoded again.
+func (s Set) Store(ref model.Ref, text []byte) Set {
+	if text == nil {
+		return s.put(ref, nil)
+	}
+	if held := s.Get(ref); held != nil && held.stores(text) {
+		return s
+	}
+	e := &Entry{Ref: ref, text: text}
+	if e.Document, e.Err = ParseJSON(Kind(ref.Kind), text); e.Err == nil {
+		// Not Document.Validate: a stored policy with a misleading pattern stays in force.
+		_, e.Err = e.Policy.Validate(nil)
+	} else {
+		e.Document, _ = Decode(Kind(ref.Kind), text)
+	}
+	return s.put(ref, e)
+}
+
+func (e *Entry) stores(text []byte) bool { return e.text != nil && bytes.Equal(e.text, text) }
+
+// Sync returns the set with exactly the stored documents. It compares all texts, and decodes those that differ.
+func (s Set) Sync(stored map[model.Ref]json.RawMessage) Set {
+	for e := range s.All() {
+		if text := stored[e.Ref]; !e.stores(text) {
+			s = s.Store(e.Ref, text)
+		}
+	}
+	for ref, text := range stored {
+		if s.size == len(stored) {
+			break
+		}
+		s = s.Store(ref, text)
+	}
+	return s
+}
+
+func (s Set) put(ref model.Ref, e *Entry) Set {
+	if held := s.Get(ref); held != nil {
+		s.size--
+		for _, key := range held.serviceKeys() {
+			s.byService = s.byService.set(key, nil)
+		}
+	}
+	if e != nil {
+		s.size++
+		for _, key := range e.serviceKeys() {
+			s.byService = s.byService.set(key, e)
+		}
+	}
+	s.byName = s.byName.set(ref.Kind+sep+ref.Name, e)
+	return s
+}
+
+// sep joins the parts of keys. It sorts before all characters of names.
+const sep = "\x00"
+
+// maxIndexed bounds the pairs of namespace and service that are indexed or looked up for one target, which may list 10,000 of each.
+const maxIndexed = 256
+
+// indexed returns the namespaces and services of a target, widened to Any where they are too many.
+func (t Target) indexed() (namespaces, services []string) {
+	namespaces, services = t.Namespaces, t.Services
+	if len(namespaces) == 0 || len(namespaces) > maxIndexed || slices.Contains(namespaces, Any) {
+		namespaces = []string{Any}
+	}
+	if len(services) == 0 || len(namespaces)*len(services) > maxIndexed || slices.Contains(services, Any) {
+		services = []string{Any}
+	}
+	return namespaces, services
+}
+
+func (e *Entry) serviceKeys() []string {
+	var out []string
+	backends := mapped(diverted(e.Document), func(m diversion) Target { return TargetOf(m.to.Service()) })
+	for _, t := range append(backends, e.Targets()...) {
+		namespaces, services := t.indexed()
+		for _, namespace := range namespaces {
+			for _, service := range services {
+				out = append(out, e.Ref.Kind+sep+namespace+sep+service+sep+e.Ref.Name)
+			}
+		}
+	}
+	return distinct(out)
+}
+
+// About returns the entries of a kind that may select a service of the target or send requests to one, by name. It can return more than those.
+func (s Set) About(kind Kind, t Target) []*Entry {
+	namespaces, services := t.indexed()
+	if namespaces[0] == Any {
+		return slices.Collect(s.OfKind(kind))
+	}
+	var out []*Entry
+	add := func(e *Entry) bool { out = append(out, e); return true }
+	for _, namespace := range append([]string{Any}, namespaces...) {
+		prefix := string(kind) + sep + namespace + sep
+		if services[0] == Any {
+			s.byService.scan(prefix, add)
+			continue
+		}
+		for _, service := range append([]string{Any}, services...) {
+			s.byService.scan(prefix+service+sep, add)
+		}
+	}
+	slices.SortFunc(out, func(a, b *Entry) int { return a.Ref.Compare(b.Ref) })
+	return slices.Compact(out)
+}
+
+// Len returns the number of entries.
+func (s Set) Len() int { return s.size }
+
+// Get returns the entry of a document; nil if there is none.
+func (s Set) Get(ref model.Ref) *Entry { return s.byName.get(ref.Kind + sep + ref.Name) }
+
+// All yields all entries by kind and name, including those that cannot be decoded.
+func (s Set) All() iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) { s.byName.scan("", yield) }
+}
+
+// OfKind yields the entries of a kind that have a Policy, by name.
+func (s Set) OfKind(kind Kind) iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		s.byName.scan(string(kind)+sep, func(e *Entry) bool { return e.Policy == nil || yield(e) })
+	}
+}
+
+// Names returns the names of the documents of a kind, sorted.
+func (s Set) Names(kind Kind) []string {
+	return mapped(slices.Collect(s.OfKind(kind)), func(e *Entry) string { return e.Ref.Name })
+}
+
+// Changes returns the entries that differ from those of an earlier set, by kind and name. For a successor, the cost depends on their number.
+func (s Set) Changes(before Set) []Change { return s.byName.diff(before.byName, nil) }
+
+// Of returns the policies of one kind by name, for example Of[RateLimit](set).
+func Of[P Policy](s Set) []P { return Values[P](slices.Collect(s.OfKind(KindOf[P]()))) }
+
+// Values returns the policies of entries that are all of one kind.
+func Values[P Policy](entries []*Entry) []P {
+	return mapped(entries, func(e *Entry) P { return *any(e.Policy).(*P) })
+}
+
+// Find returns the policy of a kind and name; nil if there is none. It must not be modified.
+func Find[P Policy](s Set, name string) (p *P) {
+	if e := s.Get(model.Ref{Kind: string(KindOf[P]()), Name: name}); e != nil {
+		p, _ = any(e.Policy).(*P)
+	}
+	return p
+}
