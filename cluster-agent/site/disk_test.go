@@ -282,7 +282,7 @@ func TestCallsWaitForAnOperator(t *testing.T) {
 		}
 		v := sitetest.Open(sitetest.View(t, own))
 		order := policy.RegionOrder{From: own.Region, Failback: &policy.Failback{Manual: true, Released: released}}
-		v.Failover = map[string]policy.FailoverPolicy{"p": {Name: "p", Spec: policy.FailoverPolicySpec{Failover: []policy.RegionOrder{order}}}}
+		v.Failover = v.Failover.With("p", policy.FailoverPolicy{Name: "p", Spec: policy.FailoverPolicySpec{Failover: []policy.RegionOrder{order}}})
 		s.State(v.Proto(false))
 		return s
 	}

@@ -47,9 +47,9 @@ func newFleet(t *testing.T, names ...string) *fleet {
 		members = append(members, sitetest.NewPeer(t, name, uint64(i+2)))
 	}
 	f := &fleet{t: t, catalog: catalog.New(catalog.Limits{}), view: sitetest.View(t, members...)}
-	f.view.Exports = map[string]policy.ExportRule{"zug": {
+	f.view.Exports = state.Map[policy.ExportRule]{}.With("zug", policy.ExportRule{
 		Name: "zug", Spec: policy.ExportRuleSpec{From: []string{"zug"}, Namespaces: []string{"*"}, To: names},
-	}}
+	})
 	f.catalog.Merge(zug.Offers(t, 1, "pay"))
 	for i, m := range members[1:] {
 		s := &fleetSite{site: newSite(t, t.TempDir(), m), feed: feed.New(f.catalog), version: model.Version{Incarnation: m.Incarnation, Epoch: 1}}

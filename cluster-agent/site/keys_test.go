@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,10 +36,7 @@ func parsed(t *testing.T, text string) jwt.Keys {
 
 // withProvider adds a JWT provider to a federation's state.
 func withProvider(v *state.View, name, keys string) *state.View {
-	if v.Documents = maps.Clone(v.Documents); v.Documents == nil {
-		v.Documents = map[model.Ref]json.RawMessage{}
-	}
-	v.Documents[model.Ref{Kind: "JWTProvider", Name: name}] = json.RawMessage(`{"name":"` + name + `","spec":{"issuer":"https://login.example.org",` + keys + `}}`)
+	v.Documents = v.Documents.With(model.Ref{Kind: "JWTProvider", Name: name}, json.RawMessage(`{"name":"`+name+`","spec":{"issuer":"https://login.example.org",`+keys+`}}`))
 	return v
 }
 

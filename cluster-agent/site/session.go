@@ -2,8 +2,8 @@ package site
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
+	"slices"
 	"time"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
@@ -93,11 +93,12 @@ func (c *Core) adopt(s toldState) {
 
 // readPolicies decodes the policies of the present state, unless they are those of the state before; c.mu is held.
 func (c *Core) readPolicies(before *state.View) {
-	if before != nil && maps.Equal(before.Created, c.view.Created) &&
-		maps.EqualFunc(before.Documents, c.view.Documents, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }) {
+	if before != nil && !slices.ContainsFunc(slices.Collect(c.view.Documents.Changed(before.Documents)), func(ref model.Ref) bool {
+		return !bytes.Equal(before.Documents.At(ref), c.view.Documents.At(ref)) || before.Created.At(ref) != c.view.Created.At(ref)
+	}) {
 		return
 	}
-	read := policy.ReadEnforced(c.view.Documents, c.view.Created).Succeeds(c.policies)
+	read := policy.ReadEnforced(maps.Collect(c.view.Documents.All()), maps.Collect(c.view.Created.All())).Succeeds(c.policies)
 	c.policies = &read
 	c.wantKeys()
 	c.provideKeys()

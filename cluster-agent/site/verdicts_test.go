@@ -104,7 +104,7 @@ func TestVerdictsStayWithinTheRules(t *testing.T) {
 		t.Errorf("ap probes gateways of %q", targets)
 	}
 	// Nobody imports from zug any more.
-	f.view.Exports = nil
+	f.view.Exports = f.view.Exports.Without("zug")
 	f.revision++
 	for _, s := range f.sites {
 		s.State(f.view.Proto(false))

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -87,12 +86,11 @@ var defects = []struct {
 		}
 	}},
 	{"an export rule's deletion is not applied", func(s *seams) {
-		once := map[*agent]map[string]policy.ExportRule{}
+		once := map[*agent]state.Map[policy.ExportRule]{}
 		s.viewed = func(a *agent, v *state.View) *hansev1.State {
-			if once[a] == nil {
-				once[a] = map[string]policy.ExportRule{}
+			for name, rule := range v.Exports.All() {
+				once[a] = once[a].With(name, rule)
 			}
-			maps.Copy(once[a], v.Exports)
 			kept := *v
 			kept.Exports = once[a]
 			return kept.Proto(false)
@@ -123,7 +121,7 @@ var defects = []struct {
 	{"an import rule is not applied", func(s *seams) {
 		s.viewed = func(_ *agent, v *state.View) *hansev1.State {
 			without := *v
-			without.Imports = nil
+			without.Imports = state.Map[policy.ImportRule]{}
 			return without.Proto(false)
 		}
 		s.filter = func(_ *session, f feed.Filter) feed.Filter {

@@ -180,7 +180,7 @@ func (w *world) massRemoval() {
 
 func (w *world) changeRule() {
 	name := fmt.Sprintf("rule%d", w.rng.IntN(4))
-	if _, ok := w.raft.now().Exports[name]; ok && w.chance(0.5) {
+	if _, ok := w.raft.now().Exports.Get(name); ok && w.chance(0.5) {
 		w.propose(state.DeletePolicy{Kind: string(policy.KindExportRule), Name: name})
 		return
 	}
@@ -194,7 +194,7 @@ func (w *world) changeRule() {
 // changeImportRule has some clusters take nothing any more but what the rule names, or lets them take everything again.
 func (w *world) changeImportRule() {
 	name := fmt.Sprintf("takes%d", w.rng.IntN(2))
-	if _, ok := w.raft.now().Imports[name]; ok && w.chance(0.6) {
+	if _, ok := w.raft.now().Imports.Get(name); ok && w.chance(0.6) {
 		w.propose(state.DeletePolicy{Kind: string(policy.KindImportRule), Name: name})
 		return
 	}

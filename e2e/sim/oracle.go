@@ -208,10 +208,10 @@ func rulesOpen(v *state.View, origin model.Cluster, service model.ServiceKey, im
 		return named(from, string(origin.Name)) && named(namespaces, service.Namespace) && (len(services) == 0 || slices.Contains(services, service.Name))
 	}
 	exported, limited, admitted := false, false, false
-	for _, r := range v.Exports {
+	for _, r := range v.Exports.All() {
 		exported = exported || named(r.Spec.To, string(importer)) && covers(r.Spec.From, r.Spec.Namespaces, r.Spec.Services)
 	}
-	for _, r := range v.Imports {
+	for _, r := range v.Imports.All() {
 		if named(r.Spec.To, string(importer)) {
 			limited = true
 			admitted = admitted || covers(r.Spec.From, r.Spec.Namespaces, r.Spec.Services)

@@ -172,7 +172,7 @@ func TestTheFirstFormatIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Federation != "example.org" || b.Node != "n1" || b.View.Exports["a"].Name != "a" || b.View.Clusters["eu"].Region != "eu" || len(b.View.Audit()) == 0 ||
+	if b.Federation != "example.org" || b.Node != "n1" || b.View.Exports.At("a").Name != "a" || b.View.Clusters["eu"].Region != "eu" || len(b.View.Audit()) == 0 ||
 		!b.View.Tokens["op"].CreatedAt.Equal(start) {
 		t.Errorf("it holds %+v and %+v", b.Header, b.View)
 	}

@@ -232,7 +232,7 @@ func policies(v *state.View) []model.Ref {
 			all[model.Ref{Kind: string(kind), Name: name}] = true
 		}
 	}
-	for ref := range v.Documents {
+	for ref := range v.Documents.All() {
 		all[ref] = true
 	}
 	return slices.SortedFunc(maps.Keys(all), model.Ref.Compare)

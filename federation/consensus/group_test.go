@@ -15,7 +15,7 @@ import (
 func TestThreeNodesAgree(t *testing.T) {
 	group := trio(t, nil)
 	leader := propose(t, group, rule("all"))
-	if _, ok := leader.View().Exports["all"]; !ok {
+	if _, ok := leader.View().Exports.Get("all"); !ok {
 		t.Error("the proposer does not see its own write")
 	}
 	for _, m := range group {
@@ -101,7 +101,7 @@ func TestANewLeaderSettles(t *testing.T) {
 		}
 		return i >= 0
 	})
-	if _, there := next.View().Exports["before"]; !there {
+	if _, there := next.View().Exports.Get("before"); !there {
 		t.Error("a leader that has settled lacks a rule")
 	}
 	last := next.Status().LastIndex
@@ -128,7 +128,7 @@ func TestAMinorityKnowsThatItIsOne(t *testing.T) {
 		}
 		return errors.Is(err, ErrNoQuorum)
 	})
-	if _, ok := group[0].View().Exports["before"]; !ok {
+	if _, ok := group[0].View().Exports.Get("before"); !ok {
 		t.Error("a minority cannot read any more")
 	}
 }

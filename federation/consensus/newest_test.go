@@ -29,10 +29,10 @@ func TestWithoutALeaderTheNewestStateIsThatOfTheLog(t *testing.T) {
 	if err != nil || led {
 		t.Fatalf("led %t: %v", led, err)
 	}
-	if _, there := v.Exports["acknowledged"]; !there || v.Federation != "hanse" {
+	if _, there := v.Exports.Get("acknowledged"); !there || v.Federation != "hanse" {
 		t.Errorf("at index %d it lacks what was acknowledged; View is at %d", v.Index, left.View().Index)
 	}
-	if _, there := left.View().Exports["acknowledged"]; there {
+	if _, there := left.View().Exports.Get("acknowledged"); there {
 		t.Error("what may not be committed is in the node's own state")
 	}
 }
@@ -46,10 +46,10 @@ func TestWithoutALeaderANodeServesAllThatItHadApplied(t *testing.T) {
 		t.Fatal("no snapshot was taken")
 	}
 	propose(t, group, state.DeletePolicy{Kind: "ExportRule", Name: "deleted"})
-	before := left.await("the deletion", func(v *state.View) bool { return len(v.Exports) == 0 })
+	before := left.await("the deletion", func(v *state.View) bool { return v.Exports.Len() == 0 })
 	endAll(t, group)
 	for range 2 {
-		if left = left.restart(); left.View().Index != before.Index || len(left.View().Exports) != 0 {
+		if left = left.restart(); left.View().Index != before.Index || left.View().Exports.Len() != 0 {
 			t.Fatalf("it was at index %d, and starts at %d with %v", before.Index, left.View().Index, left.View().Exports)
 		}
 	}
@@ -60,6 +60,6 @@ func TestWithoutALeaderANodeServesAllThatItHadApplied(t *testing.T) {
 		if v.Index < before.Index {
 			t.Errorf("it goes back to index %d", v.Index)
 		}
-		return len(v.Exports) == 1
+		return v.Exports.Len() == 1
 	})
 }

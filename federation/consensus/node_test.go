@@ -141,7 +141,7 @@ func (m *member) await(what string, want func(*state.View) bool) *state.View {
 
 func (m *member) awaitRule(name string) {
 	m.t.Helper()
-	m.await("rule "+name, func(v *state.View) bool { _, ok := v.Exports[name]; return ok })
+	m.await("rule "+name, func(v *state.View) bool { _, ok := v.Exports.Get(name); return ok })
 }
 
 // start opens the first node of a federation and waits until it is one.

@@ -39,7 +39,7 @@ func TestAPlantedLogGoesOn(t *testing.T) {
 		t.Errorf("a log was replaced: %v", err)
 	}
 	m := start(t, cfg)
-	if _, there := m.View().Exports["kept"]; !there || m.View().Index < v.Index {
+	if _, there := m.View().Exports.Get("kept"); !there || m.View().Index < v.Index {
 		t.Fatalf("the state begins at %d with rules %v", m.View().Index, m.View().Exports)
 	}
 	leader := propose(t, []*member{m}, rule("new"))

@@ -55,7 +55,7 @@ func TestOneOfThreeGoesOnAlone(t *testing.T) {
 			voters, all := withReplicas(t, 1)
 			propose(t, voters, rule("kept"))
 			left := all[which]
-			before := left.await("the rule", func(v *state.View) bool { _, ok := v.Exports["kept"]; return ok })
+			before := left.await("the rule", func(v *state.View) bool { _, ok := v.Exports.Get("kept"); return ok })
 			endAll(t, all)
 
 			s := left.survivor()
@@ -71,7 +71,7 @@ func TestOneOfThreeGoesOnAlone(t *testing.T) {
 			left = open(t, left.cfg)
 			propose(t, []*member{left}, rule("after"))
 			v := left.View()
-			if _, ok := v.Exports["kept"]; !ok || len(v.Clusters) != len(before.Clusters) || v.Index <= next {
+			if _, ok := v.Exports.Get("kept"); !ok || len(v.Clusters) != len(before.Clusters) || v.Index <= next {
 				t.Errorf("after the recovery it is at %d and holds %v", v.Index, v.Exports)
 			}
 			if peers := left.Status().Peers; len(peers) != 1 || !peers[0].Voter {

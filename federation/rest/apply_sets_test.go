@@ -26,7 +26,7 @@ func TestADocumentStaysInItsSet(t *testing.T) {
 	}
 	apply(setOf("shop", exportRule("a", "shop"), exportRule("b", "shop")))
 	out := apply(`{"documents":[` + exportRule("a", "bank") + `]}`)
-	if set := g.state.View().Exports["a"].Labels[policy.SetLabel]; set != "shop" || out.Results[0].Action != rest.ActionChanged {
+	if set := g.state.View().Exports.At("a").Labels[policy.SetLabel]; set != "shop" || out.Results[0].Action != rest.ActionChanged {
 		t.Errorf("a is %s, and in the set %q", out.Results[0].Action, set)
 	}
 	if out := apply(`{"documents":[` + exportRule("b", "shop") + `]}`); out.Results[0].Action != rest.ActionUnchanged {
@@ -37,7 +37,7 @@ func TestADocumentStaysInItsSet(t *testing.T) {
 	}
 	// What it says of sets itself counts.
 	apply(`{"documents":[` + labelled("b", "bank") + `]}`)
-	if set := g.state.View().Exports["b"].Labels[policy.SetLabel]; set != "bank" {
+	if set := g.state.View().Exports.At("b").Labels[policy.SetLabel]; set != "bank" {
 		t.Errorf("moved to %q", set)
 	}
 	apply(`{"documents":[` + labelled("b", "") + `]}`)
@@ -74,8 +74,8 @@ func TestThousandsOfDocumentsInOneStep(t *testing.T) {
 	small := manyRules(2833, func(i int) string { return exportRule(fmt.Sprintf("rule-%d", i), fmt.Sprintf("ns-%d", i)) })
 	var out rest.Applied
 	g.do("lead", http.MethodPost, "/v1/apply", setOf("shop", small...)).ok(http.StatusOK, &out)
-	if len(out.Results) != len(small) || len(g.state.View().Exports) != len(small) {
-		t.Fatalf("%d results, %d rules", len(out.Results), len(g.state.View().Exports))
+	if len(out.Results) != len(small) || g.state.View().Exports.Len() != len(small) {
+		t.Fatalf("%d results, %d rules", len(out.Results), g.state.View().Exports.Len())
 	}
 	before := g.state.View().Index
 	large := manyRules(3000, func(i int) string {

@@ -55,7 +55,7 @@ func TestApplyMakesASetSo(t *testing.T) {
 		!strings.Contains(string(out.Results[0].After), "bank") || out.Results[2].After != nil || out.Results[2].Before == nil {
 		t.Errorf("pruned: %v", actions(out))
 	}
-	if v := g.state.View(); len(v.Exports) != 2 || v.Exports["foreign"].Name == "" {
+	if v := g.state.View(); v.Exports.Len() != 2 || v.Exports.At("foreign").Name == "" {
 		t.Errorf("there are %v", v.Exports)
 	}
 	// Without prune nothing goes.
@@ -94,7 +94,7 @@ func TestApplyWritesAllOrNothing(t *testing.T) {
 			a.problem(http.StatusUnprocessableEntity, c.says...)
 		})
 	}
-	if v := g.state.View(); v.Index != before || len(v.Exports) > 0 {
+	if v := g.state.View(); v.Index != before || v.Exports.Len() > 0 {
 		t.Errorf("something was written: index %d, was %d", v.Index, before)
 	}
 }

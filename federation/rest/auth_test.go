@@ -52,7 +52,7 @@ func TestOnlyOperatorsAreLetIn(t *testing.T) {
 			})
 		}
 	}
-	if len(g.forwarded) != 0 || len(g.state.View().Failover) != 0 {
+	if len(g.forwarded) != 0 || g.state.View().Failover.Len() != 0 {
 		t.Error("a refused request went on")
 	}
 	g.do("lead", http.MethodGet, "/v1/nodes", "").ok(http.StatusOK, nil)

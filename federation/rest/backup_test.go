@@ -69,7 +69,7 @@ func TestARestoreIntoARunningFederation(t *testing.T) {
 	writeRule(g, "later", "shop")
 	var again rest.Restored
 	g.do("lead", http.MethodPost, "/v1/snapshot", string(saved), isBackup, key).ok(http.StatusOK, &again)
-	if _, there := g.state.View().Exports["later"]; !there || again.Index != done.Index {
+	if _, there := g.state.View().Exports.Get("later"); !there || again.Index != done.Index {
 		t.Errorf("a repetition was carried out again: %+v", again)
 	}
 }

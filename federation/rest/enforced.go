@@ -2,7 +2,6 @@ package rest
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -47,7 +46,7 @@ func (s *service) enforcement(v *state.View, set ...policy.Document) enforcement
 	return enforcement{
 		now:      now,
 		rollouts: sync.OnceValue(func() map[model.Ref]rollout.Situation { return rolloutsByRoute(v, now) }),
-		coverage: policy.ReadCoverage(maps.All(v.Documents), set...),
+		coverage: policy.ReadCoverage(v.Documents.All(), set...),
 		exposure: sync.OnceValue(func() policy.Exposure { return s.exposure(v) }),
 		names:    sync.OnceValue(func() policy.Known { return s.knownNames(v, set) }),
 		clusters: sync.OnceValue(func() []enforcer { return s.enforcers(v) }),

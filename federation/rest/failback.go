@@ -31,7 +31,7 @@ func (s *service) failback(ctx context.Context, name string, options WriteOption
 	if err := callerOf(ctx).Somewhere(access.WritePolicy); err != nil && !options.DryRun {
 		return nil, huma.Error403Forbidden(err.Error())
 	}
-	held, found := v.Failover[name]
+	held, found := v.Failover.Get(name)
 	if !found {
 		return nil, missing(ref.Kind, name)
 	}

@@ -37,9 +37,9 @@ func (s *service) warnOfLastAdmin(p *planned) {
 func makesAdmins(v *state.View, ref model.Ref) bool {
 	switch policy.Kind(ref.Kind) {
 	case policy.KindRoleBinding:
-		return v.Bindings[ref.Name].Spec.Role == model.RoleAdmin
+		return v.Bindings.At(ref.Name).Spec.Role == model.RoleAdmin
 	case policy.KindIdentityProvider:
-		_, held := v.Providers[ref.Name]
+		_, held := v.Providers.Get(ref.Name)
 		return held
 	}
 	return false

@@ -112,8 +112,8 @@ func TestAClusterNeedsTheRight(t *testing.T) {
 	if _, again, _ := strings.Cut(r.Message, "'hanse apply': "); r.Refused != model.ObjectNotPermitted || again != document || !strings.Contains(r.Message, "stays in effect") {
 		t.Errorf("%+v", r)
 	}
-	if out = g.tell("eu"); len(out.Left) != 1 || len(g.state.View().Exports) != 1 {
-		t.Errorf("%+v with %d rules", out, len(g.state.View().Exports))
+	if out = g.tell("eu"); len(out.Left) != 1 || g.state.View().Exports.Len() != 1 {
+		t.Errorf("%+v with %d rules", out, g.state.View().Exports.Len())
 	}
 }
 
@@ -182,7 +182,7 @@ func TestAFaultKeepsNoOtherObjectOut(t *testing.T) {
 	if out.Results[1].Refused != "" || out.Results[2].Index != first.Index || out.Index != first.Index+1 {
 		t.Errorf("%+v", out)
 	}
-	if len(g.state.View().Exports) != 3 {
+	if g.state.View().Exports.Len() != 3 {
 		t.Error("a document went because its object has a fault now")
 	}
 }
@@ -198,7 +198,7 @@ func TestWhichAbsenceDeletes(t *testing.T) {
 	g.tell("eu", a, b)
 	g.tell("us", a)
 	g.do("lead", http.MethodPut, "/v1/export-rules/mine", anyRule).ok(http.StatusOK, nil)
-	left := func() int { return len(g.state.View().Exports) }
+	left := func() int { return g.state.View().Exports.Len() }
 	g.tellSet(model.PolicyObjects{Cluster: "eu", Complete: []string{"RateLimit"}})
 	if left() != 4 {
 		t.Fatal("documents were deleted of a kind that was not read completely")
@@ -208,8 +208,8 @@ func TestWhichAbsenceDeletes(t *testing.T) {
 		t.Errorf("one object was deleted, and there are %d documents of 4", left())
 	}
 	g.tell("eu")
-	if v := g.state.View(); left() != 2 || v.Exports["mine"].Name == "" {
-		t.Errorf("left are %v", slices.Collect(maps.Keys(v.Exports)))
+	if v := g.state.View(); left() != 2 || v.Exports.At("mine").Name == "" {
+		t.Errorf("left are %v", v.Exports.Names())
 	}
 }
 
@@ -236,7 +236,7 @@ func TestDocumentsOfObjectsAndOperators(t *testing.T) {
 		t.Errorf("pruned: %v", actions(applied))
 	}
 	g.tell("eu", cart)
-	if labels := g.state.View().Exports[name].Labels; len(labels) != 3 || labels[policy.LabelName] != "cart" {
+	if labels := g.state.View().Exports.At(name).Labels; len(labels) != 3 || labels[policy.LabelName] != "cart" {
 		t.Errorf("put back with the labels %v", labels)
 	}
 	var written rest.Written
@@ -245,7 +245,7 @@ func TestDocumentsOfObjectsAndOperators(t *testing.T) {
 	g.tell("eu", cart)
 	g.do("lead", http.MethodDelete, "/v1/export-rules/"+name, "").ok(http.StatusOK, &written)
 	warned("delete", written.Warnings)
-	if r := g.tell("eu", cart).Results[0]; r.Refused != "" || len(g.state.View().Exports) != 1 {
+	if r := g.tell("eu", cart).Results[0]; r.Refused != "" || g.state.View().Exports.Len() != 1 {
 		t.Errorf("not put back: %+v", r)
 	}
 }
@@ -266,12 +266,12 @@ func TestThousandsOfObjects(t *testing.T) {
 		before, begin := g.state.View().Index, time.Now()
 		out := g.tell("eu", objects...)
 		t.Logf("%d objects took %v and %d entries; told again %v", n, time.Since(begin), out.Index-before, func() time.Duration { begin = time.Now(); g.tell("eu", objects...); return time.Since(begin) }())
-		if v := g.state.View(); len(v.Documents) != n || v.Index != out.Index || n == 1000 && out.Index != before+1 {
-			t.Errorf("%d objects: %d documents at index %d, %d before", n, len(v.Documents), v.Index, before)
+		if v := g.state.View(); v.Documents.Len() != n || v.Index != out.Index || n == 1000 && out.Index != before+1 {
+			t.Errorf("%d objects: %d documents at index %d, %d before", n, v.Documents.Len(), v.Index, before)
 		}
 	}
-	if g.tell("eu"); len(g.state.View().Documents) != 0 {
-		t.Errorf("%d documents are left", len(g.state.View().Documents))
+	if g.tell("eu"); g.state.View().Documents.Len() != 0 {
+		t.Errorf("%d documents are left", g.state.View().Documents.Len())
 	}
 }
 
@@ -295,11 +295,11 @@ func TestLawDocumentsFollowObjects(t *testing.T) {
 		out := g.tell(cluster, objects...)
 		v, accepted := g.state.View(), map[string]bool{}
 		for i, r := range out.Results {
-			if accepted[r.Document] = true; r.Refused == "" && v.Exports[r.Document].Name == "" || r.Refused != "" && before.Exports[r.Document].Name != v.Exports[r.Document].Name {
+			if accepted[r.Document] = true; r.Refused == "" && v.Exports.At(r.Document).Name == "" || r.Refused != "" && before.Exports.At(r.Document).Name != v.Exports.At(r.Document).Name {
 				t.Fatalf("%+v became %+v", objects[i], r)
 			}
 		}
-		for name, e := range v.Exports {
+		for name, e := range v.Exports.All() {
 			if owner, _, _ := e.Labels.Owner(); owner == model.ClusterName(cluster) && !accepted[name] {
 				t.Fatalf("%s has no object any more", name)
 			} else if owner != model.ClusterName(cluster) && v.ModifiedAt(model.Ref{Kind: "ExportRule", Name: name}) > before.Index {

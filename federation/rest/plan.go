@@ -3,7 +3,6 @@ package rest
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -171,7 +170,7 @@ func heldDocuments(v *state.View) []policy.Document {
 	for _, p := range v.ProviderList() {
 		out = append(out, policy.Document{Kind: policy.KindIdentityProvider, Policy: &p})
 	}
-	for _, ref := range slices.SortedFunc(maps.Keys(v.Documents), model.Ref.Compare) {
+	for ref := range v.Documents.All() {
 		// Documents of newer releases cannot be read here. They belong to no set that this node could prune.
 		if d, _, err := heldDocument(v, ref); err == nil {
 			out = append(out, d)

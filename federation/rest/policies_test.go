@@ -110,7 +110,7 @@ func TestWhatLooksWrongIsWrittenWithAWarning(t *testing.T) {
 		}
 	}
 	v := g.state.View()
-	if len(v.Failover)+len(v.Exports)+len(v.Bindings) != 3 {
+	if v.Failover.Len()+v.Exports.Len()+v.Bindings.Len() != 3 {
 		t.Error("not everything was written")
 	}
 }
@@ -158,8 +158,8 @@ func TestPoliciesThatMakeNoSense(t *testing.T) {
 			})
 		}
 	}
-	if v := g.state.View(); len(v.Failover)+len(v.Exports)+len(v.Bindings)+len(v.Providers) > 0 || v.Index > before+2 {
-		t.Errorf("%d policies at index %d, which was %d", len(v.Failover)+len(v.Exports), v.Index, before)
+	if v := g.state.View(); v.Failover.Len()+v.Exports.Len()+v.Bindings.Len()+v.Providers.Len() > 0 || v.Index > before+2 {
+		t.Errorf("%d policies at index %d, which was %d", v.Failover.Len()+v.Exports.Len(), v.Index, before)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestTheBodyIsTheDocumentOfAFile(t *testing.T) {
 	}
 	g := newGroup(t)
 	g.do("lead", http.MethodPut, "/v1/failover-policies/p", string(text)).ok(http.StatusOK, nil)
-	if held := g.state.View().Failover["p"]; encode(t, held.Spec) != encode(t, docs[0].Spec()) {
+	if held := g.state.View().Failover.At("p"); encode(t, held.Spec) != encode(t, docs[0].Spec()) {
 		t.Errorf("held is %+v", held)
 	}
 }

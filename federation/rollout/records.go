@@ -3,7 +3,6 @@ package rollout
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -23,7 +22,7 @@ func Load(v *state.View, name string, now time.Time) (s Situation, found bool, e
 	}
 	s.Rollout, s.Now = *p, now
 	s.Ahead = func() string { return ahead(v, p.Spec.Service) }
-	s.Differences = func() []string { return policy.ReadCoverage(maps.All(v.Documents)).Differences(p.Spec) }
+	s.Differences = func() []string { return policy.ReadCoverage(v.Documents.All()).Differences(p.Spec) }
 	s.Route, err = read(v, p.RouteRef())
 	return s, true, err
 }

@@ -18,7 +18,7 @@ func TestADeedIsRecorded(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	v := s.View()
-	if changes, _ := v.Changes(0); len(changes) != 0 || len(v.Modified) != 0 {
+	if changes, _ := v.Changes(0); len(changes) != 0 || v.Modified.Len() != 0 {
 		t.Errorf("changes %v, modified %v", changes, v.Modified)
 	}
 	audit := v.Audit()

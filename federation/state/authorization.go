@@ -2,9 +2,7 @@ package state
 
 import (
 	"encoding/json"
-	"maps"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -21,12 +19,12 @@ func extendedAuthorization(c PutPolicy) (d document[policy.AuthorizationPolicySp
 }
 
 // basicDocuments returns the documents for agents that know no extended authorization policies.
-func (v *View) basicDocuments() map[model.Ref]json.RawMessage {
-	out := maps.Clone(v.Documents)
-	for ref, text := range v.Documents {
+func (v *View) basicDocuments() RefMap[json.RawMessage] {
+	out := v.Documents
+	for ref, text := range v.Documents.All() {
 		if d, extended := extendedAuthorization(PutPolicy{Kind: ref.Kind, JSON: text}); extended {
 			d.Spec = d.Spec.Basic()
-			out[ref] = encode(d)
+			out = out.With(ref, encode(d))
 		}
 	}
 	return out

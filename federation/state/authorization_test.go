@@ -1,7 +1,6 @@
 package state
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -16,7 +15,7 @@ func TestExtendedAuthorizationIsNotSentToOlderPeers(t *testing.T) {
 		t.Error("nodes of version 5 are given the policy")
 	}
 	v := *New(nil).View()
-	v.Documents = map[model.Ref]json.RawMessage{{Kind: put.Kind, Name: put.Name}: put.JSON}
+	v.Documents = v.Documents.With(model.Ref{Kind: put.Kind, Name: put.Name}, put.JSON)
 	for protocol, want := range map[uint32]string{5: strings.Replace(text, `,"notPaths":["/a/b"]`, "", 1), 6: text} {
 		if got := v.ProtoFor(protocol).GetPolicies(); len(got) != 1 || string(got[0].GetJson()) != want {
 			t.Errorf("agents of protocol %d get %v", protocol, got)

@@ -61,7 +61,7 @@ const recorded = 3
 
 // ModifiedAt returns the Raft index of an object's last change, and 0 when the object does not exist.
 func (v *View) ModifiedAt(ref model.Ref) uint64 {
-	if index, ok := v.Modified[ref]; ok {
+	if index, ok := v.Modified.Get(ref); ok {
 		return index
 	}
 	if c, ok := v.Clusters[model.ClusterName(ref.Name)]; ok && ref.Kind == model.KindCluster {
@@ -76,19 +76,20 @@ func (v *View) ModifiedAt(ref model.Ref) uint64 {
 // record notes the changes of the present entry, by kind and name: the order must be the same on every node, as the audit log stands in
 // snapshots, and as who watches at one node may go on at another from the middle of an entry.
 func (s *State) record(index uint64, e Entry) {
-	m := own(s, modified, &s.view.Modified)
 	// That the root has certified the nodes' CAs is one entry of the audit log, which the command has written.
 	_, byRoot := e.Command.(CertifyAuthorities)
 	for _, ref := range slices.SortedFunc(maps.Keys(s.touched), model.Ref.Compare) {
 		after := s.view.Object(ref)
-		if _, document := s.view.Documents[ref]; document != (s.view.Created[ref] != 0) {
-			s.recordCreation(ref, document, index)
+		if _, document := s.view.Documents.Get(ref); !document {
+			s.view.Created = s.view.Created.Without(ref)
+		} else if s.view.Created.At(ref) == 0 {
+			s.view.Created = s.view.Created.With(ref, index)
 		}
 		switch {
 		case after == nil:
-			delete(m, ref)
+			s.view.Modified = s.view.Modified.Without(ref)
 		case e.Version >= recorded || isPolicy(ref.Kind, e.Version):
-			m[ref] = index
+			s.view.Modified = s.view.Modified.With(ref, index)
 		}
 		if toldToAgents(ref) {
 			s.view.policyBytes += len(after) - len(s.touched[ref])
@@ -97,16 +98,6 @@ func (s *State) record(index uint64, e Entry) {
 		if e.Actor != (model.Actor{}) && !byRoot {
 			s.audit(model.AuditEntry{Index: index, At: e.At, Actor: e.Actor, Ref: ref, Before: s.touched[ref], After: after})
 		}
-	}
-}
-
-// recordCreation notes that a document was made, or that it is gone.
-func (s *State) recordCreation(ref model.Ref, there bool, index uint64) {
-	m := own(s, created, &s.view.Created)
-	if there {
-		m[ref] = index
-	} else {
-		delete(m, ref)
 	}
 }
 
@@ -135,17 +126,17 @@ func (v *View) Object(ref model.Ref) json.RawMessage {
 	case model.KindTrustDomain:
 		return encoded(v.Bundles, ref.Name)
 	case string(policy.KindFailoverPolicy):
-		return encoded(v.Failover, ref.Name)
+		return encodedIf(v.Failover.Get(ref.Name))
 	case string(policy.KindExportRule):
-		return encoded(v.Exports, ref.Name)
+		return encodedIf(v.Exports.Get(ref.Name))
 	case string(policy.KindImportRule):
-		return encoded(v.Imports, ref.Name)
+		return encodedIf(v.Imports.Get(ref.Name))
 	case string(policy.KindRoleBinding):
-		return encoded(v.Bindings, ref.Name)
+		return encodedIf(v.Bindings.Get(ref.Name))
 	case string(policy.KindIdentityProvider):
-		return encoded(v.Providers, ref.Name)
+		return encodedIf(v.Providers.Get(ref.Name))
 	}
-	return v.Documents[ref]
+	return v.Documents.At(ref)
 }
 
 // Kinds returns the kinds of object that the state holds.
@@ -169,24 +160,17 @@ func (v *View) Names(kind string) []string {
 	case model.KindTrustDomain:
 		return names(v.Bundles)
 	case string(policy.KindFailoverPolicy):
-		return names(v.Failover)
+		return v.Failover.Names()
 	case string(policy.KindExportRule):
-		return names(v.Exports)
+		return v.Exports.Names()
 	case string(policy.KindImportRule):
-		return names(v.Imports)
+		return v.Imports.Names()
 	case string(policy.KindRoleBinding):
-		return names(v.Bindings)
+		return v.Bindings.Names()
 	case string(policy.KindIdentityProvider):
-		return names(v.Providers)
+		return v.Providers.Names()
 	}
-	var out []string
-	for ref := range v.Documents {
-		if ref.Kind == kind {
-			out = append(out, ref.Name)
-		}
-	}
-	slices.Sort(out)
-	return out
+	return v.Documents.Of(kind).Names()
 }
 
 func names[K ~string, V any](m map[K]V) []string {
@@ -199,8 +183,13 @@ func names[K ~string, V any](m map[K]V) []string {
 }
 
 func encoded[K comparable, V any](m map[K]V, name K) json.RawMessage {
-	if v, ok := m[name]; ok {
-		return encode(v)
+	v, found := m[name]
+	return encodedIf(v, found)
+}
+
+func encodedIf[V any](v V, found bool) json.RawMessage {
+	if !found {
+		return nil
 	}
-	return nil
+	return encode(v)
 }

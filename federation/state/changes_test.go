@@ -86,7 +86,7 @@ func TestEveryWriteIsNoted(t *testing.T) {
 				t.Fatalf("%s changed at %d, noted %d", ref, index, v.ModifiedAt(ref))
 			}
 		}
-		if again, err := ViewFromProto(v.Proto(false)); err != nil || !maps.Equal(v.Created, made) || !maps.Equal(again.Created, made) {
+		if again, err := ViewFromProto(v.Proto(false)); err != nil || !maps.Equal(maps.Collect(v.Created.All()), made) || !maps.Equal(maps.Collect(again.Created.All()), made) {
 			t.Fatalf("made at %v, noted %v and %v, %v", made, v.Created, again.Created, err)
 		}
 		var got []string
@@ -153,12 +153,12 @@ func TestASetIsWrittenWholeOrNotAtAll(t *testing.T) {
 	s := New(fakeRule)
 	s.view.Federation = "hanse"
 	r := s.Apply(1, Entry{Version: recorded, Command: ApplyPolicies{Put: []PutPolicy{put("a", `{}`), put("b", `{"nonsense":1}`)}}})
-	if CodeOf(r.Err) != Invalid || len(s.View().Exports) != 0 {
-		t.Fatalf("%v, and %d rules", r.Err, len(s.View().Exports))
+	if CodeOf(r.Err) != Invalid || s.View().Exports.Len() != 0 {
+		t.Fatalf("%v, and %d rules", r.Err, s.View().Exports.Len())
 	}
 	r = s.Apply(2, Entry{Version: recorded, Command: ApplyPolicies{Put: []PutPolicy{put("a", `{}`), put("b", `{}`)}}})
-	if r.Err != nil || !r.Changed || len(s.View().Exports) != 2 {
-		t.Fatalf("%v, and %d rules", r.Err, len(s.View().Exports))
+	if r.Err != nil || !r.Changed || s.View().Exports.Len() != 2 {
+		t.Fatalf("%v, and %d rules", r.Err, s.View().Exports.Len())
 	}
 	r = s.Apply(3, Entry{Version: recorded, Command: ApplyPolicies{
 		Put: []PutPolicy{put("b", `{}`)}, Delete: []DeletePolicy{{"ExportRule", "a"}, {"ExportRule", "never"}},

@@ -41,7 +41,7 @@ func TestFailoverStepsForThoseWhoKnowThem(t *testing.T) {
 			t.Errorf("an older agent is told %s, want %s", p.GetJson(), want)
 		}
 	}
-	if len(v.Failover["new"].Spec.Failover[0].Steps) != 1 {
+	if len(v.Failover.At("new").Spec.Failover[0].Steps) != 1 {
 		t.Error("telling an older agent has changed the state")
 	}
 	told := v.ProtoFor(model.FailoverStepsProtocol).GetPolicies()

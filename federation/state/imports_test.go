@@ -33,7 +33,7 @@ func TestImportRulesForThoseWhoKnowThem(t *testing.T) {
 		t.Errorf("an older agent is told %d policies", n)
 	}
 	told, err := ViewFromProto(v.ProtoFor(model.ImportRuleProtocol))
-	if err != nil || len(told.Imports) != 1 || told.Imports["i"].Labels != nil {
+	if err != nil || told.Imports.Len() != 1 || told.Imports.At("i").Labels != nil {
 		t.Errorf("%v: an agent is told %+v", err, told.Imports)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -40,23 +39,23 @@ func (s *State) preparePolicy(c PutPolicy, version uint32) (func() bool, error) 
 	}
 	switch policy.Kind(c.Kind) {
 	case policy.KindFailoverPolicy:
-		return prepare(s, c, failover, &s.view.Failover, func(d document[policy.FailoverPolicySpec]) policy.FailoverPolicy {
+		return prepare(s, c, &s.view.Failover, func(d document[policy.FailoverPolicySpec]) policy.FailoverPolicy {
 			return policy.FailoverPolicy{Name: d.Name, Labels: d.Labels, Spec: d.Spec}
 		})
 	case policy.KindExportRule:
-		return prepare(s, c, exports, &s.view.Exports, func(d document[policy.ExportRuleSpec]) policy.ExportRule {
+		return prepare(s, c, &s.view.Exports, func(d document[policy.ExportRuleSpec]) policy.ExportRule {
 			return policy.ExportRule{Name: d.Name, Labels: d.Labels, Spec: d.Spec}
 		})
 	case policy.KindImportRule:
-		return prepare(s, c, imports, &s.view.Imports, func(d document[policy.ImportRuleSpec]) policy.ImportRule {
+		return prepare(s, c, &s.view.Imports, func(d document[policy.ImportRuleSpec]) policy.ImportRule {
 			return policy.ImportRule{Name: d.Name, Labels: d.Labels, Spec: d.Spec}
 		})
 	case policy.KindRoleBinding:
-		return prepare(s, c, bindings, &s.view.Bindings, func(d document[policy.RoleBindingSpec]) policy.RoleBinding {
+		return prepare(s, c, &s.view.Bindings, func(d document[policy.RoleBindingSpec]) policy.RoleBinding {
 			return policy.RoleBinding{Name: d.Name, Labels: d.Labels, Spec: d.Spec}
 		})
 	case policy.KindIdentityProvider:
-		return prepare(s, c, providers, &s.view.Providers, func(d document[policy.IdentityProviderSpec]) policy.IdentityProvider {
+		return prepare(s, c, &s.view.Providers, func(d document[policy.IdentityProviderSpec]) policy.IdentityProvider {
 			return policy.IdentityProvider{Name: d.Name, Labels: d.Labels, Spec: d.Spec}
 		})
 	default:
@@ -76,45 +75,27 @@ func (s *State) prepareDocument(c PutPolicy) (func() bool, error) {
 	d.Kind = ""
 	ref, next := model.Ref{Kind: c.Kind, Name: c.Name}, encode(d)
 	return func() bool {
-		if bytes.Equal(s.view.Documents[ref], next) {
+		if bytes.Equal(s.view.Documents.At(ref), next) {
 			return false
 		}
 		s.touch(c.Kind, c.Name)
-		own(s, documents, &s.view.Documents)[ref] = next
+		s.view.Documents = s.view.Documents.With(ref, next)
 		return true
 	}, nil
 }
 
-// takePolicy takes a document of another state as it is.
-func (s *State) takePolicy(from *View, ref model.Ref) {
-	switch policy.Kind(ref.Kind) {
-	case policy.KindFailoverPolicy:
-		s.view.Failover[ref.Name] = from.Failover[ref.Name]
-	case policy.KindExportRule:
-		s.view.Exports[ref.Name] = from.Exports[ref.Name]
-	case policy.KindImportRule:
-		s.view.Imports[ref.Name] = from.Imports[ref.Name]
-	case policy.KindRoleBinding:
-		s.view.Bindings[ref.Name] = from.Bindings[ref.Name]
-	case policy.KindIdentityProvider:
-		s.view.Providers[ref.Name] = from.Providers[ref.Name]
-	default:
-		s.view.Documents[ref] = from.Documents[ref]
-	}
-}
-
-func prepare[S, P any](s *State, c PutPolicy, p part, m *map[string]P, make func(document[S]) P) (func() bool, error) {
+func prepare[S, P any](s *State, c PutPolicy, m *Map[P], make func(document[S]) P) (func() bool, error) {
 	d, err := readDocument[S](c)
 	if err != nil {
 		return nil, refuse(Invalid, "%s %s: %v", c.Kind, c.Name, err)
 	}
 	next := make(d)
 	return func() bool {
-		if held, ok := (*m)[c.Name]; ok && bytes.Equal(encode(held), encode(next)) {
+		if held, ok := m.Get(c.Name); ok && bytes.Equal(encode(held), encode(next)) {
 			return false
 		}
 		s.touch(c.Kind, c.Name)
-		own(s, p, m)[c.Name] = next
+		*m = m.With(c.Name, next)
 		return true
 	}, nil
 }
@@ -134,17 +115,17 @@ func (s *State) removePolicy(c DeletePolicy) {
 	s.touch(c.Kind, c.Name)
 	switch policy.Kind(c.Kind) {
 	case policy.KindFailoverPolicy:
-		delete(own(s, failover, &s.view.Failover), c.Name)
+		s.view.Failover = s.view.Failover.Without(c.Name)
 	case policy.KindExportRule:
-		delete(own(s, exports, &s.view.Exports), c.Name)
+		s.view.Exports = s.view.Exports.Without(c.Name)
 	case policy.KindImportRule:
-		delete(own(s, imports, &s.view.Imports), c.Name)
+		s.view.Imports = s.view.Imports.Without(c.Name)
 	case policy.KindRoleBinding:
-		delete(own(s, bindings, &s.view.Bindings), c.Name)
+		s.view.Bindings = s.view.Bindings.Without(c.Name)
 	case policy.KindIdentityProvider:
-		delete(own(s, providers, &s.view.Providers), c.Name)
+		s.view.Providers = s.view.Providers.Without(c.Name)
 	default:
-		delete(own(s, documents, &s.view.Documents), model.Ref(c))
+		s.view.Documents = s.view.Documents.Without(model.Ref(c))
 	}
 }
 
@@ -194,15 +175,22 @@ var namedKinds = []policy.Kind{
 	policy.KindFailoverPolicy, policy.KindExportRule, policy.KindImportRule, policy.KindRoleBinding, policy.KindIdentityProvider,
 }
 
-var kindPattern = regexp.MustCompile(`^[A-Z][A-Za-z0-9]{2,62}$`)
+// otherKinds are the kinds of object that are not documents.
+var otherKinds = []string{model.KindNode, model.KindCluster, model.KindToken, model.KindTrustDomain, model.KindWorkload}
 
 // isPolicy reports whether a kind of object is one of documents, for an entry of a command version.
 func isPolicy(kind string, version uint32) bool {
-	if slices.Contains(namedKinds, policy.Kind(kind)) {
-		return true
+	return slices.Contains(namedKinds, policy.Kind(kind)) || version >= anyKind && isKindName(kind) && !slices.Contains(otherKinds, kind)
+}
+
+// isKindName matches ^[A-Z][A-Za-z0-9]{2,62}$. It runs for every policy of a state, where a regular expression would be the largest cost.
+func isKindName(kind string) bool {
+	for i, c := range []byte(kind) {
+		if upper, other := 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z' || '0' <= c && c <= '9'; !upper && (i == 0 || !other) {
+			return false
+		}
 	}
-	others := []string{model.KindNode, model.KindCluster, model.KindToken, model.KindTrustDomain, model.KindWorkload}
-	return version >= anyKind && kindPattern.MatchString(kind) && !slices.Contains(others, kind)
+	return len(kind) >= 3 && len(kind) <= 63
 }
 
 // readDocument checks the form only. Whether a policy makes sense was judged before it was proposed: that judgement may differ

@@ -199,19 +199,19 @@ func (v *View) ClusterList() []model.Cluster { return sorted(v.Clusters) }
 func (v *View) TokenList() []model.Token { return sorted(v.Tokens) }
 
 // FailoverList returns the failover policies sorted by name.
-func (v *View) FailoverList() []policy.FailoverPolicy { return sorted(v.Failover) }
+func (v *View) FailoverList() []policy.FailoverPolicy { return v.Failover.Values() }
 
 // ExportList returns the export rules sorted by name.
-func (v *View) ExportList() []policy.ExportRule { return sorted(v.Exports) }
+func (v *View) ExportList() []policy.ExportRule { return v.Exports.Values() }
 
 // ImportList returns the import rules sorted by name.
-func (v *View) ImportList() []policy.ImportRule { return sorted(v.Imports) }
+func (v *View) ImportList() []policy.ImportRule { return v.Imports.Values() }
 
 // BindingList returns the role bindings sorted by name.
-func (v *View) BindingList() []policy.RoleBinding { return sorted(v.Bindings) }
+func (v *View) BindingList() []policy.RoleBinding { return v.Bindings.Values() }
 
 // ProviderList returns the identity providers sorted by name.
-func (v *View) ProviderList() []policy.IdentityProvider { return sorted(v.Providers) }
+func (v *View) ProviderList() []policy.IdentityProvider { return v.Providers.Values() }
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []V {
 	out := make([]V, 0, len(m))

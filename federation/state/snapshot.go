@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -48,8 +46,7 @@ func (v *View) Proto(withSecrets bool) *hansev1.State {
 		}
 		p.Policies = append(p.Policies, v.policyProto(policy.KindImportRule, i.Name, encode(i)))
 	}
-	for _, ref := range slices.SortedFunc(maps.Keys(v.Documents), model.Ref.Compare) {
-		text := v.Documents[ref]
+	for ref, text := range v.Documents.All() {
 		if !withSecrets {
 			if policy.Kind(ref.Kind).ForNodes() {
 				continue
@@ -77,10 +74,10 @@ func withoutLabels(text json.RawMessage) json.RawMessage {
 func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 	old := *v
 	if protocol < model.ImportRuleProtocol {
-		old.Imports = nil
+		old.Imports = Map[policy.ImportRule]{}
 	}
 	if protocol < model.DocumentsProtocol {
-		old.Documents = nil
+		old.Documents = RefMap[json.RawMessage]{}
 	} else if protocol < model.ExtendedAuthorizationProtocol {
 		old.Documents = v.basicDocuments()
 	}
@@ -91,14 +88,14 @@ func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 }
 
 // failoverByRegion returns the failover policies for agents that know the order of regions only.
-func (v *View) failoverByRegion() map[string]policy.FailoverPolicy {
+func (v *View) failoverByRegion() Map[policy.FailoverPolicy] {
 	regions := make(map[string]string, len(v.Clusters))
 	for name, c := range v.Clusters {
 		regions[string(name)] = c.Region
 	}
-	out := make(map[string]policy.FailoverPolicy, len(v.Failover))
-	for name, p := range v.Failover {
-		out[name] = p.ByRegion(regions)
+	out := v.Failover
+	for name, p := range v.Failover.All() {
+		out = out.With(name, p.ByRegion(regions))
 	}
 	return out
 }
@@ -115,8 +112,8 @@ func (v *View) addSecrets(p *hansev1.State) {
 	for _, i := range v.ProviderList() {
 		p.Policies = append(p.Policies, v.policyProto(policy.KindIdentityProvider, i.Name, encode(i)))
 	}
-	for _, ref := range slices.SortedFunc(maps.Keys(v.Modified), model.Ref.Compare) {
-		p.Modified = append(p.Modified, &hansev1.Modified{Kind: ref.Kind, Name: ref.Name, Index: v.Modified[ref]})
+	for ref, index := range v.Modified.All() {
+		p.Modified = append(p.Modified, &hansev1.Modified{Kind: ref.Kind, Name: ref.Name, Index: index})
 	}
 	for _, e := range v.audit {
 		p.Audit = append(p.Audit, codec.AuditToProto(e))
@@ -128,7 +125,7 @@ func (v *View) addSecrets(p *hansev1.State) {
 
 func (v *View) policyProto(kind policy.Kind, name string, json []byte) *hansev1.Policy {
 	ref := model.Ref{Kind: string(kind), Name: name}
-	return &hansev1.Policy{Kind: string(kind), Name: name, Json: json, ModifiedIndex: v.Modified[ref], CreatedIndex: v.Created[ref]}
+	return &hansev1.Policy{Kind: string(kind), Name: name, Json: json, ModifiedIndex: v.Modified.At(ref), CreatedIndex: v.Created.At(ref)}
 }
 
 // Snapshot encodes everything that Restore needs; equal states have equal snapshots.
@@ -163,10 +160,7 @@ type Decoded struct {
 
 // Next decodes a later state as ViewFromProto does. Policies that it shares with this one are not decoded again.
 func (d Decoded) Next(p *hansev1.State) (*View, error) {
-	s, known := New(nil), make(map[*hansev1.Policy]bool, len(d.Proto.GetPolicies()))
-	for _, e := range d.Proto.GetPolicies() {
-		known[e] = true
-	}
+	s := New(nil)
 	s.view.Index, s.view.Federation, s.view.Root = p.GetIndex(), p.GetFederation(), p.GetRoot()
 	for _, e := range p.GetNodes() {
 		n, err := codec.NodeFromProto(e)
@@ -183,26 +177,11 @@ func (d Decoded) Next(p *hansev1.State) (*View, error) {
 		s.view.Tokens[t.ID] = t
 	}
 	s.readKeys(p)
-	if err := errors.Join(s.readClusters(p), s.readAuthorities(p)); err != nil {
+	if err := errors.Join(s.readClusters(p), s.readAuthorities(p), s.readPolicies(p, d)); err != nil {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
-	for _, e := range p.GetPolicies() {
-		ref := model.Ref{Kind: e.GetKind(), Name: e.GetName()}
-		if known[e] {
-			s.takePolicy(d.View, ref)
-		} else if _, err := s.putPolicy(PutPolicy{Kind: e.GetKind(), Name: e.GetName(), JSON: e.GetJson()}, model.CommandVersion); err != nil {
-			return nil, fmt.Errorf("read state: %w", err)
-		}
-		if toldToAgents(ref) {
-			s.view.policyBytes += len(e.GetJson())
-		}
-		s.view.Modified[ref] = e.GetModifiedIndex()
-		if e.GetCreatedIndex() != 0 {
-			s.view.Created[ref] = e.GetCreatedIndex()
-		}
-	}
 	for _, m := range p.GetModified() {
-		s.view.Modified[model.Ref{Kind: m.GetKind(), Name: m.GetName()}] = m.GetIndex()
+		s.view.Modified = s.view.Modified.With(model.Ref{Kind: m.GetKind(), Name: m.GetName()}, m.GetIndex())
 	}
 	for _, e := range p.GetAudit() {
 		entry, err := codec.AuditFromProto(e)
@@ -221,6 +200,51 @@ func (d Decoded) Next(p *hansev1.State) (*View, error) {
 	// What happened before the snapshot is not known.
 	s.view.forgotten = s.view.Index
 	return s.View(), nil
+}
+
+// readPolicies begins with the policies of an earlier state, so that the two views share what has not changed.
+func (s *State) readPolicies(p *hansev1.State, before Decoded) error {
+	v, added := &s.view, p.GetPolicies()
+	if old := before.View; old != nil && before.Proto != nil {
+		v.Failover, v.Exports, v.Imports, v.Bindings, v.Providers = old.Failover, old.Exports, old.Imports, old.Bindings, old.Providers
+		v.Documents, v.Created, v.Modified = old.Documents, old.Created, old.Modified
+		var removed []*hansev1.Policy
+		removed, added = difference(before.Proto.GetPolicies(), added)
+		for _, e := range removed {
+			ref := model.Ref{Kind: e.GetKind(), Name: e.GetName()}
+			s.removePolicy(DeletePolicy(ref))
+			v.Created, v.Modified = v.Created.Without(ref), v.Modified.Without(ref)
+		}
+	}
+	for _, e := range added {
+		ref := model.Ref{Kind: e.GetKind(), Name: e.GetName()}
+		if _, err := s.putPolicy(PutPolicy{Kind: ref.Kind, Name: ref.Name, JSON: e.GetJson()}, model.CommandVersion); err != nil {
+			return err
+		}
+		v.Modified = v.Modified.With(ref, e.GetModifiedIndex())
+		if e.GetCreatedIndex() != 0 {
+			v.Created = v.Created.With(ref, e.GetCreatedIndex())
+		}
+	}
+	for _, e := range p.GetPolicies() {
+		if toldToAgents(model.Ref{Kind: e.GetKind(), Name: e.GetName()}) {
+			v.policyBytes += len(e.GetJson())
+		}
+	}
+	return nil
+}
+
+// difference returns what to remove from a list, and what to append then, to get another. The result is minimal for the lists of codec.ApplyStateChange,
+// which keeps the order of unchanged elements.
+func difference[T comparable](from, to []T) (removed, appended []T) {
+	for _, e := range from {
+		if len(to) > 0 && e == to[0] {
+			to = to[1:]
+		} else {
+			removed = append(removed, e)
+		}
+	}
+	return removed, to
 }
 
 func (s *State) readClusters(p *hansev1.State) error {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // BundleRule decides whether next may take the place of held (nil when there is none) and returns its content. It must be
@@ -52,14 +51,6 @@ const (
 	clusters
 	tokens
 	bundles
-	failover
-	exports
-	imports
-	bindings
-	providers
-	documents
-	created
-	modified
 	nodeKeys
 )
 
@@ -71,14 +62,6 @@ func New(rule BundleRule) *State {
 		Clusters:    map[model.ClusterName]model.Cluster{},
 		Tokens:      map[string]model.Token{},
 		Bundles:     map[string]model.SignedBundle{},
-		Failover:    map[string]policy.FailoverPolicy{},
-		Exports:     map[string]policy.ExportRule{},
-		Imports:     map[string]policy.ImportRule{},
-		Bindings:    map[string]policy.RoleBinding{},
-		Providers:   map[string]policy.IdentityProvider{},
-		Documents:   map[model.Ref]json.RawMessage{},
-		Created:     map[model.Ref]uint64{},
-		Modified:    map[model.Ref]uint64{},
 		NodeKeys:    map[string]NodeKeysOrder{},
 	}, rule)
 }

@@ -38,19 +38,19 @@ type View struct {
 	// EndedCAs are the last CAs of clusters that have left and said so themselves, oldest first.
 	EndedCAs []model.EndedCA
 	// Failover and Exports are keyed by policy name.
-	Failover map[string]policy.FailoverPolicy
-	Exports  map[string]policy.ExportRule
+	Failover Map[policy.FailoverPolicy]
+	Exports  Map[policy.ExportRule]
 	// Imports are keyed by policy name.
-	Imports map[string]policy.ImportRule
+	Imports Map[policy.ImportRule]
 	// Bindings and Providers are keyed by policy name.
-	Bindings  map[string]policy.RoleBinding
-	Providers map[string]policy.IdentityProvider
+	Bindings  Map[policy.RoleBinding]
+	Providers Map[policy.IdentityProvider]
 	// Documents are the policies of all other kinds, without the field kind. A node holds them as they are, also those of kinds that it does not know.
-	Documents map[model.Ref]json.RawMessage
+	Documents RefMap[json.RawMessage]
 	// Created is the Raft index at which each of Documents was made: where two contradict each other, the older one counts.
-	Created map[model.Ref]uint64
+	Created RefMap[uint64]
 	// Modified is the Raft index of each object's last change. An object that was last changed before it was noted is absent.
-	Modified map[model.Ref]uint64
+	Modified RefMap[uint64]
 
 	// changes are remembered since the index forgotten.
 	changes   []Change

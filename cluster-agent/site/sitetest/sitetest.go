@@ -183,9 +183,9 @@ func View(t testing.TB, members ...Peer) *state.View {
 
 // Open adds a rule by which every member opens everything to all.
 func Open(v *state.View) *state.View {
-	v.Exports = map[string]policy.ExportRule{"all": {Name: "all", Spec: policy.ExportRuleSpec{
+	v.Exports = state.Map[policy.ExportRule]{}.With("all", policy.ExportRule{Name: "all", Spec: policy.ExportRuleSpec{
 		From: []string{policy.Any}, Namespaces: []string{policy.Any}, To: []string{policy.Any},
-	}}}
+	}})
 	return v
 }
 
