@@ -108,6 +108,30 @@ func (h WorkloadHealth) ReasonAt(now time.Time) string {
 	return fmt.Sprintf("%s; it receives requests again in %s", h.Reason, max(0, h.LeftOut.Sub(now)).Round(time.Second))
 }
 
+// ProxyRole is the job of a workload's Envoy.
+type ProxyRole string
+
+// The roles. A workload without an Envoy has none, but counts as RoleSidecar.
+const (
+	RoleSidecar         ProxyRole = "sidecar"
+	RoleGateway         ProxyRole = "gateway"
+	RoleEgress          ProxyRole = "egress"
+	RoleNamespaceEgress ProxyRole = "namespace-egress"
+)
+
+// Role returns the role that follows from the workload's settings.
+func (w Workload) Role() ProxyRole {
+	switch {
+	case w.Gateway != nil:
+		return RoleGateway
+	case w.Egress == nil:
+		return RoleSidecar
+	case w.Egress.Namespace == "":
+		return RoleEgress
+	}
+	return RoleNamespaceEgress
+}
+
 // Serves reports whether the workload takes part in a service.
 func (w Workload) Serves() bool { return !w.Service.IsZero() }
 

@@ -34,7 +34,7 @@ func (h *heldRevocations) under(b model.Bundle) (snapshot.Revoked, bool) {
 		if len(h.List.Serials()) == 0 {
 			crls = nil
 		}
-		h.roots, h.revoked, h.signed = b.Roots, snapshot.NewRevoked(h.List.Active(), crls), err == nil
+		h.roots, h.revoked, h.signed = b.Roots, snapshot.Revoked{Workloads: h.List.Active(), CRLs: crls}, err == nil
 	}
 	return h.revoked, h.signed
 }

@@ -3,7 +3,6 @@ package site
 import (
 	"bytes"
 	"maps"
-	"slices"
 	"time"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
@@ -91,14 +90,23 @@ func (c *Core) adopt(s toldState) {
 	c.changed(CacheFile)
 }
 
-// readPolicies decodes the policies of the present state, unless they are those of the state before; c.mu is held.
+// readPolicies decodes the policies that differ from those of the state before; c.mu is held.
 func (c *Core) readPolicies(before *state.View) {
-	if before != nil && !slices.ContainsFunc(slices.Collect(c.view.Documents.Changed(before.Documents)), func(ref model.Ref) bool {
-		return !bytes.Equal(before.Documents.At(ref), c.view.Documents.At(ref)) || before.Created.At(ref) != c.view.Created.At(ref)
-	}) {
-		return
+	known := c.policies
+	if before != nil {
+		changed := false
+		for ref := range c.view.Documents.Changed(before.Documents) {
+			changed = changed || !bytes.Equal(before.Documents.At(ref), c.view.Documents.At(ref))
+			// A document that was created again may have its old text, but has lost the precedence of its age.
+			if was, is := before.Created.At(ref), c.view.Created.At(ref); was != is && was != 0 && is != 0 {
+				known, changed = nil, true
+			}
+		}
+		if !changed {
+			return
+		}
 	}
-	read := policy.ReadEnforced(maps.Collect(c.view.Documents.All()), maps.Collect(c.view.Created.All())).Succeeds(c.policies)
+	read := known.Next(maps.Collect(c.view.Documents.All()), maps.Collect(c.view.Created.All())).Succeeds(c.policies)
 	c.policies = &read
 	c.wantKeys()
 	c.provideKeys()

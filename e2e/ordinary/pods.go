@@ -158,7 +158,7 @@ func (p *podSites) egressAt(region string) model.Workload {
 
 // envoyOf starts the Envoy of a cluster's gateway in a region, as 'hanse proxy' does, and serves it its resources.
 func (p *podSites) envoyOf(cluster, region, id, account string) error {
-	set, problems := xds.Generate(snapshot.Build(p.inputs[cluster]), xds.Target{Workload: id}, nil)
+	set, problems := xds.Generate(snapshot.Build(p.inputs[cluster]), xds.Target{Workload: id})
 	if len(problems) > 0 {
 		return fmt.Errorf("%s: %v", id, problems)
 	}
@@ -193,9 +193,10 @@ func serveResources(socket string, set xds.Resources) error {
 		return err
 	}
 	cache := serve.NewCache()
+	cache.ForEnvoy = true
 	cache.Set("envoy", set)
 	s := grpc.NewServer()
-	serve.NewServer(context.Background(), cache, serve.Config{
+	serve.NewServer(cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "envoy", nil }, Clock: clock.Real{}, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}).Register(s)
 	go func() { _ = s.Serve(l) }()

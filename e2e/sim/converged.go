@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -91,7 +92,7 @@ func (o *oracle) serves(a *agent, truth map[model.ClusterName]*uplink) {
 		}
 	}
 	want := snapshot.Build(in)
-	if want.Digest != got.Digest {
+	if !reflect.DeepEqual(want, got) {
 		gotOnly, wantOnly := differing(summary(got), summary(want))
 		w.violate(converges, "agent %s serves %q, but %q follows from the truth", a.name, gotOnly, wantOnly)
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -237,7 +238,7 @@ func (a *agent) look() {
 	if s == nil {
 		return
 	}
-	if in, _ := a.core.Inputs(); snapshot.Build(in).Digest != s.Digest {
+	if in, _ := a.core.Inputs(); !reflect.DeepEqual(snapshot.Build(in), s) {
 		gotOnly, wantOnly := differing(summary(s), summary(snapshot.Build(in)))
 		w.violate("what changes is derived anew", "%s serves %q, but %q follows from what it knows", a.name, gotOnly, wantOnly)
 	}

@@ -1,15 +1,11 @@
 package publish
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // maxSets is the number of a class's last sets that are remembered: what a client acknowledges is among them.
 const maxSets = 64
 
-// lineage is the history of the sets that a class was given, each with the state that it was derived from. It is immutable: its methods return a new
-// one.
+// lineage is the history of the sets that a class was given, each with the state that it was derived from.
 type lineage struct {
 	// sets are the class's, the newest last.
 	sets []given
@@ -23,45 +19,38 @@ type given struct {
 	at, accepted time.Time
 }
 
-// give adds a new set that was derived from the state of an index.
-func (l lineage) give(digest string, index uint64, at time.Time) lineage {
-	if n := len(l.sets); n > 0 && l.sets[n-1].digest == digest {
-		return l.confirm(index)
-	}
-	from := max(0, len(l.sets)-maxSets+1)
-	return lineage{append(append([]given(nil), l.sets[from:]...), given{digest: digest, index: index, at: at})}
+// give adds a set, other than the newest, that was derived from the state of an index.
+func (l *lineage) give(digest string, index uint64, at time.Time) {
+	l.sets = append(l.sets[max(0, len(l.sets)-maxSets+1):], given{digest: digest, index: index, at: at})
 }
 
 // confirm notes that the newest set is right for a newer state, too: the changes do not concern the class.
-func (l lineage) confirm(index uint64) lineage {
-	n := len(l.sets)
-	if n == 0 || l.sets[n-1].index >= index {
-		return l
+func (l *lineage) confirm(index uint64) {
+	if n := len(l.sets); n > 0 {
+		l.sets[n-1].index = max(l.sets[n-1].index, index)
 	}
-	next := append([]given(nil), l.sets...)
-	next[n-1].index = index
-	return lineage{next}
 }
 
 // accept notes that a client has a set.
-func (l lineage) accept(digest string, at time.Time) lineage {
-	for i, s := range slices.Backward(l.sets) {
-		if s.digest != digest {
-			continue
-		}
-		if !s.accepted.IsZero() {
-			break
-		}
-		next := slices.Clone(l.sets)
-		next[i].accepted = at
-		return lineage{next}
+func (l *lineage) accept(digest string, at time.Time) {
+	if i := l.last(digest); i >= 0 && l.sets[i].accepted.IsZero() {
+		l.sets[i].accepted = at
 	}
-	return l
+}
+
+// last returns the position at which a set was given last, or -1.
+func (l *lineage) last(digest string) int {
+	for i := len(l.sets) - 1; i >= 0; i-- {
+		if l.sets[i].digest == digest {
+			return i
+		}
+	}
+	return -1
 }
 
 // course returns when the class was given the first set that is right for an index, and when a client had that or a newer one. Times that are not known
 // are zero.
-func (l lineage) course(index uint64) (at, accepted time.Time) {
+func (l *lineage) course(index uint64) (at, accepted time.Time) {
 	for _, s := range l.sets {
 		if s.index < index {
 			continue
@@ -77,41 +66,31 @@ func (l lineage) course(index uint64) (at, accepted time.Time) {
 }
 
 // newest reports whether a digest is that of the newest set.
-func (l lineage) newest(digest string) bool {
+func (l *lineage) newest(digest string) bool {
 	n := len(l.sets)
 	return n > 0 && l.sets[n-1].digest == digest
 }
 
 // outdated returns since when a set has no longer been the newest; the zero time if it is, or if it is not known.
-func (l lineage) outdated(digest string) time.Time {
-	for i, s := range slices.Backward(l.sets) {
-		if s.digest == digest {
-			if i == len(l.sets)-1 {
-				break
-			}
-			return l.sets[i+1].at
-		}
+func (l *lineage) outdated(digest string) time.Time {
+	if i := l.last(digest); i >= 0 && i < len(l.sets)-1 {
+		return l.sets[i+1].at
 	}
 	return time.Time{}
 }
 
 // restart forgets all but the newest set, which is right for the state of an index. It is for a federation whose log has begun anew.
-func (l lineage) restart(index uint64) lineage {
-	n := len(l.sets)
-	if n == 0 {
-		return l
+func (l *lineage) restart(index uint64) {
+	if n := len(l.sets); n > 0 {
+		l.sets = l.sets[n-1:]
+		l.sets[0].index = index
 	}
-	newest := l.sets[n-1]
-	newest.index = index
-	return lineage{[]given{newest}}
 }
 
 // index returns the newest state index for which a set is known to be right. Of a set that the class was given several times, the last time counts.
-func (l lineage) index(digest string) (uint64, bool) {
-	for i := len(l.sets) - 1; i >= 0; i-- {
-		if l.sets[i].digest == digest {
-			return l.sets[i].index, true
-		}
+func (l *lineage) index(digest string) (uint64, bool) {
+	if i := l.last(digest); i >= 0 {
+		return l.sets[i].index, true
 	}
 	return 0, false
 }

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,14 +21,14 @@ func TestLineageKnowsUpToWhenASetWasRight(t *testing.T) {
 			index += rapid.Uint64Range(0, 2).Draw(t, "entries")
 			if rapid.Bool().Draw(t, "changes") {
 				current = fmt.Sprint(rapid.IntRange(0, 150).Draw(t, "set"))
-				before := l
-				l = l.give(current, index, began)
-				if old, known := before.index("x"); known || old != 0 {
+				if !l.newest(current) {
+					l.give(current, index, began)
+				}
+				if old, known := l.index("x"); known || old != 0 {
 					t.Fatal("a set that was never given is known")
 				}
-			} else {
-				l = l.confirm(index)
 			}
+			l.confirm(index)
 			if current == "" {
 				continue
 			}
@@ -49,7 +50,10 @@ func TestLineageKnowsUpToWhenASetWasRight(t *testing.T) {
 }
 
 func TestLineageOfALogThatBeganAnew(t *testing.T) {
-	l := lineage{}.give("a", 90, began).give("b", 91, began).restart(3)
+	var l lineage
+	l.give("a", 90, began)
+	l.give("b", 91, began)
+	l.restart(3)
 	if i, ok := l.index("b"); !ok || i != 3 {
 		t.Errorf("b is known as of %d, %v", i, ok)
 	}
@@ -61,7 +65,7 @@ func TestLineageOfALogThatBeganAnew(t *testing.T) {
 func TestLineageKnowsSinceWhenASetIsOutdated(t *testing.T) {
 	l := lineage{}
 	for i, set := range []string{"a", "b", "a", "c", "d"} {
-		l = l.give(set, 1, began.Add(time.Duration(i)*time.Second))
+		l.give(set, 1, began.Add(time.Duration(i)*time.Second))
 	}
 	for set, want := range map[string]time.Time{"a": began.Add(3 * time.Second), "b": began.Add(2 * time.Second), "c": began.Add(4 * time.Second), "d": {}, "x": {}} {
 		if got := l.outdated(set); !got.Equal(want) {
@@ -73,8 +77,16 @@ func TestLineageKnowsSinceWhenASetIsOutdated(t *testing.T) {
 // A client has a change once it has accepted the set for it, or a later one.
 func TestWhenAChangeCameToAClass(t *testing.T) {
 	after := func(seconds int) time.Time { return began.Add(time.Duration(seconds) * time.Second) }
-	l := lineage{}.give("a", 5, after(1)).accept("a", after(2)).give("b", 6, after(3)).give("c", 7, after(4)).confirm(8).accept("unknown", after(5))
-	accepted := l.accept("c", after(6)).accept("c", after(7))
+	var l lineage
+	l.give("a", 5, after(1))
+	l.accept("a", after(2))
+	l.give("b", 6, after(3))
+	l.give("c", 7, after(4))
+	l.confirm(8)
+	l.accept("unknown", after(5))
+	accepted := lineage{slices.Clone(l.sets)}
+	accepted.accept("c", after(6))
+	accepted.accept("c", after(7))
 	for name, c := range map[string]struct {
 		of          lineage
 		index       uint64

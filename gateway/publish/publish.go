@@ -1,12 +1,10 @@
 // Package publish owns the step from "something changed" to served resources: when a snapshot is built, for whom resources are
-// generated from it, and what of the last time is used again.
+// generated from it, and which state each proxy has.
 package publish
 
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,23 +18,17 @@ import (
 
 // Cache holds the resources that are served to clients. Its methods must not call the Publisher.
 type Cache interface {
-	Set(class string, r xds.Resources)
+	SetAll(sets map[string]xds.Layers)
 	Drop(class string)
 }
 
 // Config holds the dependencies of a Publisher.
 type Config struct {
 	// Build derives the present snapshot. It returns nil when the inputs are not complete yet: then nothing is published.
-	Build func() *snapshot.Snapshot
-	// Generate is xds.Generate. Nil resources mean that the target is unknown: then it keeps what it has.
-	Generate func(s *snapshot.Snapshot, t xds.Target, m xds.Memo) (xds.Resources, []xds.Problem)
-	// Renew is xds.Renew, which is tried before Generate.
-	Renew func(set xds.Resources, prev, next *snapshot.Snapshot, t xds.Target, m xds.Memo) (xds.Resources, bool)
-	// Unchanged is xds.Unchanged: a class for which it holds keeps what it has.
-	Unchanged func(a, b *snapshot.Snapshot, t xds.Target) bool
-	Cache     Cache
-	Clock     clock.Clock
-	Logger    *slog.Logger
+	Build  func() *snapshot.Snapshot
+	Cache  Cache
+	Clock  clock.Clock
+	Logger *slog.Logger
 }
 
 // Publisher generates resources for the classes that are watched. A class is the ID of a workload or gateway. All methods are safe
@@ -48,10 +40,13 @@ type Publisher struct {
 	current atomic.Pointer[snapshot.Snapshot]
 	// derived is the index of the federation's state in the last pass.
 	derived atomic.Uint64
-	memo    memo
+	// generator belongs to Run.
+	generator xds.Generator
 
 	mu      sync.Mutex
 	watched map[string]*watched
+	// moved are the classes that have got their first stream, or lost their last, since the generator has heard of them.
+	moved map[string]bool
 	// passes holds the times of the first passes for the states of an index.
 	passes milestones.Milestones
 }
@@ -59,12 +54,9 @@ type Publisher struct {
 // watched is a class with open streams.
 type watched struct {
 	streams int
-	// set is the last set that the class was given, with its problems; from is the snapshot that it was generated from. All are nil at first.
-	set      xds.Resources
-	from     *snapshot.Snapshot
-	problems []xds.Problem
-	// done is set while the class has the resources of the current snapshot.
-	done bool
+	// config is its configuration for the current snapshot, once done is set.
+	config xds.Configuration
+	done   bool
 	// sets is the history of the class's sets.
 	sets lineage
 }
@@ -73,7 +65,7 @@ type watched struct {
 func New(cfg Config) *Publisher {
 	return &Publisher{
 		cfg: cfg, kicked: make(chan struct{}, 1), opened: make(chan struct{}, 1),
-		memo: newMemo(), watched: map[string]*watched{},
+		watched: map[string]*watched{}, moved: map[string]bool{},
 	}
 }
 
@@ -86,7 +78,7 @@ func (p *Publisher) Watch(class string) {
 	w, ok := p.watched[class]
 	if !ok {
 		w = &watched{}
-		p.watched[class] = w
+		p.watched[class], p.moved[class] = w, true
 	}
 	w.streams++
 	p.mu.Unlock()
@@ -108,6 +100,8 @@ func (p *Publisher) Unwatch(class string) {
 	}
 	delete(p.watched, class)
 	p.cfg.Cache.Drop(class)
+	p.moved[class] = true
+	run.Signal(p.opened)
 }
 
 // Current returns the snapshot that was published last, or nil.
@@ -133,7 +127,7 @@ func (p *Publisher) Accepted(class, digest string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if w, watched := p.watched[class]; watched {
-		w.sets = w.sets.accept(digest, p.cfg.Clock.Now())
+		w.sets.accept(digest, p.cfg.Clock.Now())
 	}
 }
 
@@ -180,13 +174,12 @@ func (p *Publisher) Problems(class string) []xds.Problem {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if w, ok := p.watched[class]; ok {
-		return slices.Clone(w.problems)
+		return w.config.Problems()
 	}
 	return nil
 }
 
-// Run publishes until ctx ends. The first change after quiet is published at once; later ones wait until 10 ms, or twice the time that
-// the last pass took, have gone by since that pass, and none waits longer than 50 ms for it.
+// Run publishes until ctx ends. The first change after quiet is published at once; later ones are merged as window says.
 func (p *Publisher) Run(ctx context.Context) error {
 	var win window
 	timer := p.cfg.Clock.NewTimer(limit)
@@ -202,32 +195,24 @@ func (p *Publisher) Run(ctx context.Context) error {
 			}
 		case <-timer.C():
 			began := p.cfg.Clock.Now()
-			p.publish()
-			win.published(began, p.cfg.Clock.Now())
+			sent := p.publish()
+			win.published(began, p.cfg.Clock.Now(), sent)
 		case <-p.opened:
-			p.generate()
+			p.generate(nil)
 		}
 	}
 }
 
-// publish builds a snapshot and, if it differs from the current one, generates every watched class from it.
-func (p *Publisher) publish() {
+// publish builds a snapshot, serves what it changes, and returns the number of classes that have got a new set.
+func (p *Publisher) publish() int {
 	next := p.cfg.Build()
 	if next == nil {
 		p.cfg.Logger.Debug("nothing published: the inputs are not complete")
-		return
+		return 0
 	}
 	defer p.confirm(next.Index)
-	prev := p.current.Load()
-	if prev != nil && prev.Digest == next.Digest {
-		p.generate()
-		return
-	}
-	next = snapshot.Reuse(prev, next)
 	p.current.Store(next)
-	p.markAffected(prev, next)
-	p.generate()
-	p.cfg.Logger.Debug("published", "digest", next.Digest)
+	return p.generate(p.generator.Update(next))
 }
 
 // confirm notes that the classes' sets are right for the state of an index. An index may go back, when a federation was restored: then counting
@@ -242,83 +227,57 @@ func (p *Publisher) confirm(index uint64) {
 		switch {
 		case !w.done:
 		case back:
-			w.sets = w.sets.restart(index)
+			w.sets.restart(index)
 		default:
-			w.sets = w.sets.confirm(index)
+			w.sets.confirm(index)
 		}
 	}
 }
 
-// markAffected finds the classes whose resources may differ between a new snapshot and the one before.
-func (p *Publisher) markAffected(prev, next *snapshot.Snapshot) {
+// generate serves the current snapshot to some classes, and to those that are newly watched. It returns how many have got a new set.
+func (p *Publisher) generate(classes []string) int {
+	if p.current.Load() == nil {
+		return 0
+	}
+	var gone []string
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	for class, w := range p.watched {
-		if w.done = w.done && prev != nil && p.cfg.Unchanged(prev, next, xds.Target{Workload: class}); w.done {
-			w.from = next
+	for class := range p.moved {
+		if p.watched[class] == nil {
+			gone = append(gone, class)
+		} else {
+			classes = append(classes, class)
 		}
 	}
-	p.memo.retain(func(class string) bool { return p.watched[class] != nil })
-}
-
-// generate serves the current snapshot to the watched classes that do not have it yet.
-func (p *Publisher) generate() {
-	s := p.current.Load()
-	if s == nil {
-		return
-	}
-	for _, class := range p.behind() {
-		if !p.renew(class, s) {
-			r, problems := p.cfg.Generate(s, xds.Target{Workload: class}, &p.memo)
-			p.memo.generated(class)
-			p.deliver(class, s, r, problems)
-		}
-	}
-}
-
-// renew updates a class's last set to the snapshot, and reports whether the changes were small enough for that.
-func (p *Publisher) renew(class string, s *snapshot.Snapshot) bool {
-	p.mu.Lock()
-	w := p.watched[class]
-	if w == nil || w.set == nil {
-		p.mu.Unlock()
-		return false
-	}
-	set, from, problems := w.set, w.from, w.problems
+	p.moved = map[string]bool{}
 	p.mu.Unlock()
-	r, ok := p.cfg.Renew(set, from, s, xds.Target{Workload: class}, &p.memo)
-	if ok {
-		p.memo.renewed(class, r)
-		p.deliver(class, s, r, problems)
+	configs := make(map[string]xds.Configuration, len(classes))
+	for _, class := range classes {
+		configs[class] = p.generator.Configuration(class)
 	}
-	return ok
+	for _, class := range gone {
+		p.generator.Release(class)
+	}
+	return p.deliver(configs)
 }
 
-// behind lists the classes that do not have the resources of the current snapshot yet, sorted.
-func (p *Publisher) behind() []string {
+// deliver hands classes their resources, unless their last stream has closed meanwhile: the lock is held so that no set outlives its Drop, and nobody asks for a
+// set's digest before it is known. A class that the snapshot does not know keeps what it has.
+func (p *Publisher) deliver(configs map[string]xds.Configuration) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var out []string
-	for _, class := range slices.Sorted(maps.Keys(p.watched)) {
-		if !p.watched[class].done {
-			out = append(out, class)
+	sets, now := make(map[string]xds.Layers, len(configs)), p.cfg.Clock.Now()
+	for class, c := range configs {
+		w, ok := p.watched[class]
+		if !ok {
+			continue
+		}
+		if w.config, w.done = c, true; c.Layers != nil && !w.sets.newest(c.Digest) {
+			sets[class] = c.Layers
+			w.sets.give(c.Digest, p.derived.Load(), now)
 		}
 	}
-	return out
-}
-
-// deliver hands a class its resources of a snapshot, unless its last stream has closed meanwhile: the lock is held so that no set outlives its
-// Drop, and nobody asks for a set's digest before it is known.
-func (p *Publisher) deliver(class string, s *snapshot.Snapshot, r xds.Resources, problems []xds.Problem) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	w, ok := p.watched[class]
-	if !ok {
-		return
+	if len(sets) > 0 {
+		p.cfg.Cache.SetAll(sets)
 	}
-	w.set, w.from, w.problems, w.done = r, s, problems, true
-	if r != nil {
-		p.cfg.Cache.Set(class, r)
-		w.sets = w.sets.give(r.Digest(), p.derived.Load(), p.cfg.Clock.Now())
-	}
+	return len(sets)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -23,41 +25,56 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const patience = 20 * time.Second
 
-// The generator that the binary uses must fit.
-var _ = Config{Generate: xds.Generate, Renew: xds.Renew, Unchanged: xds.Unchanged}
-
 // fakeCache reports every call in words.
 type fakeCache struct{ calls chan string }
 
-func (c fakeCache) Set(class string, r xds.Resources) {
-	c.calls <- fmt.Sprintf("set %s %s", class, r[xds.ClusterType][0].Version)
+func (c fakeCache) SetAll(sets map[string]xds.Layers) {
+	for _, class := range slices.Sorted(maps.Keys(sets)) {
+		c.calls <- fmt.Sprintf("set %s %s", class, strings.TrimPrefix(sets[class].Of(xds.ListenerType)[0].Name, "upstream|:"))
+	}
+}
+
+// site returns a snapshot whose workloads have one listener each. Its port is the version, but always 1 for "idle".
+func site(version string) *snapshot.Snapshot {
+	s := &snapshot.Snapshot{Federation: version, Services: []*snapshot.ServicePort{{SNI: "db", Plain: true}}}
+	for _, id := range []string{"a", "b", "idle", "late", "w", "z"} {
+		w := &snapshot.Workload{Workload: model.Workload{ID: id}, Calls: []snapshot.Call{{Bind: ":" + version, SNI: "db"}}}
+		if s.Workloads = append(s.Workloads, w); id == "idle" {
+			w.Calls[0].Bind = ":1"
+		}
+	}
+	return s
+}
+
+// digestOf returns the digest of a set of that site.
+func digestOf(version string) string {
+	set, _ := xds.Generate(site(version), xds.Target{Workload: "w"})
+	return set.Digest()
 }
 func (c fakeCache) Drop(class string) { c.calls <- "drop " + class }
 
-// rig is a publisher on a fake clock, whose snapshot is a digest that the test sets.
+// rig is a publisher on a fake clock, whose snapshot has a version that the test sets.
 type rig struct {
 	t     *testing.T
 	p     *Publisher
 	clock *clock.Fake
 	calls chan string
 
-	mu     sync.Mutex
-	digest string
-	index  uint64
-	parts  []string
-	// built announces each Build, marshalled each resource that the memo did not hold.
-	built      chan struct{}
-	marshalled chan string
+	mu      sync.Mutex
+	version string
+	index   uint64
+	// built announces each Build.
+	built chan struct{}
 }
 
 func start(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{
 		t: t, clock: clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)), calls: make(chan string, 100),
-		built: make(chan struct{}, 100), marshalled: make(chan string, 100),
+		built: make(chan struct{}, 100),
 	}
 	r.p = New(Config{
-		Build: r.build, Generate: r.generate, Renew: r.renew, Unchanged: r.unchanged, Cache: fakeCache{r.calls}, Clock: r.clock,
+		Build: r.build, Cache: fakeCache{r.calls}, Clock: r.clock,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -76,63 +93,29 @@ func (r *rig) build() *snapshot.Snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.built <- struct{}{}
-	if r.digest == "" {
+	if r.version == "" {
 		return nil
 	}
-	return &snapshot.Snapshot{Digest: r.digest, Index: r.index}
-}
-
-func (r *rig) generate(s *snapshot.Snapshot, target xds.Target, m xds.Memo) (xds.Resources, []xds.Problem) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if target.Workload == "stranger" {
-		return nil, []xds.Problem{{Subject: "stranger", Reason: "unknown"}}
-	}
-	out := []*xds.Resource{{Name: "digest", Version: s.Digest}}
-	for _, part := range r.parts {
-		res, ok := m.Get(part)
-		if !ok {
-			res = &xds.Resource{Name: part}
-			m.Put(part, res)
-			r.marshalled <- part
-		}
-		out = append(out, res)
-	}
-	return xds.Resources{xds.ClusterType: out}, []xds.Problem{{Subject: target.Workload, Reason: s.Digest}}
-}
-
-// renew renews "renewed" when its digest gets longer, and nobody else.
-func (r *rig) renew(set xds.Resources, prev, next *snapshot.Snapshot, target xds.Target, m xds.Memo) (xds.Resources, bool) {
-	if target.Workload != "renewed" || len(next.Digest) <= len(prev.Digest) {
-		return nil, false
-	}
-	if got := set[xds.ClusterType][0].Version; !strings.HasPrefix(prev.Digest, strings.TrimSuffix(got, "+")) {
-		r.t.Errorf("set %s is renewed as if it were of snapshot %s", got, prev.Digest)
-	}
-	m.Put(next.Digest, &xds.Resource{})
-	return xds.Resources{xds.ClusterType: {{Name: "digest", Version: next.Digest + "+"}}}, true
-}
-
-// unchanged says that "idle" never changes.
-func (r *rig) unchanged(_, _ *snapshot.Snapshot, target xds.Target) bool {
-	return target.Workload == "idle"
+	s := site(r.version)
+	s.Index = r.index
+	return s
 }
 
 // change sets what the next Build finds and kicks.
-func (r *rig) change(digest string, parts ...string) {
+func (r *rig) change(version string) {
 	r.mu.Lock()
-	r.digest, r.parts = digest, parts
+	r.version = version
 	r.mu.Unlock()
 	r.p.Kick()
 }
 
 // at is change with the index of the state that is built from; it returns when the publisher has derived from it.
-func (r *rig) at(index uint64, digest string) {
+func (r *rig) at(index uint64, version string) {
 	r.t.Helper()
 	r.mu.Lock()
 	r.index = index
 	r.mu.Unlock()
-	r.change(digest)
+	r.change(version)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	for r.p.Derived() != index {
@@ -248,13 +231,10 @@ func TestSameSnapshotIsNotPublishedAgain(t *testing.T) {
 // TestWhichStateASetFollowsFrom: a state that changes nothing for a class counts for the set that it has.
 func TestWhichStateASetFollowsFrom(t *testing.T) {
 	r := start(t)
-	set := func(digest string) string {
-		return xds.Resources{xds.ClusterType: {{Name: "digest", Version: digest}}}.Digest()
-	}
-	follows := func(class, digest string, want uint64, known bool) {
+	follows := func(class, version string, want uint64, known bool) {
 		t.Helper()
-		if got, ok := r.p.Acknowledged(class, set(digest)); got != want || ok != known {
-			t.Errorf("%s with set %s follows index %d (%v), want %d (%v)", class, digest, got, ok, want, known)
+		if got, ok := r.p.Acknowledged(class, digestOf(version)); got != want || ok != known {
+			t.Errorf("%s with set %s follows index %d (%v), want %d (%v)", class, version, got, ok, want, known)
 		}
 	}
 	r.p.Watch("w")
@@ -269,7 +249,7 @@ func TestWhichStateASetFollowsFrom(t *testing.T) {
 	follows("w", "1", 6, true)
 	follows("w", "2", 8, true)
 	follows("idle", "1", 8, true)
-	if r.p.Newest("w", set("1")) || !r.p.Newest("w", set("2")) || !r.p.Newest("idle", set("1")) || r.p.Newest("nobody", set("1")) {
+	if r.p.Newest("w", digestOf("1")) || !r.p.Newest("w", digestOf("2")) || !r.p.Newest("idle", digestOf("1")) || r.p.Newest("nobody", digestOf("1")) {
 		t.Error("which set is the newest is not known")
 	}
 	// A federation that was restored counts anew.
@@ -302,7 +282,7 @@ func TestWhenAChangeCameToAClient(t *testing.T) {
 	}
 	r.clock.Advance(time.Second)
 	r.p.Accepted("nobody", "1")
-	r.p.Accepted("w", xds.Resources{xds.ClusterType: {{Name: "digest", Version: "2"}}}.Digest())
+	r.p.Accepted("w", digestOf("2"))
 	if _, accepted := r.p.Course("w", 6); !accepted.Equal(r.clock.Now()) {
 		t.Errorf("accepted at %v, not now", accepted)
 	}
@@ -322,8 +302,8 @@ func TestIncompleteInputsPublishNothing(t *testing.T) {
 	await(r, r.built)
 	r.change("2")
 	r.expect("set w 2")
-	if first.Digest != "1" || r.p.Current().Digest != "2" {
-		t.Fatalf("current snapshots were %s and %s, want 1 and 2", first.Digest, r.p.Current().Digest)
+	if first.Federation != "1" || r.p.Current().Federation != "2" {
+		t.Fatalf("current snapshots were %s and %s, want 1 and 2", first.Federation, r.p.Current().Federation)
 	}
 }
 
@@ -333,7 +313,7 @@ func TestUnknownTargetKeepsWhatItHas(t *testing.T) {
 	r.p.Watch("z")
 	r.change("1")
 	r.expect("set z 1")
-	if got := r.p.Problems("stranger"); len(got) != 1 || got[0].Reason != "unknown" {
+	if got := r.p.Problems("stranger"); len(got) != 1 || got[0].Subject != "workload stranger" {
 		t.Fatalf("problems are %v, want that the target is unknown", got)
 	}
 	if got := r.p.Problems("nobody"); got != nil {
@@ -341,100 +321,16 @@ func TestUnknownTargetKeepsWhatItHas(t *testing.T) {
 	}
 }
 
-func TestPartsAreMarshalledOnceAndForgottenWhenUnused(t *testing.T) {
-	r := start(t)
-	r.p.Watch("a")
-	r.p.Watch("b")
-	r.change("1", "x", "y")
-	r.expect("set a 1", "set b 1")
-	r.change("2", "y")
-	r.expect("set a 2", "set b 2")
-	r.p.Watch("c")
-	r.expect("set c 2")
-	r.change("3", "x", "y")
-	r.expect("set a 3", "set b 3", "set c 3")
-	var got []string
-	for len(r.marshalled) > 0 {
-		got = append(got, <-r.marshalled)
-	}
-	if want := []string{"x", "y", "x"}; !slices.Equal(got, want) {
-		t.Fatalf("marshalled %v, want %v", got, want)
-	}
-}
-
 func TestAClassThatIsUnchangedKeepsWhatItHas(t *testing.T) {
 	r := start(t)
 	r.p.Watch("idle")
 	r.p.Watch("z")
-	r.change("1", "x")
+	r.change("1")
 	r.expect("set idle 1", "set z 1")
-	r.change("2", "x")
+	r.change("2")
 	r.expect("set z 2")
-	// It still holds what it shared, although the other one uses it no more.
-	r.change("3")
-	r.expect("set z 3")
-	// Its first stream is served from the current snapshot.
+	// Its next first stream is served again.
 	r.p.Unwatch("idle")
 	r.p.Watch("idle")
-	r.expect("drop idle", "set idle 3")
-	r.change("4", "x")
-	r.expect("set z 4")
-	var got []string
-	for len(r.marshalled) > 0 {
-		got = append(got, <-r.marshalled)
-	}
-	if want := []string{"x", "x"}; !slices.Equal(got, want) {
-		t.Fatalf("marshalled %v, want %v", got, want)
-	}
-}
-
-func TestASetIsRenewedWhereThatIsPossible(t *testing.T) {
-	r := start(t)
-	r.p.Watch("renewed")
-	r.change("1")
-	r.expect("set renewed 1")
-	r.change("12")
-	r.expect("set renewed 12+")
-	r.change("2")
-	r.expect("set renewed 2")
-	if got := r.p.Problems("renewed"); len(got) != 1 || got[0].Reason != "2" {
-		t.Fatalf("problems are %v, want those of the last generation", got)
-	}
-}
-
-func TestRenewalsLeaveLittleBehind(t *testing.T) {
-	m, steady := newMemo(), &xds.Resource{}
-	m.Put("steady", steady)
-	m.generated("one")
-	for i := range 10 * renewals {
-		key, r := fmt.Sprint(i), &xds.Resource{}
-		m.Put(key, r)
-		m.renewed("one", xds.Resources{xds.EndpointType: {r, steady}})
-		if m.entries["steady"] == nil || m.entries[key] == nil || len(m.entries) > 2*renewals {
-			t.Fatalf("after %d renewals %d parts are kept, the steady one among them: %v", i+1, len(m.entries), m.entries["steady"] != nil)
-		}
-	}
-	m.generated("one")
-	if len(m.entries)+len(m.used) != 0 {
-		t.Fatalf("kept %v for %v", m.entries, m.used)
-	}
-}
-
-func TestNothingIsKeptForThoseWhoAreGone(t *testing.T) {
-	m := newMemo()
-	m.Put("a", &xds.Resource{})
-	m.Put("b", &xds.Resource{})
-	m.generated("one")
-	if _, ok := m.Get("b"); !ok {
-		t.Fatal("b is not there")
-	}
-	m.generated("two")
-	m.retain(func(class string) bool { return class == "two" })
-	if len(m.entries) != 1 || m.entries["b"] == nil || m.entries["b"].users != 1 || len(m.used) != 1 {
-		t.Fatalf("kept %v for %v, want b for two", m.entries, m.used)
-	}
-	m.generated("two")
-	if len(m.entries)+len(m.used) != 0 {
-		t.Fatalf("kept %v for %v", m.entries, m.used)
-	}
+	r.expect("drop idle", "set idle 1")
 }

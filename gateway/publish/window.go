@@ -3,11 +3,13 @@ package publish
 import "time"
 
 // A pass that follows another one begins pause later at the earliest and limit later at the latest, however steadily changes come. In
-// between, the rest is twice as long as the last pass took: then publishing takes at most a third of the time, and what is cheap is
+// between, the rest is three times what the last pass cost, its responses included: then publishing takes at most a quarter of the time, and what is cheap is
 // not held back. To wait for quiet instead would make a change that meets steady churn wait for the whole limit.
 const (
 	pause = 10 * time.Millisecond
 	limit = 50 * time.Millisecond
+	// responseCost is the approximate CPU time for sending one response and reading its acknowledgement, which the streams spend after the pass.
+	responseCost = 50 * time.Microsecond
 )
 
 // window decides when pending changes are published. Its zero value has seen nothing.
@@ -28,10 +30,13 @@ func (w *window) changed(now time.Time) bool {
 	return true
 }
 
-// published notes that everything pending went out in a pass that began and ended then.
-func (w *window) published(began, ended time.Time) {
-	w.pending = false
-	w.rested = ended.Add(min(max(2*ended.Sub(began), pause), limit))
+// published notes that everything pending went out in a pass that began and ended then, in some responses. A pass without any needs no pause.
+func (w *window) published(began, ended time.Time, responses int) {
+	rest := min(3*(ended.Sub(began)+time.Duration(responses)*responseCost), limit)
+	if responses > 0 {
+		rest = max(rest, pause)
+	}
+	w.pending, w.rested = false, ended.Add(rest)
 }
 
 // due returns the time at which the pending changes are to be published: at once, unless a pass has just ended.

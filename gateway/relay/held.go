@@ -22,6 +22,10 @@ type held struct {
 	sorted xds.Resources
 	// answered are the types for which an agent has sent a response, to this process or to the one that wrote the file.
 	answered map[string]bool
+	// changed is set while the Sink lacks a change.
+	changed bool
+	// awaited are the types that the present stream has not answered yet. Until it has, old routes may refer to clusters that it has removed.
+	awaited []string
 }
 
 func newHeld() *held {

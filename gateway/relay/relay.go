@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -160,6 +161,7 @@ type stream = discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesClien
 
 // subscribe asks for all resources of every type, and tells the agent which versions are held already.
 func subscribe(s stream, h *held) error {
+	h.awaited = slices.Clone(xds.Types)
 	for i, t := range xds.Types {
 		req := &discovery.DeltaDiscoveryRequest{
 			TypeUrl: t, ResourceNamesSubscribe: []string{"*"}, InitialResourceVersions: h.versions(t),
@@ -175,16 +177,18 @@ func subscribe(s stream, h *held) error {
 	return nil
 }
 
-// answer merges a response, passes on the set that results, and acknowledges or refuses.
+// answer merges a response, passes on the set that results once a change is whole, and acknowledges or refuses.
 func (r *Relay) answer(s stream, h *held, resp *discovery.DeltaDiscoveryResponse) error {
 	req := &discovery.DeltaDiscoveryRequest{TypeUrl: resp.GetTypeUrl(), ResponseNonce: resp.GetNonce()}
 	r.see(resp.GetControlPlane().GetIdentifier())
+	h.awaited = slices.DeleteFunc(h.awaited, func(t string) bool { return t == resp.GetTypeUrl() })
 	changed, err := h.apply(resp)
 	if err != nil {
 		r.cfg.Logger.Error("the agent's configuration is refused", "type", resp.GetTypeUrl(), "error", err)
 		req.ErrorDetail = &rpcstatus.Status{Code: int32(codes.InvalidArgument), Message: err.Error()}
 	}
-	if changed && h.complete() {
+	if h.changed = h.changed || changed; h.changed && h.complete() && len(h.awaited) == 0 && resp.GetSystemVersionInfo() != xds.Partial {
+		h.changed = false
 		set := h.set()
 		r.cfg.Sink(set)
 		r.queue(set)

@@ -81,10 +81,9 @@ type agent struct {
 
 func newAgent(t *testing.T) *agent {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
 	a := &agent{cache: serve.NewCache(), presented: make(chan string, 100)}
 	g := grpc.NewServer()
-	serve.NewServer(ctx, a.cache, serve.Config{
+	serve.NewServer(a.cache, serve.Config{
 		ClassOf: func(ctx context.Context) (string, error) {
 			select {
 			case a.presented <- strings.Join(metadata.ValueFromIncomingContext(ctx, xds.StateHeader), ""):
@@ -94,15 +93,15 @@ func newAgent(t *testing.T) *agent {
 		},
 		Identifier: func() string { return "1/42" }, Clock: clock.Real{}, Logger: logger(io.Discard),
 	}).Register(g)
-	a.lis, a.stop = listen(t, g, cancel)
+	a.lis, a.stop = listen(t, g)
 	return a
 }
 
-func listen(t *testing.T, g *grpc.Server, cancel func()) (*bufconn.Listener, func()) {
+func listen(t *testing.T, g *grpc.Server) (*bufconn.Listener, func()) {
 	lis := bufconn.Listen(1 << 20)
 	served := make(chan struct{})
 	go func() { defer close(served); _ = g.Serve(lis) }()
-	stop := sync.OnceFunc(func() { cancel(); g.Stop(); <-served })
+	stop := sync.OnceFunc(func() { g.Stop(); <-served })
 	t.Cleanup(stop)
 	return lis, stop
 }
@@ -191,11 +190,7 @@ func TestFollowsTheAgentWithCompleteSetsOnly(t *testing.T) {
 	p := newProxy(t, n, t.TempDir(), io.Discard)
 	p.first(full)
 	a.cache.Set("w", set("S:trust=1", "C:a=2", "E:a=2", "E:b=1", "R:r=1"))
-	before := p.until("S:trust=1 C:a=2 E:a=2 E:b=1 R:r=1")
-	want := []string{"S:trust=1 C:a=2 E:a=1 L:l=1 R:r=1", "S:trust=1 C:a=2 E:a=2 E:b=1 L:l=1 R:r=1"}
-	if fmt.Sprint(before) != fmt.Sprint(want) {
-		t.Fatalf("on the way came %q, want %q", before, want)
-	}
+	p.first("S:trust=1 C:a=2 E:a=2 E:b=1 R:r=1")
 	if !p.relay.Connected() {
 		t.Fatal("not connected while following")
 	}
@@ -240,6 +235,19 @@ func TestAnotherAgentThatKnowsNothingYetTakesNothingAway(t *testing.T) {
 	// The new agent agrees about all but one thing: nothing else changes, at no moment.
 	b.cache.Set("w", set("S:trust=1", "C:a=1", "E:a=9", "L:l=1", "R:r=1"))
 	p.first("S:trust=1 C:a=1 E:a=9 L:l=1 R:r=1")
+}
+
+// The old route must never be passed on without its cluster.
+func TestAChangeWhileDisconnectedArrivesAsAWhole(t *testing.T) {
+	a, b, n := newAgent(t), newAgent(t), &network{}
+	n.lead(a.lis)
+	a.cache.Set("w", set(strings.Fields(full)...))
+	p := newProxy(t, n, t.TempDir(), io.Discard)
+	p.first(full)
+	b.cache.Set("w", set("S:trust=1", "C:b=1", "E:b=1", "L:l=1", "R:r=2"))
+	n.lead(b.lis)
+	a.stop()
+	p.first("S:trust=1 C:b=1 E:b=1 L:l=1 R:r=2")
 }
 
 func TestWhatVanishedWhileDisconnectedIsRemoved(t *testing.T) {
@@ -331,7 +339,7 @@ func TestNonsenseIsRefusedAndChangesNothing(t *testing.T) {
 			l := &liar{send: append(append([]*discovery.DeltaDiscoveryResponse{}, good...), bad, after), refusals: make(chan string, 9)}
 			g := grpc.NewServer()
 			discovery.RegisterAggregatedDiscoveryServiceServer(g, l)
-			lis, _ := listen(t, g, func() {})
+			lis, _ := listen(t, g)
 			n := &network{}
 			n.lead(lis)
 			p := newProxy(t, n, t.TempDir(), io.Discard)

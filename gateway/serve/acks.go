@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
@@ -20,48 +18,44 @@ type rejected struct{ typeURL, name string }
 // rejections are a stream's current refusals. Resources that were refused together share one Nack until each is acknowledged.
 type rejections map[rejected]*model.Nack
 
-// sentResponse notes a response that awaits its acknowledgement, by its nonce.
-func (c *Cache) sentResponse(id string, resp *discovery.DeltaDiscoveryResponse) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s, ok := c.sessions[id]
-	if !ok {
-		return
+// answer handles the client's answer to a response; nack is nil when the response was accepted. It returns the response, and whether an answer with this nonce
+// was expected. Acceptance ends the rejections of the resources that the response carried or removed.
+func (s *session) answer(typeURL, nonce string, nack *model.Nack) (response, bool) {
+	u := s.subscription(typeURL)
+	if u == nil {
+		return response{}, false
 	}
-	names := make([]string, len(resp.GetResources()))
-	for i, r := range resp.GetResources() {
-		names[i] = r.GetName()
+	i := slices.IndexFunc(u.unanswered, func(r response) bool { return r.nonce == nonce })
+	if i < 0 {
+		return response{}, false
 	}
-	r := sent{typeURL: resp.GetTypeUrl(), names: names, removed: resp.GetRemovedResources()}
-	if len(names) == 1 {
-		r.version = resp.GetResources()[0].GetVersion()
+	r := u.unanswered[i]
+	u.unanswered = slices.Delete(u.unanswered, i, i+1)
+	if nack == nil {
+		s.nacks.accept(r)
+		return r, true
 	}
-	s.unacked[resp.GetNonce()] = r
+	if s.nacks == nil {
+		s.nacks = rejections{}
+	}
+	if len(r.resources) == 0 {
+		s.nacks[rejected{typeURL, ""}] = nack
+	}
+	for _, one := range r.resources {
+		s.nacks[rejected{typeURL, one.Name}] = nack
+	}
+	u.rejected(r)
+	return r, true
 }
 
-// acknowledged handles the client's answer to a response; nack is nil when the response was accepted. It returns the response, and whether an answer
-// with this nonce was expected.
-func (c *Cache) acknowledged(id, nonce string, nack *model.Nack) (sent, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s, ok := c.sessions[id]
-	if !ok {
-		return sent{}, false
+func (n rejections) accept(r response) {
+	delete(n, rejected{r.typeURL, ""})
+	for _, one := range r.resources {
+		delete(n, rejected{r.typeURL, one.Name})
 	}
-	r, ok := s.unacked[nonce]
-	if !ok {
-		return sent{}, false
+	for _, name := range r.removed {
+		delete(n, rejected{r.typeURL, name})
 	}
-	delete(s.unacked, nonce)
-	if u, ok := s.subs[r.typeURL]; ok {
-		u.unanswered--
-	}
-	if nack == nil {
-		s.accept(r)
-	} else {
-		s.refuse(r, nack)
-	}
-	return r, true
 }
 
 // Resend sends the resources of a type that clients of the class reject once more, for when the cause may be gone: a port that was in use, for example.
@@ -70,38 +64,11 @@ func (c *Cache) Resend(name, typeURL string) {
 	defer c.mu.Unlock()
 	for s := range c.class(name).sessions {
 		for r := range s.nacks {
-			if u := s.subs[typeURL]; u != nil && r.typeURL == typeURL {
+			if u := s.subscription(typeURL); u != nil && r.typeURL == typeURL {
 				u.retry = append(u.retry, []string{r.name})
 			}
 		}
-		s.flush()
-	}
-}
-
-// accept clears the refusals that end with an accepted response: those of the resources that it carried or removed.
-func (s *session) accept(r sent) {
-	delete(s.nacks, rejected{r.typeURL, ""})
-	for _, n := range r.names {
-		delete(s.nacks, rejected{r.typeURL, n})
-	}
-	for _, n := range r.removed {
-		delete(s.nacks, rejected{r.typeURL, n})
-	}
-}
-
-func (s *session) refuse(r sent, nack *model.Nack) {
-	if s.nacks == nil {
-		s.nacks = rejections{}
-	}
-	if len(r.names) == 0 {
-		s.nacks[rejected{r.typeURL, ""}] = nack
-		return
-	}
-	for _, n := range r.names {
-		s.nacks[rejected{r.typeURL, n}] = nack
-	}
-	if u, ok := s.subs[r.typeURL]; ok {
-		u.refused(r)
+		s.signal()
 	}
 }
 

@@ -2,49 +2,45 @@ package serve
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
+	"time"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
-	gcpstream "github.com/envoyproxy/go-control-plane/pkg/server/stream/v3"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
 )
 
-// tap opens a stream on the cache without a server and returns its channel.
-func tap(t testing.TB, c *Cache, class, typeURL string, names ...string) chan cache.DeltaResponse {
-	t.Helper()
-	out := make(chan cache.DeltaResponse, 20)
-	req := &discovery.DeltaDiscoveryRequest{Node: &core.Node{Id: c.open(class)}, TypeUrl: typeURL, ResourceNamesSubscribe: names}
-	if _, err := c.CreateDeltaWatch(req, gcpstream.NewDeltaSubscription(names, nil, nil, true), out); err != nil {
+// tap opens a stream on the cache without a server.
+func tap(t rapid.TB, c *Cache, class, typeURL string, names ...string) *session {
+	s := c.open(class)
+	if err := s.request(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL, ResourceNamesSubscribe: names}, time.Time{}); err != nil {
 		t.Fatal(err)
 	}
-	return out
+	return s
 }
 
-func body(t testing.TB, r cache.DeltaResponse) *discovery.DeltaDiscoveryResponse {
-	t.Helper()
-	resp, err := r.GetDeltaDiscoveryResponse()
+// drain returns the responses that are due, and acknowledges them.
+func drain(t rapid.TB, s *session) []response {
+	responses, _, err := s.due(time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return resp
+	for _, r := range responses {
+		s.answer(r.typeURL, r.nonce, nil)
+	}
+	return responses
 }
 
-func TestAllClassesShareOneBody(t *testing.T) {
-	c := NewCache()
-	shared := res(cds, "shared", "1")
-	for i := range 50 {
-		class := fmt.Sprint(i)
-		c.Set(class, xds.Resources{cds: {shared}})
-		for range 2 {
-			resp := body(t, <-tap(t, c, class, cds))
-			if resp.GetResources()[0].GetResource() != shared.Body {
-				t.Fatalf("class %s received a copy of the body", class)
-			}
-		}
+func TestAResponseCopiesNoResource(t *testing.T) {
+	shared := xds.NewResource("shared", "1", &anypb.Any{TypeUrl: cds, Value: []byte("body")})
+	parts, err := encoding.GetCodecV2("proto").Marshal(&outgoing{response: response{typeURL: cds, resources: []*xds.Resource{shared}}})
+	if err != nil || &parts[len(parts)-1].ReadOnlyData()[0] != &shared.Encoded()[0] {
+		t.Fatalf("the response has a copy of the resource, or failed: %v", err)
 	}
 }
 
@@ -53,89 +49,71 @@ func TestUnrelatedChangeWakesNobody(t *testing.T) {
 	first := xds.Resources{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=1", "b=1")}
 	c.Set("x", first)
 	c.Set("y", first)
-	a, b, other := tap(t, c, "x", eds, "a"), tap(t, c, "x", eds, "b"), tap(t, c, "y", eds, "a")
-	all := tap(t, c, "x", cds)
-	for _, ch := range []chan cache.DeltaResponse{a, b, other, all} {
-		<-ch
+	a, b, other, all := tap(t, c, "x", eds, "a"), tap(t, c, "x", eds, "b"), tap(t, c, "y", eds, "a"), tap(t, c, "x", cds)
+	for _, s := range []*session{a, b, other, all} {
+		drain(t, s)
 	}
 	c.Set("x", xds.Resources{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=2", "b=1")})
-	equal(t, "responses to who asked for what changed", len(a), 1)
-	equal(t, "responses to who asked for another name", len(b), 0)
-	equal(t, "responses to who asked for all of another type", len(all), 0)
-	equal(t, "responses to another class", len(other), 0)
+	equal(t, "signals to who asked for what changed", len(a.wake), 1)
+	equal(t, "signals to who asked for another name", len(b.wake), 0)
+	equal(t, "signals to who asked for all of another type", len(all.wake), 0)
+	equal(t, "signals to another class", len(other.wake), 0)
 }
 
 func TestNothingIsLeftOfClosedStreamsAndDroppedSets(t *testing.T) {
 	c := NewCache()
 	c.Set("x", nil)
-	id := c.open("x")
+	s := c.open("x")
 	c.Drop("x")
-	c.close(id)
+	c.close(s)
 	equal(t, "number of classes", len(c.classes), 0)
-	equal(t, "number of sessions", len(c.sessions), 0)
 }
 
-// Whatever is set, unordered or with doubles, a client that applies every response holds exactly the last set.
+// Whatever is set, in whichever layers, and whenever the client reads: it is sent only what it lacks, and ends up with exactly what it wants of the last set.
 func TestClientConverges(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		c := NewCache()
-		out := make(chan cache.DeltaResponse, 20)
-		req := &discovery.DeltaDiscoveryRequest{Node: &core.Node{Id: c.open("w")}, TypeUrl: cds, ResourceNamesSubscribe: []string{"*"}}
-		sub := gcpstream.NewDeltaSubscription([]string{"*"}, nil, nil, true)
-		if _, err := c.CreateDeltaWatch(req, sub, out); err != nil {
-			rt.Fatal(err)
-		}
-		held, want := map[string]string{}, map[string]string{}
-		for range rapid.IntRange(1, 12).Draw(rt, "sets") {
-			names := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}), 0, 6).Draw(rt, "names")
-			want = map[string]string{}
-			var list []*xds.Resource
-			for _, n := range names {
-				if _, double := want[n]; !double {
-					want[n] = fmt.Sprint(rapid.IntRange(1, 3).Draw(rt, "version"))
+	all := []string{"a", "b", "c", "d", "e"}
+	rapid.Check(t, func(t *rapid.T) {
+		c, names := NewCache(), rapid.SliceOfDistinct(rapid.SampledFrom(all), rapid.ID).Draw(t, "subscribed")
+		s, held := tap(t, c, "w", cds, names...), map[string]string{}
+		for range rapid.IntRange(1, 12).Draw(t, "sets") {
+			if rapid.IntRange(0, 4).Draw(t, "dropped") == 0 {
+				c.Drop("w")
+			}
+			want, layers := map[string]string{}, xds.Layers{{}, {}}[:rapid.IntRange(1, 2).Draw(t, "layers")]
+			for _, n := range all {
+				version := fmt.Sprint(rapid.IntRange(1, 2).Draw(t, "version"))
+				for _, l := range layers {
+					if !rapid.Bool().Draw(t, "there") {
+						continue
+					}
+					if l[cds] = append(l[cds], res(cds, n, version)); len(names) == 0 || slices.Contains(names, n) {
+						want[n] = version
+					}
 				}
-				list = append(list, res(cds, n, want[n]))
 			}
-			c.Set("w", xds.Resources{cds: list})
-			for len(out) > 0 {
-				apply(rt, held, <-out)
+			if c.SetAll(map[string]xds.Layers{"w": layers}); rapid.Bool().Draw(t, "read") {
+				if apply(t, held, drain(t, s)); !maps.Equal(held, want) || !s.settled() || s.ordered[0].stale != nil {
+					t.Fatalf("the client holds %v, want %v; settled: %v", held, want, s.settled())
+				}
 			}
-		}
-		if fmt.Sprint(held) != fmt.Sprint(want) {
-			rt.Fatalf("the client holds %v, want %v", held, want)
 		}
 	})
 }
 
-func apply(rt *rapid.T, held map[string]string, r cache.DeltaResponse) {
-	resp, err := r.GetDeltaDiscoveryResponse()
-	if err != nil {
-		rt.Fatal(err)
-	}
-	seen := map[string]bool{}
-	for _, x := range resp.GetResources() {
-		if seen[x.GetName()] {
-			rt.Fatalf("%s stands twice in one response", x.GetName())
+func apply(t *rapid.T, held map[string]string, responses []response) {
+	for _, r := range responses {
+		for _, one := range r.resources {
+			if held[one.Name] == one.Version {
+				t.Fatalf("%s=%s is sent although the client holds it", one.Name, one.Version)
+			}
+			held[one.Name] = one.Version
 		}
-		if held[x.GetName()] == x.GetVersion() {
-			rt.Fatalf("%s=%s is sent although the client holds it", x.GetName(), x.GetVersion())
+		for _, n := range r.removed {
+			// The first response tells of the subscribed names that do not exist.
+			if _, ok := held[n]; !ok && r.nonce != "1" {
+				t.Fatalf("%s is removed although the client does not hold it", n)
+			}
+			delete(held, n)
 		}
-		seen[x.GetName()], held[x.GetName()] = true, x.GetVersion()
-	}
-	for _, n := range resp.GetRemovedResources() {
-		if _, ok := held[n]; !ok {
-			rt.Fatalf("%s is removed although the client does not hold it", n)
-		}
-		delete(held, n)
-	}
-}
-
-func TestStateOfTheWorldMethods(t *testing.T) {
-	c := NewCache()
-	if _, err := c.CreateWatch(nil, nil, nil); err != ErrStateOfTheWorld {
-		t.Fatalf("CreateWatch returned %v", err)
-	}
-	if _, err := c.Fetch(t.Context(), nil); err != ErrStateOfTheWorld {
-		t.Fatalf("Fetch returned %v", err)
 	}
 }

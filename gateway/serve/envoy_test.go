@@ -137,14 +137,14 @@ func envoyRig(t *testing.T) (*Cache, *recorder) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
 	c, events := NewCache(), newRecorder()
+	c.ForEnvoy = true
 	g := grpc.NewServer()
 	all := func(context.Context) (string, error) { return "w", nil }
-	NewServer(ctx, c, Config{ClassOf: all, Events: events, Clock: clock.Real{}, Logger: quiet()}).Register(g)
+	NewServer(c, Config{ClassOf: all, Events: events, Clock: clock.Real{}, Logger: quiet()}).Register(g)
 	served := make(chan struct{})
 	go func() { defer close(served); _ = g.Serve(lis) }()
-	t.Cleanup(func() { cancel(); g.Stop(); <-served; _ = os.RemoveAll(dir) })
+	t.Cleanup(func() { g.Stop(); <-served; _ = os.RemoveAll(dir) })
 	startEnvoy(t, binary, dir, socket)
 	return c, events
 }
@@ -152,7 +152,7 @@ func envoyRig(t *testing.T) (*Cache, *recorder) {
 // until waits for a condition on the cache; each event is a chance to look.
 func until(t *testing.T, c *Cache, events *recorder, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(timeout)
 	for {
 		events.mu.Lock()
 		ping := events.ping
@@ -181,7 +181,7 @@ func refusedNames(c *Cache) (names []string, idle bool) {
 		for r := range s.nacks {
 			names = append(names, r.name)
 		}
-		idle = !slices.ContainsFunc(s.ordered, func(u *subscription) bool { return u.unanswered > 0 })
+		idle = !slices.ContainsFunc(s.ordered, func(u *subscription) bool { return len(u.unanswered) > 0 || u.pending() })
 	}
 	return names, idle
 }

@@ -27,7 +27,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
-const patience = 20 * time.Second
+const timeout = 20 * time.Second
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
@@ -74,7 +74,7 @@ func short(typeURL string) string { return typeURL[strings.LastIndex(typeURL, ".
 // wait returns once the event has happened n times.
 func (r *recorder) wait(t *testing.T, event string, n int) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(timeout)
 	for {
 		r.mu.Lock()
 		count := 0
@@ -100,16 +100,24 @@ func (r *recorder) wait(t *testing.T, event string, n int) {
 type rig struct {
 	cache  *Cache
 	events *recorder
+	clock  *clock.Fake
 	conn   *grpc.ClientConn
+}
+
+// newEnvoyRig is newRig for a client that stands for an Envoy.
+func newEnvoyRig(t *testing.T) *rig {
+	t.Helper()
+	r := newRig(t)
+	r.cache.ForEnvoy = true
+	return r
 }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	r := &rig{cache: NewCache(), events: newRecorder()}
+	r := &rig{cache: NewCache(), events: newRecorder(), clock: clock.NewFake(time.Unix(1000, 0))}
 	lis := bufconn.Listen(1 << 20)
 	g := grpc.NewServer()
-	NewServer(ctx, r.cache, Config{ClassOf: classOf, Events: r.events, Clock: clock.Real{}, Logger: quiet()}).Register(g)
+	NewServer(r.cache, Config{ClassOf: classOf, Events: r.events, Clock: r.clock, Logger: quiet()}).Register(g)
 	served := make(chan struct{})
 	go func() { defer close(served); _ = g.Serve(lis) }()
 	conn, err := grpc.NewClient("passthrough:///bufconn", grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -118,7 +126,7 @@ func newRig(t *testing.T) *rig {
 		t.Fatal(err)
 	}
 	r.conn = conn
-	t.Cleanup(func() { _ = conn.Close(); cancel(); g.Stop(); <-served })
+	t.Cleanup(func() { _ = conn.Close(); g.Stop(); <-served })
 	return r
 }
 
@@ -141,7 +149,7 @@ type client struct {
 
 func (r *rig) open(t *testing.T, class string) *client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(context.Background(), "class", class), patience)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(context.Background(), "class", class), timeout)
 	t.Cleanup(cancel)
 	st, err := discovery.NewAggregatedDiscoveryServiceClient(r.conn).DeltaAggregatedResources(ctx)
 	if err != nil {

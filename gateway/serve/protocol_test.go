@@ -163,7 +163,7 @@ func TestEndpointsDoNotOvertakeAClusterThatIsNotAcknowledged(t *testing.T) {
 
 // An Envoy takes a second for a change of a listener with a thousand filter chains: it must not find ten of them waiting.
 func TestChangesOfListenersCollectUntilTheLastIsAnswered(t *testing.T) {
-	r := newRig(t)
+	r := newEnvoyRig(t)
 	r.cache.Set("w", xds.Resources{eds: set(eds, "a=0"), lds: set(lds, "gateway=0")})
 	c := r.open(t, "w")
 	c.subscribe(eds, "a")
@@ -253,7 +253,7 @@ func TestClassComesFromThePeerAlone(t *testing.T) {
 
 func TestPeerWithoutAClassIsRefused(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	st, err := discovery.NewAggregatedDiscoveryServiceClient(r.conn).DeltaAggregatedResources(ctx)
 	if err != nil {
@@ -266,7 +266,7 @@ func TestPeerWithoutAClassIsRefused(t *testing.T) {
 
 func TestStateOfTheWorldIsRefused(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	st, err := discovery.NewAggregatedDiscoveryServiceClient(r.conn).StreamAggregatedResources(ctx)
 	if err != nil {

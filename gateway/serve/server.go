@@ -3,13 +3,11 @@ package serve
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
-	"sync"
+	"time"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
-	"github.com/envoyproxy/go-control-plane/pkg/server/delta/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -46,16 +44,16 @@ type Config struct {
 // Server answers aggregated delta xDS from a Cache. It is safe for concurrent use.
 type Server struct {
 	discovery.UnimplementedAggregatedDiscoveryServiceServer
-	delta delta.Server
+	cache *Cache
+	cfg   Config
 }
 
-// NewServer returns a server whose streams end with ctx.
-func NewServer(ctx context.Context, c *Cache, cfg Config) *Server {
+// NewServer returns a server whose streams end with the gRPC server.
+func NewServer(c *Cache, cfg Config) *Server {
 	if cfg.Events == nil {
 		cfg.Events = noEvents{}
 	}
-	b := &callbacks{cache: c, cfg: cfg, streams: map[int64]stream{}}
-	return &Server{delta: delta.NewServer(ctx, c, b)}
+	return &Server{cache: c, cfg: cfg}
 }
 
 // Register offers the server's service.
@@ -63,108 +61,105 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 	discovery.RegisterAggregatedDiscoveryServiceServer(r, s)
 }
 
-// DeltaAggregatedResources serves one stream.
-func (s *Server) DeltaAggregatedResources(st discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer) error {
-	return s.delta.DeltaStreamHandler(st, resource.AnyType)
-}
-
 // StreamAggregatedResources refuses: only delta xDS is served.
 func (s *Server) StreamAggregatedResources(discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer) error {
-	return status.Error(codes.Unimplemented, ErrStateOfTheWorld.Error())
+	return status.Error(codes.Unimplemented, "state of the world is not served: use delta xDS (api_type DELTA_GRPC)")
 }
 
-// stream identifies an open stream for the callbacks.
-type stream struct {
-	class string
-	// id is the cache's private node id of the stream.
-	id string
-}
+type stream = discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer
 
-// callbacks connects go-control-plane's streams to the cache's sessions.
-type callbacks struct {
-	cache *Cache
-	cfg   Config
-
-	mu      sync.Mutex
-	streams map[int64]stream
-}
-
-var errNoStream = errors.New("request on a stream that is not open")
-
-func (b *callbacks) get(n int64) (stream, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s, ok := b.streams[n]
-	return s, ok
-}
-
-// OnDeltaStreamOpen fixes the stream's class for its life.
-func (b *callbacks) OnDeltaStreamOpen(ctx context.Context, n int64, _ string) error {
-	name, err := b.cfg.ClassOf(ctx)
+// DeltaAggregatedResources serves one stream, whose class is fixed for its life. Requests are read by a goroutine of their own, so a client that sends before it
+// reads cannot block the stream.
+func (s *Server) DeltaAggregatedResources(st stream) error {
+	name, err := s.cfg.ClassOf(st.Context())
 	if err != nil {
-		b.cfg.Logger.Warn("xds stream refused", "error", err)
+		s.cfg.Logger.Warn("xds stream refused", "error", err)
 		return err
 	}
-	s := stream{class: name, id: b.cache.open(name)}
-	b.mu.Lock()
-	b.streams[n] = s
-	b.mu.Unlock()
-	b.cfg.Logger.Debug("xds stream opened", "class", name)
-	b.cfg.Events.Opened(name)
-	return nil
-}
-
-// OnDeltaStreamClosed forgets the stream.
-func (b *callbacks) OnDeltaStreamClosed(n int64, _ *core.Node) {
-	b.mu.Lock()
-	s, ok := b.streams[n]
-	delete(b.streams, n)
-	b.mu.Unlock()
-	if !ok {
-		return
-	}
-	b.cache.close(s.id)
-	b.cfg.Logger.Debug("xds stream closed", "class", s.class)
-	b.cfg.Events.Closed(s.class)
-}
-
-// OnStreamDeltaRequest replaces whatever node the client claims to be, on every request, and takes note of acknowledgements.
-func (b *callbacks) OnStreamDeltaRequest(n int64, req *discovery.DeltaDiscoveryRequest) error {
-	s, ok := b.get(n)
-	if !ok {
-		return errNoStream
-	}
-	req.Node = &core.Node{Id: s.id}
-	if req.GetResponseNonce() == "" {
-		return nil
-	}
-	if req.GetErrorDetail() == nil {
-		if _, expected := b.cache.acknowledged(s.id, req.GetResponseNonce(), nil); expected {
-			b.cfg.Events.Acked(s.class, req.GetTypeUrl())
+	session := s.cache.open(name)
+	s.cfg.Logger.Debug("xds stream opened", "class", name)
+	s.cfg.Events.Opened(name)
+	defer func() {
+		s.cache.close(session)
+		s.cfg.Logger.Debug("xds stream closed", "class", name)
+		s.cfg.Events.Closed(name)
+	}()
+	ended := make(chan error, 1)
+	go func() { ended <- s.receive(st, session) }()
+	var again <-chan time.Time
+	for {
+		select {
+		case err := <-ended:
+			return err
+		case <-session.wake:
+		case <-again:
 		}
-		return nil
+		if again, err = s.send(st, session); err != nil {
+			return err
+		}
 	}
-	nack := model.Nack{TypeURL: req.GetTypeUrl(), Reason: clip(req.GetErrorDetail().GetMessage()), At: b.cfg.Clock.Now()}
-	r, expected := b.cache.acknowledged(s.id, req.GetResponseNonce(), &nack)
-	if !expected {
-		return nil
-	}
-	b.cfg.Logger.Warn("Envoy rejected a configuration", "class", s.class, "type", nack.TypeURL, "reason", nack.Reason)
-	if r.version != "" && b.cfg.Rejected != nil {
-		b.cfg.Rejected(r.names[0], r.version, nack)
-	}
-	b.cfg.Events.Nacked(s.class, nack)
-	return nil
 }
 
-// OnStreamDeltaResponse notes the response, which awaits its acknowledgement from now on.
-func (b *callbacks) OnStreamDeltaResponse(n int64, _ *discovery.DeltaDiscoveryRequest, resp *discovery.DeltaDiscoveryResponse) {
-	if b.cfg.Identifier != nil {
-		resp.ControlPlane = &core.ControlPlane{Identifier: b.cfg.Identifier()}
+// send sends the responses that are due. The channel, which may be nil, tells when others will be.
+func (s *Server) send(st stream, session *session) (<-chan time.Time, error) {
+	now := s.cfg.Clock.Now()
+	s.cache.mu.Lock()
+	responses, again, err := session.due(now)
+	s.cache.mu.Unlock()
+	for i := 0; i < len(responses) && err == nil; i++ {
+		out := &outgoing{response: responses[i], more: !session.paced && i < len(responses)-1}
+		if s.cfg.Identifier != nil {
+			out.identifier = s.cfg.Identifier()
+		}
+		err = st.SendMsg(out)
 	}
-	if s, ok := b.get(n); ok {
-		b.cache.sentResponse(s.id, resp)
+	if again.IsZero() {
+		return nil, err
 	}
+	return s.cfg.Clock.After(again.Sub(now)), err
+}
+
+// receive handles a stream's requests until it ends.
+func (s *Server) receive(st stream, session *session) error {
+	for {
+		req, err := st.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = s.handle(session, req)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Server) handle(session *session, req *discovery.DeltaDiscoveryRequest) error {
+	now := s.cfg.Clock.Now()
+	var nack *model.Nack
+	if detail := req.GetErrorDetail(); detail != nil {
+		nack = &model.Nack{TypeURL: req.GetTypeUrl(), Reason: clip(detail.GetMessage()), At: now}
+	}
+	s.cache.mu.Lock()
+	r, answered := session.answer(req.GetTypeUrl(), req.GetResponseNonce(), nack)
+	err := session.request(req, now)
+	if session.pending() {
+		session.signal()
+	}
+	s.cache.mu.Unlock()
+	switch {
+	case !answered:
+	case nack == nil:
+		s.cfg.Events.Acked(session.name, r.typeURL)
+	default:
+		s.cfg.Logger.Warn("Envoy rejected a configuration", "class", session.name, "type", nack.TypeURL, "reason", nack.Reason)
+		if len(r.resources) == 1 && s.cfg.Rejected != nil {
+			s.cfg.Rejected(r.resources[0].Name, r.resources[0].Version, *nack)
+		}
+		s.cfg.Events.Nacked(session.name, *nack)
+	}
+	return err
 }
 
 type noEvents struct{}

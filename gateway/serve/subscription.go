@@ -3,9 +3,9 @@ package serve
 import (
 	"maps"
 	"slices"
+	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
 )
@@ -13,204 +13,197 @@ import (
 // everything is the name that subscribes to all resources of a type.
 const everything = "*"
 
-// watch is the right to send on a stream's channel. It ends when the server takes the next request of the type, or closes the
-// stream and with it the channel.
-type watch struct{ out chan cache.DeltaResponse }
+// The entries of subscription.stale that are no versions.
+const (
+	// missing stands for a resource that the client does not have.
+	missing = ""
+	// unknown stands for one that needs a response even when nothing differs: it is newly subscribed, or subscribed again.
+	unknown = "\x00"
+)
 
-// subscription holds the names of one type that a stream has asked for, and the versions that its client has. The cache's lock guards it.
+// subscription holds the names of one type that a stream has asked for, and what its client has. The cache's lock guards it.
+//
+// It stores only how the client differs from its class's set, so a stream that is up to date needs no memory per resource. What a client has rejected counts
+// as held: only another version is worth sending.
 type subscription struct {
-	typeURL string
-	watch   *watch
-	// unanswered counts the responses that were handed to the server and that the client has neither acknowledged nor refused.
-	unanswered int
-	wildcard   bool
-	names      map[string]struct{}
-	// held are the versions that were sent, or that the client brought along. What a client refused counts as sent: only another
-	// version is worth sending.
-	held map[string]string
-	// dirty are names whose held version may differ from the set's.
-	dirty map[string]struct{}
-	// answer are the dirty names that need a response even when nothing differs: newly subscribed, or subscribed again.
-	answer map[string]struct{}
-	// greet is set when a response is due even if it is empty: a client that asks for everything must learn that there is nothing.
-	greet bool
-	// retry are groups of names, most of them out of refused responses, each to be sent in a response of its own.
+	typeURL  string
+	wildcard bool
+	names    map[string]struct{}
+	// stale has the client's version of each resource that may differ from the set's.
+	stale map[string]string
+	// fresh is set until the first response: the client has nothing but what stale lists. Under a wildcard a response is due then, even an empty one.
+	fresh bool
+	// retry are groups of names, most of them out of rejected responses, each to be sent in a response of its own.
 	retry [][]string
+	// unanswered are the responses that the client has neither acknowledged nor rejected, oldest first.
+	unanswered []response
 }
 
-func newSubscription(typeURL string) *subscription {
-	return &subscription{
-		typeURL: typeURL, names: map[string]struct{}{}, held: map[string]string{},
-		dirty: map[string]struct{}{}, answer: map[string]struct{}{},
-	}
+// response is the content of a DeltaDiscoveryResponse.
+type response struct {
+	typeURL, nonce string
+	resources      []*xds.Resource
+	removed        []string
+	// warming are the names of the clusters among resources that are new to an Envoy, and sent is when it was sent them.
+	warming []string
+	sent    time.Time
 }
 
-// begin handles the first request of a type on a stream: resources that the client has already are not sent again if their version is still right,
+// newSubscription handles the first request of a type on a stream: resources that the client has already are not sent again if their version is still right,
 // and are removed if they are gone.
-func (u *subscription) begin(req *discovery.DeltaDiscoveryRequest, wildcard bool, set []*xds.Resource) {
-	u.wildcard, u.greet = wildcard, wildcard
-	brought := req.GetInitialResourceVersions()
-	for _, n := range req.GetResourceNamesSubscribe() {
+func newSubscription(req *discovery.DeltaDiscoveryRequest) *subscription {
+	named := req.GetResourceNamesSubscribe()
+	u := &subscription{
+		typeURL: req.GetTypeUrl(), wildcard: len(named) == 0 || slices.Contains(named, everything), fresh: true,
+		names: map[string]struct{}{}, stale: req.GetInitialResourceVersions(),
+	}
+	for _, n := range named {
 		if n == everything {
 			continue
 		}
-		u.names[n] = struct{}{}
-		if _, ok := brought[n]; !ok {
-			u.answer[n] = struct{}{}
+		if u.names[n] = struct{}{}; u.stale[n] == missing {
+			u.hold(n, unknown)
 		}
 	}
-	for n, v := range brought {
-		if u.wants(n) {
-			u.held[n] = v
-		}
-	}
-	u.reconcile(set)
+	u.forgetUnwanted()
+	return u
 }
 
 // change handles a later request: names that are subscribed again are sent again, because the client may have dropped them.
-func (u *subscription) change(req *discovery.DeltaDiscoveryRequest, wildcard bool, set []*xds.Resource) {
+func (u *subscription) change(req *discovery.DeltaDiscoveryRequest, set xds.Layers) {
 	for _, n := range req.GetResourceNamesSubscribe() {
-		if n != everything {
+		switch {
+		case n != everything:
 			u.names[n] = struct{}{}
-			u.mustAnswer(n)
+			u.hold(n, unknown)
+		case !u.wildcard && !u.fresh:
+			u.mark(slices.Collect(maps.Keys(u.names)), set)
+			fallthrough
+		case !u.wildcard:
+			u.wildcard, u.fresh = true, true
 		}
 	}
-	was := u.wildcard
-	u.wildcard = wildcard
-	if wildcard && !was {
-		u.greet = true
-		u.reconcile(set)
-	}
-	for _, n := range req.GetResourceNamesUnsubscribe() {
-		_, named := u.names[n]
+	dropped := req.GetResourceNamesUnsubscribe()
+	u.wildcard = u.wildcard && !slices.Contains(dropped, everything)
+	for _, n := range dropped {
+		if _, named := u.names[n]; named && u.wildcard {
+			// The client cannot know whether "*" still covers the name: it must be told.
+			u.hold(n, unknown)
+		}
 		delete(u.names, n)
-		if wildcard && named {
-			// The client can not know whether "*" still covers the name: it must be told.
-			u.mustAnswer(n)
-		}
 	}
-	if was || len(req.GetResourceNamesUnsubscribe()) > 0 {
+	if len(dropped) > 0 {
 		u.forgetUnwanted()
 	}
 }
 
-func (u *subscription) mustAnswer(name string) {
-	u.dirty[name] = struct{}{}
-	u.answer[name] = struct{}{}
+func (u *subscription) hold(name, version string) {
+	if u.stale == nil {
+		u.stale = map[string]string{}
+	}
+	u.stale[name] = version
 }
 
 func (u *subscription) forgetUnwanted() {
-	if u.wildcard {
-		return
-	}
-	unwanted := func(n string) bool { return !u.wants(n) }
-	maps.DeleteFunc(u.held, func(n, _ string) bool { return unwanted(n) })
-	maps.DeleteFunc(u.dirty, func(n string, _ struct{}) bool { return unwanted(n) })
-	maps.DeleteFunc(u.answer, func(n string, _ struct{}) bool { return unwanted(n) })
+	maps.DeleteFunc(u.stale, func(n, _ string) bool { return !u.wants(n) })
 }
 
 func (u *subscription) wants(name string) bool {
-	if u.wildcard {
-		return true
-	}
-	_, ok := u.names[name]
-	return ok
+	_, named := u.names[name]
+	return u.wildcard || named
 }
 
-// reconcile marks everything that the client has or wants for comparison with the set.
-func (u *subscription) reconcile(set []*xds.Resource) {
-	for n := range u.held {
-		u.dirty[n] = struct{}{}
-	}
-	for n := range u.names {
-		u.dirty[n] = struct{}{}
-	}
-	if u.wildcard {
-		for _, r := range set {
-			u.dirty[r.Name] = struct{}{}
+// mark notes that some names are about to differ from their versions in a set, and reports whether the client wants any of them.
+func (u *subscription) mark(names []string, before xds.Layers) (marked bool) {
+	for _, n := range names {
+		if !u.wants(n) {
+			continue
 		}
-	}
-}
-
-// mark marks those of the changed names that the client wants for comparison with the set, and reports whether there are any.
-func (u *subscription) mark(changed []string) bool {
-	marked := false
-	for _, n := range changed {
-		if u.wants(n) {
-			u.dirty[n] = struct{}{}
-			marked = true
+		if _, stale := u.stale[n]; !stale {
+			if u.hold(n, missing); before.Find(u.typeURL, n) != nil {
+				u.hold(n, before.Find(u.typeURL, n).Version)
+			}
 		}
+		marked = true
 	}
 	return marked
 }
 
-// busy reports whether additions should wait for the answer to an earlier response: that is so for listeners.
-//
-// A gateway's listener has a filter chain for each service, and for any change of it Envoy goes through them all: with a thousand that takes its main
-// thread a second. So changes of listeners collect until the one before is answered, and the Envoy does other things in between.
-func (u *subscription) busy() bool { return u.typeURL == xds.ListenerType && u.unanswered > 0 }
+func (u *subscription) pending() bool { return u.fresh || len(u.stale) > 0 || len(u.retry) > 0 }
 
-func (u *subscription) pending() bool {
-	return u.greet || len(u.dirty) > 0 || len(u.retry) > 0
-}
-
-// additions returns what must be sent before any removal, and takes it out of dirty: changed resources, and names in answer that do not exist. The
-// names that stay dirty are to be removed. It reports whether a response is due, which may be empty.
-func (u *subscription) additions(set []*xds.Resource) (add []*xds.Resource, absent []string, due bool) {
-	due, u.greet = u.greet, false
-	for _, n := range slices.Sorted(maps.Keys(u.dirty)) {
-		r := find(set, n)
-		_, must := u.answer[n]
-		version, known := u.held[n]
-		switch {
-		case r != nil && (must || !known || version != r.Version):
-			add = append(add, r)
-			u.held[n] = r.Version
-		case r == nil && must:
-			absent = append(absent, n)
-			delete(u.held, n)
-		case r == nil && known:
-			continue
+// additions returns what must be sent before any removal: changed resources, and the newly subscribed names that do not exist. It reports whether a response is
+// due, which may be empty. The names that stay in stale are to be removed, or are held back by wait.
+func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) (out response, due bool) {
+	out.typeURL, due = u.typeURL, u.fresh && u.wildcard
+	add := func(r *xds.Resource, held string) {
+		if wait(r) {
+			u.hold(r.Name, held)
+			return
 		}
-		delete(u.dirty, n)
-		delete(u.answer, n)
+		if out.resources = append(out.resources, r); held == missing && u.typeURL == xds.ClusterType {
+			out.warming = append(out.warming, r.Name)
+		}
 	}
-	return add, absent, due || len(add)+len(absent) > 0
-}
-
-// removals returns the names that are left in dirty after additions, and clears it.
-func (u *subscription) removals() []string {
-	names := slices.Sorted(maps.Keys(u.dirty))
-	for _, n := range names {
-		delete(u.held, n)
-	}
-	clear(u.dirty)
-	return names
-}
-
-// refused queues the resources of a refused response to be sent once more in two halves, until each refused resource is alone: a client may drop a
-// whole response for one bad resource in it.
-func (u *subscription) refused(r sent) {
-	if len(r.names) < 2 {
-		return
-	}
-	half := len(r.names) / 2
-	u.retry = append(u.retry, r.names[:half], r.names[half:])
-}
-
-// nextRetry returns the next group to send again, without resources that have changed or vanished since.
-func (u *subscription) nextRetry(set []*xds.Resource) []*xds.Resource {
-	for len(u.retry) > 0 {
-		var out []*xds.Resource
-		for _, n := range u.retry[0] {
-			if r := find(set, n); r != nil && u.wants(n) && u.held[n] == r.Version {
-				out = append(out, r)
+	stale := u.stale
+	u.stale, u.fresh = nil, false
+	if due {
+		for _, r := range set.Of(u.typeURL) {
+			if _, listed := stale[r.Name]; !listed {
+				add(r, missing)
 			}
 		}
-		u.retry = u.retry[1:]
-		if len(out) > 0 {
-			return out
+	}
+	for n, held := range stale {
+		switch r := set.Find(u.typeURL, n); {
+		case r != nil && r.Version != held:
+			add(r, held)
+		case r == nil && held == unknown:
+			out.removed = append(out.removed, n)
+		case r == nil && held != missing:
+			u.hold(n, held)
 		}
 	}
-	return nil
+	if len(stale) > 0 {
+		out.resources = xds.Sorted(out.resources)
+		slices.Sort(out.removed)
+	}
+	return out, due || len(out.resources)+len(out.removed) > 0
+}
+
+// removals returns the names that are left in stale after additions, and clears it.
+func (u *subscription) removals() response {
+	names := slices.Sorted(maps.Keys(u.stale))
+	u.stale = nil
+	return response{typeURL: u.typeURL, removed: names}
+}
+
+// rejected queues the resources of a rejected response to be sent once more in two halves, until each rejected resource is alone: a client may drop a
+// whole response for one bad resource in it.
+func (u *subscription) rejected(r response) {
+	if len(r.resources) < 2 {
+		return
+	}
+	names := make([]string, len(r.resources))
+	for i, one := range r.resources {
+		names[i] = one.Name
+	}
+	u.retry = append(u.retry, names[:len(names)/2], names[len(names)/2:])
+}
+
+// retries returns the groups to send again, without the resources that have vanished since, or that are about to be sent anyway.
+func (u *subscription) retries(set xds.Layers, sent []*xds.Resource) (out []response) {
+	for _, group := range u.retry {
+		again := response{typeURL: u.typeURL}
+		for _, n := range group {
+			_, stale := u.stale[n]
+			if r := set.Find(u.typeURL, n); r != nil && u.wants(n) && !stale && !slices.Contains(sent, r) {
+				again.resources = append(again.resources, r)
+			}
+		}
+		if len(again.resources) > 0 {
+			out = append(out, again)
+		}
+	}
+	u.retry = nil
+	return out
 }

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -10,12 +12,15 @@ import (
 
 // access returns what authorization policies say of a port that this cluster serves.
 func (b *builder) access(k model.ServiceKey, p model.Port) Access {
-	if b.in.Policies == nil {
+	own := about[policy.AuthorizationPolicy](b, k)
+	if len(own) == 0 {
 		return Access{}
 	}
-	a := Access{Guard: authz.GuardFor(b.in.Policies, b.in.Members, b.in.Cluster, k, p, false)}
-	if authz.Tried(b.in.Policies.Authorization, b.in.Cluster, k, p) {
-		trial := authz.GuardFor(b.in.Policies, b.in.Members, b.in.Cluster, k, p, true)
+	policies := *b.in.Policies
+	policies.Authorization = own
+	a := Access{Guard: authz.GuardFor(&policies, b.in.Members, b.in.Cluster, k, p, false)}
+	if authz.Tried(own, b.in.Cluster, k, p) {
+		trial := authz.GuardFor(&policies, b.in.Members, b.in.Cluster, k, p, true)
 		a.Trial = &trial
 	}
 	return a
@@ -39,26 +44,22 @@ func (b *builder) accessTo(w *model.Workload) []Access {
 }
 
 // policyProblems notes policies that cannot be enforced here, or not in full.
-func (b *builder) policyProblems() {
+func (b *builder) policyProblems(reached map[string]*reach) {
 	if b.in.Policies == nil {
 		return
 	}
 	for _, ref := range b.in.Policies.Unsupported {
 		b.ineffective(ref, "this agent cannot read it: either it requires a newer agent, or it has a value that Envoy would reject")
 	}
-	for _, p := range b.in.Policies.Authorization {
+	for _, p := range reached {
 		asks := p.Spec.Action == policy.ActionCustom || slices.ContainsFunc(p.Spec.Rules, policy.AuthorizationRule.AsksRequests)
-		if !asks && p.Spec.Enforced() {
-			continue
-		}
-		port, found, others := b.sessionPort(p.Spec.Target)
-		ref := model.Ref{Kind: string(policy.KindAuthorizationPolicy), Name: p.Name}
+		ref, port := model.Ref{Kind: string(policy.KindAuthorizationPolicy), Name: p.Name}, p.sessions
 		switch {
-		case !found || !p.Spec.Enforced() && others:
+		case port == "" || p.Spec.Enforced() && !asks || !p.Spec.Enforced() && p.http:
 		case !p.Spec.Enforced():
 			b.ineffective(ref, "port %s is a TCP port: a dry run counts only HTTP requests", port)
 		case p.Spec.Action == policy.ActionCustom:
-			b.ineffective(ref, "port %s is a TCP port, where an external authorizer cannot be used: %s", port, b.unasked(p))
+			b.ineffective(ref, "port %s is a TCP port, where an external authorizer cannot be used: %s", port, b.unasked(p.AuthorizationPolicy))
 		case p.Spec.Action == policy.ActionDeny:
 			b.ineffective(ref, "port %s is a TCP port, where requests cannot be matched: the rules deny all connections from their clients", port)
 		default:
@@ -71,112 +72,76 @@ func (b *builder) ineffective(ref model.Ref, format string, args ...any) {
 	b.problem(model.ProblemPolicyIneffective, model.PolicySubject(ref.Kind, ref.Name), ref.Kind+" "+ref.Name+": "+format, args...)
 }
 
-// sessionPort returns a TCP or UDP port that this cluster serves and the target selects, and whether it selects HTTP ports, too.
-func (b *builder) sessionPort(t policy.Target) (text string, found, others bool) {
-	look := func(service model.ServiceKey, p model.Port) {
-		switch {
-		case !t.Selects(b.in.Cluster, service, p):
-		case p.Protocol.IsHTTP():
-			others = true
-		default:
-			// The first by name, so that the order of the inputs does not matter.
-			if this := portText(p) + " of service " + service.Path(); !found || this < text {
-				text, found = this, true
+// reach holds what an authorization policy selects in this cluster. Each text is the first by name, so that the order of the inputs does not matter.
+type reach struct {
+	policy.AuthorizationPolicy
+	// http is set if it selects an HTTP port. sessions names a TCP or UDP port, and exposed an application that other machines can connect to directly.
+	http              bool
+	sessions, exposed string
+}
+
+// reaches returns the reach of the authorization policies that select a port of this cluster, by name. It is derived again only when the policies change, or a
+// service in more than its endpoints' health.
+func (b *builder) reaches() map[string]*reach {
+	m := b.memory
+	if m.reached != nil {
+		return m.reached
+	}
+	m.reached = map[string]*reach{}
+	for k, d := range m.services {
+		for _, p := range about[policy.AuthorizationPolicy](b, k) {
+			for _, port := range d.served {
+				if p.Spec.Target.Selects(b.in.Cluster, k, port.Port) {
+					if m.reached[p.Name] == nil {
+						m.reached[p.Name] = &reach{AuthorizationPolicy: p}
+					}
+					m.reached[p.Name].add(k, port)
+				}
 			}
 		}
 	}
-	for i := range b.in.Workloads {
-		if w := &b.in.Workloads[i]; serves(w) {
-			for _, p := range w.Ports {
-				look(w.Service, p.Port)
+	return m.reached
+}
+
+func (r *reach) add(k model.ServiceKey, p ownPort) {
+	if r.exposed = first(r.exposed, p.exposed); p.Protocol.IsHTTP() {
+		r.http = true
+	} else {
+		r.sessions = first(r.sessions, portText(p.Port)+" of service "+k.Path())
+	}
+}
+
+// first returns the smaller of the texts that are not empty.
+func first(a, b string) string { return cmp.Or(min(a, b), max(a, b)) }
+
+// ownPort is a port that this cluster serves. exposed names an application whose sidecar reaches it at an address that other machines can reach, too.
+type ownPort struct {
+	model.Port
+	exposed string
+}
+
+// ownPorts returns the ports of a service's workloads and of its ServiceExport, each once.
+func ownPorts(s *service) (out []ownPort) {
+	add := func(p model.Port, exposed string) {
+		if i := slices.IndexFunc(out, func(o ownPort) bool { return o.Port == p }); i >= 0 {
+			out[i].exposed = first(out[i].exposed, exposed)
+		} else {
+			out = append(out, ownPort{p, exposed})
+		}
+	}
+	for _, w := range s.own {
+		for _, p := range w.Ports {
+			if at, err := netip.ParseAddrPort(p.Target); !w.Plain && err == nil && !at.Addr().IsLoopback() {
+				add(p.Port, "workload "+w.ID+" at "+p.Target)
+			} else {
+				add(p.Port, "")
 			}
 		}
 	}
-	// Pods without an Envoy serve the ports of their ServiceExport.
-	for _, e := range b.in.OwnExports {
+	if e := s.raw.export; e != nil {
 		for _, p := range e.Ports {
-			look(e.Service, p)
+			add(p, "")
 		}
 	}
-	return text, found, others
-}
-
-func (d *digester) access(a Access) {
-	d.guard(a.Guard)
-	d.providers(a.Guard)
-	d.flag(a.Trial != nil)
-	if a.Trial != nil {
-		d.guard(*a.Trial)
-		d.providers(*a.Trial)
-	}
-	d.limits(a.Limits)
-}
-
-func (d *digester) guard(g authz.Guard) {
-	d.flag(g.Closed)
-	d.flag(g.CloseSessions)
-	for _, rules := range [][]authz.Rule{g.Deny, g.Allow} {
-		d.num(uint64(len(rules)))
-		for _, r := range rules {
-			d.rule(r)
-		}
-	}
-	d.num(uint64(len(g.Asks)))
-	for _, a := range g.Asks {
-		d.ask(a)
-	}
-}
-
-func (d *digester) rule(r authz.Rule) {
-	d.str(r.Policy)
-	d.extensions(r)
-	d.num(uint64(len(r.Callers)))
-	for _, c := range r.Callers {
-		d.strs(c.Domains)
-		d.strs(c.Namespaces)
-		d.strs(c.Accounts)
-	}
-	d.num(uint64(len(r.Requests)))
-	for _, m := range r.Requests {
-		d.request(m)
-	}
-	d.tokens(r.Tokens)
-}
-
-func (d *digester) request(m policy.RequestMatch) {
-	d.strs(m.Methods)
-	d.strs(m.Paths)
-	d.num(uint64(len(m.Headers)))
-	for _, h := range m.Headers {
-		d.str(h.Name)
-		d.strs(h.Values)
-	}
-}
-
-func (d *digester) tokens(list []authz.Token) {
-	d.num(uint64(len(list)))
-	for _, t := range list {
-		d.str(t.Provider)
-		d.str(t.Header)
-		d.num(uint64(len(t.Claims)))
-		for _, c := range t.Claims {
-			d.str(c.Name)
-			d.strs(c.Within)
-			d.strs(c.Values)
-		}
-	}
-}
-
-// providers digests whose tokens a guard looks at.
-func (d *digester) providers(g authz.Guard) {
-	d.num(uint64(len(g.Providers)))
-	for _, p := range g.Providers {
-		d.str(p.Name)
-		d.str(p.Issuer)
-		d.strs(p.Audiences)
-		d.str(p.Header)
-		d.flag(p.Bearer)
-		d.flag(p.Remove)
-		d.str(p.Keys)
-	}
+	return out
 }

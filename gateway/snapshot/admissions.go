@@ -3,6 +3,7 @@ package snapshot
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,9 +27,8 @@ func GatewayListener(sni string) Listener { return Listener("gateway/" + sni) }
 // withdrawn while it was lost keeps his sessions, but begins no new one.
 type Admissions struct {
 	listeners map[Listener]admission
-	// trust is the digest of the bundles that were trusted.
-	trust    string
-	distrust distrust
+	trust     *Trust
+	distrust  distrust
 	// withdrawn is replaced when it changes.
 	withdrawn map[Listener]uint64
 }
@@ -44,9 +44,10 @@ type admission struct {
 func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
 	c := admitter{
 		was: a, s: s, numbers: map[Listener]uint64{},
-		next: Admissions{listeners: make(map[Listener]admission, len(a.listeners)), trust: s.Trust.Digest, distrust: a.distrust, withdrawn: a.withdrawn},
+		next: Admissions{listeners: make(map[Listener]admission, len(a.listeners)), trust: a.trust, distrust: a.distrust, withdrawn: a.withdrawn},
 	}
-	if a.trust != s.Trust.Digest {
+	if !reflect.DeepEqual(a.trust, s.Trust) {
+		c.next.trust = s.Trust
 		c.followTrust()
 	}
 	for _, w := range s.Workloads {
@@ -143,22 +144,6 @@ func (w *Workload) sessionAccess() []Access {
 		}
 	}
 	return out
-}
-
-// closingGuard identifies the guards with CloseSessions; it is empty when there is none.
-func closingGuard(list ...Access) string {
-	d, closing := digester{}, false
-	d.begin("guards")
-	for _, a := range list {
-		if a.CloseSessions {
-			d.guard(a.Guard)
-			closing = true
-		}
-	}
-	if !closing {
-		return ""
-	}
-	return d.end()
 }
 
 // Withdrawn has a number for each listener where a caller was ever withdrawn, as Inputs take it. The map must not be changed.

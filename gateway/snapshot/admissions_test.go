@@ -20,13 +20,12 @@ func TestWithdrawalsAreNumbered(t *testing.T) {
 		before := map[Listener][]string{}
 		numbers := map[Listener]map[uint64]bool{}
 		for i := range rapid.IntRange(1, 10).Draw(t, "changes") {
-			s := &Snapshot{Index: uint64(i / 2), Trust: &Trust{Digest: "of "}}
+			s := &Snapshot{Index: uint64(i / 2), Trust: &Trust{}}
 			some := func(name string) []string {
 				return slices.Sorted(slices.Values(rapid.SliceOfDistinct(rapid.SampledFrom(domains), rapid.ID).Draw(t, name)))
 			}
 			for _, d := range some("believed") {
 				s.Trust.Bundles = append(s.Trust.Bundles, model.Bundle{TrustDomain: d})
-				s.Trust.Digest += d
 			}
 			w := &Workload{Workload: model.Workload{ID: "db", Service: pay, Ports: []model.WorkloadPort{{Port: port(5432, "", model.ProtocolTCP)}}}, Callers: some("workload")}
 			gate := &Terminated{SNI: "db", Protocol: model.ProtocolTCP, Callers: some("gateway")}
@@ -69,7 +68,7 @@ func TestWithdrawalsAreNumbered(t *testing.T) {
 func TestAWithdrawalEverywhereCostsItsSize(t *testing.T) {
 	const listeners = 2000
 	site := func(callers ...string) *Snapshot {
-		s := &Snapshot{Index: 7, Trust: &Trust{Digest: "d", Bundles: []model.Bundle{{TrustDomain: "a.acme"}, {TrustDomain: "b.acme"}}}}
+		s := &Snapshot{Index: 7, Trust: &Trust{Bundles: []model.Bundle{{TrustDomain: "a.acme"}, {TrustDomain: "b.acme"}}}}
 		for i := range listeners {
 			s.Terminated = append(s.Terminated, &Terminated{SNI: fmt.Sprint("db-", i), Protocol: model.ProtocolTCP, Callers: callers})
 		}
@@ -124,7 +123,6 @@ func TestConnectionsOfWithdrawnRootsAreFoundOut(t *testing.T) {
 					w.Callers = append(w.Callers, d)
 				}
 			}
-			s.Trust.Digest = fmt.Sprint(roots)
 			a, _ = a.Next(s)
 			numbers := a.Withdrawn()
 			for _, c := range open {

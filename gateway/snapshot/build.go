@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -27,11 +28,11 @@ func (b *builder) build() *Snapshot {
 		Services: ports, Passthrough: parts.passthrough, Terminated: parts.terminated, Workloads: b.workloadParts(),
 		Namespaces: b.namespaces(), Trust: b.trust(), Withdrawn: b.in.Withdrawn,
 	}
-	b.policyProblems()
-	b.bypassProblems()
-	b.authorizerProblems(ports)
+	reached := b.reaches()
+	b.policyProblems(reached)
+	b.bypassProblems(reached)
+	b.authorizerProblems(reached)
 	s.Problems = b.problemList()
-	s.Digest = b.digest.snapshot(s)
 	return s
 }
 
@@ -39,10 +40,10 @@ func (b *builder) build() *Snapshot {
 type builder struct {
 	in     *Inputs
 	memory *Memory
-	// sameRules and routeChanges tell which of the remembered parts are still valid.
+	// sameRules, retargeted and routeChanges tell which of the remembered parts are still valid.
 	sameRules    bool
+	retargeted   retargeted
 	routeChanges routeChanges
-	digest       *digester
 	// servers caches serversOf. It holds the ports for which clusters' limits are divided, and no others.
 	servers  map[servedPort]servers
 	problems []model.SiteProblem
@@ -105,21 +106,12 @@ func (b *builder) trust() *Trust {
 		}
 		t.Bundles = append(t.Bundles, bundle)
 	}
-	slices.SortFunc(t.Bundles, b.compareBundles)
+	slices.SortFunc(t.Bundles, compareBundles)
 	t.Bundles = slices.CompactFunc(t.Bundles, func(x, y model.Bundle) bool { return x.TrustDomain == y.TrustDomain })
-	t.Digest = b.digest.trust(t)
 	return t
 }
 
 // compareBundles orders by domain, the newest first; equally new ones by content, so that the choice among them is stable.
-func (b *builder) compareBundles(x, y model.Bundle) int {
-	if c := cmp.Or(strings.Compare(x.TrustDomain, y.TrustDomain), cmp.Compare(y.Sequence, x.Sequence)); c != 0 {
-		return c
-	}
-	content := func(m model.Bundle) string {
-		b.digest.begin("bundle")
-		b.digest.bundle(m)
-		return b.digest.end()
-	}
-	return strings.Compare(content(x), content(y))
+func compareBundles(x, y model.Bundle) int {
+	return cmp.Or(strings.Compare(x.TrustDomain, y.TrustDomain), cmp.Compare(y.Sequence, x.Sequence), slices.CompareFunc(x.Roots, y.Roots, bytes.Compare))
 }

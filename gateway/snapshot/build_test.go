@@ -3,6 +3,7 @@ package snapshot
 import (
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -166,13 +167,13 @@ func TestStaleImportsServeBehindTheFresh(t *testing.T) {
 	if last(fresh) == "b" || last(stale) != "b" {
 		t.Errorf("cluster b is not behind when it is stale: %s, %s when fresh", last(stale), last(fresh))
 	}
-	if fresh.Services[0].Digest == stale.Services[0].Digest || fresh.Services[0].ConfigDigest != stale.Services[0].ConfigDigest {
+	if !sameSettings(fresh.Services[0], stale.Services[0]) {
 		t.Error("age does not change the assignments alone")
 	}
 	for i := range in.Imports {
 		in.Imports[i].Stale = true
 	}
-	if all := Build(in); all.Digest != fresh.Digest {
+	if all := Build(in); !reflect.DeepEqual(all, fresh) {
 		t.Error("age alone changes the snapshot")
 	}
 }
@@ -249,9 +250,9 @@ func TestPortConflicts(t *testing.T) {
 
 func TestTheOwnRecordIsNoImport(t *testing.T) {
 	in := base()
-	want := Build(in).Digest
+	want := Build(in)
 	in.Imports = append(in.Imports, imported1("a", pay, usA, 9, port(99, "old", model.ProtocolTCP)))
-	if got := Build(in); got.Digest != want {
+	if got := Build(in); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -376,4 +377,11 @@ func TestObserve(t *testing.T) {
 		!got[route.RampKey{Service: pay, Cluster: "b", Locality: euB}] || got[route.RampKey{Service: pay, Cluster: "c", Locality: usA}] {
 		t.Errorf("got %v", got)
 	}
+}
+
+// sameSettings reports whether two service ports differ in endpoints at most.
+func sameSettings(a, b *ServicePort) bool {
+	other := *b
+	other.Assignments = a.Assignments
+	return reflect.DeepEqual(a, &other)
 }

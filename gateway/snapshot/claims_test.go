@@ -138,7 +138,7 @@ func TestGatewaysAnswerAsTheirClusterDeclares(t *testing.T) {
 	}
 	// Without any pod the server names stay, so that no listener changes when the last pod goes.
 	in.Workloads = in.Workloads[:1]
-	if none := Build(in); len(none.Terminated) != 2 || len(none.Terminated[0].Endpoints) > 0 || none.Services[0].ConfigDigest != s.Services[0].ConfigDigest {
+	if none := Build(in); len(none.Terminated) != 2 || len(none.Terminated[0].Endpoints) > 0 || !sameSettings(none.Services[0], s.Services[0]) {
 		t.Errorf("without pods: %+v", none.Terminated)
 	}
 	in.Exports = nil

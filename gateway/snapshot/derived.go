@@ -18,6 +18,7 @@ type derived struct {
 	pass           int
 	problems       []model.SiteProblem
 	capacityStates []capacityState
+	served         []ownPort
 	// serviceParts are the service's parts of the last snapshot; they are out of date while the service is in Memory.outdated.
 	serviceParts *serviceParts
 }
@@ -49,14 +50,24 @@ func (b *builder) derive() {
 		} else {
 			delete(m.troubled, d)
 		}
+		if served := ownPorts(s); !slices.Equal(served, d.served) {
+			d.served, m.reached = served, nil
+		}
 		b.recordChanges(d, b.capacityStates(s))
 		m.outdated[d] = true
 	}
 }
 
-// addAffected adds the services that changed rules, localities, failover policies, gateways or ramps may affect.
+// addAffected adds the services that changed rules, policies, localities, failover policies, gateways or ramps may affect.
 func (b *builder) addAffected(changed map[*derived]bool) {
 	m := b.memory
+	if b.retargeted.any() {
+		for k, d := range m.services {
+			if b.retargeted.covers(k) {
+				changed[d] = true
+			}
+		}
+	}
 	if b.sameRules && !b.routeChanges.all && len(b.routeChanges.clusters) == 0 {
 		for k := range b.routeChanges.services {
 			if d := m.services[k]; d != nil {
@@ -77,6 +88,7 @@ func (b *builder) forget(key model.ServiceKey, d *derived) {
 	b.recordChanges(d, nil)
 	b.memory.put(d.serviceParts, nil)
 	b.memory.reshape(d.serviceParts, nil)
+	b.memory.reached = nil
 	delete(b.memory.services, key)
 	delete(b.memory.outdated, d)
 	delete(b.memory.troubled, d)

@@ -13,24 +13,9 @@ import (
 
 // Revoked holds the workloads of one trust domain whose certificates are rejected.
 type Revoked struct {
-	Digest    string
 	Workloads []model.RevokedWorkload
 	// CRLs has one for each root, DER; it is empty if no serial number is known.
 	CRLs [][]byte
-}
-
-// NewRevoked returns active revocations with their CRLs.
-func NewRevoked(workloads []model.RevokedWorkload, crls [][]byte) Revoked {
-	var d digester
-	d.begin("revoked")
-	for _, w := range workloads {
-		d.strs([]string{w.Subject(), w.Namespace, w.ServiceAccount})
-		d.num(uint64(w.At.UnixMilli()))
-	}
-	for _, crl := range crls {
-		d.str(string(crl))
-	}
-	return Revoked{Digest: d.end(), Workloads: workloads, CRLs: crls}
 }
 
 // Requests returns the key, in Snapshot.Withdrawn, of the listener's HTTP ports. Its number counts the roots that had been withdrawn when their filter chains

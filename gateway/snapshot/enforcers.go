@@ -63,12 +63,12 @@ func (b *builder) unenforced(k model.ServiceKey, port model.Port, closed bool) {
 		b.ineffective(model.Ref{Kind: string(kind), Name: name},
 			"cluster %s has no ready gateway to enforce it for the workloads without a sidecar of port %s of service %s: %s; start one", b.in.Cluster, portText(port), k, result)
 	}
-	for _, p := range b.in.Policies.Authorization {
+	for _, p := range about[policy.AuthorizationPolicy](b, k) {
 		if closed && p.Spec.Enforced() && p.Spec.Target.Selects(b.in.Cluster, k, port) {
 			note(policy.KindAuthorizationPolicy, p.Name, "they get no requests")
 		}
 	}
-	for _, p := range b.in.Policies.RateLimits {
+	for _, p := range about[policy.RateLimit](b, k) {
 		if port.Protocol.IsHTTP() && p.Spec.Enforced() && p.Spec.Target.Selects(b.in.Cluster, k, port) {
 			note(policy.KindRateLimit, p.Name, "their requests are not counted")
 		}
@@ -106,32 +106,16 @@ func (s *service) guarded(p model.Port) bool {
 }
 
 // bypassProblems notes the authorization policies that select an application whose sidecar reaches it at an address that other machines can reach, too.
-func (b *builder) bypassProblems() {
-	if b.in.Policies == nil || len(b.in.Policies.Authorization) == 0 {
-		return
-	}
-	first := map[string]string{}
-	for i := range b.in.Workloads {
-		w := &b.in.Workloads[i]
-		for _, port := range w.Ports {
-			if at, err := netip.ParseAddrPort(port.Target); err != nil || w.Plain || at.Addr().IsLoopback() {
-				continue
-			}
-			place := "workload " + w.ID + " at " + port.Target
-			for _, p := range b.in.Policies.Authorization {
-				if p.Spec.Enforced() && p.Spec.Target.Selects(b.in.Cluster, w.Service, port.Port) && (first[p.Name] == "" || place < first[p.Name]) {
-					first[p.Name] = place
-				}
-			}
+func (b *builder) bypassProblems(reached map[string]*reach) {
+	for name, p := range reached {
+		if p.Spec.Enforced() && p.exposed != "" {
+			b.problem(model.ProblemPolicyBypassed, model.PolicySubject(string(policy.KindAuthorizationPolicy), name),
+				"AuthorizationPolicy %s does not cover clients that connect directly to the application of %s in cluster %s", name, p.exposed, b.in.Cluster)
 		}
-	}
-	for name, place := range first {
-		b.problem(model.ProblemPolicyBypassed, model.PolicySubject(string(policy.KindAuthorizationPolicy), name),
-			"AuthorizationPolicy %s does not cover clients that connect directly to the application of %s in cluster %s", name, place, b.in.Cluster)
 	}
 }
 
 // limited reports whether a rate limit selects a port, in any mode.
 func (b *builder) limited(k model.ServiceKey, port model.Port) bool {
-	return port.Protocol.IsHTTP() && slices.ContainsFunc(b.in.Policies.RateLimits, func(p policy.RateLimit) bool { return p.Spec.Target.Selects(b.in.Cluster, k, port) })
+	return port.Protocol.IsHTTP() && slices.ContainsFunc(about[policy.RateLimit](b, k), func(p policy.RateLimit) bool { return p.Spec.Target.Selects(b.in.Cluster, k, port) })
 }

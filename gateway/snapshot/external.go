@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -56,13 +55,13 @@ func (b *builder) claimExternal(s *service) {
 // judgedInVain notes policies that name a service outside the federation although only servers of the federation, or the choice among clusters, could
 // follow them. One for whole namespaces is meant for the others.
 func (b *builder) judgedInVain(s *service) {
-	for _, p := range b.in.Policies.Authorization {
+	for _, p := range about[policy.AuthorizationPolicy](b, s.key) {
 		if b.expressly(p.Spec.Target, s) {
 			b.ineffective(model.Ref{Kind: string(policy.KindAuthorizationPolicy), Name: p.Name}, "service %s is outside the federation, where no Envoy authorizes requests: list the permitted clients in ExternalService %s (spec.from)",
 				s.key, s.raw.external.Name)
 		}
 	}
-	for _, p := range b.in.Policies.RateLimits {
+	for _, p := range about[policy.RateLimit](b, s.key) {
 		if b.expressly(p.Spec.Target, s) {
 			b.ineffective(model.Ref{Kind: string(policy.KindRateLimit), Name: p.Name}, "service %s is outside the federation, where no Envoy enforces rate limits: limit each client's concurrent requests with a TrafficPolicy (circuit)", s.key)
 		}
@@ -77,13 +76,4 @@ func (b *builder) judgedInVain(s *service) {
 // expressly reports whether a target selects a port of a service, and names the service.
 func (b *builder) expressly(t policy.Target, s *service) bool {
 	return slices.Contains(t.Services, s.key.Name) && slices.ContainsFunc(s.claims, func(c *claim) bool { return t.Selects(b.in.Cluster, s.key, c.port) })
-}
-
-func (d *digester) external(p *policy.ExternalService) {
-	d.flag(p != nil)
-	if p != nil {
-		// A document is plain data, which can always be written.
-		text, _ := json.Marshal(p)
-		d.str(string(text))
-	}
 }

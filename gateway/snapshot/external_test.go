@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -147,7 +148,7 @@ func TestAMemorySeesAServiceComeHome(t *testing.T) {
 	var m Memory
 	m.Build(in)
 	in.Workloads = append(slices.Clone(in.Workloads), workload("w2", db, euA, port(80, "http", model.ProtocolHTTP)))
-	if got, want := m.Build(in), Build(in); got.Digest != want.Digest || len(find(t, got, "p.80.pay.shop.svc.clusterset.local").Rules[0].Backends[0].Clusters) != 1 {
+	if got, want := m.Build(in), Build(in); !reflect.DeepEqual(got, want) || len(find(t, got, "p.80.pay.shop.svc.clusterset.local").Rules[0].Backends[0].Clusters) != 1 {
 		t.Errorf("with a memory: %+v\nwithout: %+v", got.Problems, want.Problems)
 	}
 }

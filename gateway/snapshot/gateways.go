@@ -20,14 +20,12 @@ func (b *builder) exported(s *service) (passed []*Passthrough, terminated []*Ter
 	for _, o := range s.offers {
 		if endpoints := exportedEndpoints(o.own, false); open && len(endpoints) > 0 {
 			p := &Passthrough{SNI: model.PassthroughSNI(s.key, o.port.Number), Protocol: o.port.Protocol, Endpoints: endpoints}
-			p.Digest = b.digest.passthrough(p)
 			passed = append(passed, p)
 		}
 		if o.plain && (open || s.guarded(o.port)) {
 			t := &Terminated{SNI: model.TerminatedSNI(s.key, o.port), Protocol: o.port.Protocol, Callers: b.callersOf(s.key), Access: b.access(s.key, o.port), Affinity: s.affinity}
 			t.Access.Limits = b.limits(s.key, o.port, servers.gateway)
 			t.Endpoints = exportedEndpoints(o.own, true)
-			t.Digest = b.digest.terminated(t)
 			terminated = append(terminated, t)
 		}
 	}

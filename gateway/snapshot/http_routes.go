@@ -2,8 +2,8 @@ package snapshot
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -33,8 +33,8 @@ type Backend struct {
 
 // routing is what a Memory keeps of routes.
 type routing struct {
-	// policies are those that rules were made of.
-	policies *policy.Enforced
+	// former is the Enforced.Former that rules were made of.
+	former []policy.ParentReference
 	// rules are keyed by the SNI of the port whose calls they are about.
 	rules    map[string][]CallRule
 	problems []model.SiteProblem
@@ -50,11 +50,17 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 		*m = routing{}
 		return ports
 	}
-	if m.policies != b.in.Policies || b.memory.reshaped {
-		*m = routing{policies: b.in.Policies, ports: map[string][2]*ServicePort{}}
+	if b.memory.reshaped || !slices.Equal(m.former, b.in.Policies.Former) {
+		before := m.ports
 		m.rules, m.problems = b.routeCalls(b.callable)
+		m.ports = make(map[string][2]*ServicePort, len(m.rules))
+		for sni, made := range before {
+			if rules, routed := m.rules[sni]; routed && reflect.DeepEqual(made[1].Rules, rules) {
+				m.ports[sni] = made
+			}
+		}
 	}
-	b.memory.reshaped = false
+	m.former, b.memory.reshaped = b.in.Policies.Former, false
 	b.problems = append(b.problems, m.problems...)
 	out := slices.Clone(ports)
 	for sni, rules := range m.rules {
@@ -66,7 +72,6 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 		if made[0] != out[i] {
 			own := *out[i]
 			own.Rules, own.Routed = rules, true
-			own.ConfigDigest, own.Digest = b.digest.servicePort(&own)
 			made = [2]*ServicePort{out[i], &own}
 			m.ports[sni] = made
 		}
@@ -86,15 +91,6 @@ func (b *builder) callable(k model.ServiceKey) []*ServicePort {
 		return d.serviceParts.ports
 	}
 	return nil
-}
-
-func (d *digester) rules(list []CallRule) {
-	d.num(uint64(len(list)))
-	if len(list) > 0 {
-		// Rules are plain data without maps: their text is always the same, and writing it cannot fail.
-		text, _ := json.Marshal(list)
-		d.str(string(text))
-	}
 }
 
 // reshape notes whether a service has other ports than before: routes refer to them.

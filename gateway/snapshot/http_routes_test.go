@@ -148,15 +148,15 @@ func TestABackendReachesTheRoutesThatNameIt(t *testing.T) {
 	if b := find(t, with, sni).Rules[0].Backends; b[0].SNI != model.PassthroughSNI(next, 80) {
 		t.Errorf("the route does not lead to the new service: %+v", b)
 	}
-	if find(t, with, sni).ConfigDigest == find(t, without, sni).ConfigDigest || len(with.Problems) > 0 {
-		t.Errorf("the digest does not cover the backend, or a problem stays: %v", with.Problems)
+	if len(with.Problems) > 0 {
+		t.Errorf("a problem stays: %v", with.Problems)
 	}
 	again := m.Build(flip(in, 2))
 	if find(t, again, sni) != find(t, with, sni) {
 		t.Error("a change of the backend's endpoints gives the parent another part")
 	}
 	in.Imports = in.Imports[:2]
-	if after := m.Build(in); after.Digest != without.Digest {
+	if after := m.Build(in); !reflect.DeepEqual(after, without) {
 		t.Error("the route still leads to the service that is gone")
 	}
 }

@@ -50,12 +50,12 @@ func (s servers) gateway() part {
 
 // limits returns the limits of a port at an Envoy that serves a part of the calls to it.
 func (b *builder) limits(k model.ServiceKey, p model.Port, share func(servers) part) Limits {
-	if b.in.Policies == nil || !p.Protocol.IsHTTP() {
+	if !p.Protocol.IsHTTP() {
 		return Limits{}
 	}
 	var out Limits
-	for i := range b.in.Policies.RateLimits {
-		s := &b.in.Policies.RateLimits[i].Spec
+	for _, one := range about[policy.RateLimit](b, k) {
+		s := one.Spec
 		if !s.Target.Selects(b.in.Cluster, k, p) {
 			continue
 		}
@@ -185,11 +185,7 @@ func (b *builder) sameLimits(w *Workload) bool {
 
 // uncounted notes the ports of a service that rate limits select although their calls cannot be counted.
 func (b *builder) uncounted(s *service) {
-	if b.in.Policies == nil {
-		return
-	}
-	for i := range b.in.Policies.RateLimits {
-		p := &b.in.Policies.RateLimits[i]
+	for _, p := range about[policy.RateLimit](b, s.key) {
 		for _, o := range s.offers {
 			if !o.port.Protocol.IsHTTP() && p.Spec.Target.Selects(b.in.Cluster, s.key, o.port) {
 				b.ineffective(model.Ref{Kind: string(policy.KindRateLimit), Name: p.Name},
@@ -205,16 +201,4 @@ func uncountedOnce(list []model.SiteProblem) []model.SiteProblem {
 	return slices.CompactFunc(list, func(a, b model.SiteProblem) bool {
 		return a.Code == model.ProblemPolicyIneffective && a.Code == b.Code && a.Subject == b.Subject && strings.HasPrefix(a.Subject, limit)
 	})
-}
-
-func (d *digester) limits(l Limits) {
-	for _, list := range [][]Limit{l.Enforced, l.Trial} {
-		d.num(uint64(len(list)))
-		for _, one := range list {
-			d.flag(one.PerCaller)
-			d.num(uint64(one.Requests))
-			d.num(uint64(one.Burst))
-			d.num(one.Every)
-		}
-	}
 }

@@ -26,10 +26,14 @@ type Memory struct {
 	outdated, troubled map[*derived]bool
 	// parts are those of all services, sorted; gone and added are the parts that leave and join them in the next snapshot.
 	parts, gone, added serviceParts
-	// reshaped is set when a service has other ports than before, until routes were resolved again.
+	// reshaped is set when a route has changed, or a service has other ports than before, until routes were resolved again.
 	reshaped bool
 	routing  routing
-	digest   digester
+	// policies are those of the last inputs, and set is their Set.
+	policies *policy.Enforced
+	set      policy.Set
+	// reached is the result of reaches; nil when that is out of date.
+	reached map[string]*reach
 	// pass counts the derivations: after gather, a service with an older number is not in the inputs any more.
 	pass int
 	// changes are the capacities that became available or unavailable, appeared or vanished since the last call of Observe.
@@ -65,7 +69,8 @@ type rules struct {
 	members     map[model.ClusterName]model.Cluster
 	exports     []policy.ExportRule
 	takes       []policy.ImportRule
-	policies    *policy.Enforced
+	// keys are those of JWT providers.
+	keys map[string]string
 	// gateways is their number, if it matters.
 	gateways uint64
 	// enforcers are their addresses, if these matter.
@@ -142,18 +147,25 @@ func differ[K comparable, V any](a, b map[K]V, same func(x, y V) bool, visit fun
 
 // builder starts a derivation: it compares the inputs that all services share with the remembered ones, and remembers the new ones.
 func (m *Memory) builder(in Inputs) *builder {
-	r := rules{in.Cluster, in.TrustDomain, in.Members, in.Exports, in.Takes, in.Policies, gatewaysOf(in), enforcersOf(in)}
+	r := rules{in.Cluster, in.TrustDomain, in.Members, in.Exports, in.Takes, nil, gatewaysOf(in), enforcersOf(in)}
+	if in.Policies != nil {
+		r.keys = in.Policies.Keys
+	}
 	to := routes{
 		localities: localities(in.Workloads), failover: in.Failover, gateways: sortedGateways(in.Gateways), ramps: in.Ramps,
 	}
 	b := &builder{
-		in: &in, memory: m, digest: &m.digest, sameRules: reflect.DeepEqual(r, m.rules), routeChanges: to.since(m.routes),
+		in: &in, memory: m, sameRules: reflect.DeepEqual(r, m.rules), retargeted: m.follow(in.Policies), routeChanges: to.since(m.routes),
 	}
 	if m.outdated == nil {
 		m.services, m.outdated, m.troubled = map[model.ServiceKey]*derived{}, map[*derived]bool{}, map[*derived]bool{}
 	}
 	if m.rules, m.routes = r, to; !b.sameRules {
-		m.workloads = nil
+		m.workloads, m.reached = nil, nil
+	}
+	if b.retargeted.any() {
+		m.reached = nil
+		maps.DeleteFunc(m.workloads, func(_ string, w *Workload) bool { return b.retargeted.covers(w.Service) })
 	}
 	m.pass++
 	return b

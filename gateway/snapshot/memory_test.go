@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -18,7 +19,7 @@ import (
 // alter changes one of the things that inputs are made of, and nothing of the inputs given.
 func alter(t *rapid.T, in Inputs) Inputs {
 	other := genInputs(t)
-	switch rapid.IntRange(0, 15).Draw(t, "what changes") {
+	switch rapid.IntRange(0, 19).Draw(t, "what changes") {
 	case 0:
 		in.Workloads = other.Workloads
 	case 1:
@@ -63,6 +64,13 @@ func alter(t *rapid.T, in Inputs) Inputs {
 			last := &in.Workloads[len(in.Workloads)-1]
 			last.Health.Ready = !last.Health.Ready
 		}
+	case 16, 17, 18, 19:
+		if in.Policies != nil && other.Policies != nil {
+			p := *in.Policies
+			p.Authorization, p.RateLimits = oneChanged(t, p.Authorization, other.Policies.Authorization), oneChanged(t, p.RateLimits, other.Policies.RateLimits)
+			p.Traffic, p.HTTPRoutes = oneChanged(t, p.Traffic, other.Policies.Traffic), oneChanged(t, p.HTTPRoutes, other.Policies.HTTPRoutes)
+			in.Policies = &p
+		}
 	case 10:
 		in.OwnExports = other.OwnExports
 	case 11:
@@ -73,6 +81,18 @@ func alter(t *rapid.T, in Inputs) Inputs {
 		}
 	}
 	return in
+}
+
+// oneChanged returns a list in which one entry at most is replaced by that of another list, or removed.
+func oneChanged[T any](t *rapid.T, list, other []T) []T {
+	switch i := rapid.IntRange(0, 3).Draw(t, "which policy"); {
+	case i >= len(list):
+		return list
+	case i >= len(other):
+		return slices.Concat(list[:i], list[i+1:])
+	default:
+		return slices.Concat(list[:i], other[i:i+1], list[i+1:])
+	}
 }
 
 // together moves exported workloads without an Envoy from Workloads to Pods, grouped by service.
@@ -149,11 +169,11 @@ func TestAMemorySeesRamps(t *testing.T) {
 	before := m.Build(in)
 	in.Ramps = map[route.RampKey]uint32{{Service: pay, Cluster: "a", Locality: euA}: 10}
 	after := m.Build(in)
-	if !reflect.DeepEqual(after, Build(in)) || after.Digest == before.Digest {
+	if !reflect.DeepEqual(after, Build(in)) || reflect.DeepEqual(after, before) {
 		t.Error("a ramp that begins is not seen")
 	}
 	in.Ramps = nil
-	if again := m.Build(in); again.Digest != before.Digest {
+	if again := m.Build(in); !reflect.DeepEqual(again, before) {
 		t.Error("a ramp that ends is not seen")
 	}
 }
@@ -176,6 +196,18 @@ func TestUnchangedServicesAreDerivedOnce(t *testing.T) {
 	}
 }
 
+func TestAChangedPolicyDerivesOnlyItsServices(t *testing.T) {
+	in, target := many(10), model.ServiceKey{Namespace: "shop", Name: "service-4"}
+	var m Memory
+	m.Build(in)
+	in.Policies = &policy.Enforced{Traffic: []policy.TrafficPolicy{{Name: "p", Spec: policy.TrafficPolicySpec{
+		Target: policy.Target{Namespaces: []string{target.Namespace}, Services: []string{target.Name}}, Circuit: &policy.TrafficCircuit{MaxRequests: 7},
+	}}}}
+	if m.Observe(in); len(m.outdated) != 1 || !m.outdated[m.services[target]] {
+		t.Errorf("%d services are derived again, want %s alone", len(m.outdated), target)
+	}
+}
+
 // Others still hold the parts of the previous build: parts that are derived anew with equal content must not use memory twice.
 func TestWhatIsDerivedAnewAndTheSameIsShared(t *testing.T) {
 	in := many(10)
@@ -188,7 +220,58 @@ func TestWhatIsDerivedAnewAndTheSameIsShared(t *testing.T) {
 	}
 }
 
-// Every field that changes a digest must count in these comparisons, too: otherwise a stale part would stay in use.
+// leaves calls visit for every settable value below v that is no struct, list or pointer, with a way to change it. Empty lists and
+// nil pointers are filled first, so that no field is overlooked, also not one that is added later.
+func leaves(v reflect.Value, path string, visit func(path string, change func())) {
+	switch v.Kind() {
+	case reflect.Struct:
+		if addr, ok := v.Addr().Interface().(*netip.Addr); ok {
+			visit(path, func() { *addr = addr.Next() })
+			return
+		}
+		if at, ok := v.Addr().Interface().(*time.Time); ok {
+			visit(path, func() { *at = at.Add(time.Second) })
+			return
+		}
+		for i := range v.NumField() {
+			leaves(v.Field(i), path+"."+v.Type().Field(i).Name, visit)
+		}
+	case reflect.Slice:
+		if v.Len() == 0 {
+			v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		}
+		for i := range v.Len() {
+			leaves(v.Index(i), path+"[]", visit)
+		}
+	case reflect.Pointer:
+		if v.IsNil() {
+			v.Set(reflect.New(v.Type().Elem()))
+		}
+		leaves(v.Elem(), path, visit)
+	case reflect.Map:
+		visit(path, func() {
+			grown := reflect.MakeMap(v.Type())
+			value := reflect.New(v.Type().Elem()).Elem()
+			if value.Kind() == reflect.String {
+				value.SetString("a value")
+			}
+			grown.SetMapIndex(reflect.ValueOf("a key"), value)
+			v.Set(grown)
+		})
+	case reflect.String:
+		visit(path, func() { v.SetString(v.String() + "x") })
+	case reflect.Bool:
+		visit(path, func() { v.SetBool(!v.Bool()) })
+	case reflect.Int, reflect.Int32:
+		visit(path, func() { v.SetInt(v.Int() + 1) })
+	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		visit(path, func() { v.SetUint(v.Uint() + 1) })
+	default:
+		panic("a kind of field that the test does not know: " + path)
+	}
+}
+
+// Every field must count in these comparisons: otherwise a stale part would stay in use.
 func TestEveryFieldCountsForTheMemory(t *testing.T) {
 	check := func(fresh func() any, same func(a, b any) bool) {
 		for i := 0; ; i++ {

@@ -14,7 +14,6 @@ func (b *builder) namespaces() []*NamespaceEgress {
 	var out []*NamespaceEgress
 	for _, name := range slices.Sorted(maps.Keys(b.in.Callers)) {
 		n := &NamespaceEgress{Namespace: name, Callers: b.in.Callers[name], Endpoints: egressEndpoints(b.in.Workloads, name)}
-		b.digest.namespace(n)
 		out = append(out, n)
 	}
 	return out
@@ -40,18 +39,4 @@ func egressEndpoints(workloads []model.Workload, namespace string) []route.Endpo
 		return onceEach(others)
 	}
 	return onceEach(ready)
-}
-
-func (d *digester) namespace(n *NamespaceEgress) {
-	d.begin("callers")
-	d.str(n.Namespace)
-	d.num(uint64(len(n.Callers)))
-	for _, a := range n.Callers {
-		d.str(string(a.AsSlice()))
-	}
-	n.CallersDigest = d.end()
-	d.begin("namespace")
-	d.str(n.CallersDigest)
-	d.endpoints(n.Endpoints)
-	n.Digest = d.end()
 }

@@ -57,14 +57,3 @@ func TestNamespacesWithAnEgressOfTheirOwn(t *testing.T) {
 		}
 	}
 }
-
-func TestCallersDigestLeavesGatewaysOut(t *testing.T) {
-	in := base()
-	in.Callers = map[string][]netip.Addr{"shop": {netip.MustParseAddr("10.2.0.1")}}
-	before := Build(in)
-	in.Workloads = append(in.Workloads, own("1", "shop", true, false))
-	after := Build(in)
-	if x, y := before.Namespaces[0], after.Namespaces[0]; x.CallersDigest != y.CallersDigest || x.Digest == y.Digest || before.Digest == after.Digest {
-		t.Errorf("before %+v, after %+v", x, y)
-	}
-}

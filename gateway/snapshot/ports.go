@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -27,8 +28,7 @@ func (b *builder) port(s *service) *serviceParts {
 		if isUDP(c.port) {
 			sp.SNI, sp.Identities = model.TerminatedSNI(s.key, c.port), nil
 		}
-		sp.Assignments = b.assign(c, sp.SNI, requests)
-		sp.ConfigDigest, sp.Digest = b.digest.servicePort(sp)
+		sp.Assignments = b.assign(c, requests)
 		p.ports = append(p.ports, sp)
 	}
 	return p
@@ -39,20 +39,15 @@ func (p *serviceParts) keep(before *serviceParts) {
 	if before == nil {
 		return
 	}
-	kept(p.ports, before.ports, servicePortIdentity)
-	kept(p.passthrough, before.passthrough, passthroughIdentity)
-	kept(p.terminated, before.terminated, terminatedIdentity)
+	kept(p.ports, before.ports)
+	kept(p.passthrough, before.passthrough)
+	kept(p.terminated, before.terminated)
 }
 
-// kept replaces parts of a list by those of before with the same key and digest. A linear search will do: both lists are of one service, and short.
-func kept[T any](list, before []*T, identity func(*T) (key, digest string)) {
+// kept replaces parts of a list by equal ones of before. A linear search will do: both lists are of one service, and short.
+func kept[T any](list, before []*T) {
 	for i, p := range list {
-		key, digest := identity(p)
-		at := slices.IndexFunc(before, func(o *T) bool {
-			oldKey, oldDigest := identity(o)
-			return oldKey == key && oldDigest == digest
-		})
-		if at >= 0 {
+		if at := slices.IndexFunc(before, func(o *T) bool { return reflect.DeepEqual(o, p) }); at >= 0 {
 			list[i] = before[at]
 		}
 	}
@@ -109,13 +104,11 @@ func (b *builder) requests(k model.ServiceKey) []route.Request {
 	return out
 }
 
-func (b *builder) assign(c *claim, sni string, requests []route.Request) []LocalAssignment {
+func (b *builder) assign(c *claim, requests []route.Request) []LocalAssignment {
 	local := localEndpoints(c.own)
 	out := make([]LocalAssignment, len(requests))
 	for i, r := range requests {
-		a := LocalAssignment{Locality: r.From, Assignment: route.Assign(b.request(r, c, local))}
-		a.Digest = b.digest.localAssignment(sni, a)
-		out[i] = a
+		out[i] = LocalAssignment{Locality: r.From, Assignment: route.Assign(b.request(r, c, local))}
 	}
 	return out
 }

@@ -1,9 +1,10 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -92,7 +93,7 @@ func (b *builder) oncePerCluster(s *service) {
 		if c := cmp.Or(cmp.Compare(x.incarnation, y.incarnation), cmp.Compare(x.cluster, y.cluster), freshFirst(x.stale, y.stale)); c != 0 {
 			return c
 		}
-		return strings.Compare(b.recordDigest(x.record), b.recordDigest(y.record))
+		return compareContent(x.record, y.record)
 	})
 	s.imports = slices.CompactFunc(s.imports, func(x, y imported) bool {
 		if x.cluster != y.cluster {
@@ -115,27 +116,9 @@ func freshFirst(x, y bool) int {
 	}
 }
 
-func (b *builder) recordDigest(r *model.ServiceRecord) string {
-	d := b.digest
-	d.begin("record")
-	for _, p := range r.Ports {
-		d.port(p)
-	}
-	d.strs(r.Identities)
-	d.capacities(r.Capacity)
-	d.capacities(r.Terminated)
-	if e := r.Export; e != nil {
-		d.num(uint64(e.CreatedAt.Unix()))
-		d.str(e.SessionAffinity)
-	}
-	return d.end()
-}
-
-func (d *digester) capacities(list []model.Capacity) {
-	d.num(uint64(len(list)))
-	for _, c := range list {
-		d.locality(c.Locality)
-		d.num(uint64(c.Ready))
-		d.num(uint64(c.Total))
-	}
+// compareContent orders plain data in an arbitrary but stable way.
+func compareContent(x, y any) int {
+	a, _ := json.Marshal(x) // Plain data can always be written.
+	b, _ := json.Marshal(y)
+	return bytes.Compare(a, b)
 }

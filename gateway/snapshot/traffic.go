@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -10,12 +9,13 @@ import (
 
 // steer settles what traffic policies say of calls to each port of a service, and notes what they say in vain.
 func (b *builder) steer(s *service) {
-	if b.in.Policies == nil || len(b.in.Policies.Traffic) == 0 {
+	policies := about[policy.TrafficPolicy](b, s.key)
+	if len(policies) == 0 {
 		return
 	}
 	var seen []steered
 	for _, c := range s.claims {
-		t := policy.TrafficFor(b.in.Policies.Traffic, b.in.Cluster, s.key, c.port)
+		t := policy.TrafficFor(policies, b.in.Cluster, s.key, c.port)
 		if len(t.Choices) == 0 {
 			continue
 		}
@@ -99,14 +99,4 @@ func (b *builder) void(s *service, ports []steered) {
 
 func trafficRef(name string) model.Ref {
 	return model.Ref{Kind: string(policy.KindTrafficPolicy), Name: name}
-}
-
-// traffic adds settings for calls; nil are the defaults.
-func (d *digester) traffic(s *policy.TrafficPolicySpec) {
-	d.flag(s != nil)
-	if s != nil {
-		// A spec is plain data, which can always be written.
-		text, _ := json.Marshal(s)
-		d.str(string(text))
-	}
 }

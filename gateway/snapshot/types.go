@@ -1,7 +1,7 @@
 // Package snapshot owns the neutral model between a site's knowledge and Envoy's configuration: what each local proxy serves, calls and trusts.
 //
-// It is pure. Build is a function of its inputs; everything in a Snapshot is sorted, carries a content digest and is immutable, so
-// that parts with equal digests are interchangeable.
+// It is pure. Build is a function of its inputs; everything in a Snapshot is sorted and immutable. A Memory keeps the pointers of
+// the parts that do not change, so that readers need to look only at the others.
 package snapshot
 
 import (
@@ -77,10 +77,8 @@ type Import struct {
 
 // Snapshot is the model from which the configuration of all of a site's Envoys is generated.
 type Snapshot struct {
-	// Index is the Raft index of the inputs' state. The digest does not cover it: most changes of the federation's state change nothing here.
-	Index uint64
-	// Digest covers everything below.
-	Digest      string
+	// Index is the Raft index of the inputs' state.
+	Index       uint64
 	Federation  string
 	Cluster     model.ClusterName
 	TrustDomain string
@@ -116,10 +114,6 @@ func (s *Snapshot) Workload(id string) *Workload {
 
 // ServicePort is one service port that local workloads can call.
 type ServicePort struct {
-	// Digest covers everything, ConfigDigest everything but the assignments.
-	Digest       string
-	ConfigDigest string
-
 	Service model.ServiceKey
 	Port    model.Port
 	// SNI is the passthrough server name, for UDP the terminated one; it also names the Envoy cluster.
@@ -151,8 +145,6 @@ type ServicePort struct {
 
 // LocalAssignment is the assignment for callers in one locality.
 type LocalAssignment struct {
-	// Digest also covers the service port's SNI.
-	Digest     string
 	Locality   model.Locality
 	Assignment route.Assignment
 }
@@ -169,7 +161,6 @@ func (s *ServicePort) For(l model.Locality) (LocalAssignment, bool) {
 
 // Workload is the part of a snapshot that concerns one proxy: its registration, who may call it, and the services that it calls.
 type Workload struct {
-	Digest string
 	model.Workload
 	// Callers are the trust domains whose workloads may call it, sorted; its own is always among them.
 	Callers []string
@@ -209,8 +200,7 @@ type Call struct {
 
 // Passthrough is a server name whose TLS connections the site's gateways forward unopened, and the local endpoints behind it.
 type Passthrough struct {
-	Digest string
-	SNI    string
+	SNI string
 	// Protocol is the port's. The gateway does not look into connections, but balances them by it: those of HTTP ports are short, others may live long.
 	Protocol  model.Protocol
 	Endpoints []route.Endpoint
@@ -218,7 +208,6 @@ type Passthrough struct {
 
 // Terminated is a server name whose TLS connections the site's gateways terminate, and the workloads behind it, which get plain text.
 type Terminated struct {
-	Digest   string
 	SNI      string
 	Protocol model.Protocol
 	// Callers are the trust domains whose workloads may call it, sorted; this cluster's own is always among them.
@@ -231,10 +220,7 @@ type Terminated struct {
 
 // NamespaceEgress is a namespace whose workloads without an Envoy call other clusters in its own name, through egress gateways of its own.
 type NamespaceEgress struct {
-	// Digest covers everything, CallersDigest everything but the endpoints.
-	Digest        string
-	CallersDigest string
-	Namespace     string
+	Namespace string
 	// Callers are the addresses of its workloads, sorted.
 	Callers []netip.Addr
 	// Endpoints are its egress gateways. While there is none, its workloads' calls are refused: they must not go out under another identity.
@@ -243,7 +229,6 @@ type NamespaceEgress struct {
 
 // Trust holds the CA certificates that the site's proxies accept.
 type Trust struct {
-	Digest string
 	// Bundles are sorted by trust domain.
 	Bundles []model.Bundle
 	// Revoked holds the active revocations of those trust domains that have some.
@@ -252,17 +237,5 @@ type Trust struct {
 	System SystemRoots
 }
 
-// SystemRoots are the certificate authorities that the agent's machine trusts.
-type SystemRoots struct {
-	// PEM is empty when there is none.
-	PEM    string
-	Digest string
-}
-
-// NewSystemRoots returns the authorities in a text.
-func NewSystemRoots(pem string) SystemRoots {
-	var d digester
-	d.begin("system roots")
-	d.str(pem)
-	return SystemRoots{PEM: pem, Digest: d.end()}
-}
+// SystemRoots are the certificate authorities that the agent's machine trusts, as PEM.
+type SystemRoots string

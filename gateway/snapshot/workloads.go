@@ -38,7 +38,6 @@ func (b *builder) workloadPart(own *model.Workload) *Workload {
 	}
 	w.Callers = b.callers(own)
 	w.Access = b.accessTo(own)
-	w.Digest = b.digest.workload(w)
 	return w
 }
 

@@ -6,25 +6,42 @@ import (
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	upstreamhttpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 
-	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// offerAuthorizers adds the clusters by which the target asks external authorizers. Where there is none, as the service is not known, no answer comes.
-func (b *builder) offerAuthorizers() {
-	for _, spec := range authorizersOf(b.s, b.caller) {
-		name, sp := askedBy(spec), b.s.Authorizer(spec)
-		switch {
-		case sp == nil:
-		case sp.External != nil:
-			if cluster := b.outside(sp, b.caller.Locality); cluster != nil {
-				b.add(ClusterType, renamed(cluster, name, askAgain))
-			}
-		default:
-			b.offerAs(name, sp, b.caller.Locality, askAgain, func(a route.Assignment) route.Assignment { return a })
+// authorizers adds the clusters of the external authorizers of a workload's ports.
+func authorizers(b *builder, w *snapshot.Workload, c client) {
+	for _, a := range w.Access {
+		b.offerAuthorizers(a, c)
+	}
+}
+
+// offerAuthorizers adds the clusters of one port's external authorizers. An unknown service gets none, so that its checks fail.
+func (b *builder) offerAuthorizers(a snapshot.Access, c client) {
+	for _, q := range questions(a) {
+		spec := q.Authorizer.Spec
+		ports := use(b, serviceInput{spec.Service.Key()})
+		switch i := slices.IndexFunc(ports, func(sp *snapshot.ServicePort) bool { return spec.Answers(sp.Port) }); {
+		case i < 0:
+		case ports[i].External == nil:
+			use(b, authorizerUpstream{askedBy(spec), ports[i].SNI, c.from})
+		case b.permitted(ports[i], c):
+			use(b, externalUpstream{ports[i].SNI, c.from, askedBy(spec)})
 		}
 	}
+}
+
+// authorizerUpstream is the cluster of an authorizer that is a service of the federation.
+type authorizerUpstream struct {
+	name, sni string
+	from      model.Locality
+}
+
+func (u authorizerUpstream) build(b *builder) none {
+	b.offerAs(u.name, u.sni, u.from, askAgain, func(a route.Assignment) route.Assignment { return a })
+	return none{}
 }
 
 // askAgain has questions that nobody has answered repeated, elsewhere if possible, as calls are. Questions change nothing, so all of them may be repeated.
@@ -34,33 +51,4 @@ func askAgain(c *clusterv3.Cluster) {
 			o.RetryPolicy = retryPolicy("5xx,unavailable,retriable-headers")
 		})
 	}
-}
-
-// authorizersOf returns those that a workload's Envoy asks about calls to it, or a gateway's about calls to the workloads that it answers for. Of several at
-// one service port, there is one.
-func authorizersOf(s *snapshot.Snapshot, w *snapshot.Workload) []policy.ExternalAuthorizerSpec {
-	var out []policy.ExternalAuthorizerSpec
-	add := func(a snapshot.Access) {
-		for _, q := range questions(a) {
-			if !slices.ContainsFunc(out, func(known policy.ExternalAuthorizerSpec) bool { return askedBy(known) == askedBy(q.Authorizer.Spec) }) {
-				out = append(out, q.Authorizer.Spec)
-			}
-		}
-	}
-	for _, a := range w.Access {
-		add(a)
-	}
-	if w.Gateway != nil {
-		for _, t := range s.Terminated {
-			add(t.Access)
-		}
-	}
-	return out
-}
-
-// sameAuthorizers reports whether the service ports that a workload's Envoy asks are the same in both snapshots.
-func sameAuthorizers(a, b *snapshot.Snapshot, w *snapshot.Workload, same func(a, b *snapshot.ServicePort) bool) bool {
-	return !slices.ContainsFunc(authorizersOf(a, w), func(spec policy.ExternalAuthorizerSpec) bool {
-		return !same(a.Authorizer(spec), b.Authorizer(spec))
-	})
 }

@@ -61,11 +61,6 @@ func questions(a snapshot.Access) []question {
 	return out
 }
 
-// asksAuthorizers reports whether a port's listener has what it takes to ask authorizers: see readsTokens.
-func (b *builder) asksAuthorizers(a snapshot.Access) bool {
-	return !b.bootstrap1 || len(questions(a)) > 0 || len(a.Limits.Enforced) > 1
-}
-
 // withAuthorizers adds the filter by which authorizers are asked. Callers are told when one does not answer: he has not refused them.
 func withAuthorizers(m *hcmv3.HttpConnectionManager) {
 	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, httpFilter(askFilter, &filterchainv3.FilterChainConfig{}))

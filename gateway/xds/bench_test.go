@@ -13,21 +13,24 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// large is a site that can call 1,000 services, with a caller of two of them and one that is offered all.
-func large() *snapshot.Snapshot {
+// large is a site that can reach some services, with a client of two of them and 200 that are offered all.
+func large(services int) *snapshot.Snapshot {
 	s := &snapshot.Snapshot{Federation: "acme", Cluster: "alpha", Trust: example().Trust}
 	vip := netip.MustParseAddr("127.64.0.1")
-	for i := range 1000 {
+	for i := range services {
 		key := model.ServiceKey{Namespace: "shop", Name: fmt.Sprint("service-", i)}
 		sp := served(key, httpPort(8080), []string{"spiffe://beta.acme/ns/shop/sa/x"}, one(group("beta", "us", endpoint("192.0.2.7", 8443))))
 		sp.VIP, vip = vip, vip.Next()
 		s.Services = append(s.Services, sp)
 	}
-	caller, open := model.Workload{ID: "web", Locality: here}, model.Workload{ID: "open", Locality: here}
+	caller, open := model.Workload{ID: "web", Locality: here}, model.Workload{Locality: here}
 	open.Open = &model.OpenUpstreams{VIPs: true, HTTPBind: "127.0.0.1:9000"}
 	s.Workloads = []*snapshot.Workload{
 		{Workload: caller, Calls: []snapshot.Call{{Bind: "127.0.0.1:9001", SNI: s.Services[3].SNI}, {Bind: "127.0.0.1:9002", SNI: s.Services[7].SNI}}},
-		{Workload: open},
+	}
+	for i := range 200 {
+		open.ID = fmt.Sprint("open-", i)
+		s.Workloads = append(s.Workloads, &snapshot.Workload{Workload: open})
 	}
 	return seal(s)
 }
@@ -86,42 +89,42 @@ func BenchmarkPods(b *testing.B) {
 	in.Workloads[5007].Health.Ready = !in.Workloads[5007].Health.Ready
 	after := m.Build(in)
 	versions := [2]*snapshot.Snapshot{before, after}
-	for _, id := range []string{"egress", "gateway"} {
-		b.Run(id, func(b *testing.B) {
-			memo, target := mapMemo{}, Target{Workload: id}
-			if set, problems := Generate(before, target, memo); len(set[ClusterType]) != 1000 {
-				b.Fatal(len(set[ClusterType]), problems)
-			}
-			b.ReportAllocs()
-			for i := 0; b.Loop(); i++ {
-				if Unchanged(versions[i%2], versions[1-i%2], target) {
-					b.Fatal("the change is not seen")
-				}
-				Generate(versions[1-i%2], target, memo)
-			}
-		})
+	b.Run("gateways", func(b *testing.B) { benchmarkUpdates(b, versions) })
+}
+
+// benchmarkUpdates measures the configurations of all workloads while two snapshots alternate.
+func benchmarkUpdates(b *testing.B, versions [2]*snapshot.Snapshot) {
+	var g Generator
+	g.Update(versions[1])
+	for _, w := range versions[1].Workloads {
+		g.Configuration(w.ID)
+	}
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		changed := g.Update(versions[i%2])
+		if len(changed) == 0 {
+			b.Fatal("the change is not seen")
+		}
+		for _, id := range changed {
+			g.Configuration(id)
+		}
 	}
 }
 
-// BenchmarkGenerate measures a change of one service's endpoints, for one of its callers, which is offered 1,000 services, and for a workload that it
-// does not concern.
-func BenchmarkGenerate(b *testing.B) {
-	versions := [2]*snapshot.Snapshot{large(), large()}
-	service(versions[1], model.ServiceKey{Namespace: "shop", Name: "service-500"}, 8080).Assignments[0].Assignment.Priorities = nil
-	seal(versions[1])
-	for id, concerned := range map[string]bool{"open": true, "web": false} {
-		b.Run(id, func(b *testing.B) {
-			memo, target := mapMemo{}, Target{Workload: id}
-			Generate(versions[1], target, memo)
-			b.ReportAllocs()
-			for i := 0; b.Loop(); i++ {
-				if Unchanged(versions[i%2], versions[1-i%2], target) == concerned {
-					b.Fatal("the change concerns the wrong workload")
-				}
-				if concerned {
-					Generate(versions[i%2], target, memo)
-				}
-			}
-		})
+// BenchmarkUpdate measures a change of one service for 200 workloads that are offered all services.
+func BenchmarkUpdate(b *testing.B) {
+	for _, services := range []int{1000, 10000} {
+		s := large(services)
+		for name, edit := range map[string]func(*snapshot.ServicePort){
+			"endpoints": func(sp *snapshot.ServicePort) { sp.Assignments = nil },
+			"cluster": func(sp *snapshot.ServicePort) {
+				sp.Traffic = &policy.TrafficPolicySpec{Circuit: &policy.TrafficCircuit{MaxRequests: 7}}
+			},
+			"routes": func(sp *snapshot.ServicePort) {
+				sp.Traffic = &policy.TrafficPolicySpec{Timeouts: &policy.TrafficTimeouts{Request: "1s"}}
+			},
+		} {
+			b.Run(fmt.Sprint(services, "/", name), func(b *testing.B) { benchmarkUpdates(b, [2]*snapshot.Snapshot{s, withPort(s, 500, edit)}) })
+		}
 	}
 }

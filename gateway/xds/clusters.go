@@ -35,38 +35,6 @@ const (
 	retryLimit = 1000
 )
 
-// offer adds the cluster of a service port and its endpoints for callers in a locality, once for each port, and reports whether calls can be made.
-func (b *builder) offer(sp *snapshot.ServicePort, from model.Locality) bool {
-	if ok, done := b.offered[sp.SNI]; done {
-		return ok
-	}
-	subject := "service " + sp.Service.String()
-	b.offered[sp.SNI] = false
-	if sp.External != nil {
-		return b.offerExternal(sp, from)
-	}
-	if len(sp.Identities)+len(sp.Terminators) == 0 && !sp.Plain {
-		b.problem(subject, "no server identity is known for %s, so its servers cannot be verified", sp.SNI)
-		return false
-	}
-	kinds := b.kindsOf(sp)
-	if kinds.missing {
-		b.problem(subject, "no trust bundle is available for the trust domains that serve %s", sp.SNI)
-	}
-	if kinds.none() {
-		return false
-	}
-	local, _ := sp.For(from)
-	kinds = b.ifLost(kinds, sp, local.Assignment)
-	cluster := b.part(sp.ConfigDigest+"/cluster|"+kinds.key(), func() *Resource { return serviceCluster(sp, kinds) })
-	b.add(ClusterType, cluster)
-	b.endpoints(sp.Digest+"/endpoints|"+kinds.key()+"|"+from.String(), cluster.Version, func() *Resource {
-		return assignmentResource(sp.SNI, cluster.Version, kinds.of(local.Assignment), b.checkedAs(sp, kinds))
-	})
-	b.offered[sp.SNI] = true
-	return true
-}
-
 // passthroughCluster returns the cluster to which a gateway forwards the connections of one SNI. Callers of an HTTP port open one connection for a
 // fixed number of requests, mostly one connection at a time: round robin gives each workload as many. Least request would pick at random then, as
 // hardly any workload has a connection. Connections of other protocols live long and end at any time: there the workload with the fewest is picked.
@@ -78,7 +46,7 @@ func (b *builder) passthroughCluster(p *snapshot.Passthrough, trust string) *Res
 	case p.Protocol.IsHTTP():
 		c.LbPolicy = clusterv3.Cluster_ROUND_ROBIN
 	case trust != "":
-		c.TransportSocketMatches = checkContext(model.EnvoySNI(b.s.Cluster, b.s.Federation), trust)
+		c.TransportSocketMatches = checkContext(b.site().envoySNI(), trust)
 		c.HealthChecks = []*corev3.HealthCheck{check(siteCheckTimeout)}
 	}
 	return resource(p.SNI, c)

@@ -1,9 +1,13 @@
 package xds
 
 import (
+	"bytes"
 	"testing"
 
+	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+	"pgregory.net/rapid"
 )
 
 func TestDigestTellsSetsApart(t *testing.T) {
@@ -37,4 +41,23 @@ func TestDigestTellsSetsApart(t *testing.T) {
 	if len(sets["a"].Digest()) != 32 {
 		t.Errorf("a digest is %q", sets["a"].Digest())
 	}
+}
+
+func TestEncodedIsAnEntryOfAResponse(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var wire []byte
+		want := &discoveryv3.DeltaDiscoveryResponse{}
+		for range rapid.IntRange(1, 3).Draw(t, "resources") {
+			body := &anypb.Any{TypeUrl: rapid.SampledFrom(Types).Draw(t, "type"), Value: bytes.Repeat([]byte{7}, rapid.IntRange(0, 20000).Draw(t, "size"))}
+			r := NewResource(rapid.String().Draw(t, "name"), rapid.String().Draw(t, "version"), body)
+			if !proto.Equal(r.Body, body) {
+				t.Fatalf("the body has become %v", r.Body)
+			}
+			wire, want.Resources = append(wire, r.Encoded()...), append(want.Resources, &discoveryv3.Resource{Name: r.Name, Version: r.Version, Resource: body})
+		}
+		got := &discoveryv3.DeltaDiscoveryResponse{}
+		if err := proto.Unmarshal(wire, got); err != nil || !proto.Equal(got, want) {
+			t.Fatalf("decoded %v (%v), want %v", got, err, want)
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -29,62 +28,12 @@ import (
 // chainKey is the filter state in which a connection has the number of its filter chain.
 const chainKey = "hanse.roots_withdrawn"
 
-// requestPort is a port at which the target accepts HTTP requests from other Envoys.
-type requestPort struct {
-	sni, routes string
-	callers     []string
-	// number is that of its filter chain: see snapshot.Listener.Requests.
-	number uint64
-}
-
-func (b *builder) requestPorts() (listener string, ports []requestPort) {
-	w := b.caller
-	if w.Gateway != nil {
-		for _, t := range b.s.Terminated {
-			if !t.Protocol.HasSessions() {
-				ports = append(ports, requestPort{t.SNI, t.SNI, t.Callers, b.s.Withdrawn[snapshot.GatewayListener(t.SNI).Requests()]})
-			}
-		}
-		return GatewayListener, ports
+// distrusting makes the routes of a port deny those requests. A change of routes applies to open connections at once.
+func (b *builder) distrusting(routes *Resource, callers []string) *Resource {
+	if rules := b.distrusted(callers); len(rules) > 0 {
+		return denyingFirst(routes, rules)
 	}
-	for _, p := range w.Ports {
-		if p.Protocol.IsHTTP() {
-			number := b.s.Withdrawn[snapshot.WorkloadListener(w.ID).Requests()]
-			ports = append(ports, requestPort{model.PassthroughSNI(w.Service, p.Number), inboundRoutes(p.Number), w.Callers, number})
-		}
-	}
-	return InboundListener, ports
-}
-
-// distrusting denies those requests in the routes, which apply to open connections at once. It also numbers the filter chains: a new number makes Envoy drain
-// and close the connections of the old chain, and tells them from newer ones until then.
-func (b *builder) distrusting() {
-	if b.s.Trust == nil || len(b.s.Trust.Revoked)+len(b.s.Withdrawn) == 0 {
-		return
-	}
-	listener, ports := b.requestPorts()
-	numbers := map[string]uint64{}
-	for _, p := range ports {
-		if p.number > 0 {
-			numbers[p.sni] = p.number
-		}
-		if r, key := b.out[RouteType][p.routes], b.distrustKey(p.callers); r != nil && key != "" {
-			b.add(RouteType, b.part(r.Version+"/"+r.Name+"/distrusting|"+key, func() *Resource { return denyingFirst(r, b.distrusted(p.callers)) }))
-		}
-	}
-	if l := b.out[ListenerType][listener]; l != nil && len(numbers) > 0 {
-		b.add(ListenerType, b.part(l.Version+"/numbered|"+digest(fmt.Sprint(numbers)), func() *Resource { return numbered(l, numbers) }))
-	}
-}
-
-// distrustKey identifies the result of distrusted; it is empty if that has no rule.
-func (b *builder) distrustKey(domains []string) (key string) {
-	for _, d := range domains {
-		if revoked, lost := b.s.Trust.Revoked[d], b.s.Withdrawn[snapshot.RootOf(d)]; len(revoked.Workloads) > 0 || lost > 0 {
-			key += fmt.Sprint(d, "/", revoked.Digest, "/", lost, "|")
-		}
-	}
-	return key
+	return routes
 }
 
 // distrusted returns the rules that deny the revoked workloads of some trust domains, and their connections from before the withdrawal of a root.
@@ -92,12 +41,12 @@ func (b *builder) distrusted(domains []string) []*fieldRule {
 	var rules []*fieldRule
 	for _, d := range domains {
 		var reasons []*predicate
-		if lost := b.s.Withdrawn[snapshot.RootOf(d)]; lost > 0 {
+		if lost := b.withdrawn(snapshot.RootOf(d)); lost > 0 {
 			newer := inputMatches("envoy.matching.inputs.filter_state", &networkinputsv3.FilterStateInput{Key: chainKey},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: unary(lost)}})
 			reasons = append(reasons, &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: newer}})
 		}
-		for _, w := range b.s.Trust.Revoked[d].Workloads {
+		for _, w := range use(b, revokedIn{d}) {
 			reasons = append(reasons, inputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: w.Subject()}}))
 		}
@@ -140,10 +89,11 @@ func denyingFirst(r *Resource, rules []*fieldRule) *Resource {
 	return resource(r.Name, &c)
 }
 
-// numbered makes the filter chains of some server names write their numbers into each connection.
+// numbered makes the filter chains of some server names write their numbers (see snapshot.Listener.Requests) into each connection. A new number makes Envoy
+// drain and close the connections of the old chain, and tells them from newer ones until then.
 func numbered(r *Resource, numbers map[string]uint64) *Resource {
 	var l listenerv3.Listener
-	if proto.Unmarshal(r.Body.GetValue(), &l) != nil {
+	if len(numbers) == 0 || proto.Unmarshal(r.Body.GetValue(), &l) != nil {
 		return r
 	}
 	for _, chain := range l.GetFilterChains() {
@@ -161,16 +111,23 @@ func numbered(r *Resource, numbers map[string]uint64) *Resource {
 	return resource(r.Name, &l)
 }
 
-// revokedAt returns the time of the newest active revocation of a workload with a SPIFFE ID, in Unix milliseconds; 0 if there is none.
-func (b *builder) revokedAt(id string) int64 {
-	if b.revoked == nil && b.s.Trust != nil && len(b.s.Trust.Revoked) > 0 {
-		b.revoked = map[string]int64{}
-		for domain, r := range b.s.Trust.Revoked {
-			for _, w := range r.Workloads {
-				of := model.WorkloadID(domain, w.Namespace, w.ServiceAccount)
-				b.revoked[of] = max(b.revoked[of], w.At.UnixMilli())
-			}
+// revokedIn returns the revoked workloads of a trust domain.
+type revokedIn struct{ domain string }
+
+func (r revokedIn) build(b *builder) []model.RevokedWorkload {
+	return b.trusted().Revoked[r.domain].Workloads
+}
+
+// revocations returns the time of the newest active revocation of each SPIFFE ID, in Unix milliseconds.
+type revocations struct{}
+
+func (revocations) build(b *builder) map[string]int64 {
+	out := map[string]int64{}
+	for domain, r := range b.trusted().Revoked {
+		for _, w := range r.Workloads {
+			id := model.WorkloadID(domain, w.Namespace, w.ServiceAccount)
+			out[id] = max(out[id], w.At.UnixMilli())
 		}
 	}
-	return b.revoked[id]
+	return out
 }

@@ -75,7 +75,7 @@ func (a siteCA) revoke(t *testing.T, workloads ...model.RevokedWorkload) map[str
 	if err != nil {
 		t.Fatal(err)
 	}
-	return map[string]snapshot.Revoked{a.TrustDomain(): snapshot.NewRevoked(workloads, crls)}
+	return map[string]snapshot.Revoked{a.TrustDomain(): {Workloads: workloads, CRLs: crls}}
 }
 
 // heldOpen is one connection to an Envoy, which is not opened again when Envoy closes it.

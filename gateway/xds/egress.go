@@ -15,47 +15,78 @@ import (
 // egressNames begins the names of an egress gateway's listeners, and of the clusters of namespaces' egress gateways.
 const egressNames = "egress|"
 
-// egress adds the resources of an egress gateway. The cluster's gateways offer service ports to workloads without an Envoy, each on its egress port;
-// those of a namespace serve the cluster's gateways alone.
-func (b *builder) egress(w *snapshot.Workload) {
-	if at := (address{host: w.Egress.Bind}); !at.isIP() {
-		b.problem("egress", "bind %q is not an IP address: specify one without a port, or %q for all addresses", w.Egress.Bind, "::")
-		return
+// clusterEgress adds the resources of one of the cluster's egress gateways.
+func clusterEgress(b *builder, w *snapshot.Workload, c client) {
+	if b.bindsIP(w.Egress) {
+		share(b, egressPorts{w.Egress.Bind, w.InboundPort, c})
 	}
-	if w.Egress.Namespace != "" {
-		b.namespaceEgress(w)
-		return
+}
+
+func (b *builder) bindsIP(e *model.WorkloadEgress) bool {
+	ok := address{host: e.Bind}.isIP()
+	if !ok {
+		b.problem("egress", "bind %q is not an IP address: specify one without a port, or %q for all addresses", e.Bind, "::")
 	}
-	own := b.handOver()
+	return ok
+}
+
+// egressPorts offers service ports to workloads without an Envoy, each at its egress port.
+type egressPorts struct {
+	bind        string
+	inboundPort uint16
+	client
+}
+
+func (e egressPorts) build(b *builder) none {
+	use(b, handOverClusters{})
 	var tunnelled, called []*snapshot.ServicePort
-	for _, sp := range b.s.Services {
-		if sp.EgressPort == 0 {
-			continue
-		}
-		at := address{host: w.Egress.Bind, port: sp.EgressPort, udp: sp.Port.Protocol == model.ProtocolUDP}
-		name := egressNames + strconv.Itoa(int(sp.EgressPort))
-		key := sp.ConfigDigest + "/" + at.String() + "|" + name
+	for _, sni := range use(b, portsInput{}) {
+		sp := b.port(sni)
+		l := egressListener{address{host: e.bind, port: sp.EgressPort, udp: sp.Port.Protocol == model.ProtocolUDP}, sni, e.bootstrap1}
 		switch {
-		case at.udp:
-			if b.egressUDP(name, at, sp, w) {
+		case sp.EgressPort == 0:
+		case l.at.udp:
+			if e.datagrams(b, sp) {
 				tunnelled = append(tunnelled, sp)
 			}
-		case !b.offer(sp, w.Locality):
-		case sp.Port.Protocol.IsHTTP():
-			if b.listen(at, name, key, func() *Resource { return callsListener(name, at, sp) }) {
-				b.offerBackends(sp, w.Locality)
-				called = append(called, sp)
+			if b.claim(l.at, l.name()) {
+				use(b, l)
 			}
-		default:
-			if b.listen(at, name, key+own.key, func() *Resource { return sessionsListener(name, at, sp, own) }) {
-				b.offerBackends(sp, w.Locality)
+		case b.offer(sp, e.client) && b.claim(l.at, l.name()):
+			use(b, l)
+			if b.offerBackends(sp, e.client); sp.Port.Protocol.IsHTTP() {
+				called = append(called, sp)
 			}
 		}
 	}
-	b.tunnels(w, tunnelled)
+	e.tunnels(b, tunnelled)
 	if len(called) > 0 {
-		b.add(RouteType, b.part("egress"+own.key+ruledKey(called)+"/"+egressRoutes, func() *Resource { return egressConfig(own, called) }))
+		use(b, egressRouteConfig{ruled: ruledOf(called)})
 	}
+	return none{}
+}
+
+// egressListener is the listener of one service port at an egress gateway.
+type egressListener struct {
+	at         address
+	sni        string
+	bootstrap1 bootstrap1
+}
+
+func (l egressListener) name() string { return egressNames + strconv.Itoa(int(l.at.port)) }
+
+func (l egressListener) build(b *builder) none {
+	var r *Resource
+	switch sp := b.port(l.sni); {
+	case l.at.udp:
+		r = datagramListener(l.name(), l.at, l.sni)
+	case sp.Port.Protocol.IsHTTP():
+		r = callsListener(l.name(), l.at, sp)
+	default:
+		r = sessionsListener(l.name(), l.at, sp, use(b, handOverCallers{}))
+	}
+	b.add(ListenerType, l.bootstrap1.listener(r))
+	return none{}
 }
 
 // callsListener returns the listener for calls to one HTTP port. All HTTP ports share one resource of routes: see egressConfig.

@@ -1,6 +1,8 @@
 package xds
 
 import (
+	"slices"
+
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -9,23 +11,30 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// ruledKey identifies the rules for calls to some service ports; it is empty when there are none.
-func ruledKey(services []*snapshot.ServicePort) string {
-	var parts []string
-	for _, sp := range services {
-		if ownRoutes(sp) {
-			parts = append(parts, hostKey(sp))
-		}
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return "|" + digest(parts...)
+// egressRouteConfig is the route configuration of an egress gateway; handedOver is set for that of a namespace.
+type egressRouteConfig struct {
+	// ruled are the SNIs of the ports that have routes of their own.
+	ruled      list
+	handedOver bool
 }
 
-// routePorts gives a virtual host of an egress gateway the routes to all service ports.
+func ruledOf(ports []*snapshot.ServicePort) list {
+	return listOf(keys(slices.DeleteFunc(slices.Clone(ports), func(sp *snapshot.ServicePort) bool { return !ownRoutes(sp) }), portSNI))
+}
+
+func (c egressRouteConfig) build(b *builder) none {
+	ruled := b.ports(c.ruled)
+	if c.handedOver {
+		b.add(RouteType, handedOverConfig(ruled))
+	} else {
+		b.add(RouteType, egressConfig(use(b, handOverCallers{}), ruled))
+	}
+	return none{}
+}
+
+// routePorts gives a virtual host of an egress gateway the routes to all service ports, given those that have routes of their own.
 func routePorts(host *routev3.VirtualHost, services []*snapshot.ServicePort, direct bool) {
-	if ruledKey(services) == "" {
+	if len(services) == 0 {
 		host.Routes = portRoutes(direct)
 	} else {
 		host.Matcher = portMatcher(services, direct)
@@ -34,7 +43,7 @@ func routePorts(host *routev3.VirtualHost, services []*snapshot.ServicePort, dir
 
 // portsMatched returns the same as an action of a matcher.
 func portsMatched(services []*snapshot.ServicePort, direct bool) *onMatch {
-	if ruledKey(services) == "" {
+	if len(services) == 0 {
 		return routeList(portRoutes(direct))
 	}
 	return &onMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: portMatcher(services, direct)}}
@@ -44,9 +53,7 @@ func portsMatched(services []*snapshot.ServicePort, direct bool) *onMatch {
 func portMatcher(services []*snapshot.ServicePort, direct bool) *xdsmatcherv3.Matcher {
 	ports := map[string]*onMatch{}
 	for _, sp := range services {
-		if ownRoutes(sp) {
-			ports[sp.SNI] = routeList(leaving(routesTo(sp), direct))
-		}
+		ports[sp.SNI] = routeList(leaving(routesTo(sp), direct))
 	}
 	return &xdsmatcherv3.Matcher{
 		MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: &xdsmatcherv3.Matcher_MatcherTree{

@@ -7,7 +7,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/route"
-	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // assignmentResource returns a service port's endpoints for callers in one locality. An assignment without endpoints gives a resource, too: a cluster
@@ -24,23 +23,23 @@ func assignmentResource(sni, clusterVersion string, a route.Assignment, name fun
 				Locality:            &corev3.Locality{Region: g.Locality.Region, Zone: meter.Zone(g.Cluster), SubZone: g.Locality.Zone},
 				Priority:            uint32(i),
 				LoadBalancingWeight: u32(max(1, g.Weight)),
-				LbEndpoints:         named(lbEndpoints(g.Endpoints), g, name),
+				LbEndpoints:         withHostnames(lbEndpoints(g.Endpoints), g, name),
 			})
 		}
 	}
 	return resource(sni, out, clusterVersion)
 }
 
-// passthroughEndpoints returns the endpoints of the local workloads behind one SNI of a gateway.
-func passthroughEndpoints(p *snapshot.Passthrough, clusterVersion string) *Resource {
-	out := &endpointv3.ClusterLoadAssignment{ClusterName: p.SNI}
-	if len(p.Endpoints) > 0 {
-		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: lbEndpoints(p.Endpoints)}}
+// siteEndpoints returns the endpoints of a cluster whose hosts are all in this site.
+func siteEndpoints(cluster *Resource, list []route.Endpoint) *Resource {
+	out := &endpointv3.ClusterLoadAssignment{ClusterName: cluster.Name}
+	if len(list) > 0 {
+		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: lbEndpoints(list)}}
 	}
-	return resource(p.SNI, out, clusterVersion)
+	return resource(cluster.Name, out, cluster.Version)
 }
 
-func named(list []*endpointv3.LbEndpoint, g route.Group, name func(model.ClusterName, route.Endpoint) string) []*endpointv3.LbEndpoint {
+func withHostnames(list []*endpointv3.LbEndpoint, g route.Group, name func(model.ClusterName, route.Endpoint) string) []*endpointv3.LbEndpoint {
 	if name == nil {
 		return list
 	}

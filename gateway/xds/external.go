@@ -56,51 +56,61 @@ function envoy_on_response(response)
   response:headers():remove("` + notReachedHeader + `")
 end`
 
-// offerExternal adds the cluster of a port outside the federation, and reports whether calls can be made.
-func (b *builder) offerExternal(sp *snapshot.ServicePort, from model.Locality) bool {
-	cluster := b.outside(sp, from)
-	if cluster != nil {
-		b.add(ClusterType, cluster)
-		b.offered[sp.SNI] = true
-	}
-	return cluster != nil
+// denies reports whether a port is outside the federation, and the client must not reach it.
+func (c client) denies(sp *snapshot.ServicePort) bool {
+	return sp.External != nil && c.denied.has(sp.SNI)
 }
 
-// outside returns the cluster of a port outside the federation, or nil if the target cannot call it. It is the one place where an Envoy gets a way there,
-// so that a workload that may not call gets none by any listener or route.
-func (b *builder) outside(sp *snapshot.ServicePort, from model.Locality) *Resource {
-	subject, spec := "service "+sp.Service.String(), &sp.External.Spec
-	if reason := b.keptOut(sp); reason != "" {
-		b.problem(subject, "%s", reason)
-		return nil
+// permitted must precede every use of externalUpstream, so that no listener or route leads a denied workload there.
+func (b *builder) permitted(sp *snapshot.ServicePort, c client) bool {
+	if c.denies(sp) {
+		b.problems = append(b.problems, Problem{Subject: "service " + sp.Service.String(), denied: sp.SNI})
+		return false
 	}
-	system := spec.TLS != nil && spec.TLS.Roots == ""
-	if system && b.s.Trust.System.PEM == "" {
-		b.problem(subject, "is outside the federation, and the agent's machine has no CA certificates to verify the server: install them (package ca-certificates) and restart the agent, or specify a CA in ExternalService %s (spec.tls.roots)", sp.External.Name)
-		return nil
-	}
-	steps := spec.StepsFor(sp.Port.Number, b.s.Cluster, from)
-	if system {
-		b.add(SecretType, b.part(b.s.Trust.System.Digest+"/"+systemRoots, func() *Resource { return systemRootsSecret(b.s.Trust.System.PEM) }))
-	}
-	return b.part(sp.ConfigDigest+"/external|"+string(b.s.Cluster)+"|"+strings.Join(from.Regions(), "|"), func() *Resource { return externalCluster(sp, steps) })
+	return true
 }
 
-// keptOut returns why the target gets no way to a service port; empty if it gets one.
-func (b *builder) keptOut(sp *snapshot.ServicePort) string {
-	return sp.KeptOut(b.s.Cluster, b.s.TrustDomain, b.caller.Workload)
+// externalUpstream is the cluster of a port outside the federation. It returns whether there is such a cluster.
+type externalUpstream struct {
+	sni  string
+	from model.Locality
+	// authorizer is the cluster's name if it is used for external authorization.
+	authorizer string
 }
 
-func systemRootsSecret(pem string) *Resource {
-	return resource(systemRoots, &tlsv3.Secret{Name: systemRoots, Type: &tlsv3.Secret_ValidationContext{
-		ValidationContext: &tlsv3.CertificateValidationContext{TrustedCa: inlineString(pem)},
-	}})
+func (u externalUpstream) build(b *builder) bool {
+	sp := b.port(u.sni)
+	spec := &sp.External.Spec
+	if spec.TLS != nil && spec.TLS.Roots == "" && !use(b, systemTrust{}) {
+		b.problem("service "+sp.Service.String(), "is outside the federation, and the agent's machine has no CA certificates to verify the server: install them (package ca-certificates) and restart the agent, or specify a CA in ExternalService %s (spec.tls.roots)", sp.External.Name)
+		return false
+	}
+	c := externalCluster(sp, spec.StepsFor(sp.Port.Number, b.site().cluster, u.from))
+	if u.authorizer != "" {
+		c.Name = u.authorizer
+		askAgain(c)
+	}
+	b.add(ClusterType, resource(c.GetName(), c))
+	return true
+}
+
+// systemTrust is the validation context systemRoots. It returns false if the agent's machine has no CA certificates.
+type systemTrust struct{}
+
+func (systemTrust) build(b *builder) bool {
+	roots := b.trusted().System
+	if roots != "" {
+		b.add(SecretType, resource(systemRoots, &tlsv3.Secret{Name: systemRoots, Type: &tlsv3.Secret_ValidationContext{
+			ValidationContext: &tlsv3.CertificateValidationContext{TrustedCa: inlineString(string(roots))},
+		}}))
+	}
+	return roots != ""
 }
 
 // externalCluster returns the cluster of a port outside the federation. Envoy resolves the host names itself. There are no health checks: a database
 // that sees connections without a session takes them for an attack, or fills its log. So an address is judged by the calls alone: when a connection
 // cannot be made, it is left for the next step, for three seconds at first and at most fifteen.
-func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress) *Resource {
+func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress) *clusterv3.Cluster {
 	c := remoteCluster(sp.SNI, externalFailures, externalConnectTimeout)
 	c.EdsClusterConfig, c.PerConnectionBufferLimitBytes = nil, u32(connectionBuffer)
 	c.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{Name: "envoy.clusters.dns", TypedConfig: pack(resolved())}}
@@ -121,7 +131,7 @@ func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress)
 		c.LoadAssignment.Endpoints = append(c.LoadAssignment.Endpoints, group)
 	}
 	steerCluster(c, sp)
-	return resource(sp.SNI, c)
+	return c
 }
 
 // resolved tells how host names are resolved: as full names, and again when the answer expires. So calls follow a database that fails over by DNS as

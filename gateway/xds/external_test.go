@@ -47,7 +47,7 @@ func externalGoldens() []golden {
 	api.External = &policy.ExternalService{Name: "payments", Spec: policy.ExternalServiceSpec{
 		Steps: []policy.ExternalStep{{Addresses: []string{"api.example.com", "api.example.org:8443"}}}, TLS: &policy.ExternalTLS{}, From: from,
 	}}
-	s.Services, s.Trust.System = []*snapshot.ServicePort{db, api}, snapshot.NewSystemRoots("the system's roots")
+	s.Services, s.Trust.System = []*snapshot.ServicePort{db, api}, snapshot.SystemRoots("the system's roots")
 	web := workload(s, "web-1")
 	web.Calls = []snapshot.Call{{Bind: "127.0.0.1:9001", SNI: api.SNI, Protocol: model.ProtocolHTTP}, {Bind: "127.0.0.1:9002", SNI: db.SNI, Protocol: model.ProtocolTCP}}
 	return []golden{{"external", "web-1", seal(s)}}
@@ -73,7 +73,7 @@ func checkKeptOut(t failer, s *snapshot.Snapshot, r Resources) {
 		return
 	}
 	for _, sp := range s.Services {
-		unverified := sp.External != nil && sp.External.Spec.TLS != nil && s.Trust.System.PEM == ""
+		unverified := sp.External != nil && sp.External.Spec.TLS != nil && string(s.Trust.System) == ""
 		if sp.External != nil && (sp.External.Spec.From[0].Clusters[0] != "alpha" || unverified) && slices.ContainsFunc(r[ClusterType], func(c *Resource) bool {
 			return strings.HasPrefix(c.Name, sp.SNI) || strings.HasPrefix(c.Name, asksPrefix+sp.Service.String())
 		}) {
@@ -100,7 +100,7 @@ func startAbroad(t *testing.T) *abroad {
 	a := &abroad{names: serveNames(t), client: &http.Client{Transport: &http.Transport{}}, public: newAuthority(t, "public")}
 	t.Cleanup(a.client.CloseIdleConnections)
 	a.in = snapshot.Inputs{
-		Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Bundles: []model.Bundle{alpha.bundle()}, System: snapshot.NewSystemRoots(a.public.pem()),
+		Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Bundles: []model.Bundle{alpha.bundle()}, System: snapshot.SystemRoots(a.public.pem()),
 		Members:   map[model.ClusterName]model.Cluster{"alpha": {Name: "alpha", Incarnation: 1, TrustDomain: "alpha.acme", ExportNamespaces: []string{"*"}}},
 		Workloads: []model.Workload{{ID: "web", Namespace: "shop", ServiceAccount: "web", Locality: here, Address: "127.0.0.1", InboundPort: freePort(t), Bootstrap: model.BootstrapVersion}},
 	}

@@ -49,7 +49,7 @@ const (
 // serviceCluster returns the Envoy cluster by which callers reach a service port, in this cluster and others. Its settings make failover work: a dead
 // host is noticed within some two seconds by HTTP/2 pings or missing acknowledgements, and within three by health checks of TCP hosts; it is ejected
 // for its own failures only, never for what applications answer; and when all hosts look bad, traffic goes on.
-func serviceCluster(sp *snapshot.ServicePort, k kinds) *Resource {
+func serviceCluster(sp *snapshot.ServicePort, k kinds) *clusterv3.Cluster {
 	c := remoteCluster(sp.SNI, callFailures, connectTimeout)
 	c.CommonLbConfig.LocalityConfigSpecifier = byLocality()
 	// All tunnels of datagrams are opened by this Envoy itself, so there is no client address to hash.
@@ -65,7 +65,7 @@ func serviceCluster(sp *snapshot.ServicePort, k kinds) *Resource {
 		onlyChecked(c, sp, k)
 	}
 	steerCluster(c, sp)
-	return resource(sp.SNI, c)
+	return c
 }
 
 // byHash sets session affinity: the listener's hash picks the endpoint. Egress gateways hash the client's address, the Envoys beside workloads the name of
@@ -179,14 +179,15 @@ func (b *builder) checkedAs(sp *snapshot.ServicePort, k kinds) func(model.Cluste
 	if !k.lost && calls && (!sp.Plain || p == model.ProtocolHTTP || p == model.ProtocolUDP) {
 		return nil
 	}
+	federation := b.site().federation
 	return func(cluster model.ClusterName, e route.Endpoint) string {
 		switch {
 		case e.Gateway:
-			return model.GatewaySNI(cluster, b.s.Federation)
+			return model.GatewaySNI(cluster, federation)
 		case calls || e.Via == route.ViaPlain:
 			return ""
 		default:
-			return model.EnvoySNI(cluster, b.s.Federation)
+			return model.EnvoySNI(cluster, federation)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package xds
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/netip"
 	"slices"
 	"testing"
@@ -44,51 +43,15 @@ func endpoint(host string, port uint16) route.Endpoint {
 	return route.Endpoint{Address: host, Port: port, Weight: 1, Healthy: true}
 }
 
-// seal gives every part its digest and sorts the lists, as Build does.
+// seal sorts the lists, as Build does.
 func seal(s *snapshot.Snapshot) *snapshot.Snapshot {
-	of := func(v any) string {
-		text, err := json.Marshal(v)
-		if err != nil {
-			panic(err)
-		}
-		return digest(string(text))
-	}
-	for _, sp := range s.Services {
-		config := *sp
-		config.Digest, config.ConfigDigest, config.Assignments = "", "", nil
-		sp.ConfigDigest = of(config)
-		sp.Digest = ""
-		sp.Digest = of(sp)
-	}
 	for _, w := range s.Workloads {
-		if w.Bootstrap == 0 {
-			w.Bootstrap = model.BootstrapVersion
-		}
-		w.Digest = ""
-		w.Digest = of(w)
-	}
-	for _, n := range s.Namespaces {
-		n.Digest, n.CallersDigest = "", of(n.Callers)
-		n.Digest = of(n)
-	}
-	for _, p := range s.Passthrough {
-		p.Digest = ""
-		p.Digest = of(p)
-	}
-	for _, p := range s.Terminated {
-		p.Digest = ""
-		p.Digest = of(p)
-	}
-	if s.Trust != nil {
-		s.Trust.Digest = ""
-		s.Trust.Digest = of(s.Trust)
+		w.Bootstrap = cmp.Or(w.Bootstrap, model.BootstrapVersion)
 	}
 	slices.SortFunc(s.Services, func(a, b *snapshot.ServicePort) int { return cmp.Compare(a.SNI, b.SNI) })
 	slices.SortFunc(s.Workloads, func(a, b *snapshot.Workload) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(s.Terminated, func(a, b *snapshot.Terminated) int { return cmp.Compare(a.SNI, b.SNI) })
 	slices.SortFunc(s.Passthrough, func(a, b *snapshot.Passthrough) int { return cmp.Compare(a.SNI, b.SNI) })
-	s.Digest = ""
-	s.Digest = of(s)
 	return s
 }
 
@@ -184,7 +147,7 @@ func generate(t *testing.T, s *snapshot.Snapshot, id string) Resources {
 	if w := workload(s, id); w != nil {
 		w.Bootstrap = model.BootstrapVersion
 	}
-	r, problems := Generate(s, Target{Workload: id}, nil)
+	r, problems := Generate(s, Target{Workload: id})
 	if r == nil {
 		t.Fatalf("%s: %v", id, problems)
 	}

@@ -20,52 +20,56 @@ const (
 	gatewayRefusal = 100 * time.Millisecond
 )
 
-// gateway adds the resources of an east-west gateway. It forwards TLS connections to workloads with an Envoy, and terminates TLS for workloads
-// without one and for its own name, which probes dial. It refuses every SNI that is not exported.
-func (b *builder) gateway(w *snapshot.Workload) {
-	at, err := parseBind(w.Gateway.Bind)
-	if err != nil {
+// eastWest adds the resources of an east-west gateway.
+func eastWest(b *builder, w *snapshot.Workload, c client) {
+	if at, err := parseBind(w.Gateway.Bind); err != nil {
 		b.problem("gateway", "bind %v", err)
-		return
+	} else {
+		share(b, gatewayListener{at, c})
 	}
-	own := model.GatewaySNI(b.s.Cluster, b.s.Federation)
-	parts := []string{at.String(), own}
+}
+
+// gatewayListener is the listener of an east-west gateway. It forwards TLS connections to workloads with an Envoy, and terminates TLS for workloads without one
+// and for its own name, which probes dial. It rejects every SNI that is not exported.
+type gatewayListener struct {
+	at address
+	client
+}
+
+func (l gatewayListener) build(b *builder) none {
+	var chains []*listenerv3.FilterChain
+	own := model.GatewaySNI(b.site().cluster, b.site().federation)
 	trust, ok := b.trustAll()
 	if ok {
-		parts = append(parts, trust)
+		chains = append(chains, probeChain(own, trust))
 	} else {
 		b.problem("gateway", "no trust bundle is available: probes of %s are rejected", own)
 	}
-	var answered []func() *listenerv3.FilterChain
-	for _, t := range b.s.Terminated {
-		if chain, key, ok := b.terminate(t); ok {
-			answered, parts = append(answered, chain), append(parts, key)
+	exported, numbers := use(b, exportsInput{}), map[string]uint64{}
+	for _, sni := range exported.passthrough {
+		use(b, passthroughUpstream{sni, trust})
+		chains = append(chains, passthroughChain(sni))
+	}
+	for _, sni := range exported.terminated {
+		if t := use(b, terminatedUpstream{sni, l.client}); t.trust != "" {
+			if chains = append(chains, t.chain(sni)); t.number > 0 {
+				numbers[sni] = t.number
+			}
 		}
 	}
-	for _, p := range b.s.Passthrough {
-		b.passOn(p, trust)
-		parts = append(parts, p.SNI)
-	}
-	b.listen(at, GatewayListener, digest(parts...)+"/gateway", func() *Resource {
-		var chains []*listenerv3.FilterChain
-		if ok {
-			chains = append(chains, probeChain(own, trust))
-		}
-		for _, p := range b.s.Passthrough {
-			chains = append(chains, passthroughChain(p.SNI))
-		}
-		for _, chain := range answered {
-			chains = append(chains, chain())
-		}
-		return resource(GatewayListener, tlsListener(GatewayListener, at, chains))
-	})
+	b.add(ListenerType, numbered(l.bootstrap1.listener(resource(GatewayListener, tlsListener(GatewayListener, l.at, chains))), numbers))
+	return none{}
 }
 
-// passOn adds the cluster and endpoints of one SNI whose connections a gateway forwards.
-func (b *builder) passOn(p *snapshot.Passthrough, trust string) {
-	cluster := b.part(p.Digest+"/passthrough|"+trust, func() *Resource { return b.passthroughCluster(p, trust) })
+// passthroughUpstream is the cluster, with its endpoints, of one SNI whose connections a gateway forwards.
+type passthroughUpstream struct{ sni, trust string }
+
+func (u passthroughUpstream) build(b *builder) none {
+	p := use(b, passthroughInput{u.sni})
+	cluster := b.passthroughCluster(p, u.trust)
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, b.part(p.Digest+"/endpoints|"+trust, func() *Resource { return passthroughEndpoints(p, cluster.Version) }))
+	b.add(EndpointType, siteEndpoints(cluster, p.Endpoints))
+	return none{}
 }
 
 func passthroughChain(sni string) *listenerv3.FilterChain {

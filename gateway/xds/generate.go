@@ -2,142 +2,129 @@ package xds
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// Generate returns the complete set of resources for a target, sorted by name within each type, and what could not be offered to it. The same
-// snapshot and target give the same bytes. The secret "default", the Envoy's own certificate, is not among them: the proxy adds it itself. A target
-// that the snapshot does not know gets nil resources, which is not an empty set: its Envoy should keep what it has. The memo may be nil.
-func Generate(s *snapshot.Snapshot, t Target, m Memo) (Resources, []Problem) {
-	w := s.Workload(t.Workload)
-	if w == nil {
-		return nil, []Problem{{Subject: "workload " + t.Workload, Reason: "is not registered at this site"}}
+// Generator keeps the configurations of a site's Envoys up to date. A new snapshot costs what has changed in it. The zero value needs Update first. A Generator
+// is not safe for concurrent use, and changes nothing that it has returned.
+type Generator struct{ graph graph }
+
+// Update moves on to a snapshot, and returns the workloads whose Configuration may have changed.
+func (g *Generator) Update(s *snapshot.Snapshot) (workloads []string) {
+	prev := g.graph.snapshot
+	g.graph.snapshot = s
+	if g.graph.pass++; prev == nil {
+		g.graph.nodes = map[any]*node{}
+		return nil
 	}
-	b := newBuilder(s, w, m, sizeFor(s, w))
-	switch {
-	case w.Gateway != nil:
-		b.gateway(w)
-	case w.Egress != nil:
-		b.egress(w)
-	default:
-		b.outbound(w)
-		b.inbound(w)
+	var roots []*node
+	for input := range changedInputs(prev, s) {
+		g.graph.reread(input, &roots)
 	}
-	b.offerAuthorizers()
-	b.observing()
-	b.distrusting()
-	return b.finish()
+	for _, n := range roots {
+		g.graph.refresh(n)
+		workloads = append(workloads, n.key.(proxy).id)
+	}
+	g.graph.sweep()
+	return workloads
 }
 
-// builder assembles the resources of one target.
-type builder struct {
-	s *snapshot.Snapshot
-	// caller is the target.
-	caller *snapshot.Workload
-	memo   Memo
-	// bootstrap1 is set when the target's Envoy was started with version 1 of the bootstrap: see forBootstrap1.
-	bootstrap1 bool
-	// out is keyed by type URL and name: a resource that several parts refer to stands once.
-	out      map[string]map[string]*Resource
-	problems []Problem
-	// listeners holds each listener's name by its address.
-	listeners map[string]string
-	// offered caches the results of offer by SNI.
-	offered map[string]bool
-	// trusts caches trustIn for services with a single identity: the names of validation contexts by that identity.
-	trusts map[string]string
-	// roots holds the PEM roots of each trust domain, and domains the sorted names of those.
-	roots   map[string]string
-	domains []string
-	// revoked caches revokedAt.
-	revoked map[string]int64
+// Configuration returns that of a workload or gateway, which Update keeps up to date from now on, until Release.
+func (g *Generator) Configuration(workload string) Configuration {
+	root := nodeOf(&g.graph, proxy{workload}, true)
+	c := Configuration{proxyResult: root.result.(proxyResult)}
+	for _, n := range root.layer.shared {
+		c.layers = append(c.layers, n.layer)
+	}
+	c.layers = append(c.layers, root.layer)
+	if !c.known {
+		return c
+	}
+	// The first layer is the large one.
+	sum := c.layers[0].sum
+	for i, l := range c.layers {
+		if i > 0 {
+			sum = sum.plus(l.resources.sum(c.Layers))
+		}
+		c.Layers = append(c.Layers, l.resources)
+	}
+	c.Digest = sum.String()
+	return c
 }
 
-// sizeFor returns roughly the number of resources of one type for a workload, to allocate the maps.
-func sizeFor(s *snapshot.Snapshot, w *snapshot.Workload) int {
-	switch {
-	case w.Gateway != nil:
-		return len(s.Passthrough) + len(s.Terminated)
-	case w.Egress != nil || w.Open != nil:
-		return len(s.Services)
-	default:
-		return len(w.Calls)
+// Release drops the sections that only a workload's Envoy has.
+func (g *Generator) Release(workload string) {
+	if root := g.graph.nodes[proxy{workload}]; root != nil {
+		g.graph.unused = append(g.graph.unused, root)
+		g.graph.sweep()
 	}
 }
 
-func newBuilder(s *snapshot.Snapshot, w *snapshot.Workload, m Memo, size int) *builder {
-	b := &builder{
-		s: s, caller: w, memo: m, bootstrap1: w.Bootstrap <= 1,
-		out:       map[string]map[string]*Resource{},
-		listeners: map[string]string{},
-		offered:   map[string]bool{},
-		roots:     rootsOf(s.Trust),
-		trusts:    map[string]string{},
-	}
-	b.domains = slices.Sorted(maps.Keys(b.roots))
-	for _, t := range Types {
-		b.out[t] = make(map[string]*Resource, size)
-	}
-	return b
+// Configuration is the complete set of resources of an Envoy, apart from the secret "default", its own certificate, which its proxy adds.
+type Configuration struct {
+	// Layers is nil for a workload that the snapshot does not know. That is not an empty set: its Envoy should keep what it has.
+	Layers Layers
+	// Digest is the Resources.Digest of the set.
+	Digest string
+
+	proxyResult
+	layers []*layer
 }
 
-// part returns the memo's resource for a key, or makes it and adds it to the memo. The key must determine the resource byte for byte.
-func (b *builder) part(key string, make func() *Resource) *Resource {
-	if b.memo != nil {
-		if r, ok := b.memo.Get(key); ok {
-			return r
+// Problems returns the parts of the snapshot that could not be offered to the Envoy.
+func (c Configuration) Problems() (out []Problem) {
+	seen := map[Problem]bool{}
+	for _, l := range c.layers {
+		for _, p := range l.problems {
+			if p.denied != "" {
+				p = Problem{Subject: p.Subject, Reason: c.denials[p.denied]}
+			}
+			if !seen[p] {
+				seen[p], out = true, append(out, p)
+			}
 		}
 	}
-	r := make()
-	if b.memo != nil {
-		b.memo.Put(key, r)
-	}
-	return r
+	return out
 }
 
-func (b *builder) add(typeURL string, r *Resource) { b.out[typeURL][r.Name] = r }
+// Generate returns the Configuration of one workload as a single layer, with its problems. The same snapshot and target give the same bytes.
+func Generate(s *snapshot.Snapshot, t Target) (Resources, []Problem) {
+	var g Generator
+	g.Update(s)
+	c := g.Configuration(t.Workload)
+	if c.Layers == nil {
+		return nil, c.Problems()
+	}
+	return c.Layers.Merged(), c.Problems()
+}
 
-// listen adds a listener and reports whether its address was free: Envoy would refuse a second one there.
-func (b *builder) listen(a address, name, key string, make func() *Resource) bool {
-	if holder, taken := b.listeners[a.String()]; taken {
+// builder collects the output of one section.
+type builder struct {
+	graph *graph
+	output
+	observations []*Observed
+	// listeners has the name of each listener by its address; reserved has those of a shared section.
+	listeners, reserved map[address]string
+}
+
+func (b *builder) add(typeURL string, r *Resource) {
+	b.resources = append(b.resources, typed{typeURL, r})
+}
+
+// claim reports whether an address is free for a listener, and takes it: Envoy would reject a second listener there.
+func (b *builder) claim(a address, name string) bool {
+	if holder := b.listeners[a] + b.reserved[a]; holder != "" {
 		b.problem("listener "+name, "%s is already used by listener %s: choose another port", a, holder)
 		return false
 	}
-	b.listeners[a.String()] = name
-	if b.bootstrap1 {
-		current := make
-		key, make = key+"|1", func() *Resource { return forBootstrap1(current()) }
+	if b.listeners == nil {
+		b.listeners = map[address]string{}
 	}
-	b.add(ListenerType, b.part(key, make))
+	b.listeners[a] = name
 	return true
-}
-
-// endpoints adds the endpoints of a service's cluster, whose version is clusterVersion.
-func (b *builder) endpoints(key, clusterVersion string, make func() *Resource) {
-	if b.bootstrap1 {
-		current := make
-		key, make = key+"|1", func() *Resource { return endpointsForBootstrap1(current(), clusterVersion) }
-	}
-	b.add(EndpointType, b.part(key, make))
 }
 
 func (b *builder) problem(subject, format string, args ...any) {
 	b.problems = append(b.problems, Problem{Subject: subject, Reason: fmt.Sprintf(format, args...)})
-}
-
-func (b *builder) finish() (Resources, []Problem) {
-	out := make(Resources, len(Types))
-	for _, t := range Types {
-		list := make([]*Resource, 0, len(b.out[t]))
-		for _, r := range b.out[t] {
-			list = append(list, r)
-		}
-		slices.SortFunc(list, func(x, y *Resource) int { return strings.Compare(x.Name, y.Name) })
-		out[t] = list
-	}
-	return out, b.problems
 }

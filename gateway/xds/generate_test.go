@@ -76,7 +76,7 @@ func TestGolden(t *testing.T) {
 	empty := seal(&snapshot.Snapshot{Workloads: []*snapshot.Workload{{Workload: model.Workload{ID: "web-1"}}}})
 	for _, c := range slices.Concat(goldens(), routedGoldens(), steeredGoldens(), externalGoldens(), askingGoldens(), []golden{{"empty", "web-1", empty}}) {
 		t.Run(c.name, func(t *testing.T) {
-			r, problems := Generate(c.s, Target{Workload: c.workload}, nil)
+			r, problems := Generate(c.s, Target{Workload: c.workload})
 			compare(t, c.name, text(t, r, problems))
 		})
 	}
@@ -101,7 +101,7 @@ func compare(t *testing.T, name string, got []byte) {
 }
 
 func TestUnknownTarget(t *testing.T) {
-	r, problems := Generate(example(), Target{Workload: "stranger"}, nil)
+	r, problems := Generate(example(), Target{Workload: "stranger"})
 	if r != nil || len(problems) != 1 {
 		t.Errorf("an unknown target got %v, %v", r, problems)
 	}
@@ -156,7 +156,7 @@ func TestProblems(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := example()
 			c.change(s)
-			r, problems := Generate(seal(s), Target{Workload: c.workload}, nil)
+			r, problems := Generate(seal(s), Target{Workload: c.workload})
 			checkReferences(t, r)
 			for _, p := range problems {
 				if strings.Contains(p.Reason, c.reason) {

@@ -6,7 +6,6 @@ import (
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	filterstatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/set_filter_state/v3"
 	setfilterstatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/set_filter_state/v3"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
@@ -25,8 +25,6 @@ type onMatch = xdsmatcherv3.Matcher_OnMatch
 
 // handOver lists the workloads whose calls the cluster's egress gateways forward to an egress gateway of their namespace.
 type handOver struct {
-	// key changes with callers.
-	key     string
 	callers []callers
 }
 
@@ -38,43 +36,45 @@ type callers struct {
 	addresses *xdscorev3.TypedExtensionConfig
 }
 
-// handOver adds the clusters of all namespaces' egress gateways, and returns the workloads that use them.
-func (b *builder) handOver() handOver {
-	var out handOver
-	var parts []string
-	for _, n := range b.s.Namespaces {
-		if len(n.Callers) == 0 {
-			continue
+// handOverCallers returns the workloads that use an egress gateway of their namespace.
+type handOverCallers struct{}
+
+func (handOverCallers) build(b *builder) (out handOver) {
+	for _, n := range use(b, namespacesInput{}) {
+		if len(n.Callers) > 0 {
+			out.callers = append(out.callers, callers{egressNames + n.Namespace, among(n.Callers)})
 		}
-		out.callers = append(out.callers, callers{b.handOverTo(n), among(n.Callers)})
-		parts = append(parts, n.CallersDigest)
-	}
-	if len(parts) > 0 {
-		out.key = "|" + digest(parts...)
 	}
 	return out
 }
 
-// handOverTo adds the cluster of a namespace's egress gateways, and returns its name. It has no endpoints when they could not be verified.
-func (b *builder) handOverTo(n *snapshot.NamespaceEgress) string {
-	name := egressNames + n.Namespace
-	trust, ok := b.trustOf([]string{b.s.TrustDomain})
-	endpoints := &endpointv3.ClusterLoadAssignment{ClusterName: name}
+// handOverClusters holds the clusters of the egress gateways of those namespaces.
+type handOverClusters struct{}
+
+func (handOverClusters) build(b *builder) none {
+	for _, n := range use(b, namespacesInput{}) {
+		if len(n.Callers) > 0 {
+			b.handOverTo(n)
+		}
+	}
+	return none{}
+}
+
+// handOverTo adds the cluster of a namespace's egress gateways. It has no endpoints when they could not be verified.
+func (b *builder) handOverTo(n *snapshot.NamespaceEgress) {
+	name, s := egressNames+n.Namespace, b.site()
 	c := remoteCluster(name, sessionFailures, connectTimeout)
 	c.AltStatName = namespacePrefix + n.Namespace
 	c.TypedExtensionProtocolOptions = httpOptions(calls())
-	if ok {
-		id := model.WorkloadID(b.s.TrustDomain, n.Namespace, model.EgressServiceAccount)
-		c.TransportSocket = clientTLS(model.EgressSNI(b.s.Cluster, b.s.Federation), []string{id}, trust, "h2")
-		checked(c, model.EnvoySNI(b.s.Cluster, b.s.Federation), trust)
-		if len(n.Endpoints) > 0 {
-			endpoints.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: lbEndpoints(n.Endpoints)}}
-		}
+	var endpoints []route.Endpoint
+	if trust, ok := b.trustOf([]string{s.trustDomain}); ok {
+		c.TransportSocket = clientTLS(s.egressSNI(), []string{model.WorkloadID(s.trustDomain, n.Namespace, model.EgressServiceAccount)}, trust, "h2")
+		checked(c, s.envoySNI(), trust)
+		endpoints = n.Endpoints
 	}
 	cluster := resource(name, c)
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, resource(name, endpoints, cluster.Version))
-	return name
+	b.add(EndpointType, siteEndpoints(cluster, endpoints))
 }
 
 // matcher returns the rule that picks an action by the caller's address, which the input address provides: of(cluster) for workloads of a namespace

@@ -4,12 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
@@ -46,75 +44,6 @@ func hostTo(sp *snapshot.ServicePort, domains ...string) *routev3.VirtualHost {
 	return host
 }
 
-// hostKey identifies what hostTo depends on.
-func hostKey(sp *snapshot.ServicePort) string {
-	if !ownRoutes(sp) && !sp.Affinity {
-		return sp.SNI
-	}
-	return sp.SNI + "|" + sp.ConfigDigest
-}
-
-// addRules adds the routes to a service port that has HTTPRoutes, or had some, as a resource of their own, so that a change of weights counts for the
-// next call on an open connection.
-func (b *builder) addRules(sp *snapshot.ServicePort) {
-	if sp.Routed || routed(sp) {
-		b.add(RouteType, b.part(sp.ConfigDigest+"/routes", func() *Resource {
-			return resource(sp.SNI, &routev3.RouteConfiguration{Name: sp.SNI, VirtualHosts: []*routev3.VirtualHost{hostTo(sp, "*")}})
-		}))
-	}
-}
-
-// backendsOf returns all service ports that the rules for a port send calls to, those without a share included: they may get one at any time.
-func backendsOf(sp *snapshot.ServicePort) []snapshot.Backend {
-	var out []snapshot.Backend
-	for i := range sp.Rules {
-		for _, to := range slices.Concat(sp.Rules[i].Backends, sp.Rules[i].Mirrors) {
-			if to.SNI != "" {
-				out = append(out, to)
-			}
-		}
-	}
-	return out
-}
-
-// offerBackends adds the clusters of all backends of a service port.
-func (b *builder) offerBackends(sp *snapshot.ServicePort, from model.Locality) {
-	for _, to := range backendsOf(sp) {
-		if backend := portOf(b.s, to.SNI); backend != nil && b.offer(backend, from) && len(to.Clusters) > 0 && backend.External == nil {
-			b.offerIn(backend, to, from)
-		}
-	}
-}
-
-// offerIn adds a cluster for the part of a service port that some clusters serve.
-func (b *builder) offerIn(sp *snapshot.ServicePort, to snapshot.Backend, from model.Locality) {
-	if name := clusterOf(to); !b.offered[name] {
-		counted := func(c *clusterv3.Cluster) { c.AltStatName += "|" + strings.Join(to.Clusters, ",") }
-		b.offerAs(name, sp, from, counted, func(a route.Assignment) route.Assignment { return inClusters(a, to.Clusters) })
-		b.offered[name] = true
-	}
-}
-
-// offerAs adds a further cluster for a service port. The functions change the settings that the first one has, and pick its endpoints.
-func (b *builder) offerAs(name string, sp *snapshot.ServicePort, from model.Locality, change func(*clusterv3.Cluster), part func(route.Assignment) route.Assignment) {
-	kinds := b.kindsOf(sp)
-	local, _ := sp.For(from)
-	kinds = b.ifLost(kinds, sp, part(local.Assignment))
-	cluster := b.part(sp.ConfigDigest+"/cluster|"+kinds.key()+"|"+name, func() *Resource { return renamed(serviceCluster(sp, kinds), name, change) })
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, b.part(sp.Digest+"/endpoints|"+kinds.key()+"|"+from.String()+"|"+name, func() *Resource {
-		return assignmentResource(name, cluster.Version, part(kinds.of(local.Assignment)), b.checkedAs(sp, kinds))
-	}))
-}
-
-// offerParts does the same for all such clusters that a set has of a service port.
-func (b *builder) offerParts(set Resources, sp *snapshot.ServicePort, from model.Locality) {
-	list, prefix := set[EndpointType], sp.SNI+"|"
-	for i, _ := Index(list, prefix); i < len(list) && strings.HasPrefix(list[i].Name, prefix); i++ {
-		b.offerIn(sp, snapshot.Backend{SNI: sp.SNI, Clusters: strings.Split(list[i].Name[len(prefix):], ",")}, from)
-	}
-}
-
 // clusterOf returns the name of the Envoy cluster of a backend.
 func clusterOf(to snapshot.Backend) string {
 	switch {
@@ -124,17 +53,6 @@ func clusterOf(to snapshot.Backend) string {
 		return to.SNI
 	}
 	return to.SNI + "|" + strings.Join(to.Clusters, ",")
-}
-
-// renamed returns a changed cluster under another name, to which its endpoints then belong.
-func renamed(r *Resource, name string, change func(*clusterv3.Cluster)) *Resource {
-	var c clusterv3.Cluster
-	if proto.Unmarshal(r.Body.GetValue(), &c) != nil {
-		return r
-	}
-	c.Name = name
-	change(&c)
-	return resource(name, &c)
 }
 
 // inClusters returns the part of an assignment that some clusters serve.
@@ -147,11 +65,6 @@ func inClusters(a route.Assignment, clusters []string) route.Assignment {
 		}
 	}
 	return out
-}
-
-// sameBackends reports whether the service ports that a port's rules send calls to are the same in both snapshots.
-func sameBackends(a, b *snapshot.Snapshot, sp *snapshot.ServicePort) bool {
-	return sp == nil || !slices.ContainsFunc(backendsOf(sp), func(to snapshot.Backend) bool { return !samePort(portOf(a, to.SNI), portOf(b, to.SNI)) })
 }
 
 // ruleRoutes returns the routes of one rule.

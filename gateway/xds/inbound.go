@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -17,7 +16,7 @@ import (
 const inboundRoutesPrefix = "inbound|"
 
 // inbound adds the listener, clusters and routes for a workload's own ports. A workload without ports accepts no connection.
-func (b *builder) inbound(w *snapshot.Workload) {
+func inbound(b *builder, w *snapshot.Workload, _ client) {
 	if !w.Serves() || len(w.Ports) == 0 {
 		return
 	}
@@ -29,8 +28,21 @@ func (b *builder) inbound(w *snapshot.Workload) {
 		b.problem("inbound", "%s is not a valid listen address: register an IP address and an inbound port", at)
 		return
 	}
+	if b.claim(at, InboundListener) {
+		use(b, inboundListener{w.ID, at})
+	}
+}
+
+// inboundListener is the listener for a workload's own ports, with their clusters and routes.
+type inboundListener struct {
+	workload string
+	at       address
+}
+
+func (l inboundListener) build(b *builder) none {
+	w := use(b, workloadInput{l.workload})
 	var chains []*listenerv3.FilterChain
-	seen := map[uint16]bool{}
+	seen, numbers := map[uint16]bool{}, map[string]uint64{}
 	for i, p := range w.Ports {
 		if seen[p.Number] {
 			b.problem("inbound", "port %d is declared twice", p.Number)
@@ -39,16 +51,16 @@ func (b *builder) inbound(w *snapshot.Workload) {
 		seen[p.Number] = true
 		if chain, ok := b.inboundPort(w, p, w.AccessTo(i)); ok {
 			chains = append(chains, chain)
+			if n := b.withdrawn(snapshot.WorkloadListener(w.ID).Requests()); n > 0 && p.Protocol.IsHTTP() {
+				numbers[chain.GetName()] = n
+			}
 		}
 	}
-	if len(chains) == 0 {
-		return
+	if len(chains) > 0 {
+		listener := resource(InboundListener, tlsListener(InboundListener, l.at, append(chains, b.checked(w)...)))
+		b.add(ListenerType, numbered(bootstrapOf(w).listener(listener), numbers))
 	}
-	chains = append(chains, b.checked(w)...)
-	withdrawn := b.s.Withdrawn[snapshot.WorkloadListener(w.ID)]
-	b.listen(at, InboundListener, fmt.Sprint(w.Digest, "/inbound|", b.s.Trust.Digest, "|", withdrawn), func() *Resource {
-		return resource(InboundListener, tlsListener(InboundListener, at, chains))
-	})
+	return none{}
 }
 
 // checked returns the filter chain that answers health checks of the workload's Envoy. Callers make these only where the workload serves TCP
@@ -61,7 +73,7 @@ func (b *builder) checked(w *snapshot.Workload) []*listenerv3.FilterChain {
 	if !ok {
 		return nil
 	}
-	return []*listenerv3.FilterChain{probeChain(model.EnvoySNI(b.s.Cluster, b.s.Federation), trust)}
+	return []*listenerv3.FilterChain{probeChain(b.site().envoySNI(), trust)}
 }
 
 // inboundPort adds the cluster and the routes of one port and returns its filter chain.
@@ -80,36 +92,51 @@ func (b *builder) inboundPort(w *snapshot.Workload, p model.WorkloadPort, a snap
 	if http {
 		trust, ok = b.trustAll()
 	} else {
-		trust, ok = b.trustCallers(snapshot.WorkloadListener(w.ID), "/"+strconv.Itoa(int(p.Number)), w.Callers, a.Guard)
+		trust, ok = b.trustCallers(snapshot.WorkloadListener(w.ID), "/"+strconv.Itoa(int(p.Number)), w.Callers, a.Guard, bootstrapOf(w))
 	}
 	if !ok {
 		b.problem("port "+p.Name, "no trust bundle is available for the permitted clients of %s", sni)
 		return nil, false
 	}
 	name := appName(p.Number)
-	b.add(ClusterType, b.part(w.Digest+"/"+name, func() *Resource { return resource(name, orElseAt(appCluster(name, target, p.Protocol), p.Alternative)) }))
+	b.add(ClusterType, resource(name, orElseAt(appCluster(name, target, p.Protocol), p.Alternative)))
 	chain := tlsChain(sni)
 	stat := inboundPrefix + statName(sni)
 	if http {
 		routes := inboundRoutes(p.Number)
-		b.add(RouteType, b.part(w.Digest+"/"+routes, func() *Resource { return inboundConfig(routes, name, sni, w, a) }))
+		b.add(RouteType, b.distrusting(inboundConfig(routes, name, sni, w, a), w.Callers))
 		chain.TransportSocket = serverTLS(trust, "h2", "http/1.1")
 		m := movingOn(inboundManager(stat, routes))
-		if b.limitable(a) {
-			withLimits(m)
-		}
-		if b.readsTokens(a) {
-			withTokens(m)
-		}
-		if b.asksAuthorizers(a) {
-			withAuthorizers(m)
-		}
+		filtersFor(a, bootstrapOf(w)).add(m)
 		closingWith(a.Closing(), chain).Filters = []*listenerv3.Filter{managerFilter(m)}
 	} else {
 		chain.TransportSocket = serverTLS(trust)
 		chain.Filters = []*listenerv3.Filter{tcpProxy(stat, name)}
 	}
 	return chain, true
+}
+
+// policyFilters are the HTTP filters of a port that policies configure through its routes.
+type policyFilters struct{ limits, tokens, authorizers bool }
+
+// filtersFor returns all filters, so that the first policy of a port closes no connection. An Envoy of bootstrap 1 keeps its listener until a policy needs one.
+func filtersFor(a snapshot.Access, old bootstrap1) policyFilters {
+	if !old {
+		return policyFilters{true, true, true}
+	}
+	return policyFilters{!a.Limits.None(), len(providers(a)) > 0, len(questions(a)) > 0 || len(a.Limits.Enforced) > 1}
+}
+
+func (f policyFilters) add(m *hcmv3.HttpConnectionManager) {
+	if f.limits {
+		withLimits(m)
+	}
+	if f.tokens {
+		withTokens(m)
+	}
+	if f.authorizers {
+		withAuthorizers(m)
+	}
 }
 
 // leaveWhenNotReached is a Lua filter that sends GOAWAY on a connection whose call did not reach the application. Such a connection leads to this

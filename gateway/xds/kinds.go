@@ -42,29 +42,7 @@ func (b *builder) kindsOf(sp *snapshot.ServicePort) kinds {
 	return k
 }
 
-// trustIn adds the validation context for the trust domains of some SPIFFE IDs, and returns its name; empty when no root of these domains is known.
-func (b *builder) trustIn(ids []string) string {
-	if len(ids) != 1 {
-		return b.trustServers(ids)
-	}
-	name, known := b.trusts[ids[0]]
-	if !known {
-		name = b.trustServers(ids)
-		b.trusts[ids[0]] = name
-	}
-	return name
-}
-
 func (k kinds) none() bool { return k.envoys == "" && k.terminators == "" && !k.plain }
-
-// key is a part of the memo's keys: it differs for different kinds of the same service port.
-func (k kinds) key() string {
-	key := k.envoys + "|" + k.terminators
-	if k.lost {
-		key += "|lost"
-	}
-	return key
-}
 
 // multiplexed reports whether calls share HTTP/2 connections.
 func (k kinds) multiplexed(sp *snapshot.ServicePort) bool {

@@ -2,7 +2,6 @@ package xds
 
 import (
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -190,14 +189,6 @@ func speaks(t failer, socket *corev3.TransportSocket, via route.Via) bool {
 	return strings.HasPrefix(context.GetSni(), map[route.Via]string{route.ViaEnvoy: "p.", route.ViaTerminated: "t.", route.ViaPlain: "none", viaNamespace: "egress."}[via])
 }
 
-type mapMemo map[string]*Resource
-
-func (m mapMemo) Get(key string) (*Resource, bool) { r, ok := m[key]; return r, ok }
-func (m mapMemo) Put(key string, r *Resource)      { m[key] = r }
-func (m mapMemo) without(key string) (out mapMemo) { out = maps.Clone(m); delete(out, key); return out }
-
-var _ Memo = mapMemo{}
-
 // drawRules gives some HTTP ports rules that send their calls to others.
 func drawRules(t *rapid.T, ports []*snapshot.ServicePort) {
 	for _, sp := range ports {
@@ -302,7 +293,7 @@ func drawSnapshot(t *rapid.T) *snapshot.Snapshot {
 		s.Terminated = append(s.Terminated, &snapshot.Terminated{SNI: model.TerminatedSNI(payments, own.Port), Protocol: model.ProtocolHTTP, Callers: some("admitted")})
 	}
 	drawRules(t, s.Services)
-	s.Trust.System = rapid.SampledFrom([]snapshot.SystemRoots{{}, snapshot.NewSystemRoots("roots")}).Draw(t, "system roots")
+	s.Trust.System = rapid.SampledFrom([]snapshot.SystemRoots{"", "roots"}).Draw(t, "system roots")
 	s.Withdrawn = map[snapshot.Listener]uint64{snapshot.WorkloadListener("w"): rapid.Uint64Range(0, 1).Draw(t, "withdrawn")}
 	if len(s.Terminated) > 0 {
 		s.Withdrawn[snapshot.GatewayListener(s.Terminated[0].SNI)] = rapid.Uint64Range(0, 1).Draw(t, "withdrawn at the gateway")
@@ -324,7 +315,7 @@ func drawSnapshot(t *rapid.T) *snapshot.Snapshot {
 		}
 	}
 	for i := range rapid.IntRange(0, 2).Draw(t, "namespaces") {
-		n := &snapshot.NamespaceEgress{Namespace: fmt.Sprint("n", i), CallersDigest: fmt.Sprint(i)}
+		n := &snapshot.NamespaceEgress{Namespace: fmt.Sprint("n", i)}
 		if rapid.Bool().Draw(t, "callers") {
 			n.Callers = append(n.Callers, netip.AddrFrom4([4]byte{10, 1, 0, byte(i)}))
 		}
@@ -338,26 +329,17 @@ func drawSnapshot(t *rapid.T) *snapshot.Snapshot {
 	return seal(s)
 }
 
-// For every snapshot the set is closed and deterministic, and a memo changes nothing: neither its own entries of another snapshot nor
-// the loss of any of them.
+// For every snapshot the set is closed and deterministic.
 func TestLaws(t *testing.T) {
-	memo := mapMemo{}
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSnapshot(t)
-		plain, problems := Generate(s, Target{Workload: "w"}, nil)
-		checkReferences(t, plain)
-		checkClear(t, s, plain)
-		checkKeptOut(t, s, plain)
-		for range 2 {
-			memoized, again := Generate(s, Target{Workload: "w"}, memo)
-			if !slices.Equal(problems, again) {
-				t.Fatalf("problems differ: %v, %v", problems, again)
-			}
-			same(t, plain, memoized)
-			for key := range memo {
-				memo = memo.without(key)
-				break
-			}
+		set, problems := Generate(s, Target{Workload: "w"})
+		checkReferences(t, set)
+		checkClear(t, s, set)
+		checkKeptOut(t, s, set)
+		again, others := Generate(s, Target{Workload: "w"})
+		if same(t, set, again); !slices.Equal(problems, others) {
+			t.Fatalf("problems differ: %v, %v", problems, others)
 		}
 	})
 }
@@ -373,33 +355,6 @@ func same(t failer, a, b Resources) {
 				t.Fatalf("%s: %q differs", typeURL, x.Name)
 			}
 		}
-	}
-}
-
-func TestMemoSharesWhatDidNotChange(t *testing.T) {
-	memo := mapMemo{}
-	s := example()
-	first, _ := Generate(s, Target{Workload: "web-1"}, memo)
-	sp := service(s, payments, 8080)
-	sp.Assignments[0].Assignment.Priorities = sp.Assignments[0].Assignment.Priorities[:1]
-	next, _ := Generate(seal(s), Target{Workload: "web-1"}, memo)
-	changed := map[string]int{}
-	for _, typeURL := range Types {
-		for i, r := range next[typeURL] {
-			if r.Version != first[typeURL][i].Version {
-				changed[typeURL]++
-			}
-		}
-	}
-	if want := map[string]int{EndpointType: 1}; !maps.Equal(changed, want) {
-		t.Errorf("a lost priority changed %v, want %v", changed, want)
-	}
-	if find(first[ClusterType], sp.SNI) != find(next[ClusterType], sp.SNI) {
-		t.Error("the cluster was made again for another assignment")
-	}
-	other, _ := Generate(s, Target{Workload: "open-1"}, memo)
-	if find(other[ClusterType], sp.SNI) != find(next[ClusterType], sp.SNI) {
-		t.Error("two targets do not share the cluster that both have")
 	}
 }
 

@@ -1,8 +1,6 @@
 package xds
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -10,7 +8,6 @@ import (
 	tlsinspectorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/listener/tls_inspector/v3"
 	tcpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
@@ -29,85 +26,6 @@ const handshakeTimeout = 15 * time.Second
 // connectionBuffer is the size in bytes of the buffer that a connection with another Envoy, or with the application beside this one, may fill in each
 // direction.
 const connectionBuffer = 256 << 10
-
-// lowestOpenPort is the first port that an unprivileged process may bind.
-const lowestOpenPort = 1024
-
-// outbound adds listeners for the services that a workload calls: its declared upstreams and, when it asks for it, everything that the site can call.
-func (b *builder) outbound(w *snapshot.Workload) {
-	for _, call := range w.Calls {
-		sp := portOf(b.s, call.SNI)
-		if sp == nil {
-			b.problem("upstream "+call.Bind, "%s is not reachable from this site", call.SNI)
-			continue
-		}
-		at, err := parseBind(call.Bind)
-		if err != nil {
-			b.problem("upstream "+call.Bind, "%v", err)
-			continue
-		}
-		if b.offer(sp, w.Locality) {
-			name := "upstream|" + call.Bind
-			if b.listen(at, name, sp.ConfigDigest+"/"+name, func() *Resource { return callListener(name, at, sp) }) {
-				b.offerBackends(sp, w.Locality)
-				b.addRules(sp)
-			}
-		}
-	}
-	if w.Open != nil {
-		b.open(w)
-	}
-}
-
-// open adds listeners for everything that the site can call: each service port on its virtual IP, and HTTP services by Host, as the workload has
-// asked.
-func (b *builder) open(w *snapshot.Workload) {
-	var web []*snapshot.ServicePort
-	var names []string
-	for _, sp := range b.s.Services {
-		http := w.Open.HTTPBind != "" && sp.Port.Protocol.IsHTTP()
-		if sp.Port.Protocol == model.ProtocolUDP || !w.Open.VIPs && !http || b.keptOut(sp) != "" || !b.offer(sp, w.Locality) {
-			continue
-		}
-		b.offerBackends(sp, w.Locality)
-		if http {
-			web = append(web, sp)
-			names = append(names, hostKey(sp))
-		}
-		if w.Open.VIPs {
-			b.virtual(sp)
-		}
-	}
-	if w.Open.HTTPBind == "" {
-		return
-	}
-	at, err := parseBind(w.Open.HTTPBind)
-	if err != nil {
-		b.problem("open.httpBind", "%v", err)
-		return
-	}
-	steering, affinity := slices.ContainsFunc(web, filtered), slices.ContainsFunc(web, func(sp *snapshot.ServicePort) bool { return sp.Affinity })
-	if b.listen(at, openRoutes, fmt.Sprint(w.Digest, "/", openRoutes, steering, affinity), func() *Resource { return openListener(at, steering, affinity) }) {
-		b.add(RouteType, b.part(digest(names...)+"/"+openRoutes, func() *Resource { return openConfig(web) }))
-	}
-}
-
-// virtual adds the listener of a service port at its service's virtual IP.
-func (b *builder) virtual(sp *snapshot.ServicePort) {
-	subject := "service " + sp.Service.String()
-	switch {
-	case !sp.VIP.IsValid():
-		b.problem(subject, "has no virtual address")
-	case sp.Port.Number < lowestOpenPort:
-		b.problem(subject, "port %d is privileged and cannot be bound on virtual address %s: declare it as an upstream, or reach it by Host header", sp.Port.Number, sp.VIP)
-	default:
-		at := address{host: sp.VIP.String(), port: sp.Port.Number}
-		name := "vip|" + at.String()
-		if b.listen(at, name, sp.ConfigDigest+"/"+name, func() *Resource { return callListener(name, at, sp) }) {
-			b.addRules(sp)
-		}
-	}
-}
 
 // callListener returns a listener at which local applications call one service port.
 func callListener(name string, at address, sp *snapshot.ServicePort) *Resource {
@@ -134,20 +52,6 @@ func callListener(name string, at address, sp *snapshot.ServicePort) *Resource {
 		filter = managerFilter(m)
 	}
 	return outboundListener(name, at, append(filters, filter)...)
-}
-
-func openListener(at address, steering, affinity bool) *Resource {
-	m := callsManager(openRoutesStat)
-	// Services are found by Host, without a trailing dot.
-	m.StripTrailingHostDot = true
-	m.RouteSpecifier = rds(openRoutes)
-	if steering {
-		withSteering(m)
-	}
-	if affinity {
-		return outboundListener(openRoutes, at, ownCaller(), managerFilter(m))
-	}
-	return outboundListener(openRoutes, at, managerFilter(m))
 }
 
 // outboundListener returns a listener for calls of local applications. They go on while the workload drains, which concerns only the calls that it

@@ -1,13 +1,11 @@
 package xds
 
 import (
-	"maps"
 	"slices"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
@@ -53,28 +51,4 @@ func onlyChecked(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		checked(c, sp.SNI, k.check)
 	}
 	c.CommonLbConfig.HealthyPanicThreshold = &typev3.Percent{}
-}
-
-// sameLost reports whether a service port, and each part of it that some clusters serve, is lost to callers in a locality in both cases or in none.
-func sameLost(x, y *snapshot.ServicePort, from model.Locality) bool {
-	was, _ := x.For(from)
-	is, _ := y.For(from)
-	before, some := lostClusters(was.Assignment)
-	now, others := lostClusters(is.Assignment)
-	return !some && !others || maps.Equal(before, now)
-}
-
-// lostClusters tells of each cluster whether probes reach none of its endpoints, and whether there is such a cluster.
-func lostClusters(a route.Assignment) (out map[model.ClusterName]bool, some bool) {
-	out = map[model.ClusterName]bool{}
-	for _, p := range a.Priorities {
-		for _, g := range p.Groups {
-			before, known := out[g.Cluster]
-			out[g.Cluster] = (before || !known) && !slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return !e.Unreached })
-		}
-	}
-	for _, all := range out {
-		some = some || all
-	}
-	return out, some
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/gateway/route"
-	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // atOnce is far below the time that a call takes to try a gateway that does not answer.
@@ -89,32 +88,4 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 		service(f.site, payments, port).Assignments[0].Assignment.Priorities = before[i]
 	}
 	f.push(f.site, "web")
-}
-
-// A cluster that is lost to probes has other settings, which the fast path for changed endpoints must not miss.
-func TestLostServicesAreGeneratedAnew(t *testing.T) {
-	far := endpoint("192.0.2.7", 8443)
-	far.Gateway = true
-	with := func(e ...route.Endpoint) *snapshot.Snapshot {
-		s := example()
-		service(s, payments, 80).Assignments[0].Assignment.Priorities = []route.Priority{one(group("beta", "us", e...))}
-		return seal(s)
-	}
-	dead, other := far, far
-	dead.Healthy, dead.Unreached, other.Address = false, true, "192.0.2.8"
-	for name, c := range map[string]struct {
-		from, to *snapshot.Snapshot
-		quick    bool
-	}{
-		"one of two dies":    {with(far, other), with(dead, other), true},
-		"the last dies":      {with(far), with(dead), false},
-		"the first is there": {with(dead), with(dead, other), false},
-	} {
-		was, _ := Generate(c.from, Target{Workload: "web-1"}, nil)
-		want, _ := Generate(c.to, Target{Workload: "web-1"}, nil)
-		got, quick := Renew(was, c.from, c.to, Target{Workload: "web-1"}, nil)
-		if quick != c.quick || quick && got.Digest() != want.Digest() {
-			t.Errorf("%s: made from the set before: %v, and it is right: %v", name, quick, got.Digest() == want.Digest())
-		}
-	}
 }

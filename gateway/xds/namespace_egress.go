@@ -9,49 +9,65 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// namespaceEgress adds the resources of a namespace's own egress gateway. It makes the calls that the cluster's egress gateways hand over, under its
-// own identity. It accepts nobody else: whoever could dial it would have the namespace's identity.
-func (b *builder) namespaceEgress(w *snapshot.Workload) {
-	trust, ok := b.trustOf([]string{b.s.TrustDomain})
+// namespaceEgress adds the resources of a namespace's own egress gateway. It sends the requests that the cluster's egress gateways hand over, under its own
+// identity. It accepts nobody else: whoever could dial it would have the namespace's identity.
+func namespaceEgress(b *builder, w *snapshot.Workload, c client) {
+	if b.bindsIP(w.Egress) {
+		share(b, handedOverPorts{address{host: w.Egress.Bind, port: w.InboundPort}, c})
+	}
+}
+
+// handedOverPorts offers the service ports that have an egress port to the cluster's egress gateways.
+type handedOverPorts struct {
+	at address
+	client
+}
+
+func (h handedOverPorts) build(b *builder) none {
+	trust, ok := b.trustOf([]string{b.site().trustDomain})
 	if !ok {
 		b.problem("egress", "this cluster's trust bundle is not available: all connections are rejected")
-		return
+		return none{}
 	}
-	at := address{host: w.Egress.Bind, port: w.InboundPort}
-	parts := []string{at.String(), trust, b.s.TrustDomain, string(b.s.Cluster), b.s.Federation}
-	var sessions, calls []*snapshot.ServicePort
-	for _, sp := range b.s.Services {
-		if sp.EgressPort == 0 || sp.Port.Protocol == model.ProtocolUDP || !b.offer(sp, w.Locality) {
+	var sessions []string
+	var calls []*snapshot.ServicePort
+	for _, sni := range use(b, portsInput{}) {
+		sp := b.port(sni)
+		if sp.EgressPort == 0 || sp.Port.Protocol == model.ProtocolUDP || !b.offer(sp, h.client) {
 			continue
 		}
-		b.offerBackends(sp, w.Locality)
-		if sp.Port.Protocol.IsHTTP() {
+		if b.offerBackends(sp, h.client); sp.Port.Protocol.IsHTTP() {
 			calls = append(calls, sp)
-			continue
-		}
-		sessions, parts = append(sessions, sp), append(parts, sp.SNI)
-		if sp.Traffic != nil || len(sp.Rules) > 0 || sp.External != nil {
-			parts = append(parts, sp.ConfigDigest)
+		} else {
+			sessions = append(sessions, sni)
 		}
 	}
-	steering := slices.ContainsFunc(calls, filtered)
-	if steering {
-		parts = append(parts, "steering")
+	use(b, egressRouteConfig{ruledOf(calls), true})
+	return use(b, handedOverListener{h.at, trust, listOf(sessions), slices.ContainsFunc(calls, filtered), h.bootstrap1})
+}
+
+// handedOverListener has a filter chain for all HTTP ports, and one for each TCP port in sessions.
+type handedOverListener struct {
+	at         address
+	trust      string
+	sessions   list
+	steering   bool
+	bootstrap1 bootstrap1
+}
+
+func (l handedOverListener) build(b *builder) none {
+	s := b.site()
+	chains := []*listenerv3.FilterChain{probeChain(s.envoySNI(), l.trust), b.handedOverCalls(l.steering)}
+	for _, sp := range b.ports(l.sessions) {
+		chain := tlsChain(sp.SNI)
+		chain.Filters = []*listenerv3.Filter{egressSessions(sp, sp.SNI, false)}
+		chains = append(chains, chain)
 	}
-	b.add(RouteType, b.part("handed over"+ruledKey(calls)+"/"+egressRoutes, func() *Resource { return handedOverConfig(calls) }))
-	b.listen(at, "egress", digest(parts...)+"/handed over", func() *Resource {
-		chains := []*listenerv3.FilterChain{probeChain(model.EnvoySNI(b.s.Cluster, b.s.Federation), trust), b.handedOverCalls(steering)}
-		for _, sp := range sessions {
-			chain := tlsChain(sp.SNI)
-			chain.Filters = []*listenerv3.Filter{egressSessions(sp, sp.SNI, false)}
-			chains = append(chains, chain)
-		}
-		cluster := model.WorkloadID(b.s.TrustDomain, model.SystemNamespace, model.EgressServiceAccount)
-		for _, chain := range chains {
-			chain.TransportSocket = serverTLSFor(cluster, trust, "h2")
-		}
-		return resource("egress", tlsListener("egress", at, chains))
-	})
+	for _, chain := range chains {
+		chain.TransportSocket = serverTLSFor(model.WorkloadID(s.trustDomain, model.SystemNamespace, model.EgressServiceAccount), l.trust, "h2")
+	}
+	b.add(ListenerType, l.bootstrap1.listener(resource("egress", tlsListener("egress", l.at, chains))))
+	return none{}
 }
 
 // handedOverCalls returns the filter chain for the calls to all HTTP ports.
@@ -63,7 +79,7 @@ func (b *builder) handedOverCalls(steering bool) *listenerv3.FilterChain {
 	if steering {
 		withSteering(m)
 	}
-	chain := tlsChain(model.EgressSNI(b.s.Cluster, b.s.Federation))
+	chain := tlsChain(b.site().egressSNI())
 	chain.Filters = []*listenerv3.Filter{managerFilter(m)}
 	return chain
 }

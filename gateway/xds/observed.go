@@ -2,7 +2,6 @@ package xds
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -42,56 +41,65 @@ type Observed struct {
 	Traced int32
 }
 
-// observing adds observedCalls, if any call at the Envoy is logged or traced.
-func (b *builder) observing() {
-	if b.bootstrap1 {
+// observation adds observedCalls, if any request at the Envoy is logged or traced. It must be the last part of a role.
+func observation(b *builder, w *snapshot.Workload, c client) {
+	if c.bootstrap1 {
 		// Its listeners have no log, and its proxy may be of that release, too.
 		return
 	}
-	o := observedAt(b.s, b.caller)
-	for sni, offered := range b.offered {
-		if offered {
-			o.add(portOf(b.s, sni))
-		}
-	}
-	if !o.none() {
-		b.add(RouteType, b.part(o.digest()+"/"+observedCalls, o.resource))
-	}
-}
-
-// observedAt returns what is to be done about calls that arrive at a workload or gateway.
-func observedAt(s *snapshot.Snapshot, w *snapshot.Workload) Observed {
-	out := Observed{Logged: map[string]accesslog.Setting{}}
 	for _, p := range w.Ports {
-		out.add(portOf(s, model.PassthroughSNI(w.Service, p.Number)))
+		b.observe(b.port(model.PassthroughSNI(w.Service, p.Number)))
 	}
-	if w.Gateway != nil {
-		for _, t := range s.Terminated {
-			if key, number, ok := model.ServedAs(t.SNI); ok && t.Protocol != model.ProtocolUDP {
-				out.add(portOf(s, model.PassthroughSNI(key, number)))
-			}
-		}
+	if o := union(b.observations); o != nil {
+		use(b, observedConfig{o})
 	}
-	return out
 }
 
-func (o *Observed) none() bool { return len(o.Logged) == 0 && o.Traced == 0 }
+// observedConfig is the resource observedCalls. Envoys that observe only what a shared section does have the same pointer.
+type observedConfig struct{ *Observed }
 
-func (o *Observed) same(p Observed) bool {
-	return maps.Equal(o.Logged, p.Logged) && o.Traced == p.Traced
+func (o observedConfig) build(b *builder) none {
+	b.add(RouteType, o.resource())
+	return none{}
 }
 
-// add adds what policies say of calls to a service port, which may be nil.
-func (o *Observed) add(sp *snapshot.ServicePort) {
+// observe notes the log and trace settings of a service port, which may be nil.
+func (b *builder) observe(sp *snapshot.ServicePort) {
 	if sp == nil || sp.Traffic == nil || sp.Port.Protocol == model.ProtocolUDP {
 		return
 	}
 	if l := sp.Traffic.Log; l != nil && !l.Disabled {
-		o.Logged[sp.SNI] = logSetting(l)
+		b.observations = append(b.observations, &Observed{Logged: map[string]accesslog.Setting{sp.SNI: logSetting(l)}})
 	}
-	if t := sp.Traffic.Trace; t != nil && sp.Port.Protocol.IsHTTP() {
-		o.Traced = max(o.Traced, t.Percent)
+	if t := sp.Traffic.Trace; t != nil && t.Percent > 0 && sp.Port.Protocol.IsHTTP() {
+		b.observations = append(b.observations, &Observed{Traced: t.Percent})
 	}
+}
+
+// union returns all settings together; nil for none. If the largest entry covers the others, it is the result.
+func union(list []*Observed) *Observed {
+	if len(list) == 0 {
+		return nil
+	}
+	largest := slices.MaxFunc(list, func(x, y *Observed) int {
+		return cmp.Or(cmp.Compare(len(x.Logged), len(y.Logged)), cmp.Compare(x.Traced, y.Traced))
+	})
+	more := &Observed{Logged: map[string]accesslog.Setting{}, Traced: largest.Traced}
+	for _, o := range list {
+		if more.Traced = max(more.Traced, o.Traced); o == largest {
+			continue
+		}
+		for sni, s := range o.Logged {
+			if _, covered := largest.Logged[sni]; !covered {
+				more.Logged[sni] = s
+			}
+		}
+	}
+	if len(more.Logged) == 0 && more.Traced == largest.Traced {
+		return largest
+	}
+	maps.Copy(more.Logged, largest.Logged)
+	return more
 }
 
 func logSetting(l *policy.TrafficLog) accesslog.Setting {
@@ -100,14 +108,6 @@ func logSetting(l *policy.TrafficLog) accesslog.Setting {
 		out.Percent = *l.Percent
 	}
 	return out
-}
-
-func (o *Observed) digest() string {
-	parts := []string{fmt.Sprint(o.Traced)}
-	for _, sni := range slices.Sorted(maps.Keys(o.Logged)) {
-		parts = append(parts, sni, fmt.Sprint(o.Logged[sni]))
-	}
-	return digest(parts...)
 }
 
 func (o *Observed) resource() *Resource {

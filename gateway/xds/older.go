@@ -17,7 +17,27 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/gateway/meter"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
+
+// bootstrap1 is set for an Envoy that was started with version 1 of the bootstrap.
+type bootstrap1 bool
+
+func bootstrapOf(w *snapshot.Workload) bootstrap1 { return w.Bootstrap <= 1 }
+
+func (old bootstrap1) listener(r *Resource) *Resource {
+	if old {
+		return forBootstrap1(r)
+	}
+	return r
+}
+
+func (old bootstrap1) endpoints(r *Resource, clusterVersion string) *Resource {
+	if old {
+		return endpointsForBootstrap1(r, clusterVersion)
+	}
+	return r
+}
 
 // forBootstrap1 gives a listener the settings of the release that started Envoys with version 1 of the bootstrap. Such an Envoy still has its
 // sessions on these listeners, and would end them, after its drain time, if a setting changed. When no Envoy of that release can run any more,

@@ -19,7 +19,7 @@ func TestListenersOfBootstrap1StayAsTheyWere(t *testing.T) {
 	for _, c := range goldens() {
 		t.Run(c.name, func(t *testing.T) {
 			workload(c.s, c.workload).Bootstrap = 1
-			r, _ := Generate(seal(c.s), Target{Workload: c.workload}, nil)
+			r, _ := Generate(seal(c.s), Target{Workload: c.workload})
 			text, err := os.ReadFile(filepath.Join("testdata", "bootstrap1", c.name+".json"))
 			if err != nil {
 				t.Fatal(err)
@@ -58,7 +58,7 @@ func TestListenersOfBootstrap1KnowNoCallers(t *testing.T) {
 			b.Affinity = affinity
 		}
 		workload(s, id).Bootstrap = 1
-		r, _ := Generate(seal(s), Target{Workload: id}, nil)
+		r, _ := Generate(seal(s), Target{Workload: id})
 		return Resources{ListenerType: r[ListenerType]}
 	}
 	for id, s := range map[string]func() *snapshot.Snapshot{"web-1": example, "open-1": example, "gateway-1": plainExample} {
@@ -72,7 +72,7 @@ func TestListenersOfBootstrap1KnowNoCallers(t *testing.T) {
 func TestEndpointsOfBootstrap1StayWhereTheyWere(t *testing.T) {
 	s := example()
 	workload(s, "web-1").Bootstrap = 1
-	r, _ := Generate(seal(s), Target{Workload: "web-1"}, nil)
+	r, _ := Generate(seal(s), Target{Workload: "web-1"})
 	groups := 0
 	for _, one := range r[EndpointType] {
 		var a endpointv3.ClusterLoadAssignment

@@ -30,10 +30,6 @@ const (
 	callerID = "envoy.matching.inputs.uri_san"
 )
 
-// limitable reports whether a port's listener has the filters for rate limits. They stand in all listeners, without effect until routes configure them,
-// so that the first limit of a port closes no connection. Envoys that an older release has started keep their listeners until there is a limit.
-func (b *builder) limitable(a snapshot.Access) bool { return !b.bootstrap1 || !a.Limits.None() }
-
 // withLimits adds the filters for rate limits to a listener's, behind all that refuse calls for other reasons.
 func withLimits(m *hcmv3.HttpConnectionManager) {
 	idle := &localratelimitv3.LocalRateLimit{StatPrefix: "unlimited"}

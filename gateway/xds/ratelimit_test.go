@@ -228,9 +228,9 @@ func TestLimitedRoutes(t *testing.T) {
 		Enforced: []snapshot.Limit{{Requests: 100, Burst: 200, Every: 3000}, {PerCaller: true, Requests: 5, Burst: 5, Every: 50}},
 		Trial:    []snapshot.Limit{{Requests: 1, Burst: 1, Every: 1000}},
 	}
-	r, problems := Generate(seal(s), Target{Workload: "payments-1"}, nil)
+	r, problems := Generate(seal(s), Target{Workload: "payments-1"})
 	compare(t, "limited", text(t, Resources{RouteType: r[RouteType]}, problems))
-	unlimited, _ := Generate(example(), Target{Workload: "payments-1"}, nil)
+	unlimited, _ := Generate(example(), Target{Workload: "payments-1"})
 	for i, l := range r[ListenerType] {
 		if l.Version != unlimited[ListenerType][i].Version {
 			t.Errorf("listener %s changes with a limit", l.Name)

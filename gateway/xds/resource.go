@@ -3,8 +3,10 @@ package xds
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -47,6 +49,34 @@ func packed(name string, body *anypb.Any, covers ...string) *Resource {
 		sum.Write([]byte(c))
 	}
 	return NewResource(name, hex.EncodeToString(sum.Sum(nil)[:16]), body)
+}
+
+// NewResource returns a resource with its mark and its encoding, so that neither is computed for each Envoy.
+func NewResource(name, version string, body *anypb.Any) *Resource {
+	r := &Resource{Name: name, Version: version, Body: body}
+	r.mark, r.wire = markOf(r), r.Encoded()
+	r.Body = &anypb.Any{TypeUrl: body.GetTypeUrl(), Value: r.wire[len(r.wire)-len(body.GetValue()):]}
+	return r
+}
+
+// Encoded returns the resource as an entry of DeltaDiscoveryResponse.resources in the wire format, so that a response is a concatenation of such entries. The body
+// comes last. The bytes must not be changed.
+func (r *Resource) Encoded() []byte {
+	if r.wire != nil {
+		return r.wire
+	}
+	const entryField, versionField, bodyField, nameField, typeField, valueField = 2, 1, 2, 3, 1, 2
+	value := r.Body.GetValue()
+	text := func(field protowire.Number, s string) []byte {
+		return protowire.AppendString(protowire.AppendTag(nil, field, protowire.BytesType), s)
+	}
+	// nested returns the beginning of a field that consists of head and value.
+	nested := func(field protowire.Number, head ...[]byte) []byte {
+		all := slices.Concat(head...)
+		return append(protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.BytesType), uint64(len(all)+len(value))), all...)
+	}
+	body := nested(bodyField, text(typeField, r.Body.GetTypeUrl()), nested(valueField))
+	return slices.Clip(slices.Concat(nested(entryField, text(versionField, r.Version), text(nameField, r.Name), body), value))
 }
 
 // digest identifies a list of strings, none of which may contain a zero byte.

@@ -1,9 +1,6 @@
 package xds
 
 import (
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -15,7 +12,6 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
@@ -26,15 +22,9 @@ const (
 	retrySafeOn = retryOn + ",reset"
 	// attemptHeader is Envoy's count of attempts, from 1, which callers' Envoys send along.
 	attemptHeader = "x-envoy-attempt-count"
-	// openRoutes is the route configuration of the listener that offers every HTTP service by Host.
-	openRoutes = "open-http"
-	// unknownHostName is the name of its virtual host for all other hosts.
-	unknownHostName = "unknown"
 	// repeatable is the number of bytes of a request's body that are kept for a retry. An Envoy whose application was not reached mostly says so
 	// before it has accepted more than one flow-control window. Twice as much would save few more uploads, and cost each large one that memory.
 	repeatable = uploadWindow + 1<<20
-	// openHostSize is the approximate size of a service's part of openRoutes, in bytes.
-	openHostSize = 1300
 )
 
 // UnreadyKey is the runtime key (Envoy's layered runtime) that a proxy sets to 100 while its workload's check fails, and else to 0.
@@ -178,58 +168,5 @@ func unreadyRoute(callers []string, a snapshot.Access, leftOut bool) *routev3.Ro
 			AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
 		}},
 		TypedPerFilterConfig: map[string]*anypb.Any{rbacFilter: pack(permit(callers, a))},
-	}
-}
-
-// openConfig returns the routes by which HTTP service ports are called by Host. The port that answers a Host without a known port is 80, else the
-// lowest. It is marshalled host by host: with thousands of services the whole message would be most of what an agent holds.
-func openConfig(services []*snapshot.ServicePort) *Resource {
-	preferred := map[model.ServiceKey]*snapshot.ServicePort{}
-	for _, sp := range services {
-		if held, ok := preferred[sp.Service]; !ok || openRank(sp) < openRank(held) {
-			preferred[sp.Service] = sp
-		}
-	}
-	body := pack(&routev3.RouteConfiguration{Name: openRoutes})
-	body.Value = slices.Grow(body.Value, len(services)*openHostSize)
-	add := func(host *routev3.VirtualHost) {
-		extend(body, &routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}})
-	}
-	bySNI := func(x, y *snapshot.ServicePort) int { return strings.Compare(x.SNI, y.SNI) }
-	for _, sp := range slices.SortedFunc(slices.Values(services), bySNI) {
-		suffixes := []string{":" + strconv.Itoa(int(sp.Port.Number))}
-		if preferred[sp.Service] == sp {
-			suffixes = append(suffixes, "", ":*")
-		}
-		var domains []string
-		for _, s := range suffixes {
-			domains = append(domains, sp.Service.Host()+s, sp.Service.String()+s)
-		}
-		add(hostTo(sp, domains...))
-	}
-	add(unknownHost())
-	return packed(openRoutes, body)
-}
-
-// openRank orders a service's ports: 80 comes first.
-func openRank(sp *snapshot.ServicePort) int {
-	if sp.Port.Number == 80 {
-		return 0
-	}
-	return int(sp.Port.Number)
-}
-
-func unknownHost() *routev3.VirtualHost {
-	return &routev3.VirtualHost{
-		Name:    unknownHostName,
-		Domains: []string{"*"},
-		Routes: []*routev3.Route{{
-			Match: anyPath(),
-			Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{
-				Status: 404,
-				Body: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: "hanse: no HTTP service of this name is imported here. " +
-					"Set Host to SERVICE.NAMESPACE.svc." + model.ClusterSetDomain + " or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n"}},
-			}},
-		}},
 	}
 }

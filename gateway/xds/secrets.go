@@ -28,7 +28,7 @@ func NewDefaultSecret(certPEM, keyPEM []byte) *Resource {
 // trustAll adds the validation context of all trusted domains and returns its name. It reports false when no root is known: such a
 // context can not be expressed, and nothing may be accepted.
 func (b *builder) trustAll() (string, bool) {
-	return b.trust(TrustSecret, b.domains, nil)
+	return b.trust(TrustSecret, use(b, trustDomains{}))
 }
 
 // trustOf is like trustAll, for the given domains only.
@@ -38,64 +38,92 @@ func (b *builder) trustAll() (string, bool) {
 // are acceptable where it is used.
 func (b *builder) trustOf(domains []string) (string, bool) {
 	known := b.knownOf(domains)
-	return b.trust(TrustSecret+"|"+strings.Join(known, ","), known, nil)
+	return b.trust(TrustSecret+"|"+strings.Join(known, ","), known)
 }
 
-// trustServers is like trustOf, for the trust domains of some servers. The name changes when a workload with one of their identities is revoked. Envoy then
-// replaces the clusters that use it, and with them the pooled connections, some of which may lead to that workload. Requests in flight complete.
-func (b *builder) trustServers(ids []string) string {
+// trustIn is like trustOf, for the trust domains of some SPIFFE IDs. It returns an empty name when no root of these domains is known.
+func (b *builder) trustIn(ids []string) string {
+	if len(ids) == 0 {
+		return ""
+	}
+	return use(b, serverTrust{listOf(ids)})
+}
+
+// serverTrust is the validation context of trustIn. Its name changes when a workload with one of the identities is revoked. Envoy then replaces the clusters
+// that use it, and with them the pooled connections, some of which may lead to that workload. Requests in flight complete.
+type serverTrust struct{ ids list }
+
+func (s serverTrust) build(b *builder) string {
+	ids, revoked := s.ids.items(), use(b, revocations{})
 	known := b.knownOf(domainsOf(ids))
 	name := TrustSecret + "|" + strings.Join(known, ",")
 	for _, id := range ids {
-		if at := b.revokedAt(id); at != 0 {
+		if at := revoked[id]; at != 0 {
 			name += "|" + strconv.FormatInt(at, 10)
 		}
 	}
-	name, _ = b.trust(name, known, nil)
+	name, _ = b.trust(name, known)
 	return name
+}
+
+// trustDomains returns the domains that have a root certificate, sorted. Envoy would reject a validation context with any other.
+type trustDomains struct{}
+
+func (trustDomains) build(b *builder) (out []string) {
+	for _, bundle := range b.trusted().Bundles {
+		if len(bundle.Roots) > 0 {
+			out = append(out, bundle.TrustDomain)
+		}
+	}
+	slices.Sort(out)
+	return out
 }
 
 // knownOf returns those of the domains that have a root certificate in the snapshot, sorted.
 func (b *builder) knownOf(domains []string) []string {
-	known := make([]string, 0, len(domains))
-	for _, d := range domains {
-		if b.roots[d] != "" {
-			known = append(known, d)
-		}
-	}
-	slices.Sort(known)
-	return known
+	all := use(b, trustDomains{})
+	return slices.DeleteFunc(slices.Sorted(slices.Values(domains)), func(d string) bool { _, ok := slices.BinarySearch(all, d); return !ok })
 }
 
 // trustCallers is like trustOf, for the callers that may open TCP sessions at a listener, or at one of its ports: policies differ from port to port, so
 // each port that shares a listener needs a context of its own. The context's name is part of the filter chain, and Envoy ends the sessions of a chain
 // that changes. So the name depends on the place and the listener's last withdrawal only: adding a caller changes the context's content alone.
-func (b *builder) trustCallers(e snapshot.Listener, port string, callers []string, g authz.Guard) (string, bool) {
-	known := b.knownOf(callers)
-	if b.bootstrap1 && g.Open() && b.s.Withdrawn[e] == 0 {
+func (b *builder) trustCallers(e snapshot.Listener, port string, callers []string, g authz.Guard, old bootstrap1) (string, bool) {
+	known, withdrawn := b.knownOf(callers), b.withdrawn(e)
+	if len(known) == 0 || bool(old) && g.Open() && withdrawn == 0 {
 		return b.trustOf(callers)
 	}
-	return b.trust(fmt.Sprintf("%s|%s%s|%d", TrustSecret, e, port, b.s.Withdrawn[e]), known, sessionCallers(known, g))
-}
-
-// trust adds a validation context for some trust domains. callers limits it to certificates that one of them matches; none is every certificate.
-func (b *builder) trust(name string, domains []string, callers []*tlsv3.SubjectAltNameMatcher) (string, bool) {
-	if len(domains) == 0 {
-		return "", false
-	}
-	if _, there := b.out[SecretType][name]; !there {
-		key := b.s.Trust.Digest + "/" + name + "/" + digest(domains...) + "/" + matchersDigest(callers)
-		b.add(SecretType, b.part(key, func() *Resource { return b.trustSecret(name, domains, callers) }))
-	}
+	name := fmt.Sprintf("%s|%s%s|%d", TrustSecret, e, port, withdrawn)
+	b.add(SecretType, b.trustSecret(name, known, sessionCallers(known, g)))
 	return name, true
 }
 
+// trust adds a validation context that accepts every certificate of some trust domains.
+func (b *builder) trust(name string, domains []string) (string, bool) {
+	if len(domains) == 0 {
+		return "", false
+	}
+	use(b, validationContext{name, listOf(domains)})
+	return name, true
+}
+
+type validationContext struct {
+	name    string
+	domains list
+}
+
+func (v validationContext) build(b *builder) none {
+	b.add(SecretType, b.trustSecret(v.name, v.domains.items(), nil))
+	return none{}
+}
+
+// trustSecret returns a validation context. callers limits it to certificates that one of them matches; none is every certificate.
 func (b *builder) trustSecret(name string, domains []string, callers []*tlsv3.SubjectAltNameMatcher) *Resource {
 	validator := &tlsv3.SPIFFECertValidatorConfig{}
 	for _, d := range domains {
 		validator.TrustDomains = append(validator.TrustDomains, &tlsv3.SPIFFECertValidatorConfig_TrustDomain{
 			Name:        d,
-			TrustBundle: inlineString(b.roots[d] + b.crlsOf(d)),
+			TrustBundle: inlineString(use(b, trustBundle{d})),
 		})
 	}
 	return resource(name, &tlsv3.Secret{
@@ -109,40 +137,23 @@ func (b *builder) trustSecret(name string, domains []string, callers []*tlsv3.Su
 	})
 }
 
-// matchersDigest identifies a list of matchers.
-func matchersDigest(list []*tlsv3.SubjectAltNameMatcher) string {
-	if len(list) == 0 {
-		return ""
-	}
-	return digest(string(pack(&tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: list}).GetValue()))
-}
+// trustBundle returns the root certificates and the CRLs of a trust domain as PEM.
+type trustBundle struct{ domain string }
 
-// rootsOf returns the root certificates of each trust domain as PEM. Domains without any are left out: Envoy would refuse the whole validation
-// context.
-func rootsOf(t *snapshot.Trust) map[string]string {
-	out := map[string]string{}
-	if t == nil {
-		return out
-	}
-	for _, bundle := range t.Bundles {
-		var text strings.Builder
-		for _, der := range bundle.Roots {
-			text.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-		}
-		if text.Len() > 0 {
-			out[bundle.TrustDomain] = text.String()
+func (t trustBundle) build(b *builder) string {
+	var text []byte
+	trust := b.trusted()
+	for _, bundle := range trust.Bundles {
+		if bundle.TrustDomain == t.domain {
+			for _, der := range bundle.Roots {
+				text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+			}
 		}
 	}
-	return out
-}
-
-// crlsOf returns the CRLs of a trust domain as PEM.
-func (b *builder) crlsOf(domain string) string {
-	var text strings.Builder
-	for _, der := range b.s.Trust.Revoked[domain].CRLs {
-		text.Write(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der}))
+	for _, der := range trust.Revoked[t.domain].CRLs {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})...)
 	}
-	return text.String()
+	return string(text)
 }
 
 // domainsOf lists the trust domains of SPIFFE IDs, each once.

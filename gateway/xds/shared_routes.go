@@ -62,7 +62,7 @@ type portion struct {
 	replace func(*routev3.Route)
 }
 
-// portionsOf returns the portions that policies have shaped, by SNI: see openConfig and portMatcher.
+// portionsOf returns the portions that policies have shaped, by SNI: see openHosts and portMatcher.
 func portionsOf(config *routev3.RouteConfiguration) map[string]portion {
 	out := map[string]portion{}
 	for _, host := range config.GetVirtualHosts() {

@@ -1,10 +1,6 @@
 package xds
 
 import (
-	"fmt"
-
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -16,36 +12,51 @@ import (
 // siteRetries is the number of further workloads that a gateway tries for a call that it has terminated.
 const siteRetries = 2
 
-// terminate adds the cluster, endpoints and routes behind one SNI for which a gateway terminates TLS. It returns a function that makes the filter
-// chain, and a key that changes with the chain.
+// terminatedUpstream holds the cluster, endpoints and routes behind one SNI for which a gateway terminates TLS.
 //
-// Calls to HTTP ports are balanced one by one: a connection that was only forwarded would bind its calls to one workload, and fail them when that
-// goes. A call that did not reach one workload is sent to another; when none is left, the response has notReachedHeader. Callers are refused as
-// workloads' own Envoys refuse them, see inboundPort.
-func (b *builder) terminate(t *snapshot.Terminated) (chain func() *listenerv3.FilterChain, key string, ok bool) {
-	sessions := t.Protocol.HasSessions()
-	var trust string
-	if sessions {
-		trust, ok = b.trustCallers(snapshot.GatewayListener(t.SNI), "", t.Callers, t.Access.Guard)
+// Requests to HTTP ports are balanced one by one: a forwarded connection would bind its requests to one workload, and fail them when that goes. A request that
+// did not reach one workload is sent to another; when none is left, the response has notReachedHeader. Clients are denied as sidecars deny them, see inboundPort.
+type terminatedUpstream struct {
+	sni string
+	client
+}
+
+// terminatedChain holds the settings of such an SNI's filter chain. trust is empty if there is no chain.
+type terminatedChain struct {
+	trust, closing          string
+	sessions, udp, affinity bool
+	filters                 policyFilters
+	// number is that of snapshot.Listener.Requests.
+	number uint64
+}
+
+func (u terminatedUpstream) build(b *builder) (c terminatedChain) {
+	t, listener := use(b, terminatedInput{u.sni}), snapshot.GatewayListener(u.sni)
+	c.sessions, c.udp = t.Protocol.HasSessions(), t.Protocol == model.ProtocolUDP
+	if key, number, ok := model.ServedAs(t.SNI); ok && !c.udp {
+		b.observe(b.port(model.PassthroughSNI(key, number)))
+	}
+	b.offerAuthorizers(t.Access, u.client)
+	if c.sessions {
+		c.trust, _ = b.trustCallers(listener, "", t.Callers, t.Access.Guard, u.bootstrap1)
 	} else {
-		trust, ok = b.trustAll()
+		c.trust, _ = b.trustAll()
 	}
-	if !ok {
+	if c.trust == "" {
 		b.problem("gateway", "no trust bundle is available for the permitted clients of %s", t.SNI)
-		return nil, "", false
+		return c
 	}
-	cluster := b.part(t.Digest+"/terminated", func() *Resource { return terminatedCluster(t) })
+	cluster := terminatedCluster(t)
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, b.part(t.Digest+"/endpoints", func() *Resource { return terminatedEndpoints(t, cluster.Version) }))
-	if sessions {
-		return func() *listenerv3.FilterChain { return sessionChain(t.SNI, trust) }, t.SNI + "|" + trust, true
+	b.add(EndpointType, siteEndpoints(cluster, t.Endpoints))
+	if c.sessions {
+		return c
 	}
-	b.add(RouteType, b.part(t.Digest+"/routes", func() *Resource { return terminatedConfig(t) }))
-	udp := t.Protocol == model.ProtocolUDP
-	reads := callFilters{limits: !udp && b.limitable(t.Access), tokens: !udp && b.readsTokens(t.Access), authorizers: !udp && b.asksAuthorizers(t.Access), affinity: !udp && t.Affinity}
-	closing := t.Access.Closing()
-	chain = func() *listenerv3.FilterChain { return closingWith(closing, callChain(t.SNI, trust, udp, reads)) }
-	return chain, fmt.Sprint(t.SNI, "|", trust, "|", reads, closing), true
+	b.add(RouteType, b.distrusting(terminatedConfig(t), t.Callers))
+	if c.closing, c.number = t.Access.Closing(), b.withdrawn(listener.Requests()); !c.udp {
+		c.filters, c.affinity = filtersFor(t.Access, u.bootstrap1), t.Affinity
+	}
+	return c
 }
 
 // terminatedCluster returns the cluster by which a gateway reaches workloads without an Envoy.
@@ -63,46 +74,24 @@ func terminatedCluster(t *snapshot.Terminated) *Resource {
 	return resource(t.SNI, c)
 }
 
-func terminatedEndpoints(t *snapshot.Terminated, clusterVersion string) *Resource {
-	out := &endpointv3.ClusterLoadAssignment{ClusterName: t.SNI}
-	if len(t.Endpoints) > 0 {
-		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: lbEndpoints(t.Endpoints)}}
+// chain returns the filter chain. Datagrams arrive as HTTP requests, too (RFC 9298).
+func (c terminatedChain) chain(sni string) *listenerv3.FilterChain {
+	if c.sessions {
+		chain := passthroughChain(sni)
+		chain.TransportSocket = serverTLS(c.trust)
+		return chain
 	}
-	return resource(t.SNI, out, clusterVersion)
-}
-
-// sessionChain returns the filter chain that forwards TCP sessions to a workload, from callers that the validation context trust accepts.
-func sessionChain(sni, trust string) *listenerv3.FilterChain {
-	chain := passthroughChain(sni)
-	chain.TransportSocket = serverTLS(trust)
-	return chain
-}
-
-// callFilters are those of a listener that policies need.
-type callFilters struct{ limits, tokens, authorizers, affinity bool }
-
-// callChain returns the filter chain for HTTP calls. Datagrams arrive as calls, too (RFC 9298).
-func callChain(sni, trust string, udp bool, with callFilters) *listenerv3.FilterChain {
 	m := inboundManager(inboundPrefix+statName(sni), sni)
-	if udp {
+	if c.udp {
 		m.UpgradeConfigs = append(m.UpgradeConfigs, upgradeUDP())
 	}
-	if with.limits {
-		withLimits(m)
-	}
-	if with.tokens {
-		withTokens(m)
-	}
-	if with.authorizers {
-		withAuthorizers(m)
-	}
-	if with.affinity {
+	if c.filters.add(m); c.affinity {
 		withCaller(m)
 	}
 	chain := tlsChain(sni)
-	chain.TransportSocket = serverTLS(trust, "h2", "http/1.1")
+	chain.TransportSocket = serverTLS(c.trust, "h2", "http/1.1")
 	chain.Filters = []*listenerv3.Filter{connectionLimit(terminatedPrefix + statName(sni)), managerFilter(m)}
-	return chain
+	return closingWith(c.closing, chain)
 }
 
 // terminatedConfig returns the routes from a gateway to workloads without an Envoy, as inboundConfig does for one workload.

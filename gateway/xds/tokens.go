@@ -26,10 +26,6 @@ const (
 	failedSuffix = "!"
 )
 
-// readsTokens reports whether a port's listener has what it takes to look at tokens. All listeners do, so that the first rule about tokens closes no
-// connection. Envoys that an older release has started keep their listeners until there is such a rule.
-func (b *builder) readsTokens(a snapshot.Access) bool { return !b.bootstrap1 || len(providers(a)) > 0 }
-
 // withTokens adds the filter that verifies tokens, in front of the one for permissions, and has calls refused for an invalid token answered with 401
 // in place of 403.
 func withTokens(m *hcmv3.HttpConnectionManager) {

@@ -481,9 +481,9 @@ func TestTokenRoutes(t *testing.T) {
 		Allow:  []authz.Rule{{Policy: "users", Tokens: []authz.Token{{TokenMatch: policy.TokenMatch{Provider: "corp", Claims: []policy.ClaimMatch{claim("groups", "pay", "true")}}}}}},
 		Closed: true,
 	}
-	r, problems := Generate(seal(s), Target{Workload: "payments-1"}, nil)
+	r, problems := Generate(seal(s), Target{Workload: "payments-1"})
 	compare(t, "tokens", text(t, Resources{RouteType: r[RouteType][:1]}, problems))
-	without, _ := Generate(example(), Target{Workload: "payments-1"}, nil)
+	without, _ := Generate(example(), Target{Workload: "payments-1"})
 	for i, l := range r[ListenerType] {
 		if l.Version != without[ListenerType][i].Version {
 			t.Errorf("listener %s changes with a rule about tokens", l.Name)

@@ -33,18 +33,17 @@ const (
 // Envoy 1.40 crashes when a listener or cluster is removed while a session waits for its tunnel. So all services share one listener, which never
 // changes, and one cluster, which does not either: this Envoy itself, which then routes the calls like all others. The loopback address to which a
 // session is sent tells which service it is for.
-func (b *builder) tunnels(w *snapshot.Workload, services []*snapshot.ServicePort) {
-	if w.InboundPort == 0 {
+func (e egressPorts) tunnels(b *builder, services []*snapshot.ServicePort) {
+	in, out := address{host: "0.0.0.0", port: e.inboundPort, udp: true}, address{host: "127.0.0.1", port: e.inboundPort}
+	if e.inboundPort == 0 || !b.claim(in, tunnels) {
 		return
 	}
-	in := address{host: "0.0.0.0", port: w.InboundPort, udp: true}
-	if !b.listen(in, tunnels, in.String()+"/"+tunnels, func() *Resource { return tunnelListener(in) }) {
-		return
+	b.add(ListenerType, e.bootstrap1.listener(tunnelListener(in)))
+	if b.claim(out, tunnels+"|calls") {
+		b.add(ListenerType, e.bootstrap1.listener(tunnelCalls(out)))
 	}
-	out := address{host: "127.0.0.1", port: w.InboundPort}
-	b.listen(out, tunnels+"|calls", out.String()+"/"+tunnels, func() *Resource { return tunnelCalls(out) })
-	b.add(ClusterType, b.part(out.String()+"/cluster|"+tunnels, func() *Resource { return tunnelCluster(out) }))
-	b.add(RouteType, tunnelConfig(services, w.InboundPort))
+	b.add(ClusterType, tunnelCluster(out))
+	b.add(RouteType, tunnelConfig(services, e.inboundPort))
 }
 
 // tunnelAddress returns the loopback address at which the datagrams of a service port enter its tunnels. The address encodes the egress port in its

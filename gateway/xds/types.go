@@ -3,7 +3,7 @@
 // The package is large because resources refer to each other by name: a listener to its routes, these to clusters, and all to secrets. What is made
 // together is changed together.
 //
-// It is pure: the key of a resource in the Memo, a part's digest and a class, determines the resource byte for byte.
+// It is pure. A role (roles.go) lists sections (sections.go), which are built once and shared by all Envoys that have them.
 package xds
 
 import (
@@ -39,23 +39,19 @@ type Resource struct {
 	Body    *anypb.Any
 	// mark is the resource's part of Resources.Digest; when it is zero, Digest computes it each time.
 	mark mark
+	// wire is the result of Encoded, and shares its memory with Body; when it is nil, Encoded computes it each time.
+	wire []byte
 }
 
 // Resources are complete sets by type URL, each sorted by name.
 type Resources map[string][]*Resource
 
-// Memo keeps marshalled parts between calls of Generate, so that a part that did not change is marshalled once for all targets and
-// shared by pointer. Keys are a part's digest, "/" and a class. An entry is the same for every snapshot, so the owner may drop any
-// entry at any time; Generate calls it from one goroutine.
-type Memo interface {
-	Get(key string) (*Resource, bool)
-	Put(key string, r *Resource)
-}
-
 // Problem is a part of the snapshot that could not be offered to the target.
 type Problem struct {
 	Subject string
 	Reason  string
+	// denied, in place of Reason, is the SNI of a port that the Envoy must not reach. That reason names the workload, which shared sections do not know.
+	denied string
 }
 
 // DefaultSecret names the proxy's own certificate and key; the proxy itself serves it. TrustSecret names the shared validation

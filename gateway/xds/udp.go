@@ -11,6 +11,7 @@ import (
 	udpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/udp/udp_proxy/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
@@ -26,29 +27,39 @@ const maxDatagramSessions = 8192
 // maxDatagram is the size in bytes of the largest datagram that IPv4 can carry, with some room.
 const maxDatagram = 65535
 
-// egressUDP adds the listener and endpoints of a UDP service port, and reports whether some of its datagrams go through tunnels.
+// datagrams adds the clusters and endpoints of a UDP service port, and reports whether some of its datagrams go through tunnels.
 //
 // Envoy sends the sessions of one listener either through tunnels or as plain datagrams, never both. Here they go as plain datagrams: to this
 // cluster's workloads, and to the loopback address where the tunnels to other clusters begin. Only the endpoints' weights decide who gets how much,
 // as for all other ports.
-func (b *builder) egressUDP(name string, at address, sp *snapshot.ServicePort, w *snapshot.Workload) (tunnelled bool) {
+func (e egressPorts) datagrams(b *builder, sp *snapshot.ServicePort) (tunnelled bool) {
 	var tunnelEntrance address
 	switch {
 	case len(sp.Terminators) == 0:
-	case w.InboundPort == 0:
+	case e.inboundPort == 0:
 		b.problem("service "+sp.Service.String(), "port %d/UDP cannot reach other clusters: the egress gateway has no inbound port", sp.Port.Number)
-	case b.offer(sp, w.Locality):
-		tunnelEntrance, tunnelled = tunnelAddress(sp, w.InboundPort), true
+	case b.offer(sp, e.client):
+		tunnelEntrance, tunnelled = tunnelAddress(sp, e.inboundPort), true
 	}
-	datagrams := datagramPrefix + sp.SNI
-	cluster := b.part(sp.ConfigDigest+"/"+datagrams, func() *Resource { return datagramCluster(datagrams, sp.Affinity) })
-	b.add(ClusterType, cluster)
-	b.endpoints(sp.Digest+"/endpoints|"+datagrams+"|"+tunnelEntrance.String()+"|"+w.Locality.String(), cluster.Version, func() *Resource {
-		local, _ := sp.For(w.Locality)
-		return assignmentResource(datagrams, cluster.Version, mergeRemote(local.Assignment, tunnelEntrance), nil)
-	})
-	b.listen(at, name, at.String()+"|"+name+"|"+datagrams, func() *Resource { return datagramListener(name, at, sp.SNI) })
+	use(b, datagramUpstream{sp.SNI, e.from, tunnelEntrance, e.bootstrap1})
 	return tunnelled
+}
+
+// datagramUpstream is the cluster, with its endpoints, for the plain datagrams of a service port.
+type datagramUpstream struct {
+	sni            string
+	from           model.Locality
+	tunnelEntrance address
+	bootstrap1     bootstrap1
+}
+
+func (u datagramUpstream) build(b *builder) none {
+	sp := use(b, endpointsInput{u.sni})
+	cluster := datagramCluster(datagramPrefix+u.sni, sp.Affinity)
+	local, _ := sp.For(u.from)
+	b.add(ClusterType, cluster)
+	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(cluster.Name, cluster.Version, mergeRemote(local.Assignment, u.tunnelEntrance), nil), cluster.Version))
+	return none{}
 }
 
 // mergeRemote replaces all endpoints but this cluster's own by the entrance of the tunnels. It is listed once, at the priority of the first one that

@@ -87,7 +87,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	}
 	a.core = site.New(site.Config{
 		Member: a.member, Sources: sources, Disk: site.Folder(a.opts.dataDir), Clock: a.clock, Logger: a.logger,
-		SystemRoots: snapshot.NewSystemRoots(systemRoots(rootFiles())),
+		SystemRoots: snapshot.SystemRoots(systemRoots(rootFiles())),
 	})
 	if err := a.core.Load(); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	a.witness = witness.New(witness.Config{
 		Servers: a.witnesses, Member: a.core.IsMember, Shown: a.shownBy, Introduce: a.core.Introduce, Clock: a.clock, Logger: a.logger,
 	})
-	a.assembleServing(ctx)
+	a.assembleServing()
 	a.prober = probe.New(probe.Config{Dial: dialGateway, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
 	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Authorities: a.followAuthorities, Member: a.followMember})
 	a.measure()

@@ -86,7 +86,7 @@ func (a *agentParts) resourcesOf(t *testing.T, proxy string) xds.Resources {
 	defer func() { end(); <-ended }()
 	for range 1000 {
 		if built := a.core.Build(); built != nil {
-			set, _ := xds.Generate(built, xds.Target{Workload: proxy}, nil)
+			set, _ := xds.Generate(built, xds.Target{Workload: proxy})
 			return set
 		}
 		<-a.clock.After(10 * time.Millisecond)

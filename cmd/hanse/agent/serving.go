@@ -19,13 +19,10 @@ import (
 )
 
 // assembleServing makes the xDS server of the site's proxies.
-func (a *agentParts) assembleServing(ctx context.Context) {
+func (a *agentParts) assembleServing() {
 	a.cache = serve.NewCache()
-	a.publisher = publish.New(publish.Config{
-		Build: a.core.Build, Generate: xds.Generate, Renew: xds.Renew, Unchanged: xds.Unchanged, Cache: a.cache, Clock: a.clock,
-		Logger: a.logger,
-	})
-	server := serve.NewServer(ctx, a.cache, serve.Config{ClassOf: a.classOf, Identifier: a.core.Mark, Events: siteEvents{a}, Clock: a.clock, Logger: a.logger})
+	a.publisher = publish.New(publish.Config{Build: a.core.Build, Cache: a.cache, Clock: a.clock, Logger: a.logger})
+	server := serve.NewServer(a.cache, serve.Config{ClassOf: a.classOf, Identifier: a.core.Mark, Events: siteEvents{a}, Clock: a.clock, Logger: a.logger})
 	a.siteServer = rpc.NewServer(a.siteIdentity.ServerTLS(identity.ServerOptions{}), rpc.Workloads,
 		server.Register, a.site.Register)
 }

@@ -216,8 +216,8 @@ func (p *proxyParts) assemble(binary string) error {
 		return err
 	}
 	p.cache = serve.NewCache()
-	p.cache.Singly = xds.SecretType
-	p.xds = serve.NewServer(context.Background(), p.cache, serve.Config{
+	p.cache.ForEnvoy = true
+	p.xds = serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return selfClass, nil },
 		Events:  envoyEvents{p}, Rejected: p.state.rejected, Clock: p.clock, Logger: p.logger,
 	})

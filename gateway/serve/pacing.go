@@ -1,0 +1,101 @@
+package serve
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/internal/clock"
+)
+
+// patience bounds each wait for an Envoy. A new cluster warms until it has its endpoints and secrets, and for one DNS lookup or health check of a second.
+// Longer waits have another cause, and must not keep a policy from taking effect.
+const patience = 5 * time.Second
+
+// maxScanned is the number of warming clusters that each listener and route is searched for. With more of them, all wait.
+const maxScanned = 32
+
+// pacer decides which responses an Envoy must not get yet. It makes before it breaks: no listener or route refers to a cluster before that is usable, and no
+// cluster is removed while one may still refer to it. Its methods hold nothing back for a relay.
+type pacer struct {
+	*session
+	now time.Time
+	// held is set once an addition was held back, and again is the earliest end of a wait.
+	held  bool
+	again time.Time
+}
+
+// until reports whether a wait that began at some time lasts.
+func (p *pacer) until(began time.Time) bool {
+	end := began.Add(patience)
+	if end.After(p.now) {
+		p.again = clock.Sooner(p.again, end)
+	}
+	return end.After(p.now)
+}
+
+// collects reports whether changes of listeners are merged until the last response is answered. A gateway's listener has a filter chain for each service, and
+// for any change Envoy goes through them all: with a thousand that takes its main thread a second. Routes overtake them, as the present listeners need these.
+func (p *pacer) collects(u *subscription) bool {
+	collects := p.paced && u.typeURL == xds.ListenerType && len(u.unanswered) > 0
+	p.held = p.held || collects
+	return collects
+}
+
+// waits returns a function that reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
+// would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
+// route's, a mirror's, an authorizer's or a TCP proxy's. Other resources do not wait, so a slow cluster delays no unrelated policy.
+func (p *pacer) waits(u *subscription) func(*xds.Resource) bool {
+	var warming []string
+	if clusters := p.subscription(xds.ClusterType); p.paced && clusters != nil && refersToClusters(u) {
+		for _, r := range clusters.unanswered {
+			if len(r.warming) > 0 && p.until(r.sent) {
+				warming = append(warming, r.warming...)
+			}
+		}
+	}
+	return func(r *xds.Resource) bool {
+		waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
+		p.held = p.held || waits
+		return waits
+	}
+}
+
+func refersToClusters(u *subscription) bool {
+	return u.typeURL == xds.ListenerType || u.typeURL == xds.RouteType
+}
+
+// keeps reports whether the removals of a type must wait: for all additions, and those of clusters and what these use until Envoy has answered for its new
+// listeners and routes. After a reconnect it has yet to ask for these.
+func (p *pacer) keeps(u *subscription) bool {
+	if p.held || !p.paced || refersToClusters(u) {
+		return p.held
+	}
+	for _, t := range []string{xds.ListenerType, xds.RouteType} {
+		switch referring := p.subscription(t); {
+		case referring == nil:
+			if slices.ContainsFunc(p.class.set, func(l xds.Resources) bool { return len(l[t]) > 0 }) && p.until(p.began) {
+				return true
+			}
+		case len(referring.unanswered) > 0 && p.until(referring.unanswered[0].sent):
+			return true
+		}
+	}
+	return false
+}
+
+// split gives each secret a response of its own. Envoy acknowledges a rejected secret when it is sent again, so the halves of a rejected response would all
+// pass for accepted.
+func (p *pacer) split(responses []response) (out []response) {
+	if !p.paced {
+		return responses
+	}
+	for _, r := range responses {
+		for r.typeURL == xds.SecretType && len(r.resources) > 1 {
+			out, r.resources = append(out, response{typeURL: r.typeURL, resources: r.resources[:1]}), r.resources[1:]
+		}
+		out = append(out, r)
+	}
+	return out
+}

@@ -1,0 +1,71 @@
+package serve
+
+import (
+	"testing"
+
+	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+
+	"github.com/hanse-mesh/hanse/gateway/xds"
+)
+
+// switching returns a client that stands for an Envoy. It has routes to the cluster "old" and for its own port, and has just been sent the cluster "new" for
+// a change of both. A body here is a name and a version, so the version names the cluster.
+func switching(t *testing.T) (*rig, *client) {
+	t.Helper()
+	r := newEnvoyRig(t)
+	r.cache.Set("w", xds.Resources{cds: set(cds, "old=1"), rds: set(rds, "own=1", "to=old")})
+	c := r.open(t, "w")
+	c.subscribe(cds)
+	c.expect("Cluster old=1")
+	c.subscribe(rds, "own", "to")
+	c.expect("RouteConfiguration own=1 to=old")
+	c.silent()
+	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1"), rds: set(rds, "own=2", "to=new")})
+	c.expectNoAck("Cluster new=1")
+	return r, c
+}
+
+func TestARouteWaitsForItsClusterAndARemovalForTheRoute(t *testing.T) {
+	r, c := switching(t)
+	warm := c.last
+	c.expect("RouteConfiguration own=2")
+	c.silent()
+	equal(t, "being settled", r.cache.Settled("w"), false)
+	c.last = warm
+	c.ack()
+	c.expectNoAck("RouteConfiguration to=new")
+	switched := c.last
+	c.silent()
+	c.last = switched
+	c.ack()
+	c.expect("Cluster -old")
+}
+
+func TestAClusterThatStaysColdDelaysARouteOnly(t *testing.T) {
+	r, c := switching(t)
+	c.expect("RouteConfiguration own=2")
+	c.silent()
+	r.clock.Advance(patience)
+	// The request makes the server look at the time, also if it had not set its timer yet.
+	c.subscribe(cds)
+	c.expect("RouteConfiguration to=new", "Cluster -old")
+}
+
+func TestAClusterStaysUntilAnEnvoyThatReconnectsHasItsRoutes(t *testing.T) {
+	r := newEnvoyRig(t)
+	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1"), rds: set(rds, "to=new")})
+	c := r.open(t, "w")
+	c.send(&discovery.DeltaDiscoveryRequest{TypeUrl: cds, InitialResourceVersions: map[string]string{"old": "1"}})
+	c.expect("Cluster new=1")
+	c.silent()
+	c.send(&discovery.DeltaDiscoveryRequest{TypeUrl: rds, ResourceNamesSubscribe: []string{"to"}, InitialResourceVersions: map[string]string{"to": "old"}})
+	c.expect("RouteConfiguration to=new", "Cluster -old")
+}
+
+func TestAnEnvoyGetsSecretsOneByOne(t *testing.T) {
+	r := newEnvoyRig(t)
+	r.cache.Set("w", xds.Resources{sds: set(sds, "default=1", "trust=1")})
+	c := r.open(t, "w")
+	c.subscribe(sds, "default", "trust")
+	c.expect("Secret default=1", "Secret trust=1")
+}

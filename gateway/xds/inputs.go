@@ -1,0 +1,188 @@
+package xds
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// The input sections are the only code that reads the snapshot. Those of a part that does not exist return nil.
+type (
+	siteInput       struct{}
+	trustInput      struct{}
+	namespacesInput struct{}
+	withdrawalInput struct{ snapshot.Listener }
+	// workloadInput leaves out what the workload's health checks say, which changes often, and only in the configuration of its clients.
+	workloadInput struct{ id string }
+	// portsInput lists the SNIs of all service ports, and externalsInput the ports of the services outside the federation.
+	portsInput     struct{}
+	externalsInput struct{}
+	// portInput is a service port without its endpoints, serviceInput all ports of a service likewise, and endpointsInput a port with its endpoints.
+	portInput      struct{ sni string }
+	serviceInput   struct{ model.ServiceKey }
+	endpointsInput struct{ sni string }
+	// exportsInput lists the SNIs that gateways accept.
+	exportsInput     struct{}
+	passthroughInput struct{ sni string }
+	terminatedInput  struct{ sni string }
+)
+
+// site names the cluster that a snapshot belongs to.
+type site struct {
+	federation, trustDomain string
+	cluster                 model.ClusterName
+}
+
+func (s site) envoySNI() string  { return model.EnvoySNI(s.cluster, s.federation) }
+func (s site) egressSNI() string { return model.EgressSNI(s.cluster, s.federation) }
+
+// exports holds the SNIs whose connections gateways forward, and those that they terminate.
+type exports struct{ passthrough, terminated []string }
+
+func (b *builder) site() site                            { return use(b, siteInput{}) }
+func (b *builder) trusted() snapshot.Trust               { return use(b, trustInput{}) }
+func (b *builder) withdrawn(l snapshot.Listener) uint64  { return use(b, withdrawalInput{l}) }
+func (b *builder) port(sni string) *snapshot.ServicePort { return use(b, portInput{sni}) }
+
+func (b *builder) ports(snis list) (out []*snapshot.ServicePort) {
+	for _, sni := range snis.items() {
+		out = append(out, b.port(sni))
+	}
+	return out
+}
+
+func (siteInput) build(b *builder) site {
+	s := b.graph.snapshot
+	return site{s.Federation, s.TrustDomain, s.Cluster}
+}
+
+func (trustInput) build(b *builder) snapshot.Trust {
+	if t := b.graph.snapshot.Trust; t != nil {
+		return *t
+	}
+	return snapshot.Trust{}
+}
+
+func (namespacesInput) build(b *builder) []*snapshot.NamespaceEgress {
+	return b.graph.snapshot.Namespaces
+}
+
+func (in withdrawalInput) build(b *builder) uint64 { return b.graph.snapshot.Withdrawn[in.Listener] }
+
+func (in workloadInput) build(b *builder) *snapshot.Workload {
+	w := b.graph.snapshot.Workload(in.id)
+	if w == nil {
+		return nil
+	}
+	out := *w
+	out.Health = model.WorkloadHealth{LeftOut: w.Health.LeftOut}
+	return &out
+}
+
+func (portsInput) build(b *builder) []string { return keys(b.graph.snapshot.Services, portSNI) }
+
+func (externalsInput) build(b *builder) []*snapshot.ServicePort {
+	return portsWhere(b.graph.snapshot, func(sp *snapshot.ServicePort) bool { return sp.External != nil })
+}
+
+func (in serviceInput) build(b *builder) []*snapshot.ServicePort {
+	return portsWhere(b.graph.snapshot, func(sp *snapshot.ServicePort) bool { return sp.Service == in.ServiceKey })
+}
+
+func (in portInput) build(b *builder) *snapshot.ServicePort {
+	return withoutEndpoints(named(b.graph.snapshot.Services, in.sni, portSNI))
+}
+
+func (in endpointsInput) build(b *builder) *snapshot.ServicePort {
+	return named(b.graph.snapshot.Services, in.sni, portSNI)
+}
+
+func (exportsInput) build(b *builder) exports {
+	s := b.graph.snapshot
+	return exports{keys(s.Passthrough, passthroughSNI), keys(s.Terminated, terminatedSNI)}
+}
+
+func (in passthroughInput) build(b *builder) *snapshot.Passthrough {
+	return named(b.graph.snapshot.Passthrough, in.sni, passthroughSNI)
+}
+
+func (in terminatedInput) build(b *builder) *snapshot.Terminated {
+	return named(b.graph.snapshot.Terminated, in.sni, terminatedSNI)
+}
+
+// changedInputs returns the input sections that may differ between two snapshots. A part that has not changed is the same pointer in both.
+func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
+	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true}
+	for _, s := range []*snapshot.Snapshot{prev, next} {
+		for l := range s.Withdrawn {
+			if prev.Withdrawn[l] != next.Withdrawn[l] {
+				out[withdrawalInput{l}] = true
+			}
+		}
+	}
+	differing(prev.Workloads, next.Workloads, func(w *snapshot.Workload) string { return w.ID }, func(w *snapshot.Workload) { out[workloadInput{w.ID}] = true })
+	if differing(prev.Services, next.Services, portSNI, func(sp *snapshot.ServicePort) {
+		out[portInput{sp.SNI}], out[endpointsInput{sp.SNI}], out[serviceInput{sp.Service}] = true, true, true
+		if sp.External != nil {
+			out[externalsInput{}] = true
+		}
+	}) {
+		out[portsInput{}] = true
+	}
+	passed := differing(prev.Passthrough, next.Passthrough, passthroughSNI, func(p *snapshot.Passthrough) { out[passthroughInput{p.SNI}] = true })
+	if differing(prev.Terminated, next.Terminated, terminatedSNI, func(t *snapshot.Terminated) { out[terminatedInput{t.SNI}] = true }) || passed {
+		out[exportsInput{}] = true
+	}
+	return out
+}
+
+// differing visits the parts that only one of two sorted lists has, and reports whether the lists have different keys.
+func differing[T any](prev, next []*T, key func(*T) string, visit func(*T)) (rekeyed bool) {
+	Differing(prev, next, key, func(was, is *T) {
+		rekeyed = rekeyed || was == nil || is == nil
+		visit(cmp.Or(was, is))
+		visit(cmp.Or(is, was))
+	})
+	return rekeyed
+}
+
+func portSNI(sp *snapshot.ServicePort) string       { return sp.SNI }
+func passthroughSNI(p *snapshot.Passthrough) string { return p.SNI }
+func terminatedSNI(t *snapshot.Terminated) string   { return t.SNI }
+
+func keys[T any](list []*T, key func(*T) string) []string {
+	out := make([]string, len(list))
+	for i, part := range list {
+		out[i] = key(part)
+	}
+	return out
+}
+
+// named returns the part of a sorted list that has a key, or nil.
+func named[T any](list []*T, name string, key func(*T) string) *T {
+	if i, ok := slices.BinarySearchFunc(list, name, func(part *T, name string) int { return strings.Compare(key(part), name) }); ok {
+		return list[i]
+	}
+	return nil
+}
+
+func portsWhere(s *snapshot.Snapshot, match func(*snapshot.ServicePort) bool) (out []*snapshot.ServicePort) {
+	for _, sp := range s.Services {
+		if match(sp) {
+			out = append(out, withoutEndpoints(sp))
+		}
+	}
+	return out
+}
+
+func withoutEndpoints(sp *snapshot.ServicePort) *snapshot.ServicePort {
+	if sp == nil {
+		return nil
+	}
+	out := *sp
+	out.Assignments = nil
+	return &out
+}

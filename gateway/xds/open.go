@@ -1,0 +1,192 @@
+package xds
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+const (
+	// openRoutes is the listener that offers every HTTP service by Host, and its route configuration.
+	openRoutes = "open-http"
+	// unknownHostName is the name of its virtual host for all other hosts.
+	unknownHostName = "unknown"
+	// lowestOpenPort is the first port that an unprivileged process may bind.
+	lowestOpenPort = 1024
+)
+
+// openUpstreams adds everything that the site can reach, if the workload asks for it: each service port at its virtual IP, and HTTP services by Host.
+func openUpstreams(b *builder, w *snapshot.Workload, c client) {
+	if w.Open == nil {
+		return
+	}
+	var declared []string
+	for a := range b.listeners {
+		if ip, _ := netip.ParseAddr(a.host); model.VIPRange.Contains(ip) {
+			declared = append(declared, a.String())
+		}
+	}
+	slices.Sort(declared)
+	all := share(b, openServices{c, w.Open.VIPs, w.Open.HTTPBind != "", listOf(declared)})
+	if b.reserved = all.listeners; w.Open.HTTPBind == "" {
+		return
+	}
+	if at, err := parseBind(w.Open.HTTPBind); err != nil {
+		b.problem("open.httpBind", "%v", err)
+	} else if b.claim(at, openRoutes) {
+		use(b, openListener{at, all.steering, all.affinity, c.bootstrap1})
+		share(b, all.hosts)
+	}
+}
+
+// openServices holds the clusters of all service ports, or of the HTTP ports only, and with vips their listeners.
+type openServices struct {
+	client
+	vips, http bool
+	// declared are the virtual addresses at which the workload has declared upstreams of its own.
+	declared list
+}
+
+type openResult struct {
+	listeners map[address]string
+	hosts     openHosts
+	// steering and affinity are set when one of the hosts needs the filters for that.
+	steering, affinity bool
+}
+
+func (o openServices) build(b *builder) (out openResult) {
+	var web []*snapshot.ServicePort
+	for _, sni := range use(b, portsInput{}) {
+		sp := b.port(sni)
+		http := o.http && sp.Port.Protocol.IsHTTP()
+		if sp.Port.Protocol == model.ProtocolUDP || !o.vips && !http || o.denies(sp) || !b.offer(sp, o.client) {
+			continue
+		}
+		b.offerBackends(sp, o.client)
+		if http {
+			web = append(web, sp)
+			out.steering, out.affinity = out.steering || filtered(sp), out.affinity || sp.Affinity
+		}
+		if o.vips {
+			o.virtual(b, sp)
+		}
+	}
+	out.listeners, out.hosts = b.listeners, hostsOf(web)
+	return out
+}
+
+// virtual adds the listener of a service port at its service's virtual IP.
+func (o openServices) virtual(b *builder, sp *snapshot.ServicePort) {
+	at := address{host: sp.VIP.String(), port: sp.Port.Number}
+	name := "vip|" + at.String()
+	if o.declared.has(at.String()) {
+		b.reserved = map[address]string{at: upstreamPrefix + at.String()}
+	}
+	switch subject := "service " + sp.Service.String(); {
+	case !sp.VIP.IsValid():
+		b.problem(subject, "has no virtual address")
+	case sp.Port.Number < lowestOpenPort:
+		b.problem(subject, "port %d is privileged and cannot be bound on virtual address %s: declare it as an upstream, or reach it by Host header", sp.Port.Number, sp.VIP)
+	case b.claim(at, name):
+		use(b, upstreamListener{name, at, sp.SNI, o.bootstrap1})
+	}
+}
+
+// openListener is the listener that offers HTTP services by Host.
+type openListener struct {
+	at                 address
+	steering, affinity bool
+	bootstrap1         bootstrap1
+}
+
+func (l openListener) build(b *builder) none {
+	m := callsManager(openRoutesStat)
+	m.StripTrailingHostDot = true
+	m.RouteSpecifier = rds(openRoutes)
+	if l.steering {
+		withSteering(m)
+	}
+	var filters []*listenerv3.Filter
+	if l.affinity {
+		filters = append(filters, ownCaller())
+	}
+	b.add(ListenerType, l.bootstrap1.listener(outboundListener(openRoutes, l.at, append(filters, managerFilter(m))...)))
+	return none{}
+}
+
+// openHosts is the route configuration of openListener. Each item is an SNI, which ends in defaultPort if its port is the service's default.
+type openHosts struct{ list }
+
+const defaultPort = "*"
+
+// hostsOf returns the hosts of some ports, which are sorted by SNI. A Host header without a known port selects port 80, else the lowest.
+func hostsOf(ports []*snapshot.ServicePort) openHosts {
+	rank := func(sp *snapshot.ServicePort) uint16 {
+		if sp.Port.Number == 80 {
+			return 0
+		}
+		return sp.Port.Number
+	}
+	defaults := make(map[model.ServiceKey]*snapshot.ServicePort, len(ports))
+	for _, sp := range ports {
+		if held := defaults[sp.Service]; held == nil || rank(sp) < rank(held) {
+			defaults[sp.Service] = sp
+		}
+	}
+	return openHosts{listOf(keys(ports, func(sp *snapshot.ServicePort) string {
+		if defaults[sp.Service] == sp {
+			return sp.SNI + defaultPort
+		}
+		return sp.SNI
+	}))}
+}
+
+// build concatenates the encoded hosts, which appends to the repeated field (Protocol Buffers, Encoding): a change of one host encodes only that one.
+func (h openHosts) build(b *builder) none {
+	body := pack(&routev3.RouteConfiguration{Name: openRoutes})
+	parts := [][]byte{body.GetValue()}
+	for _, item := range h.items() {
+		host := use(b, openHost{item})
+		if len(host) == 0 {
+			body.TypeUrl = "" // See pack.
+		}
+		parts = append(parts, host)
+	}
+	body.Value = slices.Concat(append(parts, encodedHost(unknownHost()))...)
+	b.add(RouteType, packed(openRoutes, body))
+	return none{}
+}
+
+// openHost returns the encoded virtual host of an item of openHosts.
+type openHost struct{ item string }
+
+func (h openHost) build(b *builder) []byte {
+	sni, isDefault := strings.CutSuffix(h.item, defaultPort)
+	sp := b.port(sni)
+	suffixes := []string{":" + strconv.Itoa(int(sp.Port.Number))}
+	if isDefault {
+		suffixes = append(suffixes, "", ":*")
+	}
+	var domains []string
+	for _, s := range suffixes {
+		domains = append(domains, sp.Service.Host()+s, sp.Service.String()+s)
+	}
+	return encodedHost(hostTo(sp, domains...))
+}
+
+func encodedHost(host *routev3.VirtualHost) []byte {
+	return pack(&routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}}).GetValue()
+}
+
+func unknownHost() *routev3.VirtualHost {
+	return &routev3.VirtualHost{Name: unknownHostName, Domains: []string{"*"}, Routes: []*routev3.Route{answered(anyPath(), 404,
+		"hanse: no HTTP service of this name is imported here. Set Host to SERVICE.NAMESPACE.svc."+model.ClusterSetDomain+
+			" or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n")}}
+}

@@ -1,0 +1,67 @@
+package xds
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// part adds some sections to the configuration of a workload's Envoy.
+type part func(*builder, *snapshot.Workload, client)
+
+// roles lists the parts of each role's configuration. Where two listeners have one address, the earlier part gets it.
+var roles = map[model.ProxyRole][]part{
+	model.RoleSidecar:         {declaredUpstreams, openUpstreams, inbound, authorizers, observation},
+	model.RoleGateway:         {eastWest, observation},
+	model.RoleEgress:          {clusterEgress, observation},
+	model.RoleNamespaceEgress: {namespaceEgress, observation},
+}
+
+// proxy is the root section of a workload's Envoy.
+type proxy struct{ id string }
+
+type proxyResult struct {
+	known bool
+	// denials is the result of the section of that name.
+	denials map[string]string
+}
+
+func (p proxy) build(b *builder) proxyResult {
+	w := use(b, workloadInput(p))
+	if w == nil {
+		b.problem("workload "+p.id, "is not registered at this site")
+		return proxyResult{}
+	}
+	denied := use(b, denials{w.Locality, w.Namespace, w.ServiceAccount})
+	c := client{from: w.Locality, bootstrap1: bootstrapOf(w), denied: listOf(slices.Sorted(maps.Keys(denied)))}
+	for _, add := range roles[w.Role()] {
+		add(b, w, c)
+	}
+	return proxyResult{true, denied}
+}
+
+// client is all that the sections for upstream services know of an Envoy. Envoys that agree in it share those sections, so it holds no name or identity.
+type client struct {
+	from       model.Locality
+	bootstrap1 bootstrap1
+	// denied are the SNIs of the ports outside the federation that the Envoy must not reach.
+	denied list
+}
+
+// denials returns, by SNI, why the workloads of a service account must not reach ports outside the federation.
+type denials struct {
+	from               model.Locality
+	namespace, account string
+}
+
+func (d denials) build(b *builder) map[string]string {
+	out, s := map[string]string{}, b.site()
+	for _, sp := range use(b, externalsInput{}) {
+		if reason := sp.KeptOut(s.cluster, s.trustDomain, model.Workload{Locality: d.from, Namespace: d.namespace, ServiceAccount: d.account}); reason != "" {
+			out[sp.SNI] = reason
+		}
+	}
+	return out
+}

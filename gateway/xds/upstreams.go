@@ -1,0 +1,136 @@
+package xds
+
+import (
+	"slices"
+	"strings"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// upstreamPrefix begins the names of the listeners of declared upstreams.
+const upstreamPrefix = "upstream|"
+
+// declaredUpstreams adds a listener for each upstream that a workload has declared.
+func declaredUpstreams(b *builder, w *snapshot.Workload, c client) {
+	for _, call := range w.Calls {
+		sp, name := b.port(call.SNI), upstreamPrefix+call.Bind
+		switch at, err := parseBind(call.Bind); {
+		case sp == nil:
+			b.problem("upstream "+call.Bind, "%s is not reachable from this site", call.SNI)
+		case err != nil:
+			b.problem("upstream "+call.Bind, "%v", err)
+		case b.offer(sp, c) && b.claim(at, name):
+			use(b, upstreamListener{name, at, sp.SNI, c.bootstrap1})
+			b.offerBackends(sp, c)
+		}
+	}
+}
+
+// upstreamListener is a listener at which applications reach one service port. If the port has HTTPRoutes, or had some, its routes are a resource of their own,
+// so that a change applies to the next request on an open connection.
+type upstreamListener struct {
+	name       string
+	at         address
+	sni        string
+	bootstrap1 bootstrap1
+}
+
+func (l upstreamListener) build(b *builder) none {
+	sp := b.port(l.sni)
+	b.add(ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp)))
+	if sp.Routed || routed(sp) {
+		use(b, upstreamRoutes{l.sni})
+	}
+	return none{}
+}
+
+type upstreamRoutes struct{ sni string }
+
+func (r upstreamRoutes) build(b *builder) none {
+	b.add(RouteType, resource(r.sni, callConfig(b.port(r.sni))))
+	return none{}
+}
+
+// offer adds the cluster and endpoints of a service port, and reports whether requests can be sent there.
+func (b *builder) offer(sp *snapshot.ServicePort, c client) (ok bool) {
+	if sp.External == nil {
+		ok = use(b, upstream{sp.SNI, c.from, c.bootstrap1})
+	} else {
+		ok = b.permitted(sp, c) && use(b, externalUpstream{sni: sp.SNI, from: c.from})
+	}
+	if ok {
+		b.observe(sp)
+	}
+	return ok
+}
+
+// offerBackends adds the clusters to which the rules of a port send or mirror requests. Backends of weight 0 are included: they may get a share at any time.
+func (b *builder) offerBackends(sp *snapshot.ServicePort, c client) {
+	for i := range sp.Rules {
+		for _, to := range slices.Concat(sp.Rules[i].Backends, sp.Rules[i].Mirrors) {
+			if backend := b.port(to.SNI); backend != nil && b.offer(backend, c) && len(to.Clusters) > 0 && backend.External == nil {
+				use(b, upstreamPart{to.SNI, c.from, listOf(to.Clusters)})
+			}
+		}
+	}
+}
+
+// upstream is the cluster of a service port of the federation, with its endpoints for clients in a locality. It returns whether there is such a cluster.
+type upstream struct {
+	sni        string
+	from       model.Locality
+	bootstrap1 bootstrap1
+}
+
+func (u upstream) build(b *builder) bool {
+	sp := use(b, endpointsInput{u.sni})
+	subject := "service " + sp.Service.String()
+	if len(sp.Identities)+len(sp.Terminators) == 0 && !sp.Plain {
+		b.problem(subject, "no server identity is known for %s, so its servers cannot be verified", sp.SNI)
+		return false
+	}
+	kinds := b.kindsOf(sp)
+	if kinds.missing {
+		b.problem(subject, "no trust bundle is available for the trust domains that serve %s", sp.SNI)
+	}
+	if kinds.none() {
+		return false
+	}
+	local, _ := sp.For(u.from)
+	kinds = b.ifLost(kinds, sp, local.Assignment)
+	cluster := resource(sp.SNI, serviceCluster(sp, kinds))
+	b.add(ClusterType, cluster)
+	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, kinds.of(local.Assignment), b.checkedAs(sp, kinds)), cluster.Version))
+	return true
+}
+
+// upstreamPart is a further cluster for the endpoints of a service port that some member clusters have.
+type upstreamPart struct {
+	sni      string
+	from     model.Locality
+	clusters list
+}
+
+func (u upstreamPart) build(b *builder) none {
+	clusters := u.clusters.items()
+	counted := func(c *clusterv3.Cluster) { c.AltStatName += "|" + strings.Join(clusters, ",") }
+	b.offerAs(clusterOf(snapshot.Backend{SNI: u.sni, Clusters: clusters}), u.sni, u.from, counted, func(a route.Assignment) route.Assignment { return inClusters(a, clusters) })
+	return none{}
+}
+
+// offerAs adds a further cluster for a service port. The functions change the settings that the first one has, and pick its endpoints.
+func (b *builder) offerAs(name, sni string, from model.Locality, change func(*clusterv3.Cluster), pick func(route.Assignment) route.Assignment) {
+	sp := use(b, endpointsInput{sni})
+	local, _ := sp.For(from)
+	kinds := b.ifLost(b.kindsOf(sp), sp, pick(local.Assignment))
+	c := serviceCluster(sp, kinds)
+	c.Name = name
+	change(c)
+	cluster := resource(name, c)
+	b.add(ClusterType, cluster)
+	b.add(EndpointType, assignmentResource(name, cluster.Version, pick(kinds.of(local.Assignment)), b.checkedAs(sp, kinds)))
+}
