@@ -102,7 +102,7 @@ func New(cfg Config) *Keeper {
 func (k *Keeper) Run(ctx context.Context) error {
 	tasks := []func(context.Context) error{k.work}
 	for _, one := range k.kinds {
-		tasks = append(tasks, func(ctx context.Context) error { k.watch(ctx, one); return ctx.Err() })
+		tasks = append(tasks, func(ctx context.Context) error { return k.watch(ctx, one) })
 	}
 	return run.Group(ctx, tasks...)
 }

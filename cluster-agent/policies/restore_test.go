@@ -19,15 +19,15 @@ func TestAListCountsWhateverItsVersions(t *testing.T) {
 	}
 	spec := func() string { return string(s.kind.objects[key{"shop", "rule"}].spec) }
 	for _, step := range []struct {
-		do   func() error
+		do   func()
 		want string
 	}{
-		{func() error { return s.Add(rule("900", "us")) }, `{"to":"us"}`},
-		{func() error { return s.Add(rule("800", "late")) }, `{"to":"us"}`},
-		{func() error { return s.Replace([]any{rule("100", "eu")}, "100") }, `{"to":"eu"}`},
+		{func() { s.Put(rule("900", "us")) }, `{"to":"us"}`},
+		{func() { s.Put(rule("800", "late")) }, `{"to":"us"}`},
+		{func() { s.Replace([]*unstructured.Unstructured{rule("100", "eu")}, "100") }, `{"to":"eu"}`},
 	} {
-		if err := step.do(); err != nil || spec() != step.want {
-			t.Errorf("spec %s, want %s: %v", spec(), step.want, err)
+		if step.do(); spec() != step.want {
+			t.Errorf("spec %s, want %s", spec(), step.want)
 		}
 	}
 }

@@ -169,7 +169,7 @@ func (k *Keeper) write(ctx context.Context, c change) error {
 		return nil
 	}
 	if err == nil {
-		err = store{k, c.kind}.Add(u)
+		store{k, c.kind}.Put(u)
 	}
 	return err
 }

@@ -4,23 +4,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/tools/cache"
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
@@ -62,39 +56,16 @@ func newKind(of policy.ObjectKind) *kind {
 	}
 }
 
-// retry is the backoff before an API server that was away is asked again.
-var retry = wait.Backoff{Duration: 250 * time.Millisecond, Cap: 5 * time.Second, Steps: 10, Factor: 2, Jitter: 0.5}
-
 // watch lists and watches one kind until ctx ends.
-func (k *Keeper) watch(ctx context.Context, one *kind) {
-	quiet := logr.Discard()
-	api := k.cfg.Client.Resource(one.resource)
-	lw := kubeclient.Watcher(&cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			l, err := api.List(ctx, o)
-			k.read(ctx, one, err)
-			if err != nil {
-				return nil, err
-			}
-			return l, nil
-		},
-		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			w, err := api.Watch(ctx, o)
-			k.read(ctx, one, err)
-			return w, err
-		},
-	}, k.cfg.Client)
-	r := cache.NewReflectorWithOptions(lw, &unstructured.Unstructured{}, store{k, one}, cache.ReflectorOptions{
-		Name: one.resource.String(), TypeDescription: string(one.Kind), Backoff: &retry, Logger: &quiet,
-	})
-	r.RunWithContext(logr.NewContext(ctx, quiet))
+func (k *Keeper) watch(ctx context.Context, one *kind) error {
+	return kubeclient.Watch[*unstructured.Unstructured]{
+		Source: kubeclient.SourceOf(&unstructured.Unstructured{}, k.cfg.Client.Resource(one.resource)), Client: k.cfg.Client,
+		Store: store{k, one}, Report: func(_ string, err error) { k.read(one, err) },
+	}.Run(ctx)
 }
 
 // read records the outcome of a request. A cluster without the definitions has no such objects, which is no problem.
-func (k *Keeper) read(ctx context.Context, one *kind, err error) {
-	if ctx.Err() != nil || apierrors.IsResourceExpired(err) || apierrors.IsGone(err) || errors.Is(err, context.Canceled) {
-		return
-	}
+func (k *Keeper) read(one *kind, err error) {
 	k.mu.Lock()
 	before := one.denied
 	one.denied = apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
@@ -118,34 +89,25 @@ type store struct {
 	kind   *kind
 }
 
-var _ cache.ReflectorStore = store{}
-
-// Add takes a new object, or a new state of one.
-func (s store) Add(o any) error {
+// Put takes a new object, or a new state of one.
+func (s store) Put(u *unstructured.Unstructured) {
 	s.keeper.mu.Lock()
 	defer s.keeper.mu.Unlock()
-	s.put(o)
+	s.put(u)
 	s.tell()
-	return nil
 }
 
-// Update is Add.
-func (s store) Update(o any) error { return s.Add(o) }
-
 // Delete removes an object.
-func (s store) Delete(o any) error {
+func (s store) Delete(u *unstructured.Unstructured) {
 	s.keeper.mu.Lock()
 	defer s.keeper.mu.Unlock()
-	if u, ok := o.(*unstructured.Unstructured); ok {
-		s.drop(key{u.GetNamespace(), u.GetName()})
-	}
+	s.drop(key{u.GetNamespace(), u.GetName()})
 	s.tell()
-	return nil
 }
 
 // Replace takes the result of a list. From then on the kind counts as seen. A list counts whatever its objects' versions are: they go back when the API
 // server's etcd is restored from a snapshot.
-func (s store) Replace(all []any, _ string) error {
+func (s store) Replace(all []*unstructured.Unstructured, _ string) {
 	s.keeper.mu.Lock()
 	defer s.keeper.mu.Unlock()
 	for k, was := range s.kind.objects {
@@ -153,11 +115,9 @@ func (s store) Replace(all []any, _ string) error {
 		s.kind.objects[k] = was
 	}
 	gone := maps.Clone(s.kind.objects)
-	for _, o := range all {
-		if u, ok := o.(*unstructured.Unstructured); ok {
-			delete(gone, key{u.GetNamespace(), u.GetName()})
-		}
-		s.put(o)
+	for _, u := range all {
+		delete(gone, key{u.GetNamespace(), u.GetName()})
+		s.put(u)
 	}
 	for o := range gone {
 		s.drop(o)
@@ -165,11 +125,7 @@ func (s store) Replace(all []any, _ string) error {
 	s.kind.changed = s.kind.changed || !s.kind.seen
 	s.kind.seen = true
 	s.tell()
-	return nil
 }
-
-// Resync would repeat what is known.
-func (store) Resync() error { return nil }
 
 func (s store) tell() {
 	if s.kind.changed {
@@ -178,11 +134,7 @@ func (s store) tell() {
 }
 
 // put stores an object, unless a newer state is known. Who has deleted an object means it to end now, whatever its finalizers wait for.
-func (s store) put(from any) {
-	u, ok := from.(*unstructured.Unstructured)
-	if !ok {
-		return
-	}
+func (s store) put(u *unstructured.Unstructured) {
 	o := readObject(u)
 	if u.GetDeletionTimestamp() != nil {
 		s.drop(o.key)

@@ -13,14 +13,9 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// Watcher makes a list and a watch fit for reflectors that outlive a restore of etcd from a snapshot. Resource versions go back then: a watch that went on
+// watcher makes a list and a watch fit for reflectors that outlive a restore of etcd from a snapshot. Resource versions go back then: a watch that went on
 // from the version that it had reached would hear nothing until the API server gets there, and never of what is gone. Nobody says that this has happened,
 // but the API server ends for it, and with it every watch before its time. So after such an end everything is listed anew, in its newest state.
-func Watcher(lw *cache.ListWatch, client any) cache.ListerWatcher {
-	w := &watcher{from: *lw}
-	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{ListWithContextFunc: w.list, WatchFuncWithContext: w.watch}, client)
-}
-
 type watcher struct {
 	from cache.ListWatch
 

@@ -7,14 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/tools/cache"
 )
 
 // shop is an API server with one kind of objects. Its watches last as long as they are asked to, unless end is called.
@@ -45,15 +42,29 @@ func (s *shop) watch(_ context.Context, o metav1.ListOptions) (watch.Interface, 
 	return w, nil
 }
 
+// names is a Store of the names of ConfigMaps.
+type names []string
+
+func (n *names) Put(o *corev1.ConfigMap) { n.Delete(o); *n = append(*n, o.Name) }
+
+func (n *names) Delete(o *corev1.ConfigMap) {
+	*n = slices.DeleteFunc(*n, func(name string) bool { return name == o.Name })
+}
+
+func (n *names) Replace(all []*corev1.ConfigMap, _ string) {
+	*n = nil
+	for _, o := range all {
+		n.Put(o)
+	}
+}
+
 func TestAWatchThatEndsEarlyIsFollowedByAList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &shop{names: []string{"old"}, version: "900"}
-		store := cache.NewStore(cache.MetaNamespaceKeyFunc)
-		ctx, stop := context.WithCancel(logr.NewContext(t.Context(), logr.Discard()))
-		quiet := logr.Discard()
-		r := cache.NewReflectorWithOptions(Watcher(&cache.ListWatch{ListWithContextFunc: s.list, WatchFuncWithContext: s.watch}, nil), &corev1.ConfigMap{}, store,
-			cache.ReflectorOptions{Backoff: &wait.Backoff{Duration: time.Second, Steps: 1}, Logger: &quiet})
-		go r.RunWithContext(ctx)
+		store := &names{}
+		ctx, stop := context.WithCancel(t.Context())
+		w := Watch[*corev1.ConfigMap]{Source: Source{&corev1.ConfigMap{}, s.list, s.watch}, Store: store, Report: func(string, error) {}}
+		go func() { _ = w.Run(ctx) }()
 		expect := func(when string, want ...string) {
 			t.Helper()
 			synctest.Wait()
@@ -74,7 +85,7 @@ func TestAWatchThatEndsEarlyIsFollowedByAList(t *testing.T) {
 		s.end()
 		time.Sleep(10 * time.Second)
 		expect("after the restore", "list ", "watch 100")
-		if keys := store.ListKeys(); !slices.Equal(keys, []string{"older"}) {
+		if keys := *store; !slices.Equal(keys, []string{"older"}) {
 			t.Errorf("objects %q", keys)
 		}
 		stop()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // many are the facts of so many services that two other clusters export.
@@ -168,7 +169,7 @@ func TestWhoChangesAnObjectIsToldWhatToChange(t *testing.T) {
 func TestEventsAreNoFlood(t *testing.T) {
 	s := newAPIServer(t)
 	e := newApplier(s.clients()).cfg.Events
-	k := newKind("pods", "Pod", nil, nil)
+	k := newKind("pods", "Pod", kubeclient.Source{}, writes{}, nil)
 	for range 3 {
 		for i := range 2 * maxEvents {
 			e.Warn(t.Context(), k.reference(objectKey{"demo", "pod"}), "Test", fmt.Sprint(i)+strings.Repeat("ü", 1000))

@@ -1,18 +1,16 @@
 package apply
 
 import (
-	"context"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/watch"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // objectKey names an object of one kind.
@@ -70,13 +68,10 @@ type writing struct{ known, deleted string }
 type kind struct {
 	// resource is "PLURAL.GROUP", as kubectl and roles name it; name is one object's in errors.
 	resource, name string
-	example        runtime.Object
-	list           func(context.Context, metav1.ListOptions) (runtime.Object, error)
-	watch          func(context.Context, metav1.ListOptions) (watch.Interface, error)
-	// patch applies the body to one part. remove is nil for a kind of which the agent makes no objects.
-	patch  func(ctx context.Context, k objectKey, body []byte, o metav1.PatchOptions, subresources ...string) (metav1.Object, error)
-	remove func(ctx context.Context, k objectKey, o metav1.DeleteOptions) error
-	read   func(metav1.Object) held
+	source         kubeclient.Source
+	// writes has no remove for a kind of which the agent makes no objects.
+	writes
+	read func(metav1.Object) held
 
 	mu      sync.Mutex
 	seen    bool

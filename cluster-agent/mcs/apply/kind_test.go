@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 func service(name, version, affinity string) *corev1.Service {
@@ -17,7 +18,7 @@ func service(name, version, affinity string) *corev1.Service {
 }
 
 func emptyKind() *kind {
-	return newKind("services", "Service", &corev1.Service{}, func(o metav1.Object) held {
+	return newKind("services", "Service", kubeclient.Source{}, writes{}, func(o metav1.Object) held {
 		return heldAs(o, serviceDigest(o.(*corev1.Service)), digest{}, nil)
 	})
 }

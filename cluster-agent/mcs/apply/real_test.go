@@ -16,6 +16,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // bothFamilies has an SCTP port, a nameless one, and a conflict in everything.
@@ -125,7 +126,7 @@ func TestRealAPIServerOfTheOldVersion(t *testing.T) {
 		<-done
 	})
 	r.Await("the definitions are missed", func() error {
-		if err := a.Apply(t.Context(), planOf(mcs.Facts{})); err == nil || !errors.Is(err, errNotServed) {
+		if err := a.Apply(t.Context(), planOf(mcs.Facts{})); err == nil || !errors.Is(err, kubeclient.ErrNotServed) {
 			return fmt.Errorf("it says: %w", err)
 		}
 		return nil

@@ -17,6 +17,7 @@ import (
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // The limits of one Apply.
@@ -134,7 +135,7 @@ func (w *pass) apply(ctx context.Context, c *change) error {
 		}
 		return nil
 	case notServed(err):
-		return fmt.Errorf("the API server no longer serves %s: %w (%w)", c.kind.resource, errNotServed, err)
+		return fmt.Errorf("the API server no longer serves %s: %w (%w)", c.kind.resource, kubeclient.ErrNotServed, err)
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause), apierrors.IsNotFound(err) && (noNamespace(err) || c.part == status):
 		return nil
 	default:

@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // caller holds the addresses, separated by spaces, of a pod in a namespace that has egress gateways of its own.
@@ -34,11 +36,8 @@ const podsOf = "pods in namespace "
 func (s *Source) callerKinds() []kind {
 	var out []kind
 	for _, namespace := range slices.Sorted(maps.Keys(s.index.callers)) {
-		pods := s.cfg.Client.CoreV1().Pods(namespace)
-		out = append(out, kind{
-			resource: podsOf + namespace, example: &corev1.Pod{},
-			list: lister(pods.List), watch: pods.Watch, held: s.index.callers[namespace], optional: true, lapsing: true,
-		})
+		pods := kubeclient.SourceOf(&corev1.Pod{}, s.cfg.Client.CoreV1().Pods(namespace))
+		out = append(out, kind{resource: podsOf + namespace, source: pods, held: s.index.callers[namespace], optional: true, lapsing: true})
 	}
 	return out
 }

@@ -1,27 +1,23 @@
 package kube
 
 import (
-	"context"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/watch"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // kind describes one kind of objects to list and watch.
 type kind struct {
 	// resource is "PLURAL.GROUP", as kubectl and roles name it.
 	resource string
-	example  runtime.Object
-	list     func(context.Context, metav1.ListOptions) (runtime.Object, error)
-	watch    func(context.Context, metav1.ListOptions) (watch.Interface, error)
+	source   kubeclient.Source
 	held     holder
 	// optional kinds are not waited for if they cannot be seen; of silent ones that is not reported either.
 	optional, silent bool
@@ -40,41 +36,14 @@ type holder interface {
 // the imports, and say nothing of this cluster: they do not even leave the API server.
 func (s *Source) kinds() []kind {
 	core, x := s.cfg.Client.CoreV1(), s.index
-	services, nodes, namespaces := core.Services(metav1.NamespaceAll), core.Nodes(), core.Namespaces()
-	endpoints := s.cfg.Client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll)
-	cidrs := s.cfg.Client.NetworkingV1().ServiceCIDRs()
-	exports := exportLister{s.cfg.MCS}
+	endpointSlices := kubeclient.SourceOf(&discoveryv1.EndpointSlice{}, s.cfg.Client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll))
+	cidrs := kubeclient.SourceOf(&networkingv1.ServiceCIDR{}, s.cfg.Client.NetworkingV1().ServiceCIDRs())
 	return append([]kind{
-		{resource: "services", example: &corev1.Service{}, list: lister(services.List), watch: services.Watch, held: x.services},
-		{
-			resource: "endpointslices.discovery.k8s.io", example: &discoveryv1.EndpointSlice{},
-			list: lister(foreign(endpoints.List)), watch: foreign(endpoints.Watch), held: x.slices,
-		},
-		{resource: "nodes", example: &corev1.Node{}, list: lister(nodes.List), watch: nodes.Watch, held: x.nodes},
-		{resource: "namespaces", example: &corev1.Namespace{}, list: lister(namespaces.List), watch: namespaces.Watch, held: x.namespaces},
-		{resource: mcsv1beta1.ServiceExportFullName, example: &mcsv1beta1.ServiceExport{}, list: exports.list, watch: exports.watch, held: x.exports},
-		{
-			resource: "servicecidrs.networking.k8s.io", example: &networkingv1.ServiceCIDR{},
-			list: lister(cidrs.List), watch: cidrs.Watch, held: x.serviceCIDRs, optional: true, silent: true,
-		},
+		{resource: "services", source: kubeclient.SourceOf(&corev1.Service{}, core.Services(metav1.NamespaceAll)), held: x.services},
+		{resource: "endpointslices.discovery.k8s.io", source: endpointSlices.Select(mcs.LabelSliceManagedBy + "!=" + mcs.Manager), held: x.slices},
+		{resource: "nodes", source: kubeclient.SourceOf(&corev1.Node{}, core.Nodes()), held: x.nodes},
+		{resource: "namespaces", source: kubeclient.SourceOf(&corev1.Namespace{}, core.Namespaces()), held: x.namespaces},
+		{resource: mcsv1beta1.ServiceExportFullName, source: kubeclient.ServiceExports(s.cfg.MCS).Source(), held: x.exports},
+		{resource: "servicecidrs.networking.k8s.io", source: cidrs, held: x.serviceCIDRs, optional: true, silent: true},
 	}, slices.Concat(s.callerKinds(), s.sidecarKinds())...)
-}
-
-// lister adapts the list of a typed client to any kind of objects.
-func lister[L runtime.Object](list func(context.Context, metav1.ListOptions) (L, error)) func(context.Context, metav1.ListOptions) (runtime.Object, error) {
-	return func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-		l, err := list(ctx, o)
-		if err != nil {
-			return nil, err
-		}
-		return l, nil
-	}
-}
-
-// foreign leaves out the objects that the agent itself wrote.
-func foreign[R any](call func(context.Context, metav1.ListOptions) (R, error)) func(context.Context, metav1.ListOptions) (R, error) {
-	return func(ctx context.Context, o metav1.ListOptions) (R, error) {
-		o.LabelSelector = mcs.LabelSliceManagedBy + "!=" + mcs.Manager
-		return call(ctx, o)
-	}
 }

@@ -9,8 +9,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // A pod whose sidecar is not registered must not count as a plain pod: requests would bypass the sidecar and its policies. EndpointSlices do not show sidecars,
@@ -105,7 +107,7 @@ func (s *Source) sidecarKinds() []kind {
 		return nil
 	}
 	pods := s.cfg.Client.CoreV1().Pods(metav1.NamespaceAll)
-	page := func(ctx context.Context, o metav1.ListOptions) (*corev1.PodList, error) {
+	page := func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 		// For version 0 the API server ignores the limit, and all pods of a large cluster would be in memory at once.
 		if o.ResourceVersion == "0" {
 			o.ResourceVersion = ""
@@ -116,7 +118,7 @@ func (s *Source) sidecarKinds() []kind {
 		}
 		return list, err
 	}
-	return []kind{{resource: allPods, example: &corev1.Pod{}, list: lister(page), watch: pods.Watch, held: s.index.sidecars, optional: true}}
+	return []kind{{resource: allPods, source: kubeclient.Source{Example: &corev1.Pod{}, List: page, Watch: pods.Watch}, held: s.index.sidecars, optional: true}}
 }
 
 func (x *index) sidecarChanged(k objectKey, was, is *sidecar) {

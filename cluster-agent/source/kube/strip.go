@@ -4,18 +4,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/cache"
-	mcsv1alpha1 "sigs.k8s.io/mcs-api/pkg/apis/v1alpha1"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 )
 
-var _ cache.TransformFunc = strip
-
 // strip removes the fields that nobody here reads from an object that was just decoded. A first list holds all objects at once before they
 // are translated: stripping bounds the memory of that moment. Objects of unknown types pass unchanged.
-func strip(object any) (any, error) {
+func strip(object any) {
 	switch o := object.(type) {
 	case *corev1.Service:
 		stripMeta(&o.ObjectMeta)
@@ -41,10 +37,7 @@ func strip(object any) (any, error) {
 		o.Spec = corev1.NamespaceSpec{}
 	case *mcsv1beta1.ServiceExport:
 		stripMeta(&o.ObjectMeta)
-	case *mcsv1alpha1.ServiceExport:
-		stripMeta(&o.ObjectMeta)
 	}
-	return object, nil
 }
 
 // stripMeta keeps names, labels and times. Annotations may hold an object's whole manifest.

@@ -50,9 +50,8 @@ func TestStripKeepsWhatCounts(t *testing.T) {
 		},
 		{&mcsv1beta1.ServiceExport{ObjectMeta: heavy}, &mcsv1beta1.ServiceExport{ObjectMeta: light}},
 	} {
-		got, err := strip(c.in)
-		if err != nil || !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%T: got %+v, %v", c.in, got, err)
+		if strip(c.in); !reflect.DeepEqual(c.in, c.want) {
+			t.Errorf("%T: got %+v", c.in, c.in)
 		}
 	}
 }

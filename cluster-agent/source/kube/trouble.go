@@ -11,16 +11,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // request names a verb on a resource.
 type request struct{ verb, resource string }
-
-// The verbs of requests.
-const (
-	verbList  = "list"
-	verbWatch = "watch"
-)
 
 // trouble is the reason why a kind cannot be seen now. What was seen before stays in force.
 type trouble struct {
@@ -36,8 +31,8 @@ type trouble struct {
 // troubleOf describes the failure of a request, and the remedy.
 func troubleOf(r request, err error) (text, detail string) {
 	switch {
-	case errors.Is(err, errNoServiceExport):
-		return errNoServiceExport.Error() + "; nothing is exported until then", ""
+	case errors.Is(err, kubeclient.ErrNotServed):
+		return err.Error() + "; nothing is exported until then", ""
 	case apierrors.IsForbidden(err) && strings.HasPrefix(r.resource, podsOf):
 		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, as 'hanse cluster join' does; until then their pods use the cluster's identity", r.resource), ""
 	case apierrors.IsForbidden(err) && r.resource == allPods:
@@ -55,7 +50,7 @@ func troubleOf(r request, err error) (text, detail string) {
 
 // settled reports whether a kind that cannot be listed is not waited for: a cluster without the definition exports nothing.
 func settled(k kind, err error) bool {
-	return errors.Is(err, errNoServiceExport) || k.optional && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err))
+	return errors.Is(err, kubeclient.ErrNotServed) || k.optional && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err))
 }
 
 // silent reports whether an error is left out of the problems: what an optional kind helps with is known otherwise.

@@ -1,4 +1,4 @@
-package kube
+package kubeclient
 
 import (
 	"errors"
@@ -33,7 +33,7 @@ func TestExportsInTheOlderVersionLookLikeTheNewer(t *testing.T) {
 		Status:     mcsv1alpha1.ServiceExportStatus{Conditions: []metav1.Condition{condition}},
 	})
 	unserved(f, "v1beta1")
-	list, err := exportLister{f}.list(t.Context(), metav1.ListOptions{})
+	list, err := ServiceExports(f).list(t.Context(), metav1.ListOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestNoVersionOfServiceExportIsServed(t *testing.T) {
 	f := mcsfake.NewSimpleClientset()
 	unserved(f, "v1beta1")
 	unserved(f, "v1alpha1")
-	if _, err := (exportLister{f}).list(t.Context(), metav1.ListOptions{}); !errors.Is(err, errNoServiceExport) {
+	if _, err := ServiceExports(f).list(t.Context(), metav1.ListOptions{}); !errors.Is(err, ErrNotServed) {
 		t.Errorf("got %v", err)
 	}
 }
