@@ -38,6 +38,8 @@ const (
 type Config struct {
 	// Binary is the real Envoy, as Find returns it.
 	Binary string
+	// Checker may already know the release of Binary.
+	Checker Checker
 	// Dir is the folder for the bootstrap and pid files of this Envoy alone; it is made if need be. An Envoy that was started from the same folder and
 	// still runs is taken over.
 	Dir       string

@@ -3,6 +3,7 @@ package envoy
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"regexp"
 	"time"
@@ -34,6 +35,25 @@ func CheckRelease(ctx context.Context, binary string) (string, error) {
 			binary, err, oldestMinor, bundled, installHint)
 	}
 	return release, nil
+}
+
+// Checker calls CheckRelease only when the binary's file has changed, because that costs as much as starting an Envoy. The zero value is ready.
+type Checker struct {
+	file    os.FileInfo
+	release string
+}
+
+// Release returns what CheckRelease does.
+func (c *Checker) Release(ctx context.Context, binary string) (string, error) {
+	file, err := os.Stat(binary)
+	if err == nil && os.SameFile(file, c.file) && file.ModTime().Equal(c.file.ModTime()) && file.Size() == c.file.Size() {
+		return c.release, nil
+	}
+	release, err := CheckRelease(ctx, binary)
+	if err == nil {
+		c.file, c.release = file, release
+	}
+	return release, err
 }
 
 // supported returns the release in a version string, or why it cannot be used.

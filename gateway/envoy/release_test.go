@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -21,6 +23,25 @@ func TestSupportedReleases(t *testing.T) {
 		}
 		if !strings.HasPrefix(got, want) {
 			t.Errorf("%q: %s, want %s", version, got, want)
+		}
+	}
+}
+
+func TestABinaryIsCheckedOnceUntilItChanges(t *testing.T) {
+	binary := filepath.Join(t.TempDir(), "envoy")
+	var c Checker
+	for i, release := range []string{"1.40.0", "1.39.10"} {
+		script := "#!/bin/sh\nprintf x >>\"$0.runs\"\necho version: commit/" + release + "/Clean/RELEASE/BoringSSL\n"
+		if err := os.WriteFile(binary, []byte(script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if got, err := c.Release(t.Context(), binary); err != nil || got != release {
+				t.Errorf("release %q, want %q: %v", got, release, err)
+			}
+		}
+		if runs, _ := os.ReadFile(binary + ".runs"); len(runs) != i+1 {
+			t.Errorf("%d runs for %d binaries", len(runs), i+1)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (p *Process) start() (*instance, error) {
 		return nil, err
 	}
 	// The binary may have been replaced since the last start.
-	release, err := CheckRelease(context.Background(), p.cfg.Binary)
+	release, err := p.cfg.Checker.Release(context.Background(), p.cfg.Binary)
 	if err != nil {
 		return nil, fmt.Errorf("start Envoy: %w", err)
 	}
