@@ -67,6 +67,7 @@ var rules = []rule{
 	{path: "gateway/serve", ours: []string{"api/...", "gateway/snapshot", "gateway/xds", "internal/..."}},
 	{path: "gateway/relay", ours: []string{"api/...", "gateway/xds", "internal/..."}},
 	{path: "gateway/enroll", ours: []string{"api/...", "gateway/ledger", "internal/..."}},
+	{path: "gateway/proxy", ours: []string{"api/model", "trust/...", "gateway/enroll", "gateway/envoy", "gateway/xds", "internal/..."}},
 	{path: "gateway/ledger", pure: true},
 	{path: "gateway/accesslog", pure: true, ours: []string{"api/model"}},
 	{path: "gateway/meter", pure: true, ours: []string{"api/model"}},

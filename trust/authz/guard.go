@@ -155,7 +155,7 @@ func callersOf(m policy.CallerMatch, members map[model.ClusterName]model.Cluster
 	}
 	var out []Caller
 	for _, id := range m.Identities {
-		if domain, namespace, account, ok := workloadOf(id); ok && c.matches(domain, namespace, account) {
+		if domain, namespace, account, ok := SplitWorkloadID(id); ok && c.matches(domain, namespace, account) {
 			out = append(out, Caller{Domains: []string{domain}, Namespaces: []string{namespace}, Accounts: []string{account}})
 		}
 	}
@@ -188,8 +188,8 @@ func excluded(m policy.CallerMatch, allows bool, members map[model.ClusterName]m
 	return out
 }
 
-// workloadOf splits the SPIFFE ID of a workload.
-func workloadOf(id string) (domain, namespace, account string, ok bool) {
+// SplitWorkloadID splits spiffe://DOMAIN/ns/NAMESPACE/sa/ACCOUNT.
+func SplitWorkloadID(id string) (domain, namespace, account string, ok bool) {
 	parts := strings.Split(id, "/")
 	if len(parts) != 7 || parts[0] != "spiffe:" || parts[1] != "" || parts[3] != "ns" || parts[5] != "sa" {
 		return "", "", "", false
@@ -227,7 +227,7 @@ type Verdict struct {
 
 // Judge returns whether the caller with a SPIFFE ID may make a call. A nil request stands for a TCP session.
 func (g Guard) Judge(caller string, r *Request) Verdict {
-	domain, namespace, account, ok := workloadOf(caller)
+	domain, namespace, account, ok := SplitWorkloadID(caller)
 	if !ok {
 		return Verdict{Allowed: g.Open()}
 	}
@@ -283,7 +283,7 @@ type CallerAccess struct {
 
 // Caller returns what the guard lets the caller with a SPIFFE ID do.
 func (g Guard) Caller(id string) CallerAccess {
-	domain, namespace, account, ok := workloadOf(id)
+	domain, namespace, account, ok := SplitWorkloadID(id)
 	about := func(r Rule) bool {
 		return ok && (len(r.Callers) == 0 || slices.ContainsFunc(r.Callers, func(c Caller) bool { return c.matches(domain, namespace, account) }))
 	}

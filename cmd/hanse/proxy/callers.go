@@ -94,7 +94,7 @@ func (p *proxyParts) watchCallers() {
 	}
 	p.callers = &callersWatch{
 		clock: p.clock, logger: p.logger, path: filepath.Join(p.opts.dataDir, callersFile),
-		confirmed: p.client.CallersConfirmed, following: p.relay.Connected, doubt: p.doubtCallers, wake: p.callersTold,
+		confirmed: p.core.Client.CallersConfirmed, following: p.relay.Connected, doubt: p.doubtCallers, wake: p.callersTold,
 	}
 	p.callers.recall(p.relay.Cached())
 }
@@ -108,8 +108,8 @@ func (p *proxyParts) followCallers(ctx context.Context) error {
 
 func (p *proxyParts) doubtCallers(on bool) {
 	text := ""
-	if p.state.doubtCallers(on) {
+	if p.core.UseClusterIdentity(on) {
 		text = callersTrouble
 	}
-	p.trouble("callers", text)
+	p.core.SetProblem("callers", text)
 }

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
@@ -83,21 +82,4 @@ func TestCallersAreTakenForTheirNamespacesWhileThatIsConfirmed(t *testing.T) {
 		startEgress(t, path, false).want("a restart without a configuration", false)
 		startEgress(t, path+".none", true).want("a restart after an older release", true)
 	})
-}
-
-func TestNobodyIsToldOfCallersThatNoNamespaceHas(t *testing.T) {
-	s := ofNewEnvoy()
-	s.certified(&xds.Resource{Name: xds.DefaultSecret})
-	offered := 0
-	s.onChange = func(configuration) { offered++ }
-	for _, c := range []struct {
-		cluster   string
-		on, other bool
-		offered   int
-	}{{"p.80.cart", true, false, 2}, {"egress|shop", true, true, 3}, {"egress|shop", false, false, 5}} {
-		s.configured(xds.Resources{xds.ClusterType: {{Name: c.cluster}}})
-		if got := s.doubtCallers(c.on); got != c.other || offered != c.offered {
-			t.Errorf("%+v: calls go out in another name: %v; the Envoy was offered %d configurations", c, got, offered)
-		}
-	}
 }

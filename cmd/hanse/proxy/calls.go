@@ -96,6 +96,6 @@ func (p *proxyParts) count(ctx context.Context, c *counting, pid int) error {
 		report = model.CallReport{Calls: d.Calls, Refusals: d.Refusals, Answers: d.Answers, Open: d.Open, TellsOpen: true}
 	}
 	c.pid = pid
-	p.client.AddCalls(report)
+	p.core.Client.AddCalls(report)
 	return nil
 }

@@ -53,13 +53,13 @@ func (p *proxyParts) setDrained(ctx context.Context, on bool) error {
 	} else if err = os.Remove(path); errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	switch was := p.state.draining(); {
+	switch was := p.core.Draining(); {
 	case on && !was:
 		p.logger.Info("drained by an operator", "workload", p.opts.name)
 	case was && !on:
 		p.logger.Info("put back into rotation by an operator", "workload", p.opts.name)
 	}
-	p.state.drain(on)
+	p.core.SetDraining(on)
 	p.applyHealth(ctx)
 	if err != nil {
 		return fmt.Errorf("applied but not saved, so a proxy restart will undo it: %w", err)
@@ -72,7 +72,7 @@ func (p *proxyParts) recallDrain() {
 	if _, err := os.Stat(filepath.Join(p.opts.dataDir, drainedFile)); err != nil {
 		return
 	}
-	p.state.drain(true)
+	p.core.SetDraining(true)
 	p.logger.Warn("still drained, because an operator drained it before the restart: 'hanse proxy undrain' puts it back into rotation", "workload",
 		p.opts.name)
 }
@@ -84,7 +84,7 @@ func (p *proxyParts) drainStatus(ctx context.Context) (xds.DrainStatus, error) {
 	if err != nil {
 		return xds.DrainStatus{}, err
 	}
-	return xds.DrainStatus{Draining: p.state.draining(), UnderWay: xds.CountUnderWay(p.workload, stats)}, nil
+	return xds.DrainStatus{Draining: p.core.Draining(), UnderWay: xds.CountUnderWay(p.workload, stats)}, nil
 }
 
 const (
@@ -104,13 +104,13 @@ func (p *proxyParts) leave() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), p.opts.drainTime+noticeTime)
 	defer cancel()
 	p.logger.Info("draining", "drain_time", p.opts.drainTime)
-	p.state.drain(true)
+	p.core.SetDraining(true)
 	p.applyHealth(ctx)
 	p.giveNotice(ctx)
-	if !p.opts.egress && !p.client.Attached() {
+	if !p.opts.egress && !p.core.Client.Attached() {
 		return false
 	}
-	err := p.client.Withdraw(ctx)
+	err := p.core.Client.Withdraw(ctx)
 	if err != nil {
 		p.logger.Warn("the agent did not confirm that the workload is withdrawn; it withdraws the workload itself after its --withdraw-ttl", "error", err)
 	}

@@ -16,11 +16,15 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
+// quietParts returns a proxy that logs nothing.
+func quietParts(o proxyOptions) *proxyParts {
+	return newParts(o, clock.Real{}, slog.New(slog.DiscardHandler))
+}
+
 func drainable(dir string) *proxyParts {
-	return &proxyParts{
-		opts: proxyOptions{dataDir: dir}, state: newProxyState(), logger: slog.New(slog.DiscardHandler), clock: clock.Real{},
-		client: new(enroll.Client), admin: envoy.NewAdmin(filepath.Join(dir, "none")),
-	}
+	p := quietParts(proxyOptions{dataDir: dir})
+	p.core.Client, p.admin = new(enroll.Client), envoy.NewAdmin(filepath.Join(dir, "none"))
+	return p
 }
 
 func TestADrainOutlivesARestart(t *testing.T) {
@@ -28,28 +32,28 @@ func TestADrainOutlivesARestart(t *testing.T) {
 	restarted := func() bool {
 		p := drainable(dir)
 		p.recallDrain()
-		return p.state.draining()
+		return p.core.Draining()
 	}
 	if restarted() {
 		t.Fatal("drained without a word")
 	}
 	p := drainable(dir)
 	for range 2 {
-		if err := p.setDrained(t.Context(), true); err != nil || !p.state.draining() || !restarted() {
+		if err := p.setDrained(t.Context(), true); err != nil || !p.core.Draining() || !restarted() {
 			t.Fatalf("drained: %v, after a restart %v", err, restarted())
 		}
 	}
 	for range 2 {
-		if err := p.setDrained(t.Context(), false); err != nil || p.state.draining() || restarted() {
+		if err := p.setDrained(t.Context(), false); err != nil || p.core.Draining() || restarted() {
 			t.Fatalf("undrained: %v, after a restart %v", err, restarted())
 		}
 	}
 	lost := drainable(filepath.Join(dir, "gone"))
-	if err := lost.setDrained(t.Context(), true); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "restart") || !lost.state.draining() {
-		t.Errorf("a drain that cannot be written down: %v, draining %v", err, lost.state.draining())
+	if err := lost.setDrained(t.Context(), true); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "restart") || !lost.core.Draining() {
+		t.Errorf("a drain that cannot be written down: %v, draining %v", err, lost.core.Draining())
 	}
 	// The end of a process is no operator's word.
-	p.state.drain(true)
+	p.core.SetDraining(true)
 	if _, err := os.Stat(filepath.Join(dir, drainedFile)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("stopping is remembered as a drain: %v", err)
 	}

@@ -69,9 +69,9 @@ func (p *proxyParts) envoyStarts(text []byte, release string) {
 	if p.traces != nil && !traced {
 		untraced = "the Envoy was started without --traces: no requests are traced until it is restarted"
 	}
-	p.trouble("untraced", untraced)
-	p.client.SetBootstrap(version)
-	p.state.started(version, traced, release)
+	p.core.SetProblem("untraced", untraced)
+	p.core.Client.SetBootstrap(version)
+	p.core.SetBootstrap(version, traced, release)
 }
 
 // envoyChanged records and reports that the Envoy has become live, or no longer is. Its release is unknown until it has been asked again.
@@ -82,7 +82,7 @@ func (p *proxyParts) envoyChanged(ctx context.Context, live bool) {
 		p.listening.Store(false)
 		p.checkListener(ctx)
 	}
-	p.state.missing("envoy", reason)
+	p.core.SetUnready("envoy", reason)
 	p.identified("")
 	p.switches.told = nil
 	p.applyHealth(ctx)
@@ -94,7 +94,7 @@ func (p *proxyParts) catchUp(ctx context.Context) {
 		p.applyHealth(ctx)
 	}
 	p.switchCalls(ctx)
-	if p.state.release() != "" {
+	if p.core.Release() != "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, busyTime)
@@ -109,8 +109,8 @@ func (p *proxyParts) catchUp(ctx context.Context) {
 
 // identified records the Envoy's release and reports it to the agent; it is empty while unknown.
 func (p *proxyParts) identified(release string) {
-	p.state.running(release)
-	p.client.SetReport(p.nacks(), release)
+	p.core.SetRelease(release)
+	p.core.Client.SetReport(p.nacks(), release)
 }
 
 // applyHealth reports the workload's health to the agent and to the Envoy. An Envoy told to fail its health check sends GOAWAY on its connections, so
@@ -119,12 +119,12 @@ func (p *proxyParts) applyHealth(ctx context.Context) {
 	// One at a time, so that the newest health is reported last.
 	p.telling.Lock()
 	defer p.telling.Unlock()
-	h, checked := p.state.workloadHealth()
+	h, checked := p.core.Health()
 	if !checked {
 		// Nothing is known yet: an Envoy that was taken over keeps its connections.
 		return
 	}
-	p.client.SetHealth(h)
+	p.core.Client.SetHealth(h)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	apply, unready := p.admin.PassHealthcheck, "0"
@@ -163,6 +163,6 @@ func (e envoyEvents) report(typeURL string) {
 	}
 	e.p.acks.poke()
 	nacks := e.p.nacks()
-	e.p.state.refusing(nacks)
-	e.p.client.SetReport(nacks, e.p.state.release())
+	e.p.core.SetRejections(nacks)
+	e.p.core.Client.SetReport(nacks, e.p.core.Release())
 }

@@ -51,18 +51,18 @@ func TestABusyEnvoyIsToldAndAskedAgain(t *testing.T) {
 
 	p := drainable(dir)
 	p.admin, p.cache = envoy.NewAdmin(filepath.Join(dir, "admin")), serve.NewCache()
-	p.state.checked(true, "")
+	p.core.SetCheckResult(true, "")
 	p.envoyChanged(t.Context(), true)
 	p.catchUp(t.Context())
-	if p.state.release() != "" || len(e.told) > 0 {
-		t.Fatalf("release %q, told %q", p.state.release(), e.told)
+	if p.core.Release() != "" || len(e.told) > 0 {
+		t.Fatalf("release %q, told %q", p.core.Release(), e.told)
 	}
 	e.idle = true
 	for range 2 {
 		p.catchUp(t.Context())
 	}
-	if want := []string{"/runtime_modify", "/healthcheck/ok"}; p.state.release() != "1.40.0" || !slices.Equal(e.told, want) {
-		t.Errorf("release %q, told %q, want once %q", p.state.release(), e.told, want)
+	if want := []string{"/runtime_modify", "/healthcheck/ok"}; p.core.Release() != "1.40.0" || !slices.Equal(e.told, want) {
+		t.Errorf("release %q, told %q, want once %q", p.core.Release(), e.told, want)
 	}
 }
 

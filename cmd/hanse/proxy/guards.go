@@ -8,33 +8,14 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds"
 )
 
-// rejected closes what a rejected resource guards: see xds.Closures.
-func (s *proxyState) rejected(name, version string, nack model.Nack) {
-	if ref := (xds.Ref{TypeURL: nack.TypeURL, Name: name}); ref.Guard() {
-		s.change(func(c *configuration) { c.closures[ref] = xds.Closure{Version: version, Nack: nack} })
-	}
-}
-
-// reopen offers the rejected guards to the Envoy again, because the cause may be gone.
-func (s *proxyState) reopen() {
-	s.change(func(c *configuration) { clear(c.closures) })
-}
-
-// closures returns the rejections of the guards that are closed.
-func (s *proxyState) closures() []model.Nack {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.current.closures.Nacks()
-}
-
 // nacks returns all that the Envoy rejects. The cache forgets the rejection of a guard when the Envoy accepts the closed replacement.
 func (p *proxyParts) nacks() []model.Nack {
-	return slices.Concat(p.state.closures(), p.cache.Nacks(selfClass))
+	return slices.Concat(p.core.Closures(), p.cache.Nacks(selfClass))
 }
 
 // inForce reports whether the Envoy has accepted the whole configuration as the agent sent it.
 func (p *proxyParts) inForce() bool {
-	return p.cache.Settled(selfClass) && len(p.state.closures()) == 0
+	return p.cache.Settled(selfClass) && len(p.core.Closures()) == 0
 }
 
 // servingListener returns the name of the listener at which other Envoys reach the workload or gateway; empty for a workload that only sends requests.
@@ -70,5 +51,5 @@ func (p *proxyParts) checkListener(ctx context.Context) (changed bool) {
 			reason += ": it has rejected the configuration, see 'hanse check'"
 		}
 	}
-	return p.state.missing("listener", reason)
+	return p.core.SetUnready("listener", reason)
 }

@@ -22,9 +22,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/fleet"
-	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/recorded"
-	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
 // guarded is a proxy with a real Envoy, whose resources the test sets in place of an agent.
@@ -42,15 +40,14 @@ func startGuarded(t *testing.T, upstreams ...model.Upstream) *guarded {
 	if testing.Short() || err != nil {
 		t.Skip("starts an Envoy: set HANSE_ENVOY or put envoy on PATH")
 	}
-	p := assembleRecorded(t, recorded.All(t)[0])
-	p.relay.Forget()
-	p.opts.concurrency, p.portsChanged = 1, make(chan struct{}, 1)
+	p := enrollRecorded(t, recorded.All(t)[0])
+	p.opts.concurrency = 1
 	p.workload.Service, p.workload.Ports, p.workload.Upstreams = model.ServiceKey{Namespace: "shop", Name: "cart"}, []model.WorkloadPort{{}}, upstreams
-	p.registry = process.NewRegistry()
-	roots, err := os.ReadFile(p.opts.dataDir + "/" + proxyRootsFile)
+	roots, err := os.ReadFile(p.opts.dataDir + "/roots.pem")
 	if err := errors.Join(err, p.assemble(binary)); err != nil {
 		t.Fatal(err)
 	}
+	p.relay.Forget()
 	p.checkDeclaredPorts()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
@@ -114,19 +111,15 @@ func (g *guarded) offer(p parts) {
 		// It changes together with the other secret, so that both are sent at the same time.
 		add(xds.SecretType, "trust|upstream", secret("trust|upstream", fmt.Sprintf(".*|%d", len(p.sanRegex))))
 	}
-	g.state.configured(set)
+	g.core.SetRelayed(set)
 }
 
 // response returns the status and body that a client with the workload's certificate gets on a new connection, or its error.
 func (g *guarded) response() string {
-	key, keyErr := identity.LoadOrCreateKey(g.opts.dataDir + "/" + proxyKeyFile)
-	chain, _, err := svidStore{g.opts.dataDir}.Load()
-	if err := errors.Join(keyErr, err); err != nil {
-		g.t.Fatal(err)
-	}
+	own, _ := g.core.Identity.Get()
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
 		InsecureSkipVerify: true, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return &tls.Certificate{Certificate: chain, PrivateKey: key}, nil
+			return &tls.Certificate{Certificate: own.Chain, PrivateKey: own.Key}, nil
 		},
 	}}}
 	resp, err := client.Get(fmt.Sprintf("https://127.0.0.1:%d/", g.port))
@@ -147,7 +140,7 @@ func (g *guarded) await(response, nack, unready string) {
 		for _, n := range g.nacks() {
 			nacks = append(nacks, n.Reason)
 		}
-		got, rejected, reasons, inForce := g.response(), strings.Join(nacks, "; "), strings.Join(g.notReady(), "; "), g.inForce()
+		got, rejected, reasons, inForce := g.response(), strings.Join(nacks, "; "), strings.Join(g.core.Unready(), "; "), g.inForce()
 		if !has(got, response) || !has(rejected, nack) || !has(reasons, unready) || inForce != (nack == "") {
 			return fmt.Errorf("response %q, rejections %q, not ready %q, in force %v", got, rejected, reasons, inForce)
 		}
@@ -177,7 +170,7 @@ func TestARejectedGuardClosesItsPort(t *testing.T) {
 		g.await("200 OK", "", "")
 		g.offer(c.rejected)
 		g.await(c.response, c.nack, c.unready)
-		if health, _ := g.state.workloadHealth(); health.Ready != (c.unready == "") {
+		if health, _ := g.core.Health(); health.Ready != (c.unready == "") {
 			t.Errorf("with %q the agent is told %+v", c.nack, health)
 		}
 	}

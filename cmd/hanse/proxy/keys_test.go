@@ -13,11 +13,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fleet"
+	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
 func readKey(t *testing.T, dir string) []byte {
 	t.Helper()
-	key, err := os.ReadFile(filepath.Join(dir, proxyKeyFile))
+	key, err := os.ReadFile(filepath.Join(dir, "key.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,16 +34,21 @@ func renewed(t *testing.T, p *proxyParts) crypto.Signer {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	now := clock.NewFake(time.Now())
-	p.clock = now
-	client, err := p.newEnrolment(ctx)
-	if p.client = client; err != nil || client.Ensure(ctx) != nil {
+	p = newParts(p.opts, now, p.logger)
+	// Only the renewal is due: the certificates are still checked at the real time.
+	p.core.Identity = identity.NewSource(clock.Real{})
+	var published []crypto.Signer
+	p.core.OnCredentials(func(c identity.Credentials) error { published = append(published, c.Key); return nil })
+	err := p.enrol(ctx)
+	if err != nil {
 		t.Fatal(err)
 	}
+	client := p.core.Client
 	before, done := client.Key(), make(chan error, 1)
 	now.Advance(time.Hour)
 	go func() { done <- client.RunRenewal(ctx) }()
 	err = fleet.Eventually(ctx, 20*time.Second, func() error {
-		if own, _ := p.identity.Get(); sameKey(own.Key, before) {
+		if own, _ := p.core.Identity.Get(); sameKey(own.Key, before) {
 			return errors.New("the key in use is the former one")
 		}
 		return nil
@@ -50,6 +56,9 @@ func renewed(t *testing.T, p *proxyParts) crypto.Signer {
 	cancel()
 	if err := errors.Join(err, <-done); err != nil {
 		t.Fatal(err)
+	}
+	if !sameKey(published[0], before) || !sameKey(published[len(published)-1], client.Key()) {
+		t.Error("a subscriber has missed the stored certificate or the renewed one")
 	}
 	return client.Key()
 }
@@ -67,10 +76,10 @@ func TestARenewalReplacesTheKey(t *testing.T) {
 		t.Fatal("the stored key is the former one")
 	}
 	// A crash has come between storing the certificate and its key.
-	if err := errors.Join(os.WriteFile(filepath.Join(dir, proxyNextKeyFile), second, 0o600), os.WriteFile(filepath.Join(dir, proxyKeyFile), first, 0o600)); err != nil {
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "key-next.pem"), second, 0o600), os.WriteFile(filepath.Join(dir, "key.pem"), first, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if p, err = startedProxy(t, dir); err != nil || !sameKey(p.client.Key(), next) {
+	if p, err = startedProxy(t, dir); err != nil || !sameKey(p.core.Client.Key(), next) {
 		t.Fatalf("after the restart: %v", err)
 	}
 	renewed(t, p)
@@ -86,6 +95,6 @@ func TestARevokedMachineReturnsWithANewTokenAndKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p, err := startedProxy(t, dir, "--token="+eu.token(t, "cart").String()); err != nil || bytes.Equal(readKey(t, dir), revoked) {
-		t.Errorf("%v, %q", err, p.state.listTroubles())
+		t.Errorf("%v, %q", err, p.core.Problems())
 	}
 }

@@ -18,7 +18,7 @@ func (p *proxyParts) checkMachine() error {
 	files := daemon.OpenFileLimit()
 	p.connections = connectionsWith(files)
 	if files < daemon.FewFiles {
-		p.trouble("files", fmt.Sprintf("its Envoy may open %d files, which is enough for about %d connections; further ones are rejected. %s", files, p.connections, daemon.MoreFilesHint))
+		p.core.SetProblem("files", fmt.Sprintf("its Envoy may open %d files, which is enough for about %d connections; further ones are rejected. %s", files, p.connections, daemon.MoreFilesHint))
 	}
 	return p.refuseTakenPort()
 }

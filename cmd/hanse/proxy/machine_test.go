@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
-	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
@@ -39,7 +37,7 @@ func TestAnEnvoyAcceptsNoMoreThanItCanPassOn(t *testing.T) {
 // A folder whose path is too long for the Envoy's sockets is named before the token is used.
 func TestALongDataFolderIsRefused(t *testing.T) {
 	o := proxyFlags(t, append([]string{"--data-dir=/" + strings.Repeat("x", 100)}, caller...)...)
-	p := &proxyParts{opts: o, clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), state: newProxyState()}
+	p := quietParts(o)
 	processtest.Usage(t, p.checkMachine(), "--data-dir")
 }
 

@@ -7,15 +7,15 @@ import (
 // measure registers the metrics of a proxy.
 func (p *proxyParts) measure() {
 	process.Gauge(p.registry, "proxy_ready", "1 while the proxy is ready", func() float64 {
-		return process.BoolGauge(len(p.state.notReady()) == 0)
+		return process.BoolGauge(len(p.core.Unready()) == 0)
 	})
 	process.Gauge(p.registry, "agent_connected", "1 while the proxy is receiving configuration from its agent", func() float64 { return process.BoolGauge(p.relay.Connected()) })
-	process.Gauge(p.registry, "agent_attached", "1 while the registration stream to the agent is open", func() float64 { return process.BoolGauge(p.client.Attached()) })
+	process.Gauge(p.registry, "agent_attached", "1 while the registration stream to the agent is open", func() float64 { return process.BoolGauge(p.core.Client.Attached()) })
 	p.registry.MustRegister(newEnvoyCollector(p.admin.Get, p.process.Pid, p.clock.Now))
 	process.Gauge(p.registry, "nacks", "configurations currently rejected by Envoy", func() float64 { return float64(len(p.cache.Nacks(selfClass))) })
 	process.Gauge(p.registry, "configuration_settled", "1 while Envoy has accepted all of its configuration", func() float64 { return process.BoolGauge(p.cache.Settled(selfClass)) })
 	process.Gauge(p.registry, "certificate_expiry_seconds", "time until the workload's certificate expires", func() float64 {
-		return p.identity.Expiry().Sub(p.clock.Now()).Seconds()
+		return p.core.Identity.Expiry().Sub(p.clock.Now()).Seconds()
 	})
-	process.Gauge(p.registry, "certificate_life_seconds", "total lifetime of the workload's certificate", func() float64 { return p.identity.Life().Seconds() })
+	process.Gauge(p.registry, "certificate_life_seconds", "total lifetime of the workload's certificate", func() float64 { return p.core.Identity.Life().Seconds() })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/gateway/health"
 	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/trust/token"
 )
 
 // podIPVariable is the environment variable in which manifests give a pod its own address.
@@ -301,4 +302,20 @@ func (o *proxyOptions) validate() error {
 		return process.UsageError("--concurrency %d is negative: specify a number of threads, or 0 for one per core", o.concurrency)
 	}
 	return nil
+}
+
+// leaveAgentsToken ignores a --token-file that comes from HANSE_TOKEN_FILE and holds no workload token. The agent reads that variable, too, and the
+// services of a machine often share their environment.
+func (o *proxyOptions) leaveAgentsToken() {
+	if o.tokenFile == "" || o.tokenFile != os.Getenv(daemon.EnvName("token-file")) {
+		return
+	}
+	text, err := daemon.ReadToken(o.tokenFile)
+	if err != nil {
+		return
+	}
+	t, err := token.Parse(text)
+	if o.token != "" || o.inPod() || err == nil && t.Kind != token.Workload {
+		o.tokenFile = ""
+	}
 }

@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -10,16 +8,10 @@ import (
 	"io"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
 
-	"google.golang.org/grpc"
-
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/enroll"
 	"github.com/hanse-mesh/hanse/internal/process"
-	"github.com/hanse-mesh/hanse/trust/identity"
-	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
 const (
@@ -76,45 +68,6 @@ func (o *proxyOptions) egressRegistration(namespace string) (*model.WorkloadEgre
 		e.Namespace = namespace
 	}
 	return e, nil
-}
-
-// proveByAccount makes the proxy enrol with its pod's token, at an agent whose certificate is verified by the site's roots. Both files are read each
-// time, as Kubernetes replaces them.
-func (p *proxyParts) proveByAccount(cfg *enroll.Config) {
-	p.agent = p.opts.agent
-	if p.agent == "" {
-		p.agent = defaultPodAgent
-	}
-	roots := func() ([][]byte, error) { return identity.LoadChain(p.opts.siteRoots) }
-	cfg.Store = podStore{svidStore{p.opts.dataDir}, roots}
-	cfg.ServiceAccountToken = func() (string, error) { return readTokenFile(p.opts.accountToken) }
-	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
-		return rpc.Dial(p.agent, identity.RootedClientTLS(roots))
-	}
-}
-
-// podStore keeps the certificate for as long as its root is one of the site's. A pod can always get a new one.
-type podStore struct {
-	svidStore
-	site func() ([][]byte, error)
-}
-
-// Load returns an empty chain when no usable certificate is stored. If the site's roots cannot be read, the stored certificate is used.
-func (s podStore) Load() (chain, roots [][]byte, err error) {
-	chain, roots, err = s.svidStore.Load()
-	if err != nil {
-		return nil, nil, err
-	}
-	site, err := s.site()
-	if err != nil {
-		return chain, roots, nil
-	}
-	if !slices.ContainsFunc(roots, func(own []byte) bool {
-		return slices.ContainsFunc(site, func(r []byte) bool { return bytes.Equal(own, r) })
-	}) {
-		return nil, nil, nil
-	}
-	return chain, roots, nil
 }
 
 func readTokenFile(path string) (string, error) {

@@ -5,8 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
-	"errors"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -137,7 +135,7 @@ func TestAPodProvesItself(t *testing.T) {
 		if err := o.nameByPod(); err != nil {
 			t.Fatal(err)
 		}
-		p := &proxyParts{opts: o, clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), state: newProxyState()}
+		p := quietParts(o)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		return p, p.enrol(ctx)
@@ -147,34 +145,9 @@ func TestAPodProvesItself(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id := p.identity.ID().String(); id != "spiffe://eu.acme/ns/shop/sa/till" || p.workload.ID != "shop--cart-1" || p.workload.Namespace != "shop" {
+	if id := p.core.Identity.ID().String(); id != "spiffe://eu.acme/ns/shop/sa/till" || p.workload.ID != "shop--cart-1" || p.workload.Namespace != "shop" {
 		t.Errorf("%s, %+v", id, p.workload)
 	}
-	// A restart of the container needs no agent.
-	if _, err := (podStore{svidStore{dir}, func() ([][]byte, error) { return identity.LoadChain(roots) }}).load(); err != nil {
-		t.Error(err)
-	}
-
-	other, err := ca.NewRoot(ca.RootOptions{TrustDomain: "eu.acme", CommonName: "CA", Now: time.Now()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	strange := processtest.WriteFile(t, "roots.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.Root()})))
-	if _, err := (podStore{svidStore{dir}, func() ([][]byte, error) { return identity.LoadChain(strange) }}).load(); err == nil {
-		t.Error("a certificate of another root is kept")
-	}
-	if _, err := (podStore{svidStore{dir}, func() ([][]byte, error) { return nil, errors.New("no such file") }}).load(); err != nil {
-		t.Error("roots that cannot be read cost the certificate")
-	}
-}
-
-// load reports whether a usable certificate is stored.
-func (s podStore) load() (chain [][]byte, err error) {
-	chain, _, err = s.Load()
-	if err == nil && len(chain) == 0 {
-		err = errors.New("nothing is stored")
-	}
-	return chain, err
 }
 
 // serveSite runs a site's registry until the test ends, and returns it with its address.

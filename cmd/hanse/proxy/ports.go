@@ -34,7 +34,7 @@ func (p *proxyParts) refuseTakenPort() error {
 		return nil
 	}
 	if !isLocalAddress(at.Addr()) {
-		p.trouble("address", fmt.Sprintf("%s is not an address of this machine, so its Envoy cannot be reached there: set --inbound-bind or --gateway-listen to a local address, "+
+		p.core.SetProblem("address", fmt.Sprintf("%s is not an address of this machine, so its Envoy cannot be reached there: set --inbound-bind or --gateway-listen to a local address, "+
 			"such as 0.0.0.0, and --address with the one that others use", at.Addr()))
 	}
 	others, err := new(process.Ports).Others([]netip.AddrPort{at}, envoy.Left(filepath.Join(p.opts.dataDir, envoyFolder)))
@@ -80,8 +80,8 @@ func (p *proxyParts) watchPorts(ctx context.Context) error {
 	var binds []netip.AddrPort
 	last := ""
 	for {
-		if now := p.state.following(); now != set {
-			set, binds = now, p.state.binds()
+		if now := p.core.Digest(); now != set {
+			set, binds = now, p.core.Binds()
 		}
 		pause := portsPause
 		if pid := p.process.Pid(); pid != 0 && set != "" {
@@ -96,7 +96,7 @@ func (p *proxyParts) watchPorts(ctx context.Context) error {
 				last = text
 			}
 		}
-		if last != "" || p.state.hasTrouble("ports") {
+		if last != "" || p.core.HasProblem("ports") {
 			pause = takenPause
 		}
 		select {
@@ -117,13 +117,13 @@ func (p *proxyParts) checkDeclaredPorts() {
 // portsTaken reports the processes that hold ports of the Envoy. One that holds a port which the proxy's flags name receives the application's requests, so
 // the proxy is not ready. Neither is it beside another Envoy, which a killed proxy has left: that one answers with an outdated configuration.
 func (p *proxyParts) portsTaken(others []process.Holder) {
-	if len(others) == 0 && p.state.hasTrouble("ports") {
-		p.state.reopen()
+	if len(others) == 0 && p.core.HasProblem("ports") {
+		p.core.Reopen()
 		p.cache.Resend(selfClass, xds.ListenerType)
 	}
-	p.trouble("ports", sharedText(others))
+	p.core.SetProblem("ports", sharedText(others))
 	declared := declaredPorts(p.workload)
-	p.state.missing("ports", sharedText(slices.DeleteFunc(others, func(o process.Holder) bool {
+	p.core.SetUnready("ports", sharedText(slices.DeleteFunc(others, func(o process.Holder) bool {
 		return !slices.Contains(declared, o.At) && !strings.Contains(o.Command, "envoy")
 	})))
 }

@@ -1,15 +1,12 @@
 package proxy
 
 import (
-	"log/slog"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
 // If another process has the port, the proxy fails before the token is used, and names the flag and the process.
@@ -24,9 +21,9 @@ func TestATakenPortIsRefused(t *testing.T) {
 	var troubles []string
 	start := func(args ...string) error {
 		args = append([]string{"--name=cart-1", "--locality=eu", "--address=127.0.0.1", "--inbound-port=" + port, "--data-dir=" + t.TempDir()}, args...)
-		p := &proxyParts{opts: proxyFlags(t, args...), clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), state: newProxyState()}
+		p := quietParts(proxyFlags(t, args...))
 		err := p.refuseTakenPort()
-		troubles = p.state.listTroubles()
+		troubles = p.core.Problems()
 		return err
 	}
 	for flag, args := range map[string][]string{

@@ -1,7 +1,8 @@
-// Package proxy wires what runs beside an Envoy: its flags, its proof of who it is, the Envoy process, and how it drains.
+// Package proxy wires what runs beside an Envoy: its flags, its core, the Envoy process, and how it drains.
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
-	"github.com/hanse-mesh/hanse/gateway/enroll"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/relay"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
@@ -26,7 +27,6 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -76,19 +76,17 @@ type proxyParts struct {
 	logger   *slog.Logger
 	registry *process.Registry
 
-	identity *identity.Source
-	// agent is the address of the site's agent.
-	agent    string
-	client   *enroll.Client
-	relay    *relay.Relay
-	cache    *serve.Cache
-	xds      *serve.Server
-	process  *envoy.Process
+	core    *proxy.Core
+	relay   *relay.Relay
+	cache   *serve.Cache
+	xds     *serve.Server
+	process *envoy.Process
+	// checked knows the release of the Envoy binary.
+	checked  envoy.Checker
 	admin    *envoy.Admin
 	workload model.Workload
 	// connections is the number of connections that the Envoy may accept on this machine.
 	connections uint64
-	state       *proxyState
 	// callers is nil but for an egress gateway that serves the whole cluster; callersTold signals that the agent has confirmed callers' addresses.
 	callers     *callersWatch
 	callersTold chan struct{}
@@ -106,8 +104,6 @@ type proxyParts struct {
 	clusters []*xds.Resource
 	countNow chan struct{}
 
-	// troubling is locked while troubles are reported to the agent, so that the newest ones are reported last.
-	troubling sync.Mutex
 	// telling is locked while the workload's health is reported to the Envoy; untold is true if that has failed.
 	telling sync.Mutex
 	untold  atomic.Bool
@@ -119,12 +115,8 @@ type proxyParts struct {
 
 // The files of a proxy's data folder.
 const (
-	proxyKeyFile   = "key.pem"
-	proxyChainFile = "svid.pem"
-	proxyRootsFile = "roots.pem"
-	xdsSocketName  = "xds.sock"
-	envoyFolder    = "envoy"
-	siteTokenFile  = "token"
+	xdsSocketName = "xds.sock"
+	envoyFolder   = "envoy"
 	// selfClass is the name of the proxy's only xDS client, its Envoy.
 	selfClass = "self"
 )
@@ -136,7 +128,8 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	if _, err := envoy.CheckRelease(ctx, binary); err != nil {
+	var checked envoy.Checker
+	if _, err := checked.Release(ctx, binary); err != nil {
 		return err
 	}
 	// The Envoy's configuration contains paths of files in it, which must not depend on the working directory.
@@ -155,14 +148,14 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	p := &proxyParts{opts: o, clock: clock.Real{}, logger: logger, registry: process.NewRegistry(), state: newProxyState(), countNow: make(chan struct{}, 1), callersTold: make(chan struct{}, 1)}
-	p.portsChanged = make(chan struct{}, 1)
+	p := newParts(o, clock.Real{}, logger)
+	p.checked = checked
 	p.recallDrain()
 	// Health is served from the start, so that /readyz can say that the proxy waits for its certificate.
 	healthDone := make(chan error, 1)
 	healthCtx, stopHealth := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		healthDone <- process.ServeHTTP(healthCtx, health, process.HealthHandler(p.notReady, p.registry, p.state.notes))
+		healthDone <- process.ServeHTTP(healthCtx, health, process.HealthHandler(p.core.Unready, p.registry, p.core.Warnings))
 	}()
 	defer func() { stopHealth(); <-healthDone }()
 
@@ -179,20 +172,27 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) error {
 	return p.live(ctx)
 }
 
-// enrol loads the workload's certificate from disk, or gets one with the token.
+// newParts returns a proxy that has only its core.
+func newParts(o proxyOptions, now clock.Clock, logger *slog.Logger) *proxyParts {
+	p := &proxyParts{
+		opts: o, clock: now, logger: logger, registry: process.NewRegistry(),
+		countNow: make(chan struct{}, 1), callersTold: make(chan struct{}, 1), portsChanged: make(chan struct{}, 1),
+	}
+	cfg := proxy.Config{
+		Dir: o.dataDir, Agent: o.agent, Workload: o.name, Service: o.service, Gateway: o.gateway, MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),
+		Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, OnCallers: func() { run.Signal(p.callersTold) }, Clock: now, Logger: logger,
+	}
+	if o.inPod() {
+		cfg.Agent, cfg.SiteRoots = cmp.Or(o.agent, defaultPodAgent), o.siteRoots
+		cfg.ServiceAccountToken = func() (string, error) { return readTokenFile(o.accountToken) }
+	}
+	p.core = proxy.New(cfg)
+	return p
+}
+
+// enrol gets the workload's certificate, and describes the workload by it.
 func (p *proxyParts) enrol(ctx context.Context) error {
-	var err error
-	p.identity = identity.NewSource(p.clock)
-	if p.client, err = p.newEnrolment(ctx); err != nil {
-		return err
-	}
-	p.client.SetTroubles(p.state.listTroubles())
-	p.state.missing("certificate", "no certificate yet")
-	if err := p.client.Ensure(ctx); err != nil {
-		return err
-	}
-	p.state.missing("certificate", "")
-	namespace, account, err := workloadIdentity(p.identity.ID())
+	namespace, account, err := p.core.Enroll(ctx)
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (p *proxyParts) assemble(binary string) error {
 	dir := filepath.Join(p.opts.dataDir, envoyFolder)
 	xdsSocket, adminSocket := filepath.Join(p.opts.dataDir, xdsSocketName), filepath.Join(dir, "admin.sock")
 	config, err := bootstrap.Build(bootstrap.Config{
-		NodeID: p.opts.name, Cluster: p.identity.ID().TrustDomain().Name(),
+		NodeID: p.opts.name, Cluster: p.core.Identity.ID().TrustDomain().Name(),
 		XDSSocket: xdsSocket, AdminSocket: adminSocket, Locality: p.workload.Locality,
 		MaxConnections: p.connections, Memory: daemon.MemoryLimit(), Traced: p.opts.traces != "",
 	})
@@ -219,25 +219,25 @@ func (p *proxyParts) assemble(binary string) error {
 	p.cache.ForEnvoy = true
 	p.xds = serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return selfClass, nil },
-		Events:  envoyEvents{p}, Rejected: p.state.rejected, Clock: p.clock, Logger: p.logger,
+		Events:  envoyEvents{p}, Rejected: p.core.Rejected, Clock: p.clock, Logger: p.logger,
 	})
-	p.relay = relay.New(relay.Config{Connect: p.connect, Dir: p.opts.dataDir, Sink: p.state.configured, Clock: p.clock, Logger: p.logger})
+	p.relay = relay.New(relay.Config{Connect: p.core.Connect, Dir: p.opts.dataDir, Sink: p.core.SetRelayed, Clock: p.clock, Logger: p.logger})
 	p.acks = &acknowledging{
-		wake: make(chan struct{}, 1), following: p.state.following,
-		settled: p.inForce, tell: p.client.SetAcknowledged,
+		wake: make(chan struct{}, 1), following: p.core.Digest,
+		settled: p.inForce, tell: p.core.Client.SetAcknowledged,
 	}
 	if err := errors.Join(p.openLog(), p.openTraces()); err != nil {
 		return err
 	}
-	p.state.onChange = func(r configuration) {
-		set := r.resources()
-		p.observe(r.relayed)
+	p.core.OnConfiguration(func(r proxy.Configuration) {
+		set := r.Resources()
+		p.observe(r.Relayed)
 		p.countBefore(set)
 		p.cache.Set(selfClass, set)
 		p.acks.poke()
-	}
+	})
 	p.process = envoy.New(envoy.Config{
-		Binary: binary, Dir: dir, Bootstrap: config, AdminSocket: adminSocket, LogPath: filepath.Join(dir, "envoy.log"),
+		Binary: binary, Checker: p.checked, Dir: dir, Bootstrap: config, AdminSocket: adminSocket, LogPath: filepath.Join(dir, "envoy.log"),
 		Keeps: func(running []byte) bool { return bootstrap.SameNode(running, config) }, Runs: p.envoyStarts,
 		// Zero would be the default of the package, not what the operator asked for.
 		Concurrency: p.opts.concurrency, DrainTime: max(p.opts.drainTime, time.Millisecond), Clock: p.clock, Logger: p.logger,
@@ -269,7 +269,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 	defer told()
 	ended := make(chan struct{})
 	withdrawn := false
-	p.logger.Info("proxy starts", "workload", p.opts.name, "identity", p.identity.ID().String())
+	p.logger.Info("proxy starts", "workload", p.opts.name, "identity", p.core.Identity.ID().String())
 	err = run.Group(life,
 		func(context.Context) error { return rpc.ServeGRPC(telling, xdsServer, socket) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, p.adminHandler()) },
@@ -292,11 +292,11 @@ func (p *proxyParts) live(ctx context.Context) error {
 		p.countCalls,
 		func(context.Context) error { return p.writeLog(telling) },
 		func(context.Context) error { return p.sendTraces(telling) },
-		p.client.RunRenewal,
+		p.core.Client.RunRenewal,
 		func(ctx context.Context) error {
 			// After a restart the agent still has the workload as it was: to report it as "not ready" for a moment would move its callers.
 			p.waitSettled(ctx)
-			return p.client.RunAttach(ctx, p.workload)
+			return p.core.Client.RunAttach(ctx, p.workload)
 		},
 		func(life context.Context) error {
 			select {
@@ -309,7 +309,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 			return nil
 		},
 	)
-	if withdrawn && p.state.outdated() {
+	if withdrawn && p.core.Outdated() {
 		// The next Envoy has other settings, and would end the sessions on these listeners once it is given its own.
 		p.relay.Forget()
 	}
@@ -324,7 +324,7 @@ const settlePatience = 3 * time.Second
 
 func (p *proxyParts) waitSettled(ctx context.Context) {
 	enough := p.clock.After(settlePatience)
-	for !p.state.settled(p.relay.Cached()) {
+	for !p.core.Settled(p.relay.Cached()) {
 		select {
 		case <-ctx.Done():
 			return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -19,8 +20,11 @@ import (
 func TestAReleasesProxyStartsWithAllItsData(t *testing.T) {
 	for _, r := range recorded.All(t) {
 		t.Run("format "+r.Format, func(t *testing.T) {
-			p := assembleRecorded(t, r)
-			if got := p.identity.ID().String(); got != "spiffe://eu.upgrade.test/ns/shop/sa/web" {
+			p := enrollRecorded(t, r)
+			if err := p.assemble("envoy"); err != nil {
+				t.Fatal(err)
+			}
+			if got := p.core.Identity.ID().String(); got != "spiffe://eu.upgrade.test/ns/shop/sa/web" {
 				t.Errorf("the workload is %s now", got)
 			}
 			given := p.firstConfiguration(t)
@@ -35,28 +39,22 @@ func TestAReleasesProxyStartsWithAllItsData(t *testing.T) {
 	}
 }
 
-// assembleRecorded does what a proxy does at its start until it starts an Envoy, at the time of the recording. The agent's address is one where nobody answers.
-func assembleRecorded(t *testing.T, r recorded.Recording) *proxyParts {
+// enrollRecorded does what a proxy does at its start until it has its certificate, at the time of the recording. The agent's address is one where nobody answers.
+func enrollRecorded(t *testing.T, r recorded.Recording) *proxyParts {
 	t.Helper()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = silent.Close() })
-	p := &proxyParts{
-		opts:  proxyOptions{dataDir: r.Open(t, recorded.Proxy), name: "web-eu", address: "127.1.0.19", locality: "eu/eu-a", agent: silent.Addr().String()},
-		clock: clock.Real{Offset: time.Until(r.At)}, logger: slog.New(slog.DiscardHandler), registry: process.NewRegistry(), state: newProxyState(),
-		countNow: make(chan struct{}, 1), callersTold: make(chan struct{}, 1),
-	}
+	o := proxyOptions{dataDir: r.Open(t, recorded.Proxy), name: "web-eu", address: "127.1.0.19", locality: "eu/eu-a", agent: silent.Addr().String()}
+	p := newParts(o, clock.Real{Offset: time.Until(r.At)}, slog.New(slog.DiscardHandler))
 	if err := process.OpenDataDir(p.opts.dataDir); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(process.UnlockDataDir)
 	p.recallDrain()
 	if err := p.enrol(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := p.assemble("envoy"); err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -66,8 +64,8 @@ func assembleRecorded(t *testing.T, r recorded.Recording) *proxyParts {
 func (p *proxyParts) firstConfiguration(t *testing.T) xds.Resources {
 	t.Helper()
 	given := make(chan xds.Resources, 1)
-	p.state.onChange = func(c configuration) { given <- c.resources() }
-	p.state.started(model.BootstrapVersion, false, "1.40.0")
+	p.core.OnConfiguration(func(c proxy.Configuration) { given <- c.Resources() })
+	p.core.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
 	ctx, end := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- p.relay.Run(ctx) }()

@@ -52,8 +52,8 @@ func (p *proxyParts) openLog() error {
 		return err
 	}
 	p.calls = telemetry.NewLog(telemetry.LogConfig{
-		Own: p.identity.ID().String(), ClusterAt: p.clusterAt, To: to, Clock: p.clock,
-		Trouble: func(text string) { p.trouble("access log", text) },
+		Own: p.core.Identity.ID().String(), ClusterAt: p.clusterAt, To: to, Clock: p.clock,
+		Trouble: func(text string) { p.core.SetProblem("access log", text) },
 	})
 	return nil
 }
@@ -75,7 +75,7 @@ func (p *proxyParts) logOutput() (telemetry.Output, error) {
 
 // resource describes the workload to a collector.
 func (p *proxyParts) resource() *resourcev1.Resource {
-	w, cluster := p.workload, strings.SplitN(p.identity.ID().TrustDomain().Name(), ".", 2)[0]
+	w, cluster := p.workload, strings.SplitN(p.core.Identity.ID().TrustDomain().Name(), ".", 2)[0]
 	return telemetry.NewResource(map[string]string{
 		"service.name": programName(w), "service.namespace": w.Namespace, "service.instance.id": w.ID, "hanse.cluster": cluster,
 		"cloud.region": w.Locality.Region, "cloud.availability_zone": w.Locality.Zone,
@@ -124,8 +124,8 @@ func (p *proxyParts) openTraces() error {
 		return err
 	}
 	p.traces = telemetry.NewTraces(telemetry.TracesConfig{
-		Own: p.identity.ID().String(), ClusterAt: p.clusterAt, Resource: p.resource(), To: to, Clock: p.clock,
-		Trouble: func(text string) { p.trouble("traces", text) },
+		Own: p.core.Identity.ID().String(), ClusterAt: p.clusterAt, Resource: p.resource(), To: to, Clock: p.clock,
+		Trouble: func(text string) { p.core.SetProblem("traces", text) },
 	})
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
@@ -98,16 +99,16 @@ func TestCollectorsGetNamesThatStay(t *testing.T) {
 // wait for the other.
 func TestClustersAreKnownWhileTheConfigurationChanges(t *testing.T) {
 	p, changes := drainable(t.TempDir()), 0
-	p.state.onChange = func(c configuration) {
-		p.observe(c.relayed)
+	p.core.OnConfiguration(func(c proxy.Configuration) {
+		p.observe(c.Relayed)
 		changes++
 		if at := p.clusterAt("p.80.cart.shop.svc.clusterset.local", "10.0.0.7:7721"); at != "" {
 			t.Errorf("a host that nobody knows is in cluster %s", at)
 		}
-	}
-	p.state.started(model.BootstrapVersion, false, "1.40.0")
-	p.state.configured(xds.Resources{})
-	p.state.certified(&xds.Resource{Name: xds.DefaultSecret})
+	})
+	p.core.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
+	p.core.SetRelayed(xds.Resources{})
+	p.core.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
 	if changes != 1 {
 		t.Errorf("%d changes", changes)
 	}

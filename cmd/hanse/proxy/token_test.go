@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
-	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/token"
@@ -51,7 +49,7 @@ func startedProxy(t *testing.T, dir string, args ...string) (*proxyParts, error)
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	p := &proxyParts{opts: o, clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), state: newProxyState()}
+	p := quietParts(o)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	return p, p.enrol(ctx)
@@ -77,10 +75,10 @@ func TestANewTokenCountsMoreThanTheDataFolder(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", step.what, err)
 		}
-		held, _ := p.identity.Get()
-		if got := p.workload.ServiceAccount; got != step.account || p.agent != step.site.address || string(held.Roots[0]) != string(step.site.authority.Root()) {
+		held, _ := p.core.Identity.Get()
+		if got := p.workload.ServiceAccount; got != step.account || p.core.Agent() != step.site.address || string(held.Roots[0]) != string(step.site.authority.Root()) {
 			t.Errorf("%s: it is %s, with its agent at %s and a certificate of that site: %t; want %s at %s",
-				step.what, got, p.agent, string(held.Roots[0]) == string(step.site.authority.Root()), step.account, step.site.address)
+				step.what, got, p.core.Agent(), string(held.Roots[0]) == string(step.site.authority.Root()), step.account, step.site.address)
 		}
 	}
 }
@@ -91,14 +89,14 @@ func TestACertificateOfAnotherSiteIsNotUsed(t *testing.T) {
 	if _, err := startedProxy(t, dir, "--token="+eu.token(t, "till").String()); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, siteTokenFile), []byte(us.token(t, "till").String()), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "token"), []byte(us.token(t, "till").String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p, err := startedProxy(t, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if held, _ := p.identity.Get(); string(held.Roots[0]) != string(us.authority.Root()) {
+	if held, _ := p.core.Identity.Get(); string(held.Roots[0]) != string(us.authority.Root()) {
 		t.Error("the certificate is still of the other site")
 	}
 }
@@ -117,12 +115,12 @@ func TestANewTokenThatIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(p.state.listTroubles(), "; "); p.workload.ServiceAccount != "till" || !strings.Contains(got, "new token is not used") || !strings.Contains(got, "revoked") {
+	if got := strings.Join(p.core.Problems(), "; "); p.workload.ServiceAccount != "till" || !strings.Contains(got, "new token is not used") || !strings.Contains(got, "revoked") {
 		t.Errorf("it is %s, and says %q", p.workload.ServiceAccount, got)
 	}
 	// The token before it stays the one that a restart goes on with.
-	if p, err = startedProxy(t, dir); err != nil || len(p.state.listTroubles()) != 0 {
-		t.Errorf("after a restart without a token: %v, %q", err, p.state.listTroubles())
+	if p, err = startedProxy(t, dir); err != nil || len(p.core.Problems()) != 0 {
+		t.Errorf("after a restart without a token: %v, %q", err, p.core.Problems())
 	}
 }
 

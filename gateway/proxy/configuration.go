@@ -1,0 +1,162 @@
+package proxy
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/trust/identity"
+)
+
+// Configuration is Envoy's configuration: the agent's resources, and the workload's certificate with its key, which the agent never sees.
+type Configuration struct {
+	// Relayed are the agent's resources, and digest is theirs.
+	Relayed     xds.Resources
+	digest      string
+	certificate *xds.Resource
+	// bootstrap is the version of the bootstrap configuration that Envoy was started with; 0 while unknown.
+	bootstrap uint32
+	// traced is true if Envoy was started with tracing.
+	traced bool
+	// minor is Envoy's minor release.
+	minor int
+	// inClusterName makes an egress gateway use the cluster's identity for all pods, whatever their addresses.
+	inClusterName bool
+	ports         *xds.OwnListeners
+	closures      xds.Closures
+}
+
+func (c Configuration) complete() bool {
+	return c.Relayed != nil && c.certificate != nil && c.bootstrap != 0
+}
+
+// Resources returns the resources to serve to Envoy.
+func (c Configuration) Resources() xds.Resources {
+	out := maps.Clone(c.Relayed)
+	if c.inClusterName {
+		xds.InClusterName(out)
+	}
+	secrets := append(slices.Clone(out[xds.SecretType]), c.certificate)
+	slices.SortFunc(secrets, func(a, b *xds.Resource) int { return strings.Compare(a.Name, b.Name) })
+	out[xds.SecretType] = secrets
+	if c.bootstrap > 1 {
+		// The agent does not know how Envoy was started, and Envoy rejects listeners whose socket options differ from those of its first ones.
+		out[xds.ListenerType] = c.ports.Of(out[xds.ListenerType], c.traced)
+	}
+	return c.closures.Apply(xds.ForEnvoy(out, c.minor))
+}
+
+// OnConfiguration subscribes to every complete configuration from now on. The subscriber runs with the state locked, and must not call its methods.
+func (s *State) OnConfiguration(subscriber func(Configuration)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subscribers = append(s.subscribers, subscriber)
+}
+
+func (s *State) change(edit func(*Configuration)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if edit(&s.current); !s.current.complete() {
+		return
+	}
+	delete(s.unready, "configuration")
+	for _, subscriber := range s.subscribers {
+		subscriber(s.current)
+	}
+}
+
+// SetRelayed takes a complete resource set from the agent, or from the cache of its last one.
+func (s *State) SetRelayed(r xds.Resources) {
+	digest := r.Digest()
+	s.change(func(c *Configuration) { c.Relayed, c.digest = r, digest })
+}
+
+// SetSecret takes the SDS secret with the workload's certificate.
+func (s *State) SetSecret(r *xds.Resource) {
+	s.change(func(c *Configuration) { c.certificate = r })
+}
+
+// setCredentials makes Envoy's secret follow the workload's certificate.
+func (s *State) setCredentials(c identity.Credentials) error {
+	key, err := x509.MarshalPKCS8PrivateKey(c.Key)
+	if err != nil {
+		return err
+	}
+	var chain []byte
+	// The root is left out, because every peer has it.
+	for _, der := range c.Chain[:max(1, len(c.Chain)-1)] {
+		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	}
+	s.SetSecret(xds.NewDefaultSecret(chain, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	return nil
+}
+
+// SetBootstrap records how Envoy was started: the version of its bootstrap configuration, whether it traces, and its release.
+func (s *State) SetBootstrap(version uint32, traced bool, release string) {
+	s.change(func(c *Configuration) {
+		c.bootstrap, c.traced, c.minor = version, traced, envoy.Minor(release)
+		// Another binary may accept what the last one rejected.
+		clear(c.closures)
+	})
+}
+
+// Outdated reports whether Envoy was started by an older release, whose settings it keeps.
+func (s *State) Outdated() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.current.bootstrap != 0 && s.current.bootstrap < model.BootstrapVersion
+}
+
+// Digest returns the digest of the agent's resource set that Envoy is offered; empty before there is one.
+func (s *State) Digest() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.current.complete() {
+		return ""
+	}
+	return s.current.digest
+}
+
+// Binds returns the addresses of Envoy's listeners.
+func (s *State) Binds() []netip.AddrPort {
+	s.mu.Lock()
+	set := s.current.Relayed
+	s.mu.Unlock()
+	return set.Binds()
+}
+
+// UseClusterIdentity sets whether an egress gateway ignores the addresses of pods. It reports whether that changes the identity of any requests.
+func (s *State) UseClusterIdentity(on bool) bool {
+	s.mu.Lock()
+	unchanged, relayed := s.current.inClusterName == on, s.current.Relayed
+	s.mu.Unlock()
+	if !unchanged {
+		s.change(func(c *Configuration) { c.inClusterName = on })
+	}
+	return on && relayed.KnowsCallers()
+}
+
+// Rejected closes what a rejected resource guards: see xds.Closures.
+func (s *State) Rejected(name, version string, nack model.Nack) {
+	if ref := (xds.Ref{TypeURL: nack.TypeURL, Name: name}); ref.Guard() {
+		s.change(func(c *Configuration) { c.closures[ref] = xds.Closure{Version: version, Nack: nack} })
+	}
+}
+
+// Reopen offers the rejected guards to Envoy again, because the cause may be gone.
+func (s *State) Reopen() {
+	s.change(func(c *Configuration) { clear(c.closures) })
+}
+
+// Closures returns the rejections of the guards that are closed.
+func (s *State) Closures() []model.Nack {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.current.closures.Nacks()
+}

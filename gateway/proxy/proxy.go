@@ -1,0 +1,163 @@
+// Package proxy owns the core of a proxy: the workload's identity, Envoy's configuration and the proxy's readiness, and the subscribers that follow them.
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+
+	"google.golang.org/grpc"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/enroll"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/trust/authz"
+	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/rpc"
+)
+
+// Config describes a workload, and how it authenticates to its site's agent.
+type Config struct {
+	// Dir holds the workload's keys, certificate and token.
+	Dir string
+	// Agent is the agent's address. If it is empty, the workload token's is used.
+	Agent string
+
+	Workload, Service string
+	Gateway           bool
+	MetricsAddress    string
+
+	// Token is a workload token, and TokenFile a file that holds one, or will. With neither, the stored one is used.
+	Token, TokenFile string
+	// ReadToken reads a token file, and returns an empty text for a missing one.
+	ReadToken func(path string) (string, error)
+	// ServiceAccountToken, if set, replaces the workload token. The agent is then verified with the certificates in the file SiteRoots.
+	ServiceAccountToken func() (string, error)
+	SiteRoots           string
+
+	// OnCallers is called when the agent has confirmed the addresses of pods.
+	OnCallers func()
+	Clock     clock.Clock
+	Logger    *slog.Logger
+}
+
+// Core is a proxy's identity and state.
+type Core struct {
+	*State
+	// Identity holds the workload's current credentials, and Client is the agent's client. Both are usable after Enroll.
+	Identity *identity.Source
+	Client   *enroll.Client
+
+	cfg                   Config
+	credentialSubscribers []func(identity.Credentials) error
+	// reporting serializes the reports of problems to the agent, so that the newest is sent last.
+	reporting sync.Mutex
+}
+
+// New returns a Core without a certificate. Envoy's secret is its first subscriber.
+func New(cfg Config) *Core {
+	c := &Core{State: newState(), Identity: identity.NewSource(cfg.Clock), cfg: cfg}
+	c.OnCredentials(c.setCredentials)
+	return c
+}
+
+// OnCredentials subscribes to the workload's first certificate and to each renewed one. It must be called before Enroll.
+func (c *Core) OnCredentials(subscriber func(identity.Credentials) error) {
+	c.credentialSubscribers = append(c.credentialSubscribers, subscriber)
+}
+
+// Enroll loads the workload's certificate from disk, or requests one from the agent. It returns the namespace and service account in it.
+func (c *Core) Enroll(ctx context.Context) (namespace, account string, err error) {
+	if c.Client, err = c.newClient(ctx); err != nil {
+		return "", "", err
+	}
+	c.Client.SetTroubles(c.Problems())
+	c.SetUnready("certificate", "no certificate yet")
+	if err := c.Client.Ensure(ctx); err != nil {
+		return "", "", err
+	}
+	c.SetUnready("certificate", "")
+	_, namespace, account, ok := authz.SplitWorkloadID(c.Identity.ID().String())
+	if !ok {
+		return "", "", fmt.Errorf("the certificate's identity %s is not a workload identity", c.Identity.ID())
+	}
+	return namespace, account, nil
+}
+
+func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
+	// The proxy may have stopped between storing a certificate and its key.
+	keys := keyFiles{c.cfg.Dir}
+	if err := keys.Promote(); err != nil {
+		return nil, err
+	}
+	key, err := identity.LoadOrCreateKey(filepath.Join(c.cfg.Dir, keyFile))
+	if err != nil {
+		return nil, err
+	}
+	cfg := enroll.Config{
+		Connect: c.Connect, Workload: c.cfg.Workload, Service: c.cfg.Service, Gateway: c.cfg.Gateway, Key: key, Keys: keys, Version: process.Version,
+		MetricsAddress: c.cfg.MetricsAddress, OnCallers: c.cfg.OnCallers, Clock: c.cfg.Clock, Logger: c.cfg.Logger,
+		OnCertificate: func(chain, roots [][]byte) {
+			if err := c.publish(identity.Credentials{Chain: chain, Key: c.Client.Key(), Roots: roots}); err != nil {
+				c.cfg.Logger.Error("the agent's answer holds no usable certificate", "error", err)
+			}
+		},
+		OnWelcome: func(model.ClusterName, string) {
+			c.SetUnready("registration", "")
+			c.SetProblem("agent", "")
+		},
+		OnAway: func(err error) {
+			c.SetProblem("agent", "the site's agent at "+c.cfg.Agent+" is unreachable, so the workload is not registered there: "+err.Error())
+		},
+		OnRejected: func(err error) { c.SetUnready("registration", "the agent rejected this proxy: "+err.Error()) },
+		OnProblems: func(problems []string) {
+			for _, text := range problems {
+				c.cfg.Logger.Warn("a part of the registration cannot be offered", "problem", text)
+			}
+		},
+	}
+	if c.cfg.ServiceAccountToken != nil {
+		c.useServiceAccount(&cfg)
+	} else if err := c.useWorkloadToken(ctx, &cfg); err != nil {
+		return nil, err
+	}
+	return enroll.New(cfg)
+}
+
+// publish validates new credentials, and passes them to every subscriber.
+func (c *Core) publish(credentials identity.Credentials) (err error) {
+	if err := c.Identity.Set(credentials); err != nil {
+		return err
+	}
+	for _, subscriber := range c.credentialSubscribers {
+		err = errors.Join(err, subscriber(credentials))
+	}
+	return err
+}
+
+// Agent returns the agent's address, which is known after Enroll.
+func (c *Core) Agent() string { return c.cfg.Agent }
+
+// Connect dials the agent with the workload's certificate.
+func (c *Core) Connect(context.Context) (*grpc.ClientConn, error) {
+	return rpc.Dial(c.cfg.Agent, c.Identity.ClientTLS(nil))
+}
+
+// SetProblem reports a problem that does not affect readiness: in the log, at /readyz and in 'hanse check'. An empty text clears the topic.
+func (c *Core) SetProblem(topic, text string) {
+	c.reporting.Lock()
+	defer c.reporting.Unlock()
+	if !c.set(c.problems, topic, text) {
+		return
+	}
+	if text != "" {
+		c.cfg.Logger.Warn(text, "workload", c.cfg.Workload)
+	}
+	if c.Client != nil {
+		c.Client.SetTroubles(c.Problems())
+	}
+}

@@ -1,0 +1,157 @@
+package proxy
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds"
+)
+
+// State holds a proxy's readiness, problems and Envoy configuration. Its methods are safe for concurrent use.
+type State struct {
+	mu sync.Mutex
+	// unready has the reasons why the proxy is not ready, by topic; problems has those that do not affect readiness.
+	unready, problems map[string]string
+	// rejections lists what Envoy currently rejects. They are reported to the agent separately.
+	rejections []model.Nack
+	health     model.WorkloadHealth
+	// checked is true once the workload's health check has a result.
+	checked bool
+	// release is the running Envoy's; empty while unknown.
+	release     string
+	current     Configuration
+	subscribers []func(Configuration)
+}
+
+func newState() *State {
+	return &State{current: Configuration{ports: &xds.OwnListeners{}, closures: xds.Closures{}}, problems: map[string]string{}, unready: map[string]string{
+		"configuration": "no configuration from the agent yet",
+		"envoy":         "Envoy is not live yet",
+		"workload":      "the workload has not been health-checked yet",
+	}}
+}
+
+// SetUnready records a reason why the proxy is not ready; an empty one clears the topic. It reports whether anything changed.
+func (s *State) SetUnready(topic, reason string) (changed bool) {
+	return s.set(s.unready, topic, reason)
+}
+
+// Unready returns the reasons why the proxy is not ready.
+func (s *State) Unready() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Values(s.unready))
+}
+
+func (s *State) set(texts map[string]string, topic, text string) (changed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	changed = texts[topic] != text
+	if text == "" {
+		delete(texts, topic)
+	} else {
+		texts[topic] = text
+	}
+	return changed
+}
+
+// HasProblem reports whether Core.SetProblem has recorded a problem under the topic.
+func (s *State) HasProblem(topic string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.problems[topic] != ""
+}
+
+// Problems returns the problems that do not affect readiness.
+func (s *State) Problems() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Values(s.problems))
+}
+
+// SetRejections records what Envoy currently rejects.
+func (s *State) SetRejections(nacks []model.Nack) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rejections = nacks
+}
+
+// Warnings returns what /readyz adds while the proxy is ready: its problems, and what Envoy rejects, such as a port that it may not open.
+func (s *State) Warnings() []string {
+	out := s.Problems()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range s.rejections {
+		out = append(out, "its Envoy rejected part of its configuration: "+n.Reason)
+	}
+	return out
+}
+
+// SetRelease records the release of the running Envoy; empty while unknown.
+func (s *State) SetRelease(release string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.release = release
+}
+
+// Release returns what SetRelease has recorded.
+func (s *State) Release() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.release
+}
+
+// SetCheckResult records the result of the workload's health check.
+func (s *State) SetCheckResult(ready bool, reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.health.Ready, s.health.Reason, s.checked = ready, reason, true
+	if ready {
+		delete(s.unready, "workload")
+	} else {
+		s.unready["workload"] = "the workload's health check fails: " + reason
+	}
+}
+
+// SetDraining takes the workload out of rotation, or puts it back.
+func (s *State) SetDraining(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.health.Draining = on
+	if on {
+		s.unready["drain"] = "draining"
+	} else {
+		delete(s.unready, "drain")
+	}
+}
+
+// Draining reports whether the workload is out of rotation.
+func (s *State) Draining() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.health.Draining
+}
+
+// Settled reports whether enough is known to register the workload: its health check has a result, Envoy's bootstrap is known, and an Envoy that
+// has a configuration, or a cached one, is up.
+func (s *State) Settled(cached bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, down := s.unready["envoy"]
+	return s.checked && s.current.bootstrap != 0 && (!cached && s.current.Relayed == nil || !down)
+}
+
+// Health returns the health to report to the agent, or false before the first health check. A workload whose Envoy is down or lacks its listener is
+// not ready.
+func (s *State) Health() (model.WorkloadHealth, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.health
+	if reason := cmp.Or(s.unready["envoy"], s.unready["listener"]); reason != "" && h.Ready {
+		h.Ready, h.Reason = false, reason
+	}
+	return h, s.checked
+}

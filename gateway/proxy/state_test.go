@@ -1,0 +1,213 @@
+package proxy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds"
+)
+
+func reasonsOf(s *State) string { return strings.Join(s.Unready(), "; ") }
+
+// ofNewEnvoy returns the state of a proxy whose Envoy was started by this release.
+func ofNewEnvoy() *State {
+	s := newState()
+	s.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
+	return s
+}
+
+func TestReadyTakesEverything(t *testing.T) {
+	s := ofNewEnvoy()
+	steps := []struct {
+		what   string
+		do     func()
+		absent string
+	}{
+		{"configuration", func() {
+			s.SetBootstrap(1, false, "1.40.0")
+			s.SetRelayed(xds.Resources{})
+			s.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
+		}, "no configuration"},
+		{"envoy", func() { s.SetUnready("envoy", "") }, "Envoy is not live"},
+		{"workload", func() { s.SetCheckResult(true, "") }, "has not been health-checked"},
+	}
+	for _, step := range steps {
+		if !strings.Contains(reasonsOf(s), step.absent) {
+			t.Errorf("%q is no reason before the %s: %s", step.absent, step.what, reasonsOf(s))
+		}
+		step.do()
+		if strings.Contains(reasonsOf(s), step.absent) {
+			t.Errorf("%q is a reason still: %s", step.absent, reasonsOf(s))
+		}
+	}
+	if r := s.Unready(); len(r) != 0 {
+		t.Fatalf("not ready: %v", r)
+	}
+	s.SetCheckResult(false, "refused")
+	s.SetDraining(true)
+	s.SetUnready("registration", "the agent refused")
+	if r := s.Unready(); len(r) != 3 || !slices.IsSorted(r) || !strings.Contains(reasonsOf(s), "the workload's health check fails: refused") {
+		t.Errorf("reasons: %q", r)
+	}
+	s.SetCheckResult(true, "")
+	s.SetDraining(false)
+	s.SetUnready("registration", "")
+	if r := s.Unready(); len(r) != 0 {
+		t.Errorf("not ready again: %v", r)
+	}
+}
+
+func TestWhoeverLooksIsToldOfTroubles(t *testing.T) {
+	s := newState()
+	s.SetRejections([]model.Nack{{Reason: "cannot bind '10.0.0.7:443': Permission denied"}})
+	if !s.set(s.problems, "files", "few files") || s.set(s.problems, "files", "few files") {
+		t.Error("a trouble is news once")
+	}
+	if got := strings.Join(s.Warnings(), "; "); !strings.Contains(got, "few files") || !strings.Contains(got, "Permission denied") {
+		t.Errorf("notes: %s", got)
+	}
+	s.SetRejections(nil)
+	if !s.set(s.problems, "files", "") || len(s.Warnings()) != 0 {
+		t.Errorf("notes of what is over: %q", s.Warnings())
+	}
+}
+
+func TestAnEnvoyIsGivenCompleteConfigurationsOnly(t *testing.T) {
+	s := ofNewEnvoy()
+	var given []xds.Resources
+	s.OnConfiguration(func(c Configuration) { given = append(given, c.Resources()) })
+	relayed := xds.Resources{
+		xds.SecretType:  {{Name: "zebra"}},
+		xds.ClusterType: {{Name: "c"}},
+	}
+	s.SetRelayed(relayed)
+	if len(given) != 0 {
+		t.Fatal("given without the proxy's own certificate")
+	}
+	s.SetSecret(&xds.Resource{Name: "own", Version: "1"})
+	s.SetSecret(&xds.Resource{Name: "own", Version: "2"})
+	s.SetRelayed(xds.Resources{})
+	if len(given) != 3 {
+		t.Fatalf("given %d times", len(given))
+	}
+	for i, want := range []string{"own@1 zebra@", "own@2 zebra@", "own@2"} {
+		var got []string
+		for _, r := range given[i][xds.SecretType] {
+			got = append(got, r.Name+"@"+r.Version)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("secrets %d: %v, want %s", i, got, want)
+		}
+	}
+	if len(given[1][xds.ClusterType]) != 1 {
+		t.Error("the rest of the set is lost")
+	}
+	if len(relayed[xds.SecretType]) != 1 {
+		t.Error("the agent's set was changed in place")
+	}
+	early := ofNewEnvoy()
+	early.SetSecret(&xds.Resource{Name: "own"})
+	if early.SetRelayed(relayed); strings.Contains(reasonsOf(early), "configuration") {
+		t.Errorf("complete before anybody listens, and not noticed: %s", reasonsOf(early))
+	}
+}
+
+// An Envoy refuses listeners whose socket differs from the one that it has, so nothing is given before it is known how it was started.
+func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
+	listener := xds.NewResource("l", "1", &anypb.Any{})
+	for bootstrap, shared := range map[uint32]bool{1: true, model.BootstrapVersion: false} {
+		s := newState()
+		var given []xds.Resources
+		s.OnConfiguration(func(c Configuration) { given = append(given, c.Resources()) })
+		s.SetRelayed(xds.Resources{xds.ListenerType: {listener}})
+		s.SetSecret(&xds.Resource{Name: "own"})
+		if s.SetCheckResult(true, ""); len(given) != 0 || s.Settled(false) {
+			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled(false))
+		}
+		s.SetBootstrap(bootstrap, false, "1.40.0")
+		if len(given) != 1 || (given[0][xds.ListenerType][0] == listener) != shared {
+			t.Errorf("bootstrap %d: %v", bootstrap, given)
+		}
+		if s.Outdated() != shared {
+			t.Errorf("bootstrap %d: outdated is %t", bootstrap, s.Outdated())
+		}
+	}
+}
+
+func TestSettled(t *testing.T) {
+	checked := func(s *State) { s.SetCheckResult(false, "x") }
+	live := func(s *State) { s.SetUnready("envoy", "") }
+	configured := func(s *State) { s.SetRelayed(xds.Resources{}) }
+	for name, c := range map[string]struct {
+		cached bool
+		did    []func(*State)
+		want   bool
+	}{
+		"nothing yet": {false, nil, false},
+		"unchecked":   {false, []func(*State){live}, false},
+		"first start: the Envoy waits for the rest": {false, []func(*State){checked}, true},
+		"restart: the Envoy will come up":           {true, []func(*State){checked}, false},
+		"restart: the Envoy is up":                  {true, []func(*State){checked, live}, true},
+		"configured, the Envoy will come up":        {false, []func(*State){checked, configured}, false},
+		"configured and up":                         {false, []func(*State){checked, configured, live}, true},
+	} {
+		s := ofNewEnvoy()
+		for _, do := range c.did {
+			do(s)
+		}
+		if got := s.Settled(c.cached); got != c.want {
+			t.Errorf("%s: settled is %v", name, got)
+		}
+	}
+}
+
+func TestHealthThatTheSiteIsTold(t *testing.T) {
+	s := newState()
+	if _, known := s.Health(); known {
+		t.Error("a verdict before the first check")
+	}
+	s.SetDraining(true)
+	if h, known := s.Health(); known || !h.Draining {
+		t.Errorf("draining before the first check: %+v, %v", h, known)
+	}
+	s.SetDraining(false)
+	s.SetCheckResult(true, "")
+	if h, known := s.Health(); !known || h.Ready || h.Reason == "" {
+		t.Errorf("ready without an Envoy: %+v", h)
+	}
+	s.SetUnready("envoy", "")
+	if h, _ := s.Health(); !h.Ready || h.Reason != "" || h.Draining {
+		t.Errorf("not ready although all is well: %+v", h)
+	}
+	s.SetDraining(true)
+	if h, _ := s.Health(); !h.Ready || !h.Draining {
+		t.Errorf("drained: %+v", h)
+	}
+	s.SetDraining(false)
+	s.SetCheckResult(false, "connection refused")
+	s.SetUnready("envoy", "Envoy is not live")
+	if h, _ := s.Health(); h.Ready || h.Reason != "connection refused" {
+		t.Errorf("the workload's own reason is hidden: %+v", h)
+	}
+}
+
+func TestNobodyIsToldOfCallersThatNoNamespaceHas(t *testing.T) {
+	s := ofNewEnvoy()
+	s.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
+	offered := 0
+	s.OnConfiguration(func(Configuration) { offered++ })
+	for _, c := range []struct {
+		cluster   string
+		on, other bool
+		offered   int
+	}{{"p.80.cart", true, false, 2}, {"egress|shop", true, true, 3}, {"egress|shop", false, false, 5}} {
+		s.SetRelayed(xds.Resources{xds.ClusterType: {{Name: c.cluster}}})
+		if got := s.UseClusterIdentity(c.on); got != c.other || offered != c.offered {
+			t.Errorf("%+v: calls go out in another name: %v; the Envoy was offered %d configurations", c, got, offered)
+		}
+	}
+}
