@@ -4,7 +4,7 @@ GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
 
-.PHONY: help build test test-envoys test-apiserver test-differential quick golden race verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-proxies e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-kube e2e-traces e2e-networkpolicies bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
+.PHONY: help build test test-envoys test-apiserver test-differential quick golden race verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-kube e2e-traces e2e-networkpolicies bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
 
 help: ## Show the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -82,8 +82,17 @@ bench-logs: ## Measure what access logs and traces cost a call
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BENCH_LOGS=1 $(GO) test ./gateway/xds -count=1 -run TestCostOfLogsAndTraces -v | grep -E 'per call|^---'
 	@$(GO) test ./gateway/accesslog -run '^$$' -bench Line -benchmem | grep Benchmark
 
-bench-proxies: build ## Measure what an agent costs with 200 proxies and 1,000 services, with and without 1,000 policies (BENCH="-proxies 50")
-	@$(GO) run ./e2e/proxies -hanse $(BIN) $(BENCH)
+PEERS = envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/peers -hanse $(BIN) -envoy "$$envoy" -istiod "$(ISTIOD)"
+
+bench-peers: build ## Compare with etcd, bare Envoys and istiod (ISTIOD=PATH), and update docs/reference/benchmarks.md (ROWS=writes, datapath or fanout and BENCH="-rounds 1" only print)
+	@$(if $(ROWS),server="$$(deploy/scripts/apiserver.sh 2>/dev/null)";,server="$$(deploy/scripts/apiserver.sh)" &&) \
+	$(PEERS) -apiserver "$$server" $(if $(ROWS),-rows $(ROWS)) $(if $(ROWS)$(BENCH),$(BENCH),-page docs/reference/benchmarks.md)
+
+bench-proxies: build ## Measure what an agent costs with 200 proxies and 1,000 services, with and without 1,000 policies (BENCH="-clients 50")
+	@$(PEERS) -rows proxies -rounds 1 $(BENCH)
+
+bench-soak: build ## Run churn and kills for 30 minutes, and fail if memory, descriptors or goroutines grow (LASTS=5m)
+	@$(PEERS) -soak $(or $(LASTS),30m) $(BENCH)
 
 SUITES ?= ./e2e/...
 

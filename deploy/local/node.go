@@ -28,8 +28,8 @@ func (f *Federation) Found(ctx context.Context, first *Node) (tokens []string, e
 	return made.NodeTokens, err
 }
 
-// StartNode starts a node; token is empty for one that is a member already.
-func (f *Federation) StartNode(n *Node, token string) error {
+// StartNode starts a node, with further flags; token is empty for one that is a member already.
+func (f *Federation) StartNode(n *Node, token string, flags ...string) error {
 	argv := append([]string{f.Hanse, "server"}, f.nodeFlags(n)...)
 	if token != "" {
 		argv = append(argv, "--join", token)
@@ -37,7 +37,7 @@ func (f *Federation) StartNode(n *Node, token string) error {
 	if f.Traces != "" {
 		argv = append(argv, "--traces", f.Traces)
 	}
-	return f.Start(n.Name, argv...)
+	return f.Start(n.Name, append(argv, flags...)...)
 }
 
 func (f *Federation) nodeFlags(n *Node) []string {

@@ -39,8 +39,8 @@ func (f *Federation) JoinToken(ctx context.Context, site string, namespaces ...s
 	return f.Run(ctx, args...)
 }
 
-// StartAgent starts a site's agent; token is empty for a site that is a member already.
-func (f *Federation) StartAgent(s *Site, token string) error {
+// StartAgent starts a site's agent, with further flags; token is empty for a site that is a member already.
+func (f *Federation) StartAgent(s *Site, token string, flags ...string) error {
 	argv := []string{
 		f.Hanse, "agent", "--data-dir", f.Data(s.AgentName()), "--cluster", s.Name, "--region", s.Region,
 		"--listen", s.Listen, "--health-listen", s.Health,
@@ -48,7 +48,7 @@ func (f *Federation) StartAgent(s *Site, token string) error {
 	if token != "" {
 		argv = append(argv, "--token", token)
 	}
-	return f.Start(s.AgentName(), argv...)
+	return f.Start(s.AgentName(), append(argv, flags...)...)
 }
 
 // StartGateway starts a site's gateway, with a new token each time and with further flags.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
+	"github.com/hanse-mesh/hanse/e2e/kube/plane"
 )
 
 // options are the flags.
@@ -51,8 +52,8 @@ func run(ctx context.Context, o options) error {
 	if o.envoy == "" {
 		return fmt.Errorf("no Envoy: run this by make bench-kube, or give -envoy PATH")
 	}
-	if o.services <= 2*measured {
-		return fmt.Errorf("-services %d: must be more than %d", o.services, 2*measured)
+	if o.services <= 2*plane.Measured {
+		return fmt.Errorf("-services %d: must be more than %d", o.services, 2*plane.Measured)
 	}
 	programs, err := binaries.Compile(ctx, o.root, os.Stderr)
 	if err != nil {

@@ -4,33 +4,29 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/hanse-mesh/hanse/e2e/kube/plane"
 )
-
-// measured is how many of a load's services are changed and waited for; the others are the churn's.
-const measured = 50
 
 // arrival is how one change came to the Envoy: written is what the API server took to have it, arrived what everybody behind it took from then
 // on.
 type arrival struct{ written, arrived time.Duration }
 
 // arrivals makes one change after the other at from, half of them to no ready endpoint and half back, and waits until the Envoy has each.
-func arrivals(ctx context.Context, from *plane, l load, envoy *envoyLog, changes int) ([]arrival, error) {
+func arrivals(ctx context.Context, from *cluster, l plane.Load, envoy *envoyLog, changes int) ([]arrival, error) {
 	out := make([]arrival, 0, changes)
 	for n := range changes {
-		i, ready := n/2%measured, 0
+		i, ready := n/2%plane.Measured, 0
 		if n%2 == 1 {
-			ready = l.endpoints
+			ready = l.Endpoints
 		}
 		began := time.Now()
-		if err := from.set(ctx, l, i, ready); err != nil {
+		if err := from.Set(ctx, l, i, ready); err != nil {
 			return nil, err
 		}
 		written := time.Now()
-		at, err := envoy.awaitHealth(ctx, l.key(i).Host(), from.gateway, ready > 0)
+		at, err := envoy.awaitHealth(ctx, l.Key(i).Host(), from.gateway, ready > 0)
 		if err != nil {
 			return nil, fmt.Errorf("change %d: %w", n, err)
 		}
@@ -41,43 +37,6 @@ func arrivals(ctx context.Context, from *plane, l load, envoy *envoyLog, changes
 		}
 	}
 	return out, nil
-}
-
-// churn makes rate changes a second, each of one endpoint, while do runs. It returns how many it made.
-func churn(ctx context.Context, from *plane, l load, rate int, do func() error) (int64, error) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var made atomic.Int64
-	all, ctx := errgroup.WithContext(ctx)
-	all.Go(func() error {
-		defer stop()
-		return do()
-	})
-	all.Go(func() error {
-		ticker := time.NewTicker(time.Second / time.Duration(rate))
-		defer ticker.Stop()
-		// Writes that wait for the API server must not slow the schedule.
-		var writes errgroup.Group
-		writes.SetLimit(writers)
-		for n := 0; ; n++ {
-			select {
-			case <-ctx.Done():
-				return writes.Wait()
-			case <-ticker.C:
-			}
-			writes.Go(func() error {
-				spare := l.services - measured
-				err := from.set(ctx, l, measured+n%spare, l.endpoints-1-n/spare%2)
-				if ctx.Err() != nil {
-					return nil
-				}
-				made.Add(1)
-				return err
-			})
-		}
-	})
-	err := all.Wait()
-	return made.Load(), err
 }
 
 // pause waits.

@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/hanse-mesh/hanse/e2e/kube/plane"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
@@ -23,7 +24,7 @@ func (w *world) benchmark(ctx context.Context, o options) error {
 	if err := w.raiseFederation(ctx); err != nil {
 		return err
 	}
-	first, second := load{"first", o.services, o.endpoints}, load{"second", o.services, o.endpoints}
+	first, second := plane.Load{Prefix: "first", Services: o.services, Endpoints: o.endpoints}, plane.Load{Prefix: "second", Services: o.services, Endpoints: o.endpoints}
 	one, err := w.raiseCluster(ctx, 1)
 	if err != nil {
 		return err
@@ -43,10 +44,10 @@ func (w *world) benchmark(ctx context.Context, o options) error {
 	}
 	fmt.Printf("%d services of %d endpoints in each of two clusters, all exported\n", o.services, o.endpoints)
 	began := time.Now()
-	if err := two.fill(ctx, second); err != nil {
+	if err := two.Fill(ctx, second); err != nil {
 		return err
 	}
-	if err := one.fill(ctx, first); err != nil {
+	if err := one.Fill(ctx, first); err != nil {
 		return err
 	}
 	if err := w.awaitAll(ctx, one, two, first, 2*o.services); err != nil {
@@ -62,31 +63,37 @@ func (w *world) benchmark(ctx context.Context, o options) error {
 	return w.third(ctx, o, one, two)
 }
 
+// cluster is a control plane with its agent.
+type cluster struct {
+	*plane.Plane
+	name, region string
+	// site and health are the agent's addresses, gateway is where others reach the cluster.
+	site, health, gateway string
+}
+
 // raiseCluster starts a cluster with its agent.
-func (w *world) raiseCluster(ctx context.Context, i int) (*plane, error) {
-	p, err := w.raisePlane(ctx, i)
+func (w *world) raiseCluster(ctx context.Context, i int) (*cluster, error) {
+	p, err := plane.Start(ctx, w.Federation, w.apiserver, i)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.prepare(ctx); err != nil {
-		return nil, err
-	}
-	return p, w.startAgent(ctx, p)
+	c := &cluster{Plane: p, name: fmt.Sprint("c", i), region: region(i), site: w.Ports.Address(), health: w.Ports.Address()}
+	return c, w.startAgent(ctx, c)
 }
 
 // awaitAll waits until the caller's Envoy can call every service of a load through its cluster's gateway, and until the cluster of that Envoy
 // has an import for each of so many: what is still being written would be in all figures that follow.
-func (w *world) awaitAll(ctx context.Context, from, to *plane, l load, imports int) error {
+func (w *world) awaitAll(ctx context.Context, from, to *cluster, l plane.Load, imports int) error {
 	envoy, healthy := w.envoyOf(caller), "::"+from.gateway+"::health_flags::healthy"
 	return fleet.Eventually(ctx, 15*time.Minute, func() error {
-		text, err := get(ctx, envoy, "http://envoy/clusters?filter="+l.prefix+"-")
+		text, err := get(ctx, envoy, "http://envoy/clusters?filter="+l.Prefix+"-")
 		if err != nil {
 			return err
 		}
-		if n := strings.Count(text, healthy); n < l.services {
-			return fmt.Errorf("the Envoy of %s can call %d of %d services in %s", to.name, n, l.services, from.name)
+		if n := strings.Count(text, healthy); n < l.Services {
+			return fmt.Errorf("the Envoy of %s can call %d of %d services in %s", to.name, n, l.Services, from.name)
 		}
-		list, err := to.mcs.MulticlusterV1beta1().ServiceImports("").List(ctx, metav1.ListOptions{})
+		list, err := to.MCS.MulticlusterV1beta1().ServiceImports("").List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return err
 		}
@@ -104,7 +111,7 @@ func (w *world) awaitAll(ctx context.Context, from, to *plane, l load, imports i
 }
 
 // changes measures quiet, then while other changes are made.
-func (w *world) changes(ctx context.Context, o options, one, two *plane, l load) error {
+func (w *world) changes(ctx context.Context, o options, one, two *cluster, l plane.Load) error {
 	envoy, err := w.followEnvoy(ctx, caller)
 	if err != nil {
 		return err
@@ -122,7 +129,7 @@ func (w *world) changes(ctx context.Context, o options, one, two *plane, l load)
 	}
 	var churned []arrival
 	began := time.Now()
-	made, err := churn(ctx, one, l, o.rate, func() (err error) {
+	made, err := one.Churn(ctx, l, o.rate, func() (err error) {
 		churned, err = arrivals(ctx, one, l, envoy, o.changes)
 		return err
 	})
@@ -144,8 +151,8 @@ func (w *world) changes(ctx context.Context, o options, one, two *plane, l load)
 }
 
 // third adds a cluster of the same size, and shows what that costs the second's agent.
-func (w *world) third(ctx context.Context, o options, one, two *plane) error {
-	first := load{"first", o.services, o.endpoints}
+func (w *world) third(ctx context.Context, o options, one, two *cluster) error {
+	first := plane.Load{Prefix: "first", Services: o.services, Endpoints: o.endpoints}
 	before, err := w.restingHeap(ctx, two)
 	if err != nil {
 		return err
@@ -157,7 +164,7 @@ func (w *world) third(ctx context.Context, o options, one, two *plane) error {
 	if err := w.startGateway(ctx, three); err != nil {
 		return err
 	}
-	if err := three.fill(ctx, first); err != nil {
+	if err := three.Fill(ctx, first); err != nil {
 		return err
 	}
 	if err := w.awaitAll(ctx, three, two, first, 2*o.services); err != nil {
@@ -177,7 +184,7 @@ func (w *world) third(ctx context.Context, o options, one, two *plane) error {
 const resting = 2
 
 // restingHeap is what an agent holds once it has nothing to do: it goes on to write what it imports after Envoys know of it.
-func (w *world) restingHeap(ctx context.Context, p *plane) (int64, error) {
+func (w *world) restingHeap(ctx context.Context, p *cluster) (int64, error) {
 	err := fleet.Eventually(ctx, 5*time.Minute, func() error {
 		before, err := w.agentCost(p)
 		if err != nil {
@@ -199,7 +206,7 @@ func (w *world) restingHeap(ctx context.Context, p *plane) (int64, error) {
 }
 
 // quiet accounts for agents that have nothing to do.
-func (w *world) quiet(ctx context.Context, planes ...*plane) error {
+func (w *world) quiet(ctx context.Context, planes ...*cluster) error {
 	before, err := w.costs(planes...)
 	if err != nil {
 		return err
@@ -221,7 +228,7 @@ func (w *world) quiet(ctx context.Context, planes ...*plane) error {
 	return nil
 }
 
-func (w *world) costs(planes ...*plane) ([]fleet.Cost, error) {
+func (w *world) costs(planes ...*cluster) ([]fleet.Cost, error) {
 	var out []fleet.Cost
 	for _, p := range planes {
 		c, err := w.agentCost(p)
@@ -234,7 +241,7 @@ func (w *world) costs(planes ...*plane) ([]fleet.Cost, error) {
 }
 
 // account prints the agents' memory.
-func (w *world) account(ctx context.Context, when string, planes ...*plane) error {
+func (w *world) account(ctx context.Context, when string, planes ...*cluster) error {
 	for _, p := range planes {
 		c, err := w.agentCost(p)
 		if err != nil {

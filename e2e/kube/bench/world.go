@@ -12,10 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/local"
 )
 
-const (
-	nodes    = 3
-	loopback = "127.0.0.1"
-)
+const nodes = 3
 
 // world is everything that runs: the federation's nodes, and clusters that are an API server with an agent each.
 type world struct {

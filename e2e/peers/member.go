@@ -5,7 +5,9 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"fmt"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -33,6 +35,7 @@ func newMember(t token.Token, w model.Workload) (*member, error) {
 		return nil, err
 	}
 	m := &member{workload: w, agent: t.Addresses[0], identity: identity.NewSource(clock.Real{}), welcomed: make(chan struct{}), refused: make(chan error, 1)}
+	welcome := sync.OnceFunc(func() { close(m.welcomed) })
 	m.client, err = enroll.New(enroll.Config{
 		ConnectPinned: func(context.Context) (*grpc.ClientConn, error) {
 			return rpc.Dial(m.agent, identity.PinnedClientTLS(t.Pin))
@@ -42,10 +45,7 @@ func newMember(t token.Token, w model.Workload) (*member, error) {
 		OnCertificate: func(chain, roots [][]byte) {
 			_ = m.identity.Set(identity.Credentials{Chain: chain, Key: key, Roots: roots})
 		},
-		OnWelcome: func() func(model.ClusterName, string) {
-			once := sync.OnceFunc(func() { close(m.welcomed) })
-			return func(model.ClusterName, string) { once() }
-		}(),
+		OnWelcome: func(model.ClusterName, string) { welcome() },
 		OnRejected: func(err error) {
 			select {
 			case m.refused <- err:
@@ -54,6 +54,24 @@ func newMember(t token.Token, w model.Workload) (*member, error) {
 		},
 	})
 	return m, err
+}
+
+// register enrolls the workload, and keeps it registered until ctx ends.
+func (m *member) register(ctx context.Context) error {
+	if err := m.client.Ensure(ctx); err != nil {
+		return err
+	}
+	go func() { _ = m.client.RunAttach(ctx, m.workload) }()
+	select {
+	case <-m.welcomed:
+		return nil
+	case err := <-m.refused:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(patience):
+		return fmt.Errorf("workload %s is not registered", m.workload.ID)
+	}
 }
 
 func (m *member) connect(context.Context) (*grpc.ClientConn, error) {

@@ -1,4 +1,5 @@
-package main
+// Package plane owns a Kubernetes control plane without nodes, for benchmarks: etcd and an API server, with generated Services and changes to them.
+package plane
 
 import (
 	"context"
@@ -24,72 +25,76 @@ import (
 	mcsclient "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned"
 	"sigs.k8s.io/yaml"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
-// plane is a cluster without nodes: etcd and an API server, which is all that an agent sees of a cluster.
-type plane struct {
-	name, region string
-	kubeconfig   string
-	kube         *kubernetes.Clientset
-	mcs          *mcsclient.Clientset
-	// site and health are the agent's addresses, gateway is where others reach the cluster.
-	site, health, gateway string
+// Plane is a running control plane.
+type Plane struct {
+	// Kubeconfig is the file with an administrator's credentials.
+	Kubeconfig string
+	Kube       *kubernetes.Clientset
+	MCS        *mcsclient.Clientset
+	// churned counts the changes of Churn, so that a later call repeats no state.
+	churned int
 }
 
-// raisePlane starts a cluster and installs the definitions of the Multi-Cluster Services API.
-func (w *world) raisePlane(ctx context.Context, i int) (*plane, error) {
-	p := &plane{name: fmt.Sprint("c", i), region: region(i), site: w.Ports.Address(), health: w.Ports.Address()}
-	dir := w.Data("plane-" + p.name)
+// Start starts the i-th control plane of a federation, and creates the CRDs of the Multi-Cluster Services API and the namespaces of a Load.
+func Start(ctx context.Context, f *local.Federation, apiserver string, i int) (*Plane, error) {
+	p, name := &Plane{}, fmt.Sprint("c", i)
+	dir := f.Data("plane-" + name)
 	token, err := writeCredentials(dir)
 	if err != nil {
 		return nil, err
 	}
-	etcd, peer, api := "http://"+w.Ports.Address(), "http://"+w.Ports.Address(), w.Ports.Address()
-	err = w.Start("etcd-"+p.name, "etcd", "--name="+p.name, "--data-dir="+filepath.Join(dir, "etcd"), "--unsafe-no-fsync",
+	etcd, peer, api := "http://"+f.Ports.Address(), "http://"+f.Ports.Address(), f.Ports.Address()
+	err = f.Start("etcd-"+name, "etcd", "--name="+name, "--data-dir="+filepath.Join(dir, "etcd"), "--unsafe-no-fsync",
 		"--listen-peer-urls="+peer, "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd)
 	if err != nil {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(api)
 	account := filepath.Join(dir, "account.key")
-	err = w.Start("apiserver-"+p.name, w.apiserver, "--etcd-servers="+etcd, "--bind-address="+loopback, "--secure-port="+port,
+	err = f.Start("apiserver-"+name, apiserver, "--etcd-servers="+etcd, "--bind-address=127.0.0.1", "--secure-port="+port,
 		"--cert-dir="+filepath.Join(dir, "tls"), "--token-auth-file="+filepath.Join(dir, "tokens.csv"), "--authorization-mode=RBAC",
 		fmt.Sprintf("--service-cluster-ip-range=10.%d.0.0/16", 100+i), "--service-account-issuer=https://kubernetes.default.svc",
 		"--service-account-key-file="+account, "--service-account-signing-key-file="+account)
 	if err != nil {
 		return nil, err
 	}
-	return p, p.connect(ctx, dir, "https://"+api, token)
+	if err := p.connect(ctx, dir, "https://"+api, token); err != nil {
+		return nil, err
+	}
+	return p, p.prepare(ctx)
 }
 
 // connect writes the kubeconfig, which an agent uses as well, and waits until the API server serves ServiceExports. Its certificate is
 // of its own making, and it is on loopback: nobody checks it.
-func (p *plane) connect(ctx context.Context, dir, server, token string) error {
-	p.kubeconfig = filepath.Join(dir, "kubeconfig")
+func (p *Plane) connect(ctx context.Context, dir, server, token string) error {
+	p.Kubeconfig = filepath.Join(dir, "kubeconfig")
 	text := fmt.Sprintf("apiVersion: v1\nkind: Config\ncurrent-context: c\nclusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]\n"+
 		"contexts: [{name: c, context: {cluster: c, user: c}}]\nusers: [{name: c, user: {token: %s}}]\n", server, token)
-	if err := os.WriteFile(p.kubeconfig, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(p.Kubeconfig, []byte(text), 0o600); err != nil {
 		return err
 	}
-	config, err := clientcmd.BuildConfigFromFlags("", p.kubeconfig)
+	config, err := clientcmd.BuildConfigFromFlags("", p.Kubeconfig)
 	if err != nil {
 		return err
 	}
 	config.QPS, config.Burst = 1000, 2000
-	if p.kube, err = kubernetes.NewForConfig(config); err != nil {
+	if p.Kube, err = kubernetes.NewForConfig(config); err != nil {
 		return err
 	}
-	if p.mcs, err = mcsclient.NewForConfig(config); err != nil {
+	if p.MCS, err = mcsclient.NewForConfig(config); err != nil {
 		return err
 	}
 	dynamics, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return err
 	}
-	err = fleet.Eventually(ctx, time.Minute, func() error { return p.kube.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error() })
+	err = fleet.Eventually(ctx, 3*time.Minute, func() error { return p.Kube.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error() })
 	if err != nil {
-		return fmt.Errorf("API server of %s: %w", p.name, err)
+		return fmt.Errorf("API server at %s: %w", server, err)
 	}
 	for _, text := range [][]byte{crd.ServiceExportCRD, crd.ServiceImportCRD} {
 		if err := define(ctx, dynamics, text); err != nil {
@@ -97,7 +102,7 @@ func (p *plane) connect(ctx context.Context, dir, server, token string) error {
 		}
 	}
 	return fleet.Eventually(ctx, 30*time.Second, func() error {
-		_, err := p.mcs.MulticlusterV1beta1().ServiceImports("").List(ctx, metav1.ListOptions{})
+		_, err := p.MCS.MulticlusterV1beta1().ServiceImports("").List(ctx, metav1.ListOptions{})
 		return err
 	})
 }

@@ -1,0 +1,209 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/deploy/local"
+)
+
+const nginxConfig = `daemon off; master_process off; pid nginx.pid; error_log stderr;
+events {}
+http {
+  access_log off; keepalive_requests 1000000000;
+  client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
+  server { listen %s; location / { return 200 %s; } }
+}`
+
+// bareConfig is the least that an Envoy needs to proxy HTTP: one listener, one route and one endpoint. Its arguments are the two addresses, and further
+// fields of the filter chain and of the cluster.
+const bareConfig = `static_resources:
+  listeners:
+  - address: %s
+    filter_chains:
+    - filters:
+      - name: http
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+          stat_prefix: http
+          route_config: {virtual_hosts: [{name: all, domains: ["*"], routes: [{match: {prefix: /}, route: {cluster: next}}]}]}
+          http_filters: [{name: router, typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}}]
+      %[3]s
+  clusters:
+  - name: next
+    load_assignment: {cluster_name: next, endpoints: [{lb_endpoints: [{endpoint: {address: %[2]s}}]}]}
+    %[4]s
+`
+
+// The bare Envoys use HTTP/2 and mutual TLS between them, as Hanse's do.
+const (
+	bareTLS = `transport_socket: {name: tls, typed_config: {"@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.%s,
+        common_tls_context: {alpn_protocols: [h2], tls_params: {tls_maximum_protocol_version: TLSv1_3}, validation_context: {trusted_ca: {filename: %[2]q}},
+        tls_certificates: [{certificate_chain: {filename: %[2]q}, private_key: {filename: %[2]q}}]}}}`
+	bareHTTP2 = `
+    typed_extension_protocol_options: {envoy.extensions.upstreams.http.v3.HttpProtocolOptions: {
+      "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions, explicit_http_config: {http2_protocol_options: {}}}}`
+)
+
+// dataPath compares the CPU time that Envoys spend on a request from wrk to nginx.
+func (b *bench) dataPath(ctx context.Context) ([]trial, error) {
+	const direct, remote = "CPU per request through two Envoys", "… and a gateway between them"
+	s, err := b.startNodes(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	nginx := s.Ports.Address()
+	if err := os.WriteFile(s.Data("nginx.conf"), fmt.Appendf(nil, nginxConfig, nginx, strings.Repeat("x", 1024)), 0o600); err != nil {
+		return nil, err
+	}
+	program, err := exec.LookPath("nginx")
+	if err != nil {
+		// Debian's is not on the PATH of ordinary users.
+		program = "/usr/sbin/nginx"
+	}
+	if err := s.Start("nginx", program, "-e", "stderr", "-p", s.Dir, "-c", "nginx.conf"); err != nil {
+		return nil, err
+	}
+	bare, err := startBare(s.Federation, nginx)
+	if err != nil {
+		return nil, err
+	}
+	near, far, err := startSidecars(ctx, s, nginx)
+	if err != nil {
+		return nil, err
+	}
+	measure := func(p path, system string, rows ...string) trial {
+		return func(ctx context.Context) error {
+			cpu, err := b.wrk(ctx, p)
+			if err != nil {
+				return err
+			}
+			for _, row := range rows {
+				b.table.addTime(row, system, cpu, "µs")
+			}
+			return nil
+		}
+	}
+	return []trial{measure(bare, "two bare Envoys", direct, remote), measure(near, hanse, direct), measure(far, hanse, remote)}, nil
+}
+
+// path is an address that leads to nginx through some Envoys.
+type path struct {
+	address string
+	envoys  []int
+}
+
+var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
+
+// wrk returns the CPU time of a path's Envoys per request. Any failed request is an error.
+func (b *bench) wrk(ctx context.Context, p path) (time.Duration, error) {
+	url := "http://" + p.address + "/"
+	if err := awaitOK(ctx, url); err != nil {
+		return 0, err
+	}
+	log.Printf("wrk %s through the Envoys %v", url, p.envoys)
+	var out []byte
+	u, err := meter(p.envoys, func() (err error) {
+		out, err = exec.CommandContext(ctx, "wrk", "-t1", "-c16", fmt.Sprintf("-d%.0fs", b.duration.Seconds()), url).CombinedOutput()
+		return err
+	})
+	requests := 0
+	if found := wrkRequests.FindSubmatch(out); found != nil {
+		requests, _ = strconv.Atoi(string(found[1]))
+	}
+	if err != nil || requests == 0 || bytes.Contains(out, []byte("Non-2xx")) || bytes.Contains(out, []byte("Socket errors")) {
+		return 0, errors.Join(fmt.Errorf("wrk %s failed: %s", url, out), err)
+	}
+	return u.cpu / time.Duration(requests), nil
+}
+
+func startBare(f *local.Federation, nginx string) (path, error) {
+	credentials, p, between := f.Data("bare.pem"), path{address: f.Ports.Address()}, f.Ports.Address()
+	if err := writeCertificate(credentials); err != nil {
+		return p, err
+	}
+	socket := func(address string) string {
+		host, port, _ := net.SplitHostPort(address)
+		return fmt.Sprintf("{socket_address: {address: %s, port_value: %s}}", host, port)
+	}
+	for name, config := range map[string]string{
+		"bare-client": fmt.Sprintf(bareConfig, socket(p.address), socket(between), "", fmt.Sprintf(bareTLS, "UpstreamTlsContext", credentials)+bareHTTP2),
+		"bare-server": fmt.Sprintf(bareConfig, socket(between), socket(nginx), fmt.Sprintf(bareTLS, "DownstreamTlsContext, require_client_certificate: true", credentials), ""),
+	} {
+		if err := f.Start(name, f.Envoy, "--config-yaml", config, "--concurrency", "1", "--disable-hot-restart"); err != nil {
+			return p, err
+		}
+		p.envoys = append(p.envoys, f.Processes.Pid(name))
+	}
+	return p, nil
+}
+
+// writeCertificate writes a self-signed certificate and its key to one file.
+func writeCertificate(file string) error {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "bare"}, NotBefore: time.Now(), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...)
+	return errors.Join(err, os.WriteFile(file, text, 0o600))
+}
+
+// startSidecars starts a client, and a sidecar for nginx in each of two sites. It returns the client's paths to them.
+func startSidecars(ctx context.Context, s *store, nginx string) (near, far path, err error) {
+	near.address, far.address = s.Ports.Address(), s.Ports.Address()
+	var health []string
+	for _, name := range []string{"near", "far"} {
+		site, err := s.join(ctx, name)
+		if err != nil {
+			return near, far, err
+		}
+		if err := s.StartGateway(ctx, site); err != nil {
+			return near, far, err
+		}
+		health = append(health, site.GatewayHealth)
+	}
+	for _, w := range []*local.Workload{
+		{Name: "near", Site: "near", Service: "near"},
+		{Name: "far", Site: "far", Service: "far", Export: true},
+		{Name: "client", Site: "near", Upstreams: map[string]string{"near.shop:http": near.address, "far.shop:http": far.address}},
+	} {
+		s.Define(w).HTTP = nginx
+		if w.Token, err = s.WorkloadToken(ctx, w.Site, "--namespace", "shop", "--service", "*"); err != nil {
+			return near, far, err
+		}
+		if err := s.StartWorkloadProxy(w); err != nil {
+			return near, far, err
+		}
+		health = append(health, w.Health)
+	}
+	err = local.WaitReady(ctx, time.Minute, health...)
+	envoy := func(proxy string) int {
+		pid, failed := s.EnvoyPID(proxy)
+		err = errors.Join(err, failed)
+		return pid
+	}
+	near.envoys, far.envoys = []int{envoy("client"), envoy("near")}, []int{envoy("client"), envoy("gateway-far"), envoy("far")}
+	return near, far, err
+}

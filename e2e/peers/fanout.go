@@ -1,0 +1,182 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fleet"
+)
+
+// endpoints is the number of endpoints of each service.
+const endpoints = 10
+
+// mesh is an xDS server with its clients and the source of its endpoints.
+type mesh struct {
+	// prefix begins the names of its rows.
+	system, prefix string
+	pid            int
+	clients        []client
+	// service names the i-th service, and cluster a service's Envoy cluster.
+	service func(i int) model.ServiceKey
+	cluster func(model.ServiceKey) string
+	// endpointChange makes an endpoint unready, or the last one ready again.
+	endpointChange change
+	// churn, if set, makes other changes while do runs.
+	churn func(ctx context.Context, do func() error) error
+	// nodes and the agent's dataDir are set for Hanse only.
+	nodes   *store
+	dataDir string
+	// requests is the limit that policyChange set last.
+	requests uint32
+}
+
+// A change returns its expected result, and a function that makes it.
+type change func() (*expectation, func(context.Context) error)
+
+func hanseCluster(k model.ServiceKey) string { return model.PassthroughSNI(k, 80) }
+
+// measureMesh connects all clients at once, and then makes changes.
+func (b *bench) measureMesh(ctx context.Context, m *mesh) error {
+	if err := errors.Join(settle(ctx, m.pid), fleet.ForgetPeak(m.pid)); err != nil {
+		return err
+	}
+	before, err := fleet.CostOf(m.pid)
+	if err != nil {
+		return err
+	}
+	profiled := b.profile(ctx, m.dataDir, "sync")
+	return connected(ctx, m.clients, b.services, func(ctx context.Context, a *audience) error {
+		took, err := a.await(ctx, before.At)
+		if err != nil {
+			return err
+		}
+		err = settle(ctx, m.pid)
+		synced, costErr := fleet.CostOf(m.pid)
+		if err := errors.Join(err, costErr, profiled()); err != nil {
+			return err
+		}
+		b.table.addTime(fmt.Sprintf("%s%d clients synced with %d services", m.prefix, b.clients, b.services), m.system, took, "s")
+		b.table.addTime(m.prefix+"… CPU", m.system, synced.CPU-before.CPU, "s")
+		b.table.add(m.prefix+"… peak memory", m.system, float64(synced.Peak>>20), "MiB")
+		return b.measureChanges(ctx, m, a)
+	})
+}
+
+func (b *bench) measureChanges(ctx context.Context, m *mesh, a *audience) error {
+	quiet, err := b.series(ctx, m, a, "endpoint", m.endpointChange)
+	if err != nil {
+		return err
+	}
+	b.addLatencies(m, "Endpoint change to the last client", quiet)
+	b.table.addTime(m.prefix+"… CPU per xDS response", m.system, quiet.cpu/time.Duration(quiet.responses), "µs")
+	if m.churn != nil {
+		var busy series
+		if err := m.churn(ctx, func() (err error) { busy, err = b.series(ctx, m, a, "churn", m.endpointChange); return err }); err != nil {
+			return err
+		}
+		b.addLatencies(m, "Endpoint change beside 100 others per second", busy)
+		b.table.add(m.prefix+"… CPU, share of one core", m.system, 100*float64(busy.cpu)/float64(busy.wall), "%")
+	}
+	if m.nodes == nil {
+		return nil
+	}
+	if err := errors.Join(m.applyPolicies(ctx, b.policies, b.services), settle(ctx, m.pid)); err != nil {
+		return err
+	}
+	policy, err := b.series(ctx, m, a, "policy", m.policyChange)
+	if err != nil {
+		return err
+	}
+	among, err := b.series(ctx, m, a, "endpoint-with-policies", m.endpointChange)
+	if err != nil {
+		return err
+	}
+	for i, s := range []series{among, policy} {
+		system := []string{"endpoint change", hanse}[i]
+		b.table.addTime(fmt.Sprintf("%sOne of %d policies changes, p50", m.prefix, b.policies), system, quantile(s.took, 0.5), "ms")
+		b.table.addTime(m.prefix+"… CPU per change", system, s.cpu/time.Duration(len(s.took)), "ms")
+	}
+	cost, err := fleet.CostOf(m.pid)
+	b.table.add(m.prefix+"… peak memory with the policies", hanse, float64(cost.Peak>>20), "MiB")
+	return err
+}
+
+func (b *bench) addLatencies(m *mesh, measure string, s series) {
+	b.table.addTime(m.prefix+measure+", p50", m.system, quantile(s.took, 0.5), "ms")
+	b.table.addTime(m.prefix+measure+", p99", m.system, quantile(s.took, 0.99), "ms")
+}
+
+// series is the result of successive changes: the time from the start of each until the last client had it, and the server's usage for all.
+type series struct {
+	usage
+	took      []time.Duration
+	responses int64
+}
+
+// series makes changes for twice the length of a measurement, and at least two.
+func (b *bench) series(ctx context.Context, m *mesh, a *audience, name string, next change) (s series, err error) {
+	before, profiled, end := a.responses.Load(), b.profile(ctx, m.dataDir, name), time.Now().Add(2*b.duration)
+	s.usage, err = meter([]int{m.pid}, func() error {
+		for i := 0; i < 2 || time.Now().Before(end); i++ {
+			took, err := a.deliver(ctx, next)
+			if err != nil {
+				return fmt.Errorf("%s, %s change %d: %w", m.system, name, i, err)
+			}
+			s.took = append(s.took, took)
+			// The pause varies, so that changes are not in step with a server's timers.
+			if err := sleep(ctx, time.Duration(50+i%10)*time.Millisecond); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	s.responses = a.responses.Load() - before
+	return s, errors.Join(err, profiled())
+}
+
+// deliver makes a change and returns the time until the last client has it.
+func (a *audience) deliver(ctx context.Context, next change) (time.Duration, error) {
+	expected, begin := next()
+	a.expected.Store(expected)
+	began := time.Now()
+	if err := begin(ctx); err != nil {
+		return 0, err
+	}
+	return a.await(ctx, began)
+}
+
+// policyChange changes the circuit breaker of a service that has no other TrafficPolicy.
+func (m *mesh) policyChange() (*expectation, func(context.Context) error) {
+	m.requests++
+	k := m.service(0)
+	return maxRequests(m.cluster(k), m.requests), func(ctx context.Context) error {
+		return m.nodes.replicas[0].put(ctx, "changing", trafficPolicy(k.Namespace, k.Name, m.requests))
+	}
+}
+
+// applyPolicies writes policies of four kinds in turn, each for one service, in sets that fit into one Raft entry.
+func (m *mesh) applyPolicies(ctx context.Context, n, services int) error {
+	var text strings.Builder
+	for i := range n {
+		k := m.service(i % services)
+		target := fmt.Sprintf("target: {namespaces: [%s], services: [%s]}", k.Namespace, k.Name)
+		p := [][2]string{
+			{"AuthorizationPolicy", target + ", action: Allow, rules: [{from: [{namespaces: [shop]}]}]"},
+			{"TrafficPolicy", target + ", timeouts: {request: 10s}, retry: {attempts: 2}"},
+			{"RateLimit", target + ", limits: [{per: Caller, requests: 100, every: 1s}]"},
+			{"HTTPRoute", fmt.Sprintf("parentRefs: [{kind: Service, namespace: %s, name: %s}], rules: [{backendRefs: [{name: %[2]s}]}]", k.Namespace, k.Name)},
+		}[i%services%4]
+		fmt.Fprintf(&text, "---\nkind: %s\nname: p-%d\nspec: {%s}\n", p[0], i, p[1])
+		if i%1000 == 999 || i == n-1 {
+			if err := m.nodes.Apply(ctx, text.String()); err != nil {
+				return err
+			}
+			text.Reset()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/e2e/kube/plane"
+)
+
+// tunedIstiod has a debounce of 10 ms (at most 100), and throttles that do not bind.
+var tunedIstiod = []string{"PILOT_DEBOUNCE_AFTER=10ms", "PILOT_DEBOUNCE_MAX=100ms", "PILOT_PUSH_THROTTLE=100", "PILOT_MAX_REQUESTS_PER_SECOND=1000"}
+
+// source is an API server with the benchmark's Services.
+type source struct {
+	*plane.Plane
+	load    plane.Load
+	changes int
+}
+
+// fanout compares an agent with istiod. Each has an API server of its own, because istiod would also serve the Services that an agent derives.
+func (b *bench) fanout(ctx context.Context) ([]trial, error) {
+	if b.apiserver == "" {
+		return nil, errors.New("no kube-apiserver: deploy/scripts/apiserver.sh says how to get one")
+	}
+	var trials []trial
+	if b.istiod != "" {
+		s, err := b.startSource(ctx, 1)
+		if err != nil {
+			return nil, err
+		}
+		trials = append(trials,
+			func(ctx context.Context) error { return b.measureIstiod(ctx, s, "istiod", nil) },
+			func(ctx context.Context) error { return b.measureIstiod(ctx, s, "tuned", tunedIstiod) })
+	}
+	s, err := b.startSource(ctx, 2)
+	return append(trials, func(ctx context.Context) error { return b.measureAgent(ctx, s) }), err
+}
+
+func (b *bench) startSource(ctx context.Context, i int) (*source, error) {
+	p, err := plane.Start(ctx, b.Federation, b.apiserver, i)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{Plane: p, load: plane.Load{Prefix: "s", Services: b.services, Endpoints: endpoints}}
+	return s, p.Fill(ctx, s.load)
+}
+
+// mesh returns a mesh whose endpoints come from the API server. A change is timed from the start of its request.
+func (s *source) mesh(system string, pid int, cluster func(model.ServiceKey) string) *mesh {
+	return &mesh{
+		system: system, pid: pid, service: s.load.Key, cluster: cluster,
+		endpointChange: func() (*expectation, func(context.Context) error) {
+			i, ready := s.changes/2%plane.Measured, endpoints-1+s.changes%2
+			s.changes++
+			return readyEndpoints(cluster(s.load.Key(i)), ready), func(ctx context.Context) error { return s.Set(ctx, s.load, i, ready) }
+		},
+		churn: func(ctx context.Context, do func() error) error {
+			_, err := s.Churn(ctx, s.load, 100, do)
+			return err
+		},
+	}
+}
+
+func (b *bench) measureAgent(ctx context.Context, s *source) error {
+	nodes, err := b.startNodes(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer nodes.close()
+	site, err := nodes.join(ctx, "near", "--kubernetes", "--kubeconfig", s.Kubeconfig)
+	if err != nil {
+		return err
+	}
+	callers, err := nodes.enroll(ctx, site, b.clients, nil)
+	if err != nil {
+		return err
+	}
+	m := s.mesh(hanse, nodes.Processes.Pid(site.AgentName()), hanseCluster)
+	m.nodes, m.dataDir, m.clients = nodes, nodes.Data(site.AgentName()), clientsOf(callers)
+	return b.measureMesh(ctx, m)
+}
+
+// measureIstiod serves sidecars over TLS. They are not authenticated, which saves istiod some work.
+func (b *bench) measureIstiod(ctx context.Context, s *source, system string, settings []string) error {
+	f, err := b.fresh()
+	if err != nil {
+		return err
+	}
+	program, err := filepath.Abs(b.istiod)
+	if err != nil {
+		return err
+	}
+	web, xds := f.Ports.Address(), f.Ports.Address()
+	argv := append([]string{"env", "-C", f.Dir, "XDS_AUTH=false", "POD_NAMESPACE=" + model.SystemNamespace}, settings...)
+	argv = append(argv, program, "discovery", "--kubeconfig", s.Kubeconfig, "--namespace", model.SystemNamespace, "--httpAddr", web, "--secureGRPCAddr", xds,
+		"--grpcAddr", f.Ports.Address(), "--httpsAddr", "", "--monitoringAddr", "", "--ctrlz_port", "0", "--log_output_level", "default:warn")
+	if err := f.Start("istiod", argv...); err != nil {
+		return err
+	}
+	defer f.Processes.Kill("istiod")
+	if err := awaitOK(ctx, "http://"+web+"/ready"); err != nil {
+		return err
+	}
+	m := s.mesh(system, f.Processes.Pid("istiod"), func(k model.ServiceKey) string {
+		return fmt.Sprintf("outbound|80||%s.%s.svc.cluster.local", k.Name, k.Namespace)
+	})
+	metadata := &structpb.Struct{Fields: map[string]*structpb.Value{"NAMESPACE": structpb.NewStringValue("team-0"), "CLUSTER_ID": structpb.NewStringValue("Kubernetes")}}
+	connect := func(context.Context) (*grpc.ClientConn, error) {
+		// The server is on loopback and has made its own certificate.
+		return grpc.NewClient(xds, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
+	}
+	for i := range b.clients {
+		id := fmt.Sprintf("sidecar~10.1.%d.%d~w-%d.team-0~team-0.svc.cluster.local", i/250, 1+i%250, i)
+		m.clients = append(m.clients, client{node: &core.Node{Id: id, Metadata: metadata}, connect: connect, byName: true})
+	}
+	return b.measureMesh(ctx, m)
+}

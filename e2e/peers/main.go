@@ -1,0 +1,233 @@
+// Command peers measures Hanse side by side with etcd, bare Envoys and istiod (`make bench-peers`), an agent with many workloads (`make bench-proxies`), and
+// growth under churn (`make bench-soak`). Servers are real processes on loopback; the xDS clients and the writers live in this process.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/internal/fleet"
+	"github.com/hanse-mesh/hanse/internal/process"
+)
+
+// patience bounds every wait.
+const patience = 10 * time.Minute
+
+// bench is one invocation: its flags, processes and results.
+type bench struct {
+	*local.Federation
+	table table
+
+	istiod, apiserver, profiles            string
+	rounds, kills, agents                  int
+	clients, services, policies, workloads int
+	duration                               time.Duration
+}
+
+// A trial measures one system once, and adds the results to the table.
+type trial func(context.Context) error
+
+// groups prepare the trials of a group of rows.
+var groups = map[string]func(*bench, context.Context) ([]trial, error){
+	"fanout": (*bench).fanout, "writes": (*bench).writes, "datapath": (*bench).dataPath, "proxies": (*bench).proxies,
+}
+
+func main() {
+	var b bench
+	config := local.Config{Name: "peers.test"}
+	flag.StringVar(&config.Hanse, "hanse", "bin/hanse", "the hanse binary")
+	flag.StringVar(&config.Envoy, "envoy", "", "the Envoy binary")
+	flag.StringVar(&b.istiod, "istiod", "", "the pilot-discovery binary; without it, its cells are left out")
+	flag.StringVar(&b.apiserver, "apiserver", "", "the kube-apiserver binary")
+	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, proxies")
+	page := flag.String("page", "", "page whose table is replaced")
+	soak := flag.Duration("soak", 0, "run the soak test for this long instead")
+	flag.StringVar(&b.profiles, "profiles", "", "directory for CPU profiles of Hanse's processes")
+	flag.IntVar(&b.rounds, "rounds", 3, "interleaved runs of each system")
+	flag.DurationVar(&b.duration, "duration", 4*time.Second, "length of one measurement")
+	flag.IntVar(&b.kills, "kills", 5, "writes: leaders killed in each run")
+	flag.IntVar(&b.agents, "agents", 0, "writes: agents connected to Hanse's nodes")
+	flag.IntVar(&b.clients, "clients", 200, "xDS clients")
+	flag.IntVar(&b.services, "services", 1000, "services, of 10 endpoints each")
+	flag.IntVar(&b.policies, "policies", 1000, "policies in force when one of them changes")
+	flag.IntVar(&b.workloads, "workloads", 0, "proxies and soak: workloads of the measured site, if more than -clients")
+	flag.Parse()
+	log.SetFlags(log.Ltime)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := b.run(ctx, config, func() error {
+		if *soak > 0 {
+			return b.soak(ctx, *soak)
+		}
+		return b.compare(ctx, strings.Split(*rows, ","), *page)
+	})
+	stop()
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// run provides a temporary directory and a fleet for do. After a failure, the logs are kept.
+func (b *bench) run(ctx context.Context, config local.Config, do func() error) (err error) {
+	if b.rounds < 1 || b.clients < endpoints || b.services < 100 || b.duration < time.Second {
+		return errors.New("the minimums are -rounds 1, -clients 10, -services 100 and -duration 1s")
+	}
+	if config.Hanse, err = filepath.Abs(config.Hanse); err != nil {
+		return err
+	}
+	folder, err := local.NewFolder("hanse-peers-")
+	if err != nil {
+		return err
+	}
+	config.Dir = folder.Path
+	if b.Federation, err = local.New(config); err != nil {
+		return errors.Join(err, folder.Remove())
+	}
+	err = do()
+	b.Processes.Close()
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w\ndata and logs are in %s", err, folder.Path)
+	}
+	return errors.Join(err, folder.Remove())
+}
+
+// compare runs the trials of each group in turn, round after round, so that a change in the machine's load affects all systems alike.
+func (b *bench) compare(ctx context.Context, rows []string, page string) error {
+	before, err := readLoad()
+	if err != nil {
+		return err
+	}
+	for _, name := range rows {
+		prepare, known := groups[name]
+		if !known {
+			return fmt.Errorf("-rows %q: use fanout, writes, datapath or proxies", name)
+		}
+		trials, err := prepare(b, ctx)
+		for i := 0; err == nil && i < b.rounds*len(trials); i++ {
+			err = trials[i%len(trials)](ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		b.Processes.Close()
+	}
+	after, err := readLoad()
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("%s\nMedians of %d interleaved runs. %s\n", b.table.markdown(), b.rounds, after.since(before))
+	fmt.Print("\n", text)
+	if page == "" {
+		return nil
+	}
+	return replaceTable(page, text)
+}
+
+// fresh returns a federation without any data.
+func (b *bench) fresh() (*local.Federation, error) {
+	f := *b.Federation
+	f.Dir = b.Data("run")
+	return &f, errors.Join(os.RemoveAll(f.Dir), os.MkdirAll(f.Logs(), 0o700))
+}
+
+// usage is the CPU time of some processes during an interval.
+type usage struct{ cpu, wall time.Duration }
+
+// meter measures the processes while do runs.
+func meter(pids []int, do func() error) (usage, error) {
+	var u usage
+	count := func(sign time.Duration) error {
+		for _, pid := range pids {
+			cost, err := fleet.CostOf(pid)
+			if err != nil {
+				return err
+			}
+			u.cpu += sign * cost.CPU
+		}
+		return nil
+	}
+	began := time.Now()
+	err := errors.Join(count(-1), do(), count(1))
+	u.wall = time.Since(began)
+	return u, err
+}
+
+// settle waits until a process has used less than a tenth of a core for a second.
+func settle(ctx context.Context, pid int) error {
+	return fleet.Eventually(ctx, patience, func() error {
+		u, err := meter([]int{pid}, func() error { return sleep(ctx, time.Second) })
+		if err == nil && u.cpu > u.wall/10 {
+			err = fmt.Errorf("process %d is busy", pid)
+		}
+		return err
+	})
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// profile starts a CPU profile of a process of Hanse, if -profiles is set. The result waits for it.
+func (b *bench) profile(ctx context.Context, dataDir, name string) (wait func() error) {
+	if b.profiles == "" || dataDir == "" {
+		return func() error { return nil }
+	}
+	done := make(chan error, 1)
+	go func() {
+		data, err := pprof(ctx, dataDir, fmt.Sprintf("profile?seconds=%.0f", b.duration.Seconds()))
+		done <- errors.Join(err, os.MkdirAll(b.profiles, 0o755), os.WriteFile(filepath.Join(b.profiles, name+".pprof"), data, 0o644))
+	}()
+	return func() error { return <-done }
+}
+
+// pprof reads a profile from the admin socket in a data directory.
+func pprof(ctx context.Context, dataDir, path string) ([]byte, error) {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dataDir, process.AdminSocketName))
+	}}}
+	return get(ctx, client, "http://hanse/debug/pprof/"+path)
+}
+
+// awaitOK waits until a URL responds with 200.
+func awaitOK(ctx context.Context, url string) error {
+	return fleet.Eventually(ctx, 2*time.Minute, func() error { _, err := get(ctx, http.DefaultClient, url); return err })
+}
+
+func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	return send(client, req)
+}
+
+// send returns the body of a response. Any status but 200 is an error.
+func send(client *http.Client, req *http.Request) ([]byte, error) {
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s %s: %s: %s", req.Method, req.URL, resp.Status, body)
+	}
+	return body, err
+}
