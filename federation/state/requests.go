@@ -46,21 +46,14 @@ func (a answered) size() int { return 64 + len(a.Key) + len(a.Content) + len(a.A
 // Answered returns the result of the request with this key, if it was carried out before. A request with the same key and another content is
 // refused.
 func (v *View) Answered(r Request) (Result, bool) {
-	if r.Key == nil {
+	held, found := v.answeredByKey.Get(string(r.Key))
+	switch {
+	case r.Key == nil || !found:
 		return Result{}, false
+	case !bytes.Equal(held.Content, r.Content):
+		return Result{Index: v.Index, Err: refuse(Invalid, "this idempotency key was used for a different request, at index %d: use a unique key for each request", held.index)}, true
 	}
-	// Who repeats a request does so soon.
-	for i := len(v.answered) - 1; i >= 0; i-- {
-		held := v.answered[i]
-		if !bytes.Equal(held.Key, r.Key) {
-			continue
-		}
-		if !bytes.Equal(held.Content, r.Content) {
-			return Result{Index: v.Index, Err: refuse(Invalid, "this idempotency key was used for a different request, at index %d: use a unique key for each request", held.index)}, true
-		}
-		return Result{Index: held.index, Changed: held.changed, Repeated: true, Answer: held.Answer}, true
-	}
-	return Result{}, false
+	return Result{Index: held.index, Changed: held.changed, Repeated: true, Answer: held.Answer}, true
 }
 
 func checkRequest(r Request) error {
@@ -81,7 +74,7 @@ func (s *State) forgetRequests(now time.Time) {
 
 // answer remembers a request that was carried out. As with changes, what stands in the slice is never written again.
 func (s *State) answer(a answered) {
-	s.view.answered = append(s.view.answered, a)
+	s.view.answered, s.view.answeredByKey = append(s.view.answered, a), s.view.answeredByKey.With(string(a.Key), a)
 	s.requestBytes += a.size()
 	gone, left := 0, s.requestBytes
 	for len(s.view.answered)-gone > maxRequests || left > maxRequestBytes {
@@ -94,6 +87,7 @@ func (s *State) answer(a answered) {
 func (s *State) dropRequests(n int) {
 	for _, a := range s.view.answered[:n] {
 		s.requestBytes -= a.size()
+		s.view.answeredByKey = s.view.answeredByKey.Without(string(a.Key))
 	}
 	s.view.answered = s.view.answered[n:]
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -62,6 +63,10 @@ func (v *View) Proto(withSecrets bool) *hansev1.State {
 }
 
 func withoutLabels(text json.RawMessage) json.RawMessage {
+	// Stored documents are canonical, so a field has one spelling.
+	if !bytes.Contains(text, []byte(`"labels":`)) {
+		return text
+	}
 	var d document[json.RawMessage]
 	// What the state holds can be read: it was encoded by encode.
 	_ = json.Unmarshal(text, &d)

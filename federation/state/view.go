@@ -59,5 +59,6 @@ type View struct {
 	// policyBytes is the size of all policies that agents are told, as JSON.
 	policyBytes int
 	// answered are the requests by which repetitions are recognised, oldest first.
-	answered []answered
+	answered      []answered
+	answeredByKey Map[answered]
 }
