@@ -34,7 +34,7 @@ func (d *disk) openCommitted() (uint64, error) {
 }
 
 // noteCommitted raises the mark to an applied entry, before anybody sees its effect. Raft applies entries again after a restart, which must not lower it.
-// Run syncs the mark right afterwards, off the path of writes.
+// Run syncs the mark within paceEvery, off the path of writes.
 func (n *Node) noteCommitted(index uint64) {
 	if index <= n.committed {
 		return
@@ -43,6 +43,9 @@ func (n *Node) noteCommitted(index uint64) {
 	// A failed write stops the node.
 	_ = n.disk.store.write(func() error { return n.disk.committed.raise(index) })
 }
+
+// syncCommitted makes the mark durable. A failure stops the node.
+func (n *Node) syncCommitted() { _ = n.disk.store.write(n.disk.committed.file.Sync) }
 
 // replay publishes the state that this node had applied before it stopped. Raft itself starts from the last snapshot, which may be months old, and applies
 // nothing further until it hears from a leader: meanwhile revoked tokens and removed clusters would be accepted again.

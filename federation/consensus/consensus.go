@@ -17,11 +17,12 @@ import (
 
 // Node is a member of the Raft group. Its methods are safe for concurrent use. Open starts it, and Run must follow, as Run ends it.
 type Node struct {
-	cfg   Config
-	raft  *raft.Raft
-	fsm   *fsm
-	disk  *disk
-	trans *transport
+	cfg    Config
+	raft   *raft.Raft
+	fsm    *fsm
+	disk   *disk
+	trans  *transport
+	stream *stream
 
 	failOnce sync.Once
 	failure  error
@@ -41,6 +42,8 @@ type Node struct {
 	// leaders is how often this node has learnt of a leader.
 	leaders   atomic.Uint64
 	unreached unreached
+	// elected is notified of each new leader, paced of new views.
+	elected, paced broadcast
 }
 
 // Open reads the node's log and snapshots and takes part in the group.
@@ -61,9 +64,8 @@ func Open(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("open raft node %s in %s: %w", cfg.Name, cfg.Dir, err), n.disk.close())
 	}
 	n.committed, n.fsm.applied = committed, n.noteCommitted
-	n.trans = &transport{now: cfg.Clock.Now, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: newStream(cfg.Listener, cfg.Address, cfg.Dial), MaxPool: 3, Timeout: ioTimeout, Logger: logger, MsgpackUseNewTimeFormat: true,
-	})}
+	n.stream = newStream(cfg.Listener, cfg.Address, cfg.Dial)
+	n.trans = newTransport(n.stream, logger, cfg.Clock.Now)
 	if err := n.start(cfg.raft(logger)); err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft node %s in %s: %w", cfg.Name, cfg.Dir, err), n.trans.Close(), n.disk.close())
 	}
@@ -81,6 +83,7 @@ func (n *Node) observe(o *raft.Observation) bool {
 	n.unreached.note(o.Data, n.cfg.Clock.Now())
 	if l, is := o.Data.(raft.LeaderObservation); is && l.LeaderID != "" {
 		n.leaders.Add(1)
+		n.elected.notify()
 	}
 	return false
 }
@@ -128,9 +131,16 @@ func (n *Node) start(conf *raft.Config) (err error) {
 // Run keeps the node in the group until ctx ends or the node cannot go on: its disk failed, or an entry needs a newer build. Then it
 // leaves the group in order and frees everything, also when ctx has ended before.
 func (n *Node) Run(ctx context.Context) error {
+	helping, stop := context.WithCancel(ctx)
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
+	helpers.Go(func() { n.pace(helping) })
+	helpers.Go(func() { n.watchLeader(helping) })
 	err := n.serve(ctx)
+	stop()
 	if err == nil {
 		err = n.leave()
+		n.syncCommitted()
 	}
 	stopped := n.raft.Shutdown()
 	_ = n.trans.Close()
@@ -142,13 +152,13 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) serve(ctx context.Context) error {
 	look := time.NewTicker(sizeEvery)
 	defer look.Stop()
-	_, changed := n.Watch()
+	_, changed := n.WatchPaced()
 	young := n.cfg.SnapshotEarly
 	for {
 		select {
 		case <-changed:
-			_, changed = n.Watch()
-			_ = n.disk.store.write(n.disk.committed.file.Sync)
+			_, changed = n.WatchPaced()
+			n.syncCommitted()
 		case <-ctx.Done():
 			return nil
 		case <-n.failed:

@@ -18,6 +18,8 @@ type stream struct {
 	// life ends with the stream: Dial's contract has no context, and a dial must not outlive the node.
 	life context.Context
 	end  context.CancelFunc
+	// ended has a value after an inbound connection has ended.
+	ended chan struct{}
 
 	mu    sync.Mutex
 	conns map[*streamConn]struct{}
@@ -25,7 +27,7 @@ type stream struct {
 
 func newStream(l net.Listener, address string, dial func(context.Context, string) (net.Conn, error)) *stream {
 	life, end := context.WithCancel(context.Background())
-	return &stream{Listener: l, address: raft.ServerAddress(address), dial: dial, life: life, end: end, conns: map[*streamConn]struct{}{}}
+	return &stream{Listener: l, address: raft.ServerAddress(address), dial: dial, life: life, end: end, ended: make(chan struct{}, 1), conns: map[*streamConn]struct{}{}}
 }
 
 // Addr is the advertised address, not the one that the listener is bound to.
@@ -37,7 +39,7 @@ func (s *stream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	return s.track(c, true)
 }
 
 // Dial connects to another node.
@@ -48,7 +50,7 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	return s.track(c, false)
 }
 
 // Close closes the listener and every connection.
@@ -64,21 +66,22 @@ func (s *stream) Close() error {
 	return err
 }
 
-func (s *stream) track(c net.Conn) (net.Conn, error) {
+func (s *stream) track(c net.Conn, inbound bool) (net.Conn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.life.Err() != nil {
 		_ = c.Close()
 		return nil, net.ErrClosed
 	}
-	sc := &streamConn{Conn: c, stream: s}
+	sc := &streamConn{Conn: c, stream: s, inbound: inbound}
 	s.conns[sc] = struct{}{}
 	return sc, nil
 }
 
 type streamConn struct {
 	net.Conn
-	stream *stream
+	stream  *stream
+	inbound bool
 }
 
 // Close closes the connection and forgets it.
@@ -86,6 +89,12 @@ func (c *streamConn) Close() error {
 	c.stream.mu.Lock()
 	delete(c.stream.conns, c)
 	c.stream.mu.Unlock()
+	if c.inbound {
+		select {
+		case c.stream.ended <- struct{}{}:
+		default:
+		}
+	}
 	return c.Conn.Close()
 }
 

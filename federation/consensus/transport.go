@@ -16,6 +16,46 @@ const repeatEvery = 100 * time.Millisecond
 type transport struct {
 	*raft.NetworkTransport
 	now func() time.Time
+	// requests are those of other nodes and of deliver; closed ends with the stream.
+	requests chan raft.RPC
+	closed   <-chan struct{}
+}
+
+func newTransport(s *stream, logger raftLogger, now func() time.Time) *transport {
+	t := &transport{now: now, requests: make(chan raft.RPC), closed: s.life.Done(), NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: s, MaxPool: 3, Timeout: ioTimeout, Logger: logger, MsgpackUseNewTimeFormat: true,
+	})}
+	go func() {
+		for {
+			select {
+			case rpc := <-t.NetworkTransport.Consumer():
+				t.enqueue(rpc)
+			case <-t.closed:
+				return
+			}
+		}
+	}()
+	return t
+}
+
+// Consumer returns the requests that Raft handles.
+func (t *transport) Consumer() <-chan raft.RPC { return t.requests }
+
+func (t *transport) enqueue(rpc raft.RPC) {
+	select {
+	case t.requests <- rpc:
+	case <-t.closed:
+	}
+}
+
+// deliver has this node's own Raft handle a request, and waits until it has.
+func (t *transport) deliver(request any) {
+	handled := make(chan raft.RPCResponse, 1)
+	t.enqueue(raft.RPC{Command: request, RespChan: handled})
+	select {
+	case <-handled:
+	case <-t.closed:
+	}
 }
 
 // AppendEntriesPipeline opens a stream of appends to a follower.

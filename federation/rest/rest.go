@@ -94,6 +94,8 @@ type Config struct {
 	// CatchUp, when it is set, returns when this node has all that the leader had applied before the call. Consistent reads over a node's own socket need
 	// it, because no other node knows who asks.
 	CatchUp func(context.Context) error
+	// AwaitLeader, when it is set, is Consensus.Leader that waits for an election in progress. The client would otherwise wait for its Retry-After.
+	AwaitLeader func(context.Context) (name, raftAddress string, ok bool)
 	// Current, when it is set, returns an error while this node knows that it lacks changes. No credential is accepted then: it may have been revoked.
 	Current func(context.Context) error
 	// Mint makes a token's secret and its text for operators.

@@ -51,6 +51,9 @@ func (s *service) route(next http.Handler) http.Handler {
 
 func (s *service) haveLeaderServe(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	leader, _, ok := s.Consensus.Leader()
+	if !ok && s.AwaitLeader != nil {
+		leader, _, ok = s.AwaitLeader(r.Context())
+	}
 	switch {
 	case !ok:
 		writeUnavailable(w, "the federation has no leader at the moment: a majority of its nodes must be up; try again")

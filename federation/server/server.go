@@ -96,7 +96,9 @@ type Config struct {
 	Node      model.Node
 	Version   string
 	Consensus Consensus
-	Store     Store
+	// WatchPaced, if set, replaces Consensus.Watch for the sessions: it coalesces a burst of writes into few messages to each agent.
+	WatchPaced func() (*state.View, <-chan struct{})
+	Store      Store
 	// Subscribe opens a subscription to the Store.
 	Subscribe func() Subscription
 	Issuer    Issuer
@@ -143,6 +145,9 @@ type Server struct {
 
 // New returns a server. Register adds its services to a gRPC server, and Run must be called, too.
 func New(cfg Config) *Server {
+	if cfg.WatchPaced == nil {
+		cfg.WatchPaced = func() (*state.View, <-chan struct{}) { return cfg.Consensus.Watch() }
+	}
 	return &Server{
 		cfg:      cfg,
 		sessions: sessions{open: map[*session]Session{}},

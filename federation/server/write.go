@@ -50,7 +50,7 @@ func (x *session) write(ctx context.Context, changes <-chan []model.ClusterName,
 	defer silence.Stop()
 	for {
 		_, refusalsChanged := x.server.refusals.watch(x.cluster)
-		view, viewChanged := x.server.cfg.Consensus.Watch()
+		view, viewChanged := x.server.cfg.WatchPaced()
 		silent, err := w.round(view, origins)
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ const (
 // keepAuthorities follows the federation's list of CAs, and keeps this node's own issuing CA and its entry up to date.
 func (p *serverParts) keepAuthorities(ctx context.Context) error {
 	for {
-		view, changed := p.consensus.Watch()
+		view, changed := p.consensus.WatchPaced()
 		again := authorityLook
 		followed := p.identity.FollowedIndex()
 		if p.issuing.IsCurrent(view, p.node.Name, followed) {

@@ -237,7 +237,7 @@ func (by asking) ask(ctx context.Context, n model.Node, dial dialNode) progressA
 // followRole writes the role that an operator has given this node into its folder, for the next start.
 func (p *serverParts) followRole(ctx context.Context) error {
 	for {
-		view, changed := p.consensus.Watch()
+		view, changed := p.consensus.WatchPaced()
 		if held, member := view.Nodes[p.own.Name]; member {
 			given, err := p.kept.Change(func(own *node.Identity) bool {
 				if own.Replica == held.Replica {

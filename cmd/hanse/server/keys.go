@@ -18,7 +18,7 @@ const ringRetry = 2 * time.Second
 // followGossipRing takes the gossip keys of the replicated state: on the disk first, as the node must not come back with fewer keys than it has said.
 func (p *serverParts) followGossipRing(ctx context.Context) error {
 	for {
-		view, changed := p.consensus.Watch()
+		view, changed := p.consensus.WatchPaced()
 		taken, err := p.kept.Change(func(own *node.Identity) bool { return own.TakeRing(view.Gossip) })
 		own := p.kept.Get()
 		if err == nil && taken {

@@ -29,7 +29,7 @@ func (p *serverParts) restAPI() *rest.API {
 	others := &forwarder{identity: p.identity, federation: p.own.Federation, logger: p.logger}
 	api := rest.New(rest.Config{
 		Node: p.node.Name, Version: process.Version, Consensus: p.consensus, Catalog: p.store, Live: liveView{p}, Agents: p.server,
-		Forward: others.forward, CatchUp: p.server.CatchUp, Current: p.server.Current, Answered: p.control.answered, Mint: p.mint, BundleRule: bundle.Accept, Clock: p.clock, Logger: p.logger,
+		Forward: others.forward, AwaitLeader: p.consensus.AwaitLeader, CatchUp: p.server.CatchUp, Current: p.server.Current, Answered: p.control.answered, Mint: p.mint, BundleRule: bundle.Accept, Clock: p.clock, Logger: p.logger,
 		Limits: p.opts.limits, Certificates: restCertificates{p.identity, p.issuing.Authority}, Providers: oidc.New(oidc.Config{Clock: p.clock, Logger: p.logger}),
 		Page: ui.Handler(p.signIns), Changed: p.traces.changed(), Troubles: p.troubles, PathEnd: p.pathEnd, Validity: p.identity.Validity,
 		MayTakeRole: p.server.MayTakeRole, RoleTaken: p.server.RoleTaken, Builds: p.server.Builds, NewGossipKey: p.newGossipKey, Unreached: p.consensus.Unreached,
@@ -135,7 +135,7 @@ func (p *serverParts) raftMembers() map[string]server.GroupMember {
 // announce keeps this node's entry in the replicated state up to date: its flags or an upgrade may have changed its addresses or version.
 func (p *serverParts) announce(ctx context.Context) error {
 	for {
-		_, changed := p.consensus.Watch()
+		_, changed := p.consensus.WatchPaced()
 		if err := p.server.Announce(ctx); err != nil && ctx.Err() == nil {
 			p.logger.Warn("could not announce this node's addresses and version yet; trying again", "error", rpc.PlainStatus(err))
 		}

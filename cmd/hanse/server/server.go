@@ -161,7 +161,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		p.followGossipRing,
 		p.yield,
 		driver.New(driver.Config{Consensus: p.consensus, Calls: p.api.CallsTo, Clock: p.clock, Logger: p.logger}).Run,
-		func(ctx context.Context) error { return forgetRemoved(ctx, p.consensus.Watch, p.store.Forget) },
+		func(ctx context.Context) error { return forgetRemoved(ctx, p.consensus.WatchPaced, p.store.Forget) },
 		p.renewCertificate,
 		p.keepAuthorities,
 		func(ctx context.Context) error { return calls.Serve(ctx, p.grpcListener) },
@@ -282,7 +282,7 @@ func (p *serverParts) assemble() error {
 		Node: p.node, Version: process.Version, Consensus: p.consensus, Store: p.store, Subscribe: func() server.Subscription { return p.store.Subscribe() },
 		Issuer: nodeIssuer{p.issuing}, Peers: p.identity, Sync: p.mesh.ServeSync,
 		DialNode: p.dialNode, Policies: clusterPolicies{p},
-		RaftGroup: p.group, Progress: p.progress,
+		WatchPaced: p.consensus.WatchPaced, RaftGroup: p.group, Progress: p.progress,
 		Group: p.raftMembers, Dismiss: p.dismiss, Reachable: p.reachable, GossipRing: p.gossipRing, Alive: liveView{p}.Alive,
 		Clock: p.clock, Logger: p.logger,
 	})
