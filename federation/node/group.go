@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/rand"
+	"crypto/tls"
 	"encoding/hex"
 	"fmt"
 	"strconv"
@@ -52,4 +53,13 @@ func (g Group) number(part int) int64 {
 	parts := strings.Split(string(g), "-")
 	n, _ := strconv.ParseInt(parts[min(part, len(parts)-1)], 10, 64)
 	return n
+}
+
+// Restrict limits the TLS configuration of a Raft connection to the group. The protocol's name tells the group, so that members of different groups
+// get no connection. That of the first group is what builds use that know of no others.
+func (g Group) Restrict(c *tls.Config) *tls.Config {
+	if g != "" {
+		c.NextProtos = []string{"hanse-raft/" + string(g)}
+	}
+	return c
 }

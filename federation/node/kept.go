@@ -34,3 +34,12 @@ func (k *Kept) Change(change func(*Identity) bool) (changed bool, err error) {
 	k.now = next
 	return true, nil
 }
+
+// TakeRole records the role that an operator has given the node, and reports whether it is a change.
+func (id *Identity) TakeRole(replica bool) bool {
+	if id.Replica == replica {
+		return false
+	}
+	id.Replica, id.RoleSet = replica, true
+	return true
+}

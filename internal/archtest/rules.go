@@ -43,6 +43,7 @@ var rules = []rule{
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "api/policy", "gateway/route"}},
 	{path: "federation/diagnose/gather", ours: []string{"api/...", "federation/analyze", "federation/diagnose", "federation/rest", "internal/..."}},
 	{path: "federation/node", ours: []string{"api/...", "federation/state", "trust/ca", "trust/identity", "trust/rpc", "trust/token", "internal/..."}},
+	{path: "federation/node/recovery", ours: []string{"api/...", "federation/backup", "federation/consensus", "federation/node", "federation/state", "trust/...", "internal/..."}},
 	{path: "federation/feed", pure: true, ours: []string{"api/model", "api/policy", "federation/catalog"}},
 	{path: "federation/overlay", pure: true},
 	{path: "federation/spread", pure: true, ours: []string{"api/model", "federation/catalog"}},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/node/recovery"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -38,7 +39,7 @@ func TestRequestsAreForwardedWithThePresentCertificate(t *testing.T) {
 	f, other := &forwarder{identity: identity.NewSource(clock.Real{}), federation: "acme"}, model.Node{Name: "n2"}
 	var before *http.Transport
 	for range 2 {
-		if _, err := dialerBy(root, "acme", "n1", f.identity); err != nil {
+		if _, err := recovery.Dialer(root, "acme", "n1", f.identity); err != nil {
 			t.Fatal(err)
 		}
 		now := f.to(other)

@@ -18,7 +18,7 @@ import (
 
 // The first tokens' life begins with the federation's first start, however long that is after its founding. A refused token is not proposed again.
 func TestTheFirstTokensAreProposedOnce(t *testing.T) {
-	kept := node.KeptToken(token.Token{Kind: model.TokenNode, ID: "first", Secret: "secret"}, sitetest.Start, sitetest.Start.Add(firstNodeTokenTTL))
+	kept := node.KeptToken(token.Token{Kind: model.TokenNode, ID: "first", Secret: "secret"}, sitetest.Start, sitetest.Start.Add(node.FirstTokenTTL))
 	broken := kept
 	broken.ID, broken.SecretHash = "broken", nil
 	for _, age := range []time.Duration{0, 25 * time.Hour, 1000 * 24 * time.Hour} {
@@ -50,7 +50,7 @@ func TestTheFirstTokensAreProposedOnce(t *testing.T) {
 			t.Errorf("started %s after it was made: %d attempts, want one that nobody took and one for each token", age, entries)
 		}
 		held, ok := replicated.View().Tokens["first"]
-		if !ok || held.ExpiresAt.Sub(now) < firstNodeTokenTTL {
+		if !ok || held.ExpiresAt.Sub(now) < node.FirstTokenTTL {
 			t.Errorf("started %s after it was made: the token is %+v", age, held)
 		}
 	}

@@ -3,25 +3,10 @@ package server
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/federation/backup"
-	"github.com/hanse-mesh/hanse/federation/state"
-	"github.com/hanse-mesh/hanse/internal/process"
 )
-
-// grantsOf lists who has access in a state whose later changes are lost, with what --revoke names marked. In a copy, unused join tokens are marked, too.
-func grantsOf(v *state.View, revoke []string, copied bool) ([]backup.Grant, error) {
-	grants := backup.Grants(v, time.Now())
-	if err := backup.Revoke(grants, revoke); err != nil {
-		return nil, process.UsageError("nothing was done: --revoke %w", err)
-	}
-	if copied {
-		backup.RevokeJoinTokens(grants)
-	}
-	return grants, nil
-}
 
 // printGrants lists every grant, however many there are: any of them may have been revoked in the lost changes. done says that they are in force already.
 func printGrants(w io.Writer, grants []backup.Grant, done bool) {

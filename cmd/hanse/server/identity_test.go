@@ -71,7 +71,7 @@ func TestFoundingRoundTrip(t *testing.T) {
 	if !bytes.Equal(operator.Pin, token.PinOf(first.Root)) || operator.Addresses[0] != n1.RESTAddress {
 		t.Errorf("the operator's token leads elsewhere: %+v", operator)
 	}
-	if len(made.NodeTokens) != firstNodeTokens || len(begin.NodeTokens) != firstNodeTokens {
+	if len(made.NodeTokens) != node.FirstTokens || len(begin.NodeTokens) != node.FirstTokens {
 		t.Fatalf("%d tokens printed, %d kept", len(made.NodeTokens), len(begin.NodeTokens))
 	}
 	for i, text := range made.NodeTokens {
@@ -79,7 +79,7 @@ func TestFoundingRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if kept := begin.NodeTokens[i].Model(); kept.ID != printed.ID || !bytes.Equal(kept.SecretHash, token.Hash(printed.Secret)) || kept.ExpiresAt.Sub(kept.CreatedAt) != firstNodeTokenTTL {
+		if kept := begin.NodeTokens[i].Model(); kept.ID != printed.ID || !bytes.Equal(kept.SecretHash, token.Hash(printed.Secret)) || kept.ExpiresAt.Sub(kept.CreatedAt) != node.FirstTokenTTL {
 			t.Errorf("token %d: printed %+v, kept %+v", i, printed, kept)
 		}
 	}

@@ -27,14 +27,8 @@ import (
 	"github.com/hanse-mesh/hanse/trust/token"
 )
 
-const (
-	// firstNodeTokenTTL is the life of the node tokens that "server init" prints, from the node's first start on.
-	firstNodeTokenTTL = 24 * time.Hour
-	// firstNodeTokens is the number of node tokens that "server init" makes: with the first node they make three, which survive the loss of one.
-	firstNodeTokens = 2
-	// firstOperator is the name of the first operator token's holder in the audit log.
-	firstOperator = "first-admin"
-)
+// firstOperator is the name of the first operator token's holder in the audit log.
+const firstOperator = "first-admin"
 
 // foundingReport is the output of "server init".
 type foundingReport struct {
@@ -117,7 +111,7 @@ It advertises %s (agents, nodes) and %s (operators). If these addresses are not 
 
 Add two more nodes, each with its own token (valid for %s after this node first starts):
 
-`, made.Federation, flags, made.Address, made.RESTAddress, firstNodeTokenTTL)
+`, made.Federation, flags, made.Address, made.RESTAddress, node.FirstTokenTTL)
 	for _, t := range made.NodeTokens {
 		fmt.Fprintf(w, "  hanse server --name NAME --region REGION --join %s\n", t)
 	}
@@ -160,7 +154,7 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 	if _, err := os.Stat(filepath.Join(opts.dataDir, node.NodeFile)); !errors.Is(err, fs.ErrNotExist) {
 		return foundingReport{}, fmt.Errorf("--data-dir %s already belongs to a node: start it with 'hanse server', or choose an empty directory", opts.dataDir)
 	}
-	foreign, err := contentOf(opts.dataDir)
+	foreign, err := node.DirContent(opts.dataDir)
 	if err != nil {
 		return foundingReport{}, err
 	}
@@ -197,7 +191,7 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 		if made.RootKeyFile != "" {
 			err = errors.Join(err, os.Remove(made.RootKeyFile))
 		}
-		return foundingReport{}, errors.Join(err, clearFolder(opts.dataDir, foreign...))
+		return foundingReport{}, errors.Join(err, node.ClearDir(opts.dataDir, foreign...))
 	}
 	return made, nil
 }
@@ -232,13 +226,8 @@ func (made *foundingReport) makeTokens(own model.Node, root *ca.Authority, now t
 	first := node.KeptToken(operator, now, time.Time{})
 	first.Role, first.Label = model.RoleAdmin, firstOperator
 	begin := node.Founding{Root: root.Root(), Operator: first}
-	for range firstNodeTokens {
-		t, err := token.New(model.TokenNode, rand.Reader, made.Federation, pin, []string{own.GRPCAddress})
-		if err != nil {
-			return nil, operator, err
-		}
-		begin.NodeTokens = append(begin.NodeTokens, node.KeptToken(t, now, now.Add(firstNodeTokenTTL)))
-		made.NodeTokens = append(made.NodeTokens, t.String())
+	if made.NodeTokens, begin.NodeTokens, err = node.NewFirstTokens(made.Federation, root.Root(), own, now); err != nil {
+		return nil, operator, err
 	}
 	founding, err = json.Marshal(begin)
 	return founding, operator, err

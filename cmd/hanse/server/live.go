@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/x509"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
@@ -229,4 +230,31 @@ func (p *serverParts) measure() {
 	process.Gauge(p.registry, "root_path_expiry_seconds", "time until this node's chain to the federation's root expires, after which token holders reject it", func() float64 {
 		return p.pathEnd().Sub(p.clock.Now()).Seconds()
 	})
+}
+
+// progress is what this node tells others about itself.
+func (p *serverParts) progress() server.Progress {
+	s := p.consensus.Status()
+	return server.Progress{Term: s.Term, LastIndex: s.LastIndex, AppliedIndex: p.consensus.View().Index, Successors: p.issuing.Authority().Successors()}
+}
+
+// followRole writes the role that an operator has given this node into its folder, for the next start.
+func (p *serverParts) followRole(ctx context.Context) error {
+	for {
+		view, changed := p.consensus.WatchPaced()
+		if held, member := view.Nodes[p.own.Name]; member {
+			given, err := p.kept.Change(func(own *node.Identity) bool { return own.TakeRole(held.Replica) })
+			if err != nil {
+				return fmt.Errorf("write the node's new role: %w", err)
+			}
+			if given {
+				p.logger.Info("this node has another role now", "role", held.Role())
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		}
+	}
 }

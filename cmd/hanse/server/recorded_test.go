@@ -49,7 +49,6 @@ func startRecorded(t *testing.T, r recorded.Recording) *serverParts {
 	}
 	p := &serverParts{
 		opts: o, clock: clock.Real{Offset: time.Until(r.At)}, logger: slog.New(slog.DiscardHandler), registry: process.NewRegistry(),
-		strange: make(chan struct{}, 1),
 	}
 	ctx, end := context.WithCancel(t.Context())
 	must(t, openServer(ctx, &p.opts, p.clock, p.logger))

@@ -25,6 +25,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/federation/node/recovery"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/ca"
@@ -73,19 +74,16 @@ func optionsIn(dir string) serverOptions {
 }
 
 // refound makes a new first node as Run does, without asking anybody.
-func refound(opts serverOptions, key string, b backup.Backup, now time.Time) (refounded, error) {
-	root, err := rootOf(key, &b)
-	if err == nil {
-		err = emptyFolder(opts.dataDir)
-	}
+func refound(opts serverOptions, key string, b backup.Backup, now time.Time) (recovery.Refounded, error) {
+	own, err := opts.node()
 	if err != nil {
-		return refounded{}, err
+		return recovery.Refounded{}, err
 	}
-	made, err := newFirstNode(opts, root, b, now)
+	first, err := recovery.NewFirstNode(opts.dataDir, own, b, key, nil)
 	if err != nil {
-		return refounded{}, err
+		return recovery.Refounded{}, err
 	}
-	return made.refounded, made.write(opts.dataDir, root)
+	return first.Make(now, false)
 }
 
 // formerNode answers what a node of the federation with a root says, until stop is called.
@@ -100,7 +98,7 @@ func formerNode(t *testing.T, l net.Listener, rootKey string, says *hansev1.GetP
 		t.Fatal(err)
 	}
 	source := identity.NewSource(daemon.MachineClock())
-	if _, err := dialerBy(issuing, "example.org", "old", source); err != nil {
+	if _, err := recovery.Dialer(issuing, "example.org", "old", source); err != nil {
 		t.Fatal(err)
 	}
 	s := rpc.NewServer(source.ServerTLS(identity.ServerOptions{RequireClient: true}), rpc.Members, func(r grpc.ServiceRegistrar) {
@@ -180,7 +178,7 @@ func TestANewFirstNodeIsWhole(t *testing.T) {
 	}
 	defer process.UnlockDataDir()
 	own, err := node.LoadIdentity(dir, "new")
-	if err != nil || own.Federation != "example.org" || len(made.NodeTokens) != firstNodeTokens {
+	if err != nil || own.Federation != "example.org" || len(made.NodeTokens) != node.FirstTokens {
 		t.Errorf("%+v, %+v: %v", own, made, err)
 	}
 	if issuing, err := node.OpenIssuing(dir); err != nil || !bytes.Equal(issuing.Authority().Root(), b.Root) {
@@ -221,14 +219,14 @@ func TestABackupFromBeforeTheRootWasReplaced(t *testing.T) {
 		t.Errorf("its issuing CA is not certified by the new root: %v", err)
 	}
 	since := b
-	if _, err := rootOf(newKey, &since); err != nil || !bytes.Equal(since.View.Root, next.Root()) || !slices.EqualFunc(since.View.Roots(), replaced.Roots, bytes.Equal) {
+	if _, err := recovery.RootOf(newKey, &since); err != nil || !bytes.Equal(since.View.Root, next.Root()) || !slices.EqualFunc(since.View.Roots(), replaced.Roots, bytes.Equal) {
 		t.Errorf("the state is not under the new root: %v", err)
 	}
 	since.Root = next.Root()
-	if _, err := rootOf(oldKey, &since); err == nil || !strings.Contains(err.Error(), "replaced before the backup was taken") {
+	if _, err := recovery.RootOf(oldKey, &since); err == nil || !strings.Contains(err.Error(), "replaced before the backup was taken") {
 		t.Errorf("the old root's key for a later backup: %v", err)
 	}
-	if _, err := rootOf(save("unproven.key", node.RootKey{Authority: next}), &b); err == nil || !strings.Contains(err.Error(), "SHA-256") {
+	if _, err := recovery.RootOf(save("unproven.key", node.RootKey{Authority: next}), &b); err == nil || !strings.Contains(err.Error(), "SHA-256") {
 		t.Errorf("a key of which nothing proves that it succeeds the old one: %v", err)
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/consensus"
 	"github.com/hanse-mesh/hanse/federation/gossip"
 	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/federation/node/recovery"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/rollout/driver"
 	"github.com/hanse-mesh/hanse/federation/server"
@@ -92,9 +93,9 @@ type serverParts struct {
 	// own is the node's identity at its start, kept the one in its folder, of which role and gossip keys may change.
 	own  node.Identity
 	kept *node.Kept
-	// group is the Raft group to which the node belongs. strange has a value after another group's node was met.
+	// group is the Raft group to which the node belongs. guard stops the node if the federation goes on without it.
 	group    node.Group
-	strange  chan struct{}
+	guard    *recovery.Guard
 	founding *node.Founding
 	// certifying is held while the node's certificate or its key is replaced.
 	certifying sync.Mutex
@@ -129,7 +130,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 	if err != nil {
 		return err
 	}
-	p := &serverParts{opts: opts, node: node, clock: daemon.MachineClock(), logger: logger, registry: process.NewRegistry(), strange: make(chan struct{}, 1)}
+	p := &serverParts{opts: opts, node: node, clock: daemon.MachineClock(), logger: logger, registry: process.NewRegistry()}
 	if p.traces, err = p.openTraces(); err != nil {
 		return err
 	}
@@ -159,7 +160,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		p.announce,
 		p.followRole,
 		p.followGossipRing,
-		p.yield,
+		func(ctx context.Context) error { return p.guard.Run(ctx, p.consensus) },
 		driver.New(driver.Config{Consensus: p.consensus, Calls: p.api.CallsTo, Clock: p.clock, Logger: p.logger}).Run,
 		func(ctx context.Context) error { return forgetRemoved(ctx, p.consensus.WatchPaced, p.store.Forget) },
 		p.renewCertificate,
@@ -255,13 +256,16 @@ func (p *serverParts) assemble() error {
 	if err != nil {
 		return err
 	}
-	if err := p.findGroup(); err != nil {
+	covered, err := consensus.Covered(filepath.Join(p.opts.dataDir, node.RaftFolder), p.logger)
+	if err != nil {
 		return err
 	}
+	p.group = p.own.GroupAt(covered)
+	p.guard = recovery.NewGuard(recovery.GuardConfig{Name: p.node.Name, DataDir: p.opts.dataDir, Group: p.group, Dial: p.dialNode, Clock: p.clock, Logger: p.logger})
 	p.consensus, err = consensus.Open(consensus.Config{
 		Dir: filepath.Join(p.opts.dataDir, node.RaftFolder), Mark: filepath.Join(p.opts.dataDir, node.MarkFile), HadLog: had, Name: p.node.Name, Address: p.node.RaftAddress,
 		// Raft's transport takes some 300 kB for a connection and waits for its first byte for ever, so only nodes may get that far.
-		Listener:   identity.Listen(p.raft, inGroup(p.identity.ServerTLS(identity.ServerOptions{RequireClient: true, Match: nodesOnly}), p.group)),
+		Listener:   identity.Listen(p.raft, p.group.Restrict(p.identity.ServerTLS(identity.ServerOptions{RequireClient: true, Match: nodesOnly}))),
 		Dial:       p.dialRaft,
 		Federation: p.own.Federation, Bootstrap: p.founding.Bootstrap(p.own.Federation, p.node), BundleRule: bundle.Accept,
 		SnapshotThreshold: p.opts.snapshotEntries, SnapshotEarly: true, Committed: p.control.committed, Written: p.control.written,
@@ -290,9 +294,9 @@ func (p *serverParts) assemble() error {
 }
 
 func (p *serverParts) dialRaft(ctx context.Context, address string) (net.Conn, error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: inGroup(p.identity.ClientTLS(identity.MatchNode(p.own.Federation, "")), p.group)}
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: p.group.Restrict(p.identity.ClientTLS(identity.MatchNode(p.own.Federation, "")))}
 	conn, err := d.DialContext(ctx, "tcp", address)
-	return conn, p.judgeDial(address, err)
+	return conn, p.guard.JudgeDial(address, err)
 }
 
 func (p *serverParts) dialNode(_ context.Context, address string) (*grpc.ClientConn, error) {
