@@ -24,6 +24,8 @@ var packers = sync.Pool{New: func() any {
 //
 // Answers of writes go as they are, because they can hold a token: the size of what was packed would tell something of it to whoever can add text beside
 // it and listens on the way. No read has a secret in its answer.
+//
+// The library gzhttp would change behaviour: it answers HEAD unlike GET, compresses responses with an ETag, and drops the flush errors that end a watch.
 func compress(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !reads(r) {

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"strconv"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // Limits bound the load that callers may put on a node. A zero is the default.
@@ -108,7 +111,7 @@ func (s *service) bound(next http.Handler) http.Handler {
 
 // limit bounds the request rate of each caller, so that none takes what is there for all.
 func (s *service) limit(next http.Handler) http.Handler {
-	callers := newBuckets(s.Limits.PerSecond, float64(s.Limits.Burst))
+	callers := &buckets{limits: s.Limits, held: map[string]*rate.Limiter{}}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor := callerOf(r.Context()).Actor
 		wait := callers.take(actor.Credential+" "+actor.Name, s.Clock.Now())
@@ -124,56 +127,27 @@ func (s *service) limit(next http.Handler) http.Handler {
 
 // buckets are token buckets by caller. They are safe for concurrent use.
 type buckets struct {
-	rate, burst float64
+	limits Limits
 
 	mu   sync.Mutex
-	held map[string]bucket
-}
-
-// bucket is a token bucket: the number of tokens in it at a time.
-type bucket struct {
-	tokens float64
-	at     time.Time
+	held map[string]*rate.Limiter
 }
 
 // maxBuckets is the number of callers from which on those are forgotten whose bucket is full again.
 const maxBuckets = 4096
 
-func newBuckets(rate, burst float64) *buckets {
-	return &buckets{rate: rate, burst: burst, held: map[string]bucket{}}
-}
-
 // take takes a token, or returns the time until there is one.
 func (b *buckets) take(who string, now time.Time) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	held, known := b.held[who]
-	if !known {
-		b.forget(now)
-		held = bucket{b.burst, now}
-	}
-	held = bucket{b.tokens(held, now), now}
-	if held.tokens < 1 {
-		b.held[who] = held
-		return time.Duration((1 - held.tokens) / b.rate * float64(time.Second))
-	}
-	held.tokens--
-	b.held[who] = held
-	return 0
-}
-
-func (b *buckets) tokens(held bucket, now time.Time) float64 {
-	return min(b.burst, held.tokens+b.rate*max(0, now.Sub(held.at).Seconds()))
-}
-
-// forget makes room: a full bucket is as good as none.
-func (b *buckets) forget(now time.Time) {
-	if len(b.held) < maxBuckets {
-		return
-	}
-	for who, held := range b.held {
-		if b.tokens(held, now) >= b.burst {
-			delete(b.held, who)
+	if b.held[who] == nil {
+		if len(b.held) >= maxBuckets {
+			maps.DeleteFunc(b.held, func(_ string, l *rate.Limiter) bool { return l.TokensAt(now) >= float64(l.Burst()) })
 		}
+		b.held[who] = rate.NewLimiter(rate.Limit(b.limits.PerSecond), b.limits.Burst)
 	}
+	if b.held[who].AllowN(now, 1) {
+		return 0
+	}
+	return time.Duration((1 - b.held[who].TokensAt(now)) / b.limits.PerSecond * float64(time.Second))
 }

@@ -97,7 +97,7 @@ func strictBody(api huma.API) func(huma.Context, func(huma.Context)) {
 		body, err := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		var content any
-		if err == nil && json.Unmarshal(body, &content) == nil {
+		if err == nil && bytes.Contains(body, []byte("null")) && json.Unmarshal(body, &content) == nil {
 			n := nulls{path: []string{"body"}}
 			if n.find(content); len(n.faults) > 0 {
 				_ = huma.WriteErr(api, ctx, http.StatusUnprocessableEntity, validationFailed, n.faults...)

@@ -24,7 +24,8 @@ const (
 	maxSessions = 8
 )
 
-// bucket is a token bucket that may be overdrawn: a message that has been read must be paid for, however large it was.
+// bucket is a token bucket that may be overdrawn: a message that has been read must be paid for, however large it was. A rate.Limiter refuses to
+// reserve more than its burst.
 type bucket struct {
 	rate, burst, level float64
 	at                 time.Time
