@@ -6,51 +6,66 @@ import (
 	"slices"
 	"testing"
 
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 )
 
-// BenchmarkSite is what one change costs the agent's core, from its arrival to the snapshot, at a site with 100 workloads of its own
-// that imports 1,000 services from each of two clusters.
+// BenchmarkSite is what one change costs the agent's core, from its arrival to the snapshot, at a site with n workloads of its own, n imported services and n
+// policies.
 func BenchmarkSite(b *testing.B) {
-	own, us, ap := sitetest.NewPeer(b, "eu", 1), sitetest.NewPeer(b, "us", 2), sitetest.NewPeer(b, "ap", 3)
+	for _, n := range []int{1000, 10000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) { benchmarkSite(b, n) })
+	}
+}
+
+func benchmarkSite(b *testing.B, n int) {
+	own, us := sitetest.NewPeer(b, "eu", 1), sitetest.NewPeer(b, "us", 2)
 	s := newSite(b, b.TempDir(), own)
 	s.out.Quiet = true
-	s.State(sitetest.Open(sitetest.View(b, own, us, ap)).Proto(false))
+	view := sitetest.Open(sitetest.View(b, own, us))
 	var locals []model.Workload
-	for i := range 100 {
-		locals = append(locals, sitetest.Workload(fmt.Sprint("local-", i), fmt.Sprint("local-", i)))
-	}
-	s.Take(FromProxies, sitetest.All(locals...))
 	var services []string
-	for i := range 1000 {
-		services = append(services, fmt.Sprint("service-", i))
+	for i := range n {
+		locals, services = append(locals, sitetest.Workload(fmt.Sprint("local-", i), fmt.Sprint("local-", i/10))), append(services, fmt.Sprint("service-", i))
+		kind, spec := "TrafficPolicy", fmt.Sprintf(`"target":{"namespaces":["shop"],"services":["service-%d"]},"circuit":{"maxRequests":1}`, i)
+		if i%2 == 1 {
+			kind, spec = "AuthorizationPolicy", fmt.Sprintf(`"target":{"namespaces":["shop"],"services":["local-%d"]},"action":"Allow","rules":[{}]`, i/10)
+		}
+		view.Documents = view.Documents.With(model.Ref{Kind: kind, Name: fmt.Sprint("p-", i)}, fmt.Appendf(nil, `{"name":"p-%d","spec":{%s}}`, i, spec))
 	}
+	told := view.Proto(false)
+	s.State(told)
+	s.Take(FromProxies, sitetest.All(locals...))
 	s.Import(us.Offers(b, 1, services...))
-	s.Import(ap.Offers(b, 1, services...))
-	follow := func() {
-		s.Step(true, sitetest.Start)
-		if s.Build() == nil {
-			b.Fatal("no snapshot")
-		}
-	}
-	follow()
-	b.Run("import", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			s.Import(us.Another(b, s.Imported()))
-			follow()
-		}
-	})
-	b.Run("own workload", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
+	for name, change := range map[string]func(){
+		"import": func() { s.Import(us.Another(b, s.Imported())) },
+		"own workload": func() {
 			locals[7].Health.Ready = !locals[7].Health.Ready
 			s.Take(FromProxies, source.Update{Upserts: locals[7:8]})
-			follow()
-		}
-	})
+		},
+		"policy": func() {
+			// As the uplink does, it shares the entries of the other policies.
+			policies := slices.DeleteFunc(slices.Clone(told.GetPolicies()), func(p *hansev1.Policy) bool { return p.GetName() == "p-0" })
+			policies = append(policies, &hansev1.Policy{Kind: "TrafficPolicy", Name: "p-0", Json: fmt.Appendf(nil,
+				`{"name":"p-0","spec":{"target":{"namespaces":["shop"],"services":["service-0"]},"circuit":{"maxRequests":%d}}}`, told.GetIndex())})
+			told = &hansev1.State{Index: told.GetIndex() + 1, Federation: told.GetFederation(), Clusters: told.GetClusters(), Bundles: told.GetBundles(), Policies: policies}
+			s.State(told)
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			s.Step(true, sitetest.Start)
+			s.Build()
+			b.ReportAllocs()
+			for b.Loop() {
+				change()
+				if s.Step(true, sitetest.Start); s.Build() == nil {
+					b.Fatal("no snapshot")
+				}
+			}
+		})
+	}
 }
 
 // BenchmarkCluster is what one change costs the core of a Kubernetes cluster's agent, from its arrival to the snapshot, with 1,000 exported

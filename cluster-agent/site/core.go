@@ -76,6 +76,8 @@ type Core struct {
 	disbelieved map[string]model.SiteProblem
 	// vips is replaced when it changes: who has read it may keep it.
 	vips map[model.ServiceKey]netip.Addr
+	// termChanges counts the states with other members, rules, routed services or ExternalServices than the one before.
+	termChanges uint64
 	// allotted identifies the set of services for which vips is complete.
 	allotted servicesKnown
 	// egress are the egress ports of a Kubernetes cluster, egressPorts the same for snapshots; they are replaced when they change.
@@ -127,7 +129,7 @@ func New(cfg Config) *Core {
 		cfg.Verify = records.Verify
 	}
 	core := &Core{
-		cfg: cfg, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), heard: make(chan struct{}, 1),
+		cfg: cfg, termChanges: 1, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), heard: make(chan struct{}, 1),
 		keys: map[jwt.Source]fetchedKeys{}, keysWanted: make(chan struct{}, 1), revocations: map[model.ClusterName]*heldRevocations{},
 		facts: newSiteFacts(cfg.Sources...), vips: map[model.ServiceKey]netip.Addr{}, unsaved: map[string]bool{}, disbelieved: map[string]model.SiteProblem{},
 	}

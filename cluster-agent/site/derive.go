@@ -107,8 +107,7 @@ func (c *Core) targets() []verdict.Target {
 }
 
 // records appends what the site publishes but for its verdicts, sorted by key, once it knows both its workloads and the federation's rules.
-func (c *Core) records(to []model.Record) ([]model.Record, bool) {
-	status := c.out.Status()
+func (c *Core) records(to []model.Record, status model.SiteStatus) ([]model.Record, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.facts.complete() || c.view == nil {

@@ -209,12 +209,12 @@ func TestTheLastReadyPodOfAnOwnServiceIsNews(t *testing.T) {
 		ready     []bool
 		news, any bool
 	}{{[]bool{true, false}, false, true}, {[]bool{false, false}, true, false}, {[]bool{false, true}, true, true}} {
-		s.records(nil)
+		s.records(nil, model.SiteStatus{})
 		for len(s.FederationChanged()) > 0 {
 			<-s.FederationChanged()
 		}
 		s.Take(FromKubernetes, pods(step.ready...))
-		s.records(nil)
+		s.records(nil, model.SiteStatus{})
 		f, _ := s.FederationState(nil, s.clock.Now())
 		if news := len(s.FederationChanged()) > 0; news != step.news || f.NoneReady[cart.Service] == step.any {
 			t.Errorf("pods %v: news %v, none ready %v", step.ready, news, f.NoneReady)

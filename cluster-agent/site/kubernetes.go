@@ -41,7 +41,7 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 		return FederationState{}, false
 	}
 	own := c.facts.ledger.Records(c.terms())
-	routed := c.routed()
+	routed := routedBy(c.policies)
 	out := FederationState{
 		Refusals: maps.Clone(own.Refusals), Known: map[model.ServiceKey]bool{}, NoneReady: noneReady(own.Records), Self: c.own(), Partial: !c.current,
 		Unheard: !c.heardEverybody(now),
@@ -75,10 +75,10 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 	return out, true
 }
 
-// routed returns the services that have routes: calls to them may go to other services, whether their own workloads are ready or not. c.mu is held.
-func (c *Core) routed() map[model.ServiceKey]bool {
+// routedBy returns the services that have routes: calls to them may go to other services, whether their own workloads are ready or not.
+func routedBy(policies *policy.Enforced) map[model.ServiceKey]bool {
 	out := map[model.ServiceKey]bool{}
-	if c.policies == nil {
+	if policies == nil {
 		return out
 	}
 	add := func(to []policy.ParentReference) {
@@ -86,13 +86,13 @@ func (c *Core) routed() map[model.ServiceKey]bool {
 			out[model.ServiceKey{Namespace: p.Namespace, Name: p.Name}] = true
 		}
 	}
-	for _, r := range c.policies.HTTPRoutes {
+	for _, r := range policies.HTTPRoutes {
 		add(r.Spec.ParentRefs)
 	}
-	for _, r := range c.policies.GRPCRoutes {
+	for _, r := range policies.GRPCRoutes {
 		add(r.Spec.ParentRefs)
 	}
-	for _, r := range c.policies.TCPRoutes {
+	for _, r := range policies.TCPRoutes {
 		add(r.Spec.ParentRefs)
 	}
 	return out

@@ -11,7 +11,6 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/export"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/cluster-agent/vip"
-	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -27,6 +26,9 @@ type published struct {
 	complete  bool
 	// records is room for what is looked at in a pass.
 	records []model.Record
+	// status is the last status of the site, which is used until statusDue.
+	status    model.SiteStatus
+	statusDue time.Time
 }
 
 // Run steps the core whenever its knowledge has changed, and keeps the disk.
@@ -91,7 +93,16 @@ func (c *Core) Step(woken bool, now time.Time) time.Time {
 
 // publish hands the uplink what has changed and returns when to look again; zero when nothing waits.
 func (c *Core) publish(done *published, now time.Time) time.Time {
-	current, ok := c.records(done.records[:0])
+	var outdated time.Time
+	if now.Before(done.statusDue) {
+		outdated = done.statusDue
+	} else {
+		// The status covers every proxy. Under churn it gets a twentieth of the time.
+		began := c.cfg.Clock.Now()
+		done.status = c.out.Status()
+		done.statusDue = now.Add(min(20*c.cfg.Clock.Now().Sub(began), idlePause))
+	}
+	current, ok := c.records(done.records[:0], done.status)
 	if !ok {
 		return time.Time{}
 	}
@@ -110,7 +121,7 @@ func (c *Core) publish(done *published, now time.Time) time.Time {
 		c.out.Uplink.SetComplete()
 		done.complete = true
 	}
-	return clock.Sooner(d.Next, next)
+	return clock.Sooner(clock.Sooner(d.Next, next), outdated)
 }
 
 // pauseUntil returns the time to sleep before a step that is due at next; a zero next is never.
@@ -164,8 +175,7 @@ func (c *Core) pace() func(model.ServiceKey) route.Pace {
 
 // servicesKnown stands for which services the site knows: while it stays the same, no other ones have come.
 type servicesKnown struct {
-	own, offers uint64
-	view        *state.View
+	own, offers, terms uint64
 }
 
 // maxVIPs is the number of virtual addresses beyond which those of services that are gone are freed.
@@ -175,7 +185,7 @@ const maxVIPs = 50_000
 func (c *Core) allot() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := servicesKnown{c.facts.serving, c.imports.Offers(), c.view}
+	now := servicesKnown{c.facts.serving, c.imports.Offers(), c.termChanges}
 	if now == c.allotted {
 		return
 	}

@@ -74,7 +74,7 @@ func TestASitePublishesAndEnforcesItsRevocations(t *testing.T) {
 	s.State(sitetest.Open(sitetest.View(t, own)).Proto(false))
 	s.introduce(own)
 	s.Take(FromProxies, source.Update{Full: true, Upserts: []model.Workload{sitetest.Workload("cart-1", "cart")}, Revocations: &list})
-	records, _ := s.records(nil)
+	records, _ := s.records(nil, model.SiteStatus{})
 	keys := make([]string, len(records))
 	for i, r := range records {
 		keys[i] = r.Key()

@@ -3,6 +3,7 @@ package site
 import (
 	"bytes"
 	"maps"
+	"reflect"
 	"time"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
@@ -78,8 +79,16 @@ func (c *Core) adopt(s toldState) {
 	c.received.Reach(s.view.Index, c.cfg.Clock.Now())
 	c.forgetEnded(s.view.EndedCAs)
 	c.bindBundles()
-	c.rules, c.takes = s.view.ExportList(), s.view.ImportList()
+	imported := importedBy(c.policies)
 	c.readPolicies(before)
+	c.changed(CacheFile)
+	// Most states differ in other policies only. They keep the lists of rules, by which all records would be judged again.
+	rules, takes := s.view.ExportList(), s.view.ImportList()
+	if before != nil && reflect.DeepEqual([]any{before.Clusters, c.rules, c.takes, imported}, []any{s.view.Clusters, rules, takes, importedBy(c.policies)}) {
+		return
+	}
+	c.rules, c.takes = rules, takes
+	c.termChanges++
 	for name, m := range s.view.Clusters {
 		if before == nil || string(before.Clusters[name].AgentKey) != string(m.AgentKey) || string(before.Clusters[name].NextAgentKey) != string(m.NextAgentKey) {
 			c.imports.Reverify(name)
@@ -87,7 +96,14 @@ func (c *Core) adopt(s toldState) {
 	}
 	c.imports.Recheck()
 	c.news()
-	c.changed(CacheFile)
+}
+
+// importedBy returns what FederationState and the virtual addresses depend on of the policies.
+func importedBy(p *policy.Enforced) []any {
+	if p == nil {
+		return nil
+	}
+	return []any{p.External, routedBy(p)}
 }
 
 // readPolicies decodes the policies that differ from those of the state before; c.mu is held.

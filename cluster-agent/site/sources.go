@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
@@ -48,6 +49,8 @@ type siteFacts struct {
 	// registered are what current makes of workloads, and alone what it makes of pods; nil when they have to be made anew.
 	registered []model.Workload
 	alone      []model.ServicePods
+	// updated are the IDs of the workloads that have changed since registered, which is sorted by ID, was made.
+	updated []string
 }
 
 func newSiteFacts(sources ...Source) siteFacts {
@@ -73,8 +76,11 @@ func (f *siteFacts) take(from Source, u source.Update) {
 	for _, w := range u.Upserts {
 		if was, known := f.workloads[w.ID]; !known || was.Service != w.Service {
 			f.serving++
+			f.registered = nil
 		}
-		f.workloads[w.ID], f.registered = w, nil
+		if f.workloads[w.ID] = w; f.registered != nil {
+			f.updated = append(f.updated, w.ID)
+		}
 		f.ledger.Set(w)
 	}
 	for _, id := range u.Removals {
@@ -168,14 +174,20 @@ func (f *siteFacts) offers() []model.ServiceExport {
 // current are the site's workloads. In a Kubernetes cluster a pod whose own proxy is known counts as that one, and the ServiceExports say
 // what is exported. The lists are not changed later.
 func (f *siteFacts) current() ([]model.Workload, []model.ServicePods) {
-	if f.registered == nil {
-		f.registered, f.alone = slices.AppendSeq(make([]model.Workload, 0, len(f.workloads)), maps.Values(f.workloads)), nil
-		for i, w := range f.registered {
-			if f.kubernetes {
-				_, f.registered[i].Export = f.exports[w.Service]
-			}
+	switch {
+	case f.registered == nil:
+		f.registered, f.alone = make([]model.Workload, 0, len(f.workloads)), nil
+		for _, id := range slices.Sorted(maps.Keys(f.workloads)) {
+			f.registered = append(f.registered, f.workload(id))
+		}
+	case len(f.updated) > 0:
+		f.registered, f.alone = slices.Clone(f.registered), nil
+		for _, id := range f.updated {
+			i, _ := slices.BinarySearchFunc(f.registered, id, func(w model.Workload, id string) int { return strings.Compare(w.ID, id) })
+			f.registered[i] = f.workload(id)
 		}
 	}
+	f.updated = nil
 	if f.kubernetes && f.alone == nil {
 		f.alone = f.pods.all()
 		if twins := export.Twins(f.registered); len(twins) > 0 {
@@ -183,6 +195,14 @@ func (f *siteFacts) current() ([]model.Workload, []model.ServicePods) {
 		}
 	}
 	return f.registered, f.alone
+}
+
+func (f *siteFacts) workload(id string) model.Workload {
+	w := f.workloads[id]
+	if f.kubernetes {
+		_, w.Export = f.exports[w.Service]
+	}
+	return w
 }
 
 // without returns the pods that are nobody's twins.

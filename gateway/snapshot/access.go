@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -80,7 +81,7 @@ type reach struct {
 	sessions, exposed string
 }
 
-// reaches returns the reach of the authorization policies that select a port of this cluster, by name. It is derived again only when the policies change, or a
+// reaches returns the reach of the authorization policies that may have a problem in this cluster, by name. It is derived again only when the policies change, or a
 // service in more than its endpoints' health.
 func (b *builder) reaches() map[string]*reach {
 	m := b.memory
@@ -89,6 +90,9 @@ func (b *builder) reaches() map[string]*reach {
 	}
 	m.reached = map[string]*reach{}
 	for k, d := range m.services {
+		if len(d.served) == 0 {
+			continue
+		}
 		for _, p := range about[policy.AuthorizationPolicy](b, k) {
 			for _, port := range d.served {
 				if p.Spec.Target.Selects(b.in.Cluster, k, port.Port) {
@@ -100,6 +104,9 @@ func (b *builder) reaches() map[string]*reach {
 			}
 		}
 	}
+	maps.DeleteFunc(m.reached, func(_ string, r *reach) bool {
+		return r.sessions+r.exposed == "" && r.Spec.Action != policy.ActionCustom
+	})
 	return m.reached
 }
 

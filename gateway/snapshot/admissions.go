@@ -27,8 +27,11 @@ func GatewayListener(sni string) Listener { return Listener("gateway/" + sni) }
 // withdrawn while it was lost keeps his sessions, but begins no new one.
 type Admissions struct {
 	listeners map[Listener]admission
-	trust     *Trust
-	distrust  distrust
+	// trust, workloads and terminated are those of the last snapshot.
+	trust      *Trust
+	workloads  []*Workload
+	terminated []*Terminated
+	distrust   distrust
 	// withdrawn is replaced when it changes.
 	withdrawn map[Listener]uint64
 }
@@ -42,11 +45,16 @@ type admission struct {
 
 // Next returns the admissions once a snapshot is in force, and whether they differ from these.
 func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
+	sameTrust := reflect.DeepEqual(a.trust, s.Trust)
+	if sameTrust && slices.EqualFunc(a.workloads, s.Workloads, (*Workload).admitsLike) && slices.EqualFunc(a.terminated, s.Terminated, (*Terminated).admitsLike) {
+		a.workloads, a.terminated = s.Workloads, s.Terminated
+		return a, false
+	}
 	c := admitter{
 		was: a, s: s, numbers: map[Listener]uint64{},
 		next: Admissions{listeners: make(map[Listener]admission, len(a.listeners)), trust: a.trust, distrust: a.distrust, withdrawn: a.withdrawn},
 	}
-	if !reflect.DeepEqual(a.trust, s.Trust) {
+	if c.next.workloads, c.next.terminated = s.Workloads, s.Terminated; !sameTrust {
 		c.next.trust = s.Trust
 		c.followTrust()
 	}
@@ -66,6 +74,25 @@ func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
 		}
 	}
 	return c.finish()
+}
+
+// admitsLike reports whether two parts differ in health at most, or in endpoints: most snapshots change nothing else.
+func (w *Workload) admitsLike(o *Workload) bool {
+	if w == o {
+		return true
+	}
+	like := *o
+	like.Health = w.Health
+	return reflect.DeepEqual(w, &like)
+}
+
+func (t *Terminated) admitsLike(o *Terminated) bool {
+	if t == o {
+		return true
+	}
+	like := *o
+	like.Endpoints = t.Endpoints
+	return reflect.DeepEqual(t, &like)
 }
 
 // admitter holds the state of one call of Next.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -75,14 +76,13 @@ func byID(ws []*model.Workload) {
 
 // localities returns the localities of all proxies, gateways included, sorted, each once. Workloads without an Envoy have none.
 func localities(ws []model.Workload) []model.Locality {
-	var out []model.Locality
+	seen := map[model.Locality]bool{}
 	for i := range ws {
 		if !ws[i].Plain {
-			out = append(out, ws[i].Locality)
+			seen[ws[i].Locality] = true
 		}
 	}
-	slices.SortFunc(out, model.Locality.Compare)
-	return slices.Compact(out)
+	return slices.SortedFunc(maps.Keys(seen), model.Locality.Compare)
 }
 
 // sortedGateways returns a copy with the gateways of each cluster sorted: once here rather than in every assignment.

@@ -29,6 +29,7 @@ func (b *builder) derive() {
 	changed := map[*derived]bool{}
 	if !b.amend(changed) {
 		b.gather()
+		m.touched = nil
 		for key, d := range m.services {
 			if d.pass != m.pass {
 				b.forget(key, d)
@@ -55,6 +56,7 @@ func (b *builder) derive() {
 		}
 		b.recordChanges(d, b.capacityStates(s))
 		m.outdated[d] = true
+		m.touch(d.raw.own...)
 	}
 }
 
@@ -65,6 +67,9 @@ func (b *builder) addAffected(changed map[*derived]bool) {
 		for k, d := range m.services {
 			if b.retargeted.covers(k) {
 				changed[d] = true
+				for _, w := range d.raw.own {
+					delete(m.workloads, w.ID)
+				}
 			}
 		}
 	}
@@ -107,7 +112,9 @@ func (b *builder) renew() {
 	}
 	for d := range m.outdated {
 		p := b.port(b.settle(d.key, &d.raw))
-		p.keep(d.serviceParts)
+		if p.keep(d.serviceParts); d.raw.external != nil {
+			m.touched = nil
+		}
 		m.reshape(d.serviceParts, p)
 		m.put(d.serviceParts, p)
 		d.serviceParts = p

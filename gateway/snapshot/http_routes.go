@@ -93,7 +93,7 @@ func (b *builder) callable(k model.ServiceKey) []*ServicePort {
 	return nil
 }
 
-// reshape notes whether a service has other ports than before: routes refer to them.
+// reshape notes whether a service has other ports than before: routes and upstreams refer to them.
 func (m *Memory) reshape(was, is *serviceParts) {
 	var before, after []*ServicePort
 	if was != nil {
@@ -102,7 +102,9 @@ func (m *Memory) reshape(was, is *serviceParts) {
 	if is != nil {
 		after = is.ports
 	}
-	m.reshaped = m.reshaped || !slices.EqualFunc(before, after, func(x, y *ServicePort) bool { return x.Port == y.Port && (x.External == nil) == (y.External == nil) })
+	if !slices.EqualFunc(before, after, func(x, y *ServicePort) bool { return x.Port == y.Port && (x.External == nil) == (y.External == nil) }) {
+		m.reshaped, m.touched = true, nil
+	}
 }
 
 // rankedRule is a rule with all that decides which one counts where several cover a call.

@@ -144,9 +144,6 @@ func (b *builder) serversOf(at servedPort) servers {
 	if ready.envoys+ready.plain == 0 {
 		ready = all
 	}
-	if b.servers == nil {
-		b.servers = map[servedPort]servers{}
-	}
 	b.servers[at] = ready
 	return ready
 }

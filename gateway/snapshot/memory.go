@@ -14,12 +14,15 @@ import (
 // Memory is a cache between derivations: the cost of the next one grows with what has changed, not with the size of the site. The results are the
 // same as without it. The zero value is an empty cache. A Memory is not safe for concurrent use, and changes nothing that it has returned.
 type Memory struct {
-	rules     rules
-	routes    routes
-	places    places
-	sources   sources
-	services  map[model.ServiceKey]*derived
+	rules    rules
+	routes   routes
+	places   places
+	sources  sources
+	services map[model.ServiceKey]*derived
+	// workloads has the valid parts of proxies by ID, and proxies those of the last snapshot. touched are the workloads to look at for the next one; nil is all.
 	workloads map[string]*Workload
+	proxies   []*Workload
+	touched   map[string]*model.Workload
 	// servers are the numbers by which the limits of those workloads were divided.
 	servers map[servedPort]servers
 	// outdated are the services whose parts have to be derived anew, troubled those with problems.
@@ -152,20 +155,20 @@ func (m *Memory) builder(in Inputs) *builder {
 		r.keys = in.Policies.Keys
 	}
 	to := routes{
-		localities: localities(in.Workloads), failover: in.Failover, gateways: sortedGateways(in.Gateways), ramps: in.Ramps,
+		localities: m.routes.localities, failover: in.Failover, gateways: sortedGateways(in.Gateways), ramps: in.Ramps,
+	}
+	if !sameList(in.Workloads, m.sources.workloads) {
+		to.localities = localities(in.Workloads)
 	}
 	b := &builder{
-		in: &in, memory: m, sameRules: reflect.DeepEqual(r, m.rules), retargeted: m.follow(in.Policies), routeChanges: to.since(m.routes),
+		in: &in, memory: m, servers: map[servedPort]servers{}, sameRules: reflect.DeepEqual(r, m.rules), retargeted: m.follow(in.Policies), routeChanges: to.since(m.routes),
 	}
 	if m.outdated == nil {
 		m.services, m.outdated, m.troubled = map[model.ServiceKey]*derived{}, map[*derived]bool{}, map[*derived]bool{}
+		m.workloads, m.servers = map[string]*Workload{}, map[servedPort]servers{}
 	}
 	if m.rules, m.routes = r, to; !b.sameRules {
-		m.workloads, m.reached = nil, nil
-	}
-	if b.retargeted.any() {
-		m.reached = nil
-		maps.DeleteFunc(m.workloads, func(_ string, w *Workload) bool { return b.retargeted.covers(w.Service) })
+		m.workloads, m.touched, m.reached = map[string]*Workload{}, nil, nil
 	}
 	m.pass++
 	return b

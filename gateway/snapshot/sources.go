@@ -7,7 +7,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// sources are the inputs that tell who offers which service. Most changes replace single entries of Pods or Imports, and leave the others in place.
+// sources are the inputs that tell who offers which service. Most changes replace single entries of Workloads, Pods or Imports, and leave the others in place.
 type sources struct {
 	cluster   model.ClusterName
 	workloads []model.Workload
@@ -17,7 +17,7 @@ type sources struct {
 	external  []policy.ExternalService
 }
 
-// amend is the fast path of gather: it replaces the single entries of Pods and Imports that differ from the last inputs, and adds their services to
+// amend is the fast path of gather: it replaces the single entries of Workloads, Pods and Imports that differ from the last inputs, and adds their services to
 // changed. It returns false, and has changed no service, when more than that differs.
 func (b *builder) amend(changed map[*derived]bool) bool {
 	was, is := b.memory.sources, sources{b.in.Cluster, b.in.Workloads, b.in.OwnExports, b.in.Pods, b.in.Imports, nil}
@@ -25,21 +25,29 @@ func (b *builder) amend(changed map[*derived]bool) bool {
 		is.external = b.in.Policies.External
 	}
 	b.memory.sources = is
-	if was.cluster != is.cluster || !sameList(was.workloads, is.workloads) || !sameList(was.exports, is.exports) ||
-		!sameList(was.external, is.external) {
+	if was.cluster != is.cluster || !sameList(was.exports, is.exports) || !sameList(was.external, is.external) {
 		return false
 	}
-	pods, ok := changedEntries(was.pods, is.pods, samePodList, func(a, b model.ServicePods) bool {
+	workloads, ok := changedEntries(was.workloads, is.workloads, sameWorkload, func(a, b *model.Workload) bool {
+		return a.ID == b.ID && a.Service == b.Service && a.Plain == b.Plain && serves(a) == serves(b)
+	})
+	if !ok {
+		return false
+	}
+	pods, ok := changedEntries(was.pods, is.pods, samePodList, func(a, b *model.ServicePods) bool {
 		return a.Service == b.Service && len(a.Workloads) > 0 && len(b.Workloads) > 0
 	})
 	if !ok {
 		return false
 	}
-	imports, ok := changedEntries(was.imports, is.imports, func(a, b Import) bool { return a == b }, func(a, b Import) bool {
+	imports, ok := changedEntries(was.imports, is.imports, func(a, b *Import) bool { return *a == *b }, func(a, b *Import) bool {
 		return a.Cluster == b.Cluster && a.Record.Service == b.Record.Service
 	})
 	if !ok {
 		return false
+	}
+	for _, i := range workloads {
+		b.amendWorkload(is.workloads[i], changed)
 	}
 	for _, i := range pods {
 		d, now := b.memory.services[is.pods[i].Service], is.pods[i].Workloads
@@ -62,8 +70,16 @@ func (b *builder) amend(changed map[*derived]bool) bool {
 	return true
 }
 
+// amendWorkload replaces one workload. It takes a copy, because a pointer into the inputs would keep their whole list in memory.
+func (b *builder) amendWorkload(w model.Workload, changed map[*derived]bool) {
+	if b.memory.touch(&w); serves(&w) {
+		d := b.memory.services[w.Service]
+		d.raw.own[slices.IndexFunc(d.raw.own, func(o *model.Workload) bool { return o.ID == w.ID })], changed[d] = &w, true
+	}
+}
+
 // changedEntries returns the indexes at which two lists differ. It returns false unless like holds for the two entries at each of them.
-func changedEntries[T any](was, is []T, same, like func(a, b T) bool) (at []int, ok bool) {
+func changedEntries[T any](was, is []T, same, like func(a, b *T) bool) (at []int, ok bool) {
 	if len(was) != len(is) {
 		return nil, false
 	}
@@ -72,8 +88,8 @@ func changedEntries[T any](was, is []T, same, like func(a, b T) bool) (at []int,
 	}
 	for i := range is {
 		switch {
-		case same(was[i], is[i]):
-		case like(was[i], is[i]):
+		case same(&was[i], &is[i]):
+		case like(&was[i], &is[i]):
 			at = append(at, i)
 		default:
 			return nil, false
@@ -85,6 +101,6 @@ func changedEntries[T any](was, is []T, same, like func(a, b T) bool) (at []int,
 // sameList reports whether two lists share their memory, without a look at their content.
 func sameList[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
-func samePodList(a, b model.ServicePods) bool {
+func samePodList(a, b *model.ServicePods) bool {
 	return a.Service == b.Service && sameList(a.Workloads, b.Workloads)
 }

@@ -35,9 +35,13 @@ func (m *Memory) follow(policies *policy.Enforced) (out retargeted) {
 	before := m.set
 	m.policies, m.set, out.named = policies, policies.Set(), map[model.ServiceKey]bool{}
 	for _, c := range m.set.Changes(before) {
-		if slices.Contains([]policy.Kind{policy.KindHTTPRoute, policy.KindGRPCRoute, policy.KindTCPRoute}, policy.Kind(c.Ref().Kind)) {
+		kind := policy.Kind(c.Ref().Kind)
+		if slices.Contains([]policy.Kind{policy.KindHTTPRoute, policy.KindGRPCRoute, policy.KindTCPRoute}, kind) {
 			m.reshaped = true
 			continue
+		}
+		if kind == policy.KindAuthorizationPolicy {
+			m.reached = nil
 		}
 		for _, e := range []*policy.Entry{c.Before, c.After} {
 			if e != nil {

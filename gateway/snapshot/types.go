@@ -16,7 +16,7 @@ import (
 )
 
 // Inputs holds everything that a snapshot is derived from. A Memory skips lists and maps that are identical by pointer to those of its last inputs;
-// where single entries of Pods or Imports differ, it derives only their services anew.
+// where single entries of Workloads, Pods or Imports differ, it derives only their services anew.
 type Inputs struct {
 	// Index is the Raft index of the federation's state that the inputs are of.
 	Index       uint64

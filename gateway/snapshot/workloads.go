@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,22 +11,35 @@ import (
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
-func (b *builder) workloadParts() []*Workload {
-	var proxies []*model.Workload
-	for i := range b.in.Workloads {
-		if w := &b.in.Workloads[i]; !w.Plain {
-			proxies = append(proxies, w)
+// touch notes workloads whose parts may have changed.
+func (m *Memory) touch(list ...*model.Workload) {
+	for _, w := range list {
+		if m.touched != nil && !w.Plain {
+			m.touched[w.ID] = w
 		}
 	}
-	byID(proxies)
-	out, byID := make([]*Workload, 0, len(proxies)), make(map[string]*Workload, len(proxies))
-	for _, own := range proxies {
-		w := b.workloadPart(own)
-		byID[w.ID] = w
-		out = append(out, w)
+}
+
+// workloadParts returns the parts of all proxies, sorted by ID.
+func (b *builder) workloadParts() []*Workload {
+	m := b.memory
+	if m.touched == nil {
+		m.touched, m.proxies = map[string]*model.Workload{}, nil
+		for i := range b.in.Workloads {
+			m.touch(&b.in.Workloads[i])
+		}
+		maps.DeleteFunc(m.workloads, func(id string, _ *Workload) bool { return m.touched[id] == nil })
+		defer func() { m.servers = b.servers }()
 	}
-	b.memory.workloads, b.memory.servers = byID, b.servers
-	return out
+	var changed []*Workload
+	for id, own := range m.touched {
+		if w := b.workloadPart(own); w != m.workloads[id] || m.proxies == nil {
+			changed, m.workloads[id] = append(changed, w), w
+		}
+	}
+	m.proxies, m.touched = replaced(m.proxies, nil, changed, func(w *Workload) string { return w.ID }), map[string]*model.Workload{}
+	maps.Copy(m.servers, b.servers)
+	return m.proxies
 }
 
 func (b *builder) workloadPart(own *model.Workload) *Workload {
