@@ -1,13 +1,8 @@
 package policy
 
 import (
-	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // AuthorizationPolicy says who may make which calls to service ports. Where no policy selects a port, everybody to whom the service is exported may
@@ -35,10 +30,10 @@ type AuthorizationPolicySpec struct {
 	Target Target `json:"target" doc:"The service ports that the policy applies to"`
 	Action string `json:"action" enum:"Allow,Deny,Custom" doc:"Allow admits matching requests, and denies all requests to the target that no Allow policy matches. Deny denies matching requests and takes precedence over Allow. Custom sends matching requests to the external authorizer, unless another policy denies them"`
 	// Authorizer is the name of an ExternalAuthorizer.
-	Authorizer string `json:"authorizer,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" example:"opa" doc:"The ExternalAuthorizer to use with action Custom"`
+	Authorizer string `json:"authorizer,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" example:"opa" refers:"ExternalAuthorizer" doc:"The ExternalAuthorizer to use with action Custom"`
 	// Mode is ModeEnforce if it is empty.
 	Mode  string              `json:"mode,omitempty" enum:"Enforce,DryRun" doc:"DryRun denies nothing and counts the requests that would be denied"`
-	Rules []AuthorizationRule `json:"rules,omitempty" maxItems:"64" doc:"A request matches the policy if it matches any rule"`
+	Rules []AuthorizationRule `json:"rules,omitempty" maxItems:"64" unit:"rules" doc:"A request matches the policy if it matches any rule"`
 	// CloseSessions ends open TCP sessions and HTTP streams to the target when the policy changes; Envoy cannot end those of single callers.
 	CloseSessions bool `json:"closeSessions,omitempty" doc:"Close all open TCP connections and HTTP streams to the target within a minute of a policy change, so that clients are authorized again. By default, a change applies only to new connections and requests"`
 }
@@ -46,13 +41,13 @@ type AuthorizationPolicySpec struct {
 // AuthorizationRule matches calls by the caller and by the request.
 type AuthorizationRule struct {
 	// From are the callers, any of which must match; empty is everybody.
-	From []CallerMatch `json:"from,omitempty" maxItems:"256" doc:"Clients to match; any entry may match. Default: all clients"`
+	From []CallerMatch `json:"from,omitempty" maxItems:"256" omitted:"all clients" doc:"Clients to match; any entry may match. Default: all clients"`
 	// To are the requests, any of which must match; empty is every request.
-	To []RequestMatch `json:"to,omitempty" maxItems:"64" doc:"Requests to match; any entry may match. Default: all requests. On TCP ports, Allow rules with this field match nothing, and Deny rules match every connection from their clients"`
+	To []RequestMatch `json:"to,omitempty" maxItems:"64" omitted:"every request" doc:"Requests to match; any entry may match. Default: all requests. On TCP ports, Allow rules with this field match nothing, and Deny rules match every connection from their clients"`
 	// Tokens are tokens of the application's users, any of which must match; empty is no demand.
-	Tokens []TokenMatch `json:"tokens,omitempty" maxItems:"16" doc:"End-user tokens (JWT) to match; the request must have one of them. By default no token is required. On TCP ports, this field behaves like the to field"`
+	Tokens []TokenMatch `json:"tokens,omitempty" maxItems:"16" omitted:"requests with or without a token" unit:"entries" doc:"End-user tokens (JWT) to match; the request must have one of them. By default no token is required. On TCP ports, this field behaves like the to field"`
 	// NotTokens are tokens none of which the request may have.
-	NotTokens []TokenMatch `json:"notTokens,omitempty" maxItems:"16" doc:"Tokens that the request must not have. In a Deny policy, this denies requests without such a token"`
+	NotTokens []TokenMatch `json:"notTokens,omitempty" maxItems:"16" omitted:"requests with any token" unit:"entries" doc:"Tokens that the request must not have. In a Deny policy, this denies requests without such a token"`
 }
 
 // AsksRequests reports whether the rule depends on the request, which TCP sessions do not have.
@@ -63,15 +58,15 @@ func (r AuthorizationRule) NamedTokens() []TokenMatch { return slices.Concat(r.T
 
 // CallerMatch matches callers by the identity that their certificate proves. All fields that are given must match.
 type CallerMatch struct {
-	Identities   []string `json:"identities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" example:"spiffe://eu.example.org/ns/web/sa/checkout" doc:"SPIFFE IDs of workloads"`
-	Clusters     []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway"`
-	Namespaces   []string `json:"namespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"Namespaces. They match in any cluster unless clusters is set"`
-	TrustDomains []string `json:"trustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" doc:"Trust domains"`
+	Identities   []string `json:"identities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" example:"spiffe://eu.example.org/ns/web/sa/checkout" omitted:"every identity" refers:"client" invalid:": {value} is not a workload identity: use spiffe://TRUST-DOMAIN/ns/NAMESPACE/sa/SERVICE-ACCOUNT ('hanse explain' shows it)" doc:"SPIFFE IDs of workloads"`
+	Clusters     []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway"`
+	Namespaces   []string `json:"namespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" omitted:"every namespace" refers:"namespace" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Namespaces. They match in any cluster unless clusters is set"`
+	TrustDomains []string `json:"trustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" omitted:"every trust domain" refers:"trust domain" invalid:": {value} is not a trust domain: write it in lower case, such as eu.example.org" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Trust domains"`
 
-	NotIdentities   []string `json:"notIdentities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" doc:"SPIFFE IDs that the client must not have. An Allow rule also excludes the egress gateways that could carry requests for these identities from pods without a sidecar"`
-	NotClusters     []string `json:"notClusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"Clusters that the client must not be in"`
-	NotNamespaces   []string `json:"notNamespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"Namespaces that the client must not be in. An Allow rule also excludes cluster-wide egress gateways, which carry requests from every namespace"`
-	NotTrustDomains []string `json:"notTrustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" doc:"Trust domains that the client must not be in"`
+	NotIdentities   []string `json:"notIdentities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" omitted:"every identity" refers:"client" invalid:": {value} is not a workload identity: use spiffe://TRUST-DOMAIN/ns/NAMESPACE/sa/SERVICE-ACCOUNT ('hanse explain' shows it)" doc:"SPIFFE IDs that the client must not have. An Allow rule also excludes the egress gateways that could carry requests for these identities from pods without a sidecar"`
+	NotClusters     []string `json:"notClusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Clusters that the client must not be in"`
+	NotNamespaces   []string `json:"notNamespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" omitted:"every namespace" refers:"namespace" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Namespaces that the client must not be in. An Allow rule also excludes cluster-wide egress gateways, which carry requests from every namespace"`
+	NotTrustDomains []string `json:"notTrustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" omitted:"every trust domain" refers:"trust domain" invalid:": {value} is not a trust domain: write it in lower case, such as eu.example.org" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Trust domains that the client must not be in"`
 }
 
 // Excluded returns the negated fields as a match of their own. A caller that matches any one of them is excluded.
@@ -87,128 +82,25 @@ func (m CallerMatch) named() int {
 // Enforced reports whether the policy refuses calls.
 func (s AuthorizationPolicySpec) Enforced() bool { return s.Mode != ModeDryRun }
 
-// maxRules is the largest number of rules in one policy.
-const maxRules = 64
-
 // Validate checks the policy. Clusters outside knownClusters give warnings, not errors. When knownClusters is empty, there are no warnings.
 func (p AuthorizationPolicy) Validate(knownClusters []string) (warnings []string, err error) {
-	if err := model.ValidateLabel("name", p.Name); err != nil {
-		return nil, err
-	}
-	s := p.Spec
-	if warnings, err = s.Target.validate("spec.target", knownClusters); err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(oneOfWords("spec.action", s.Action, ActionAllow, ActionDeny, ActionCustom), s.validateAuthorizer()); err != nil {
-		return nil, err
-	}
-	if s.Mode != "" {
-		if err := oneOfWords("spec.mode", s.Mode, ModeEnforce, ModeDryRun); err != nil {
-			return nil, err
-		}
-	}
-	if s.Action == ActionDeny && len(s.Rules) == 0 {
-		return nil, fmt.Errorf("spec.rules is empty, so the policy denies nothing: add rules. To deny all requests, use action Allow without rules")
-	}
-	if len(s.Rules) > maxRules {
-		return nil, fmt.Errorf("spec.rules has %d rules: at most %d are allowed", len(s.Rules), maxRules)
-	}
-	for i, r := range s.Rules {
-		more, err := r.validate(fmt.Sprintf("spec.rules[%d]", i), knownClusters)
-		if err != nil {
-			return nil, err
-		}
-		warnings = append(warnings, more...)
-	}
-	return warnings, nil
+	return validate(&p, RefCluster, knownClusters)
 }
 
-func (s AuthorizationPolicySpec) validateAuthorizer() error {
-	switch {
-	case s.Action != ActionCustom && s.Authorizer != "":
-		return fmt.Errorf("spec.authorizer requires action %s: action %s does not use an authorizer", ActionCustom, s.Action)
-	case s.Action != ActionCustom:
-		return nil
-	case s.Authorizer == "":
-		return fmt.Errorf("spec.authorizer is missing: specify the name of an ExternalAuthorizer ('hanse get externalauthorizers')")
-	case len(s.Rules) == 0:
-		return fmt.Errorf("spec.rules is empty, so the authorizer is never used: add rules, or use rules: [{}] to send it every request")
-	}
-	return model.ValidateLabel("spec.authorizer", s.Authorizer)
+func (s AuthorizationPolicySpec) check(c *checker) {
+	custom := s.Action == ActionCustom
+	c.failIf(!custom && s.Authorizer != "", ".authorizer requires action %s: action %s does not use an authorizer", ActionCustom, s.Action)
+	c.failIf(custom && s.Authorizer == "", ".authorizer is missing: specify the name of an ExternalAuthorizer ('hanse get externalauthorizers')")
+	c.failIf(custom && len(s.Rules) == 0, ".rules is empty, so the authorizer is never used: add rules, or use rules: [{}] to send it every request")
+	c.failIf(s.Action == ActionDeny && len(s.Rules) == 0, ".rules is empty, so the policy denies nothing: add rules. To deny all requests, use action Allow without rules")
 }
 
-func (r AuthorizationRule) validate(at string, knownClusters []string) (warnings []string, err error) {
-	if err := cmp.Or(
-		notEmpty(at+".from", r.From, "all clients"), notEmpty(at+".to", r.To, "every request"), notEmpty(at+".tokens", r.Tokens, "requests with or without a token"),
-		notEmpty(at+".notTokens", r.NotTokens, "requests with any token"),
-	); err != nil {
-		return nil, err
-	}
-	for i, c := range r.From {
-		at := fmt.Sprintf("%s.from[%d]", at, i)
-		if c.named()+c.Excluded().named() == 0 {
-			return nil, fmt.Errorf("%s is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients", at)
-		}
-		plain := func(field string) string { return at + "." + field }
-		if err := cmp.Or(c.validate(at, plain), c.Excluded().validate(at, func(field string) string { return at + "." + negated(field) })); err != nil {
-			return nil, err
-		}
-		warnings = slices.Concat(warnings,
-			unknown(at+".clusters", "cluster", c.Clusters, knownClusters), unknown(at+".notClusters", "cluster", c.NotClusters, knownClusters))
-	}
-	for i, m := range r.To {
-		if err := m.validate(fmt.Sprintf("%s.to[%d]", at, i)); err != nil {
-			return nil, err
-		}
-	}
-	if err := cmp.Or(validateTokens(at+".tokens", r.Tokens), validateTokens(at+".notTokens", r.NotTokens)); err != nil {
-		return nil, err
-	}
-	return warnings, nil
+func (m CallerMatch) check(c *checker) {
+	c.skip = c.failIf(m.named()+m.Excluded().named() == 0, " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")
 }
 
-// negated returns the name of a field's negation: notPaths for paths.
-func negated(field string) string { return "not" + strings.ToUpper(field[:1]) + field[1:] }
-
-// validate checks the fields that are not negated; field returns the path of each for errors.
-func (m CallerMatch) validate(at string, field func(string) string) error {
-	if err := cmp.Or(
-		notEmpty(field("identities"), m.Identities, "every identity"), notEmpty(field("clusters"), m.Clusters, "every cluster"),
-		notEmpty(field("namespaces"), m.Namespaces, "every namespace"), notEmpty(field("trustDomains"), m.TrustDomains, "every trust domain"),
-		identities(field("identities"), m.Identities),
-	); err != nil {
-		return err
-	}
-	if slices.Contains(slices.Concat(m.Clusters, m.Namespaces, m.TrustDomains), Any) {
-		return fmt.Errorf("%s: %q is not allowed here: omit the field to match all", at, Any)
-	}
-	if err := cmp.Or(names(field("namespaces"), m.Namespaces), names(field("clusters"), m.Clusters)); err != nil {
-		return err
-	}
-	for i, domain := range m.TrustDomains {
-		if !domainPattern.MatchString(domain) {
-			return fmt.Errorf("%s[%d]: %.80q is not a trust domain: write it in lower case, such as eu.example.org", field("trustDomains"), i, domain)
-		}
-	}
-	return nil
-}
-
-// identities checks the SPIFFE IDs of workloads in a field.
-func identities(field string, list []string) error {
-	for i, id := range list {
-		if !dottedIdentityPattern.MatchString(id) {
-			return fmt.Errorf("%s[%d]: %q is not a workload identity: use spiffe://TRUST-DOMAIN/ns/NAMESPACE/sa/SERVICE-ACCOUNT ('hanse explain' shows it)", field, i, id)
-		}
-	}
-	return nil
-}
-
-var (
-	// dottedIdentityPattern also matches service accounts with dots, which earlier releases reject.
-	dottedIdentityPattern = regexp.MustCompile(`^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+(\.[a-z0-9-]+)*$`)
-	identityPattern       = regexp.MustCompile(`^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+$`)
-	domainPattern         = regexp.MustCompile(`^[a-z0-9._-]+$`)
-)
+// identityPattern matches the identities that earlier releases accept: their service accounts have no dots.
+var identityPattern = regexp.MustCompile(`^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+$`)
 
 // Kind returns the kind of document that the spec belongs to.
 func (AuthorizationPolicySpec) Kind() Kind { return KindAuthorizationPolicy }

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,18 +11,36 @@ import (
 
 // RequestMatch matches HTTP and gRPC requests. All fields that are given must match.
 type RequestMatch struct {
-	Methods []string `json:"methods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" example:"GET" doc:"Methods"`
+	Methods []string `json:"methods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" example:"GET" invalid:": {value} is not a method: use upper case, such as GET" doc:"Methods"`
 	// Paths are exact, or prefixes if they end with "*". A segment may be AnySegment.
 	Paths   []string      `json:"paths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][}])*[*]?$" example:"/v1/*" doc:"Request paths, without the query string. A trailing * matches any suffix, and {*} matches one segment. Percent-encode non-ASCII characters. A request is denied if the rule's decision depends on how the application normalizes its path, as with //admin or /a/%2e%2e/admin"`
 	Headers []HeaderMatch `json:"headers,omitempty" maxItems:"16" doc:"Headers, all of which must match"`
 
-	NotMethods []string      `json:"notMethods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" doc:"Methods that the request must not have"`
-	NotPaths   []string      `json:"notPaths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][}])*[*]?$" doc:"Paths that the request must not have, in the same syntax as paths"`
-	NotHeaders []HeaderMatch `json:"notHeaders,omitempty" maxItems:"16" doc:"Headers, none of which may match"`
+	NotMethods []string      `json:"notMethods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" omitted:"every method" invalid:": {value} is not a method: use upper case, such as GET" doc:"Methods that the request must not have"`
+	NotPaths   []string      `json:"notPaths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][}])*[*]?$" omitted:"every path" doc:"Paths that the request must not have, in the same syntax as paths"`
+	NotHeaders []HeaderMatch `json:"notHeaders,omitempty" maxItems:"16" omitted:"all headers" doc:"Headers, none of which may match"`
 }
 
 // AnySegment stands for one segment of a path that is not empty.
 const AnySegment = "{*}"
+
+// PathPattern returns an entry of RequestMatch.Paths as a regular expression for the path as it is written. open is set if any suffix may follow.
+func PathPattern(path string) (pattern string, open bool) {
+	// A segment has no escape of a slash, backslash or percent sign or of what ends a path, and does not vanish when a server drops dots,
+	// white space and parameters.
+	const (
+		letter  = `(?:[^/\\?%]|%(?i:[146-9a-f][[:xdigit:]]|0[1-9a-f]|2[0-246-9a-e]|3[0-9a-e]|5[0-9abd-f]))`
+		solid   = `(?:[^/\\?%.;]|%(?i:[46-9a-f][[:xdigit:]]|2[1246-9a-d]|3[0-9ac-e]|5[0-9abd-f]))`
+		segment = `\.*` + solid + letter + `*`
+	)
+	path, open = strings.CutSuffix(path, Any)
+	return strings.Join(mapped(strings.Split(path, "/"), func(s string) string {
+		if s == AnySegment {
+			return segment
+		}
+		return escapePattern.ReplaceAllString(regexp.QuoteMeta(s), `(?i:$0)`)
+	}), "/"), open
+}
 
 // Excluded returns the negated fields as a match of their own. A request that matches any one of them is excluded.
 func (m RequestMatch) Excluded() RequestMatch {
@@ -35,7 +52,7 @@ func (m RequestMatch) named() int { return len(m.Methods) + len(m.Paths) + len(m
 
 // HeaderMatch matches requests that have a header with one of some values.
 type HeaderMatch struct {
-	Name   string   `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-tenant" doc:"Header name, case-insensitive"`
+	Name   string   `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-tenant" invalid:": {value} is not a valid header name" doc:"Header name, case-insensitive"`
 	Values []string `json:"values" minItems:"1" maxItems:"64" maxLength:"1024" doc:"Values to match; the header must have one of them"`
 	// Wildcards is nil if the author has not said whether stars in Values are wildcards.
 	Wildcards *bool `json:"wildcards,omitempty" nullable:"false" doc:"If true, a leading or trailing * in a value matches any text. If false, * is literal. Required if a value other than */* starts or ends with *"`
@@ -107,39 +124,24 @@ func (s AuthorizationPolicySpec) validateSize() error {
 }
 
 var (
-	methodPattern = regexp.MustCompile(`^[A-Z]+$`)
 	pathPattern   = regexp.MustCompile(`^/(?:[^?#%*\\\s]|%[[:xdigit:]]{2})*[*]?$`)
 	escapePattern = regexp.MustCompile(`%[[:xdigit:]]{2}`)
 )
 
-func (m RequestMatch) validate(at string) error {
-	if m.named()+m.Excluded().named() == 0 {
-		return fmt.Errorf("%s is empty: specify methods, paths or headers, or omit the to field to match all requests", at)
-	}
-	return cmp.Or(
-		notEmpty(at+".notMethods", m.NotMethods, "every method"), notEmpty(at+".notPaths", m.NotPaths, "every path"),
-		notEmpty(at+".notHeaders", m.NotHeaders, "all headers"),
-		eachOf(at+".methods", m.Methods, validateMethod), eachOf(at+".notMethods", m.NotMethods, validateMethod),
-		eachOf(at+".paths", m.Paths, validatePath), eachOf(at+".notPaths", m.NotPaths, validatePath),
-		eachOf(at+".headers", m.Headers, validateHeader), eachOf(at+".notHeaders", m.NotHeaders, validateHeader),
-	)
+func (m RequestMatch) check(c *checker) {
+	c.skip = c.failIf(m.named()+m.Excluded().named() == 0, " is empty: specify methods, paths or headers, or omit the to field to match all requests")
+	c.add(eachOf(".paths", m.Paths, validatePath), eachOf(".notPaths", m.NotPaths, validatePath))
 }
 
-// eachOf returns the first error that check finds in the entries of a field.
+// eachOf returns the errors that check finds in the entries of a field.
 func eachOf[T any](field string, list []T, check func(at string, entry T) error) error {
+	var errs []error
 	for i, entry := range list {
-		if err := check(fmt.Sprintf("%s[%d]", field, i), entry); err != nil {
-			return err
+		if err := check(field+"["+strconv.Itoa(i)+"]", entry); err != nil && len(errs) < maxCollected {
+			errs = append(errs, err)
 		}
 	}
-	return nil
-}
-
-func validateMethod(at, method string) error {
-	if !methodPattern.MatchString(method) {
-		return fmt.Errorf("%s: %q is not a method: use upper case, such as GET", at, method)
-	}
-	return nil
+	return all(errs...)
 }
 
 func validatePath(at, path string) error {
@@ -162,12 +164,6 @@ func validatePath(at, path string) error {
 	return nil
 }
 
-func validateHeader(at string, h HeaderMatch) error {
-	if h.Name == "" || len(h.Values) == 0 {
-		return fmt.Errorf("%s needs a name and values", at)
-	}
-	if !headerPattern.MatchString(h.Name) {
-		return fmt.Errorf("%s.name: %.80q is not a valid header name", at, h.Name)
-	}
-	return nil
+func (h HeaderMatch) check(c *checker) {
+	c.skip = c.failIf(h.Name == "" || len(h.Values) == 0, " needs a name and values")
 }

@@ -3,7 +3,6 @@ package policy
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -27,7 +26,7 @@ const (
 type ExternalAuthorizerSpec struct {
 	Service  AuthorizerService `json:"service" doc:"The authorization service. Requests to this service are exempt from external authorization"`
 	Protocol string            `json:"protocol" enum:"GRPC,HTTP" doc:"GRPC uses Envoy's envoy.service.auth.v3.Authorization API. With HTTP, the authorizer receives the request's method and path, and allows it by responding with 200"`
-	Timeout  Duration          `json:"timeout,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"500ms" doc:"Timeout for the authorization check, including retries. Default 1s"`
+	Timeout  Duration          `json:"timeout,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"500ms" between:"10ms,1m" doc:"Timeout for the authorization check, including retries. Default 1s"`
 	// FailOpen is the choice against safety, so it is never implied.
 	FailOpen bool            `json:"failOpen,omitempty" doc:"Allow requests when the authorizer does not respond. By default they fail with 503"`
 	HTTP     *AuthorizerHTTP `json:"http,omitempty" doc:"Settings for protocol HTTP"`
@@ -42,7 +41,7 @@ type AuthorizerService struct {
 
 // AuthorizerHTTP has the words and the meaning of externalAuth in Gateway API.
 type AuthorizerHTTP struct {
-	Path                   string   `json:"path,omitempty" maxLength:"1024" pattern:"^(/[^?#\\s]*)?$" example:"/api/authz" doc:"Prefix added to the path of the request being checked"`
+	Path                   string   `json:"path,omitempty" maxLength:"1024" pattern:"^(/[^?#\\s]*)?$" example:"/api/authz" invalid:": {value} is not a path: it must start with / and contain no query" doc:"Prefix added to the path of the request being checked"`
 	AllowedHeaders         []string `json:"allowedHeaders,omitempty" maxItems:"64" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"cookie" doc:"Request headers sent to the authorizer, in addition to Host, Authorization and X-Hanse-Principal (the client's SPIFFE ID)"`
 	AllowedResponseHeaders []string `json:"allowedResponseHeaders,omitempty" maxItems:"64" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-user" doc:"Headers copied from the authorizer's response to the request that the application receives. Client-supplied values of these headers are removed, unless they are also sent to the authorizer. Set-Cookie is added to the response to the client instead"`
 }
@@ -67,46 +66,25 @@ func (s ExternalAuthorizerSpec) Answers(p model.Port) bool {
 // String returns the service port for a person.
 func (s AuthorizerService) String() string { return s.Key().String() + ":" + s.Port }
 
-var authorizerPath = regexp.MustCompile(`^/[^?#\s]*$`)
-
 // Validate checks the authorizer. It has no references to clusters, so there are no warnings.
-func (p ExternalAuthorizer) Validate([]string) (warnings []string, err error) {
-	s := p.Spec
-	if err := cmp.Or(
-		model.ValidateLabel("name", p.Name), model.ValidateLabel("spec.service.namespace", s.Service.Namespace),
-		model.ValidateLabel("spec.service.name", s.Service.Name), model.ValidateLabel("spec.service.port", s.Service.Port),
-		oneOfWords("spec.protocol", s.Protocol, AskGRPC, AskHTTP), s.Timeout.within("spec.timeout", "10ms", "1m"),
-	); err != nil {
-		return nil, err
-	}
-	if s.HTTP == nil {
-		return nil, nil
-	}
-	if s.Protocol != AskHTTP {
-		return nil, fmt.Errorf("spec.http requires protocol %s: with %s, the authorizer receives all headers and decides which ones the application receives", AskHTTP, AskGRPC)
-	}
-	if s.HTTP.Path != "" && !authorizerPath.MatchString(s.HTTP.Path) {
-		return nil, fmt.Errorf("spec.http.path: %.80q is not a path: it must start with / and contain no query", s.HTTP.Path)
-	}
-	return nil, s.HTTP.validateHeaders()
+func (p ExternalAuthorizer) Validate(known []string) (warnings []string, err error) {
+	return validate(&p, RefCluster, known)
 }
 
-func (h *AuthorizerHTTP) validateHeaders() error {
+func (s ExternalAuthorizerSpec) check(c *checker) {
+	c.failIf(s.HTTP != nil && s.Protocol != AskHTTP,
+		".http requires protocol %s: with %s, the authorizer receives all headers and decides which ones the application receives", AskHTTP, AskGRPC)
+}
+
+func (h *AuthorizerHTTP) check(c *checker) {
 	for i, name := range h.AllowedHeaders {
-		if !headerPattern.MatchString(name) || strings.Contains(name, "*") {
-			return fmt.Errorf("spec.http.allowedHeaders[%d]: %.80q is not a valid header name: list each header by its full name", i, name)
-		}
+		c.failIf(!headerPattern.MatchString(name) || strings.Contains(name, "*"), ".allowedHeaders[%d]: %.80q is not a valid header name: list each header by its full name", i, name)
 	}
 	for i, name := range h.AllowedResponseHeaders {
-		at := fmt.Sprintf("spec.http.allowedResponseHeaders[%d]", i)
-		if strings.EqualFold(name, "host") || strings.Contains(name, "*") {
-			return fmt.Errorf("%s: %.80q is not a header that an authorizer can set", at, name)
-		}
-		if err := changeable(at, strings.ToLower(name)); err != nil {
-			return err
-		}
+		at := fmt.Sprintf(".allowedResponseHeaders[%d]", i)
+		c.failIf(strings.EqualFold(name, "host") || strings.Contains(name, "*"), "%s: %.80q is not a header that an authorizer can set", at, name)
+		c.add(changeable(at, strings.ToLower(name)))
 	}
-	return nil
 }
 
 // Vouched returns the headers, in lower case, that the application may believe to be the authorizer's: callers cannot write them, as he has not seen them.

@@ -9,8 +9,8 @@ import (
 
 // Exposure lists the places where a client can reach an application without passing an Envoy. No policy applies to such a request.
 type Exposure struct {
-	// Plain are the services that have workloads without a sidecar, by namespace.
-	Plain map[string][]PlainService
+	// Plain are the services that have workloads without a sidecar, by namespace and name, either of which may be Any.
+	Plain map[model.ServiceKey][]PlainService
 	// Kubernetes are the clusters in which every pod can connect to a pod's IP address, beside its sidecar.
 	Kubernetes []model.ClusterName
 }
@@ -25,10 +25,11 @@ type PlainService struct {
 // Add notes a service of workloads without a sidecar.
 func (e *Exposure) Add(s PlainService) {
 	if e.Plain == nil {
-		e.Plain = map[string][]PlainService{}
+		e.Plain = map[model.ServiceKey][]PlainService{}
 	}
-	e.Plain[s.Service.Namespace] = append(e.Plain[s.Service.Namespace], s)
-	e.Plain[Any] = append(e.Plain[Any], s)
+	for _, k := range WithWildcards(s.Service) {
+		e.Plain[k] = append(e.Plain[k], s)
+	}
 }
 
 // DirectRequests describes the requests that pass no Envoy.
@@ -48,9 +49,12 @@ func (e Exposure) Bypass(d Document) (text string, certain bool) {
 			t = p.Spec.Target
 		}
 	}
+	if len(t.Namespaces) == 0 {
+		return "", false
+	}
 	var places []string
-	for _, namespace := range t.Namespaces {
-		for _, s := range e.Plain[namespace] {
+	for _, k := range t.Keys() {
+		for _, s := range e.Plain[k] {
 			if slices.ContainsFunc(s.Ports, func(p model.Port) bool { return t.Selects(s.Cluster, s.Service, p) }) {
 				places = append(places, s.Service.Path()+" in "+string(s.Cluster))
 			}
@@ -60,7 +64,7 @@ func (e Exposure) Bypass(d Document) (text string, certain bool) {
 		return fmt.Sprintf("does not cover %s: there are workloads without a sidecar of %s", DirectRequests, model.Few(slices.Compact(places), 5)), true
 	}
 	clusters := slices.DeleteFunc(slices.Clone(e.Kubernetes), func(c model.ClusterName) bool { return !EnforcedAt(t.Clusters, c) })
-	if len(t.Namespaces) == 0 || len(clusters) == 0 {
+	if len(clusters) == 0 {
 		return "", false
 	}
 	return fmt.Sprintf("does not cover %s in Kubernetes (%s), unless the application has a sidecar and listens on loopback only", DirectRequests, model.FewNames(clusters)), false

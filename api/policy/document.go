@@ -87,21 +87,19 @@ func (d Document) Spec() any {
 }
 
 // Validate checks a document that is about to be written: the policy, its labels, its size, and that its patterns mean what they seem to (see Misleading).
+// The error is an Errors.
 func (d Document) Validate(known []string) (warnings []string, err error) {
 	if d.Policy == nil {
 		return nil, errors.New("the document is empty")
 	}
-	if err := d.Labels().validate(); err != nil {
-		return nil, err
+	warnings, err = d.Policy.Validate(known)
+	var c checker
+	c.add(d.Labels().validate(), err, d.Misleading())
+	if p, ok := d.Policy.(*AuthorizationPolicy); ok && err == nil {
+		c.add(p.Spec.validateSize())
 	}
-	if warnings, err = d.Policy.Validate(known); err != nil {
-		return nil, err
-	}
-	if p, ok := d.Policy.(*AuthorizationPolicy); ok {
-		err = p.Spec.validateSize()
-	}
-	if err := cmp.Or(err, d.Misleading()); err != nil {
-		return nil, err
+	if len(c.Errors) > 0 {
+		return nil, c.Errors
 	}
 	return warnings, nil
 }
@@ -189,7 +187,7 @@ func ParseFields(kind Kind, fields map[string]any) (Document, error) {
 	}
 	d, faults := fromFields(fields)
 	if len(faults) > 0 {
-		return Document{}, faults[0]
+		return Document{}, Errors(mapped(faults, func(f fault) error { return f }))
 	}
 	if d.Kind != kind {
 		return Document{}, fmt.Errorf("document is of kind %s, not %.40q", d.Kind, kind)

@@ -23,12 +23,12 @@ type ExternalService struct {
 type ExternalServiceSpec struct {
 	Namespace string         `json:"namespace" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The namespace in which clients address the service"`
 	Service   string         `json:"service" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"orders-db" doc:"The name by which clients address the service. A federation service with the same name takes precedence"`
-	Ports     []ExternalPort `json:"ports" minItems:"1" maxItems:"16" doc:"The service's ports, as clients see them"`
-	Steps     []ExternalStep `json:"steps" minItems:"1" maxItems:"16" doc:"The service's addresses, in order of preference. A step is used while all earlier steps are unreachable"`
+	Ports     []ExternalPort `json:"ports" minItems:"1" maxItems:"16" size:" has {value} ports: specify {min} to {max}, each with number and protocol" doc:"The service's ports, as clients see them"`
+	Steps     []ExternalStep `json:"steps" minItems:"1" maxItems:"16" size:" has {value} steps: specify {min} to {max}, each with addresses" doc:"The service's addresses, in order of preference. A step is used while all earlier steps are unreachable"`
 	// TLS is nil for connections in the clear.
 	TLS *ExternalTLS `json:"tls,omitempty" doc:"If set, even to an empty object, client proxies originate TLS and verify the server's certificate, and workloads send plaintext to their proxies. If omitted, traffic is forwarded unchanged, as required by database protocols that negotiate TLS themselves"`
 	// From is required, as the importers of an export rule are: who may leave the federation is said, not forgotten.
-	From []ExternalCaller `json:"from" minItems:"1" maxItems:"256" doc:"Clients that may use the service; any entry may match. {namespaces: [\"*\"]} matches all clients. Proxies of other clients get no route to it, but this is not a firewall"`
+	From []ExternalCaller `json:"from" minItems:"1" maxItems:"256" unit:"entries" empty:" is empty, so no client is allowed: list clients by namespaces, clusters or identities, or use {namespaces: [\"*\"]} for all clients" doc:"Clients that may use the service; any entry may match. {namespaces: [\"*\"]} matches all clients. Proxies of other clients get no route to it, but this is not a firewall"`
 }
 
 // ExternalPort is a port of a service outside the federation.
@@ -40,9 +40,9 @@ type ExternalPort struct {
 
 // ExternalStep is a set of addresses that are equally good.
 type ExternalStep struct {
-	Addresses []string `json:"addresses" minItems:"1" maxItems:"16" maxLength:"260" example:"orders.db.example.com:5432" doc:"Fully qualified host names or IP addresses, with a port if it differs from the service's port. Requests are balanced across them and across all IP addresses that a name resolves to"`
-	Clusters  []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"us" doc:"Limits the step to clients in these clusters. Default: all clusters"`
-	Regions   []string `json:"regions,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"us" doc:"Limits the step to clients in these regions. Default: all regions"`
+	Addresses []string `json:"addresses" minItems:"1" maxItems:"16" maxLength:"260" example:"orders.db.example.com:5432" size:" has {value} addresses: specify {min} to {max}, such as orders.db.example.com:5432" doc:"Fully qualified host names or IP addresses, with a port if it differs from the service's port. Requests are balanced across them and across all IP addresses that a name resolves to"`
+	Clusters  []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"us" refers:"cluster" omitted:"every cluster" doc:"Limits the step to clients in these clusters. Default: all clusters"`
+	Regions   []string `json:"regions,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"us" omitted:"every region" doc:"Limits the step to clients in these regions. Default: all regions"`
 }
 
 // ExternalTLS says how a server outside the federation proves who it is. There is no way to do without that.
@@ -54,9 +54,9 @@ type ExternalTLS struct {
 
 // ExternalCaller matches callers by their certificate. All fields that are given must match.
 type ExternalCaller struct {
-	Identities []string `json:"identities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" example:"spiffe://eu.example.org/ns/shop/sa/orders" doc:"SPIFFE IDs of workloads"`
-	Clusters   []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Clusters. * matches all clusters"`
-	Namespaces []string `json:"namespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"shop" doc:"Namespaces. They match in any cluster unless clusters is set. * matches all namespaces"`
+	Identities []string `json:"identities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" example:"spiffe://eu.example.org/ns/shop/sa/orders" omitted:"every identity" refers:"client" invalid:": {value} is not a workload identity: use spiffe://TRUST-DOMAIN/ns/NAMESPACE/sa/SERVICE-ACCOUNT ('hanse explain' shows it)" doc:"SPIFFE IDs of workloads"`
+	Clusters   []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" omitted:"every cluster" doc:"Clusters. * matches all clusters"`
+	Namespaces []string `json:"namespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"shop" omitted:"every namespace" refers:"namespace" doc:"Namespaces. They match in any cluster unless clusters is set. * matches all namespaces"`
 }
 
 // Key returns the name under which the service is called.

@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -13,148 +11,50 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-const (
-	maxExternalPorts     = 16
-	maxExternalSteps     = 16
-	maxExternalAddresses = 16
-	maxExternalCallers   = 256
-)
-
 // Validate checks the policy. Clusters outside knownClusters give warnings, not errors. When knownClusters is empty, there are no warnings.
 func (p ExternalService) Validate(knownClusters []string) (warnings []string, err error) {
-	s := p.Spec
-	for _, f := range [][2]string{{"name", p.Name}, {"spec.namespace", s.Namespace}, {"spec.service", s.Service}} {
-		if err := model.ValidateLabel(f[0], f[1]); err != nil {
-			return nil, err
-		}
-	}
-	if err := cmp.Or(s.validatePorts(), s.validateSteps(), s.TLS.validate(), s.validateNames(), s.validateFrom()); err != nil {
-		return nil, err
-	}
-	for i, step := range s.Steps {
-		warnings = append(warnings, unknown(fmt.Sprintf("spec.steps[%d].clusters", i), "cluster", step.Clusters, knownClusters)...)
-	}
-	for i, c := range s.From {
-		warnings = append(warnings, unknown(fmt.Sprintf("spec.from[%d].clusters", i), "cluster", c.Clusters, knownClusters)...)
-	}
-	return warnings, nil
+	return validate(&p, RefCluster, knownClusters)
 }
 
-func (s *ExternalServiceSpec) validatePorts() error {
-	if len(s.Ports) == 0 || len(s.Ports) > maxExternalPorts {
-		return fmt.Errorf("spec.ports has %d ports: specify 1 to %d, each with number and protocol", len(s.Ports), maxExternalPorts)
-	}
+func (s *ExternalServiceSpec) check(c *checker) {
 	for i, p := range s.Ports {
-		at := fmt.Sprintf("spec.ports[%d]", i)
-		if p.Protocol == string(model.ProtocolUDP) {
-			return fmt.Errorf("%s.protocol: UDP is not supported for external services", at)
-		}
-		if err := cmp.Or(
-			numberWithin(at+".number", p.Number, 1, 65535),
-			oneOfWords(at+".protocol", p.Protocol, string(model.ProtocolTCP), string(model.ProtocolHTTP), string(model.ProtocolHTTP2), string(model.ProtocolGRPC)),
-		); err != nil {
-			return err
-		}
-		if p.Name != "" {
-			if err := model.ValidateLabel(at+".name", p.Name); err != nil {
-				return err
-			}
-		}
-		for j, o := range s.Ports[:i] {
-			if o.Number == p.Number || p.Name != "" && o.Name == p.Name {
-				return fmt.Errorf("%s has the same number or name as spec.ports[%d]: both must be unique", at, j)
-			}
-		}
-	}
-	return nil
-}
-
-func (s *ExternalServiceSpec) validateSteps() error {
-	if len(s.Steps) == 0 || len(s.Steps) > maxExternalSteps {
-		return fmt.Errorf("spec.steps has %d steps: specify 1 to %d, each with addresses", len(s.Steps), maxExternalSteps)
-	}
-	for i, step := range s.Steps {
-		at := fmt.Sprintf("spec.steps[%d]", i)
-		if len(step.Addresses) == 0 || len(step.Addresses) > maxExternalAddresses {
-			return fmt.Errorf("%s.addresses has %d addresses: specify 1 to %d, such as orders.db.example.com:5432", at, len(step.Addresses), maxExternalAddresses)
-		}
-		if err := cmp.Or(
-			notEmpty(at+".clusters", step.Clusters, "every cluster"), notEmpty(at+".regions", step.Regions, "every region"),
-			names(at+".clusters", step.Clusters), names(at+".regions", step.Regions),
-		); err != nil {
-			return err
-		}
-		for j, text := range step.Addresses {
-			at := fmt.Sprintf("%s.addresses[%d]", at, j)
-			a, err := parseExternal(text)
-			switch {
-			case err != nil:
-				return fmt.Errorf("%s: %w", at, err)
-			case a.Port != 0 && len(s.Ports) > 1:
-				return fmt.Errorf("%s: %.80q includes a port, but the service has several ports: omit it, or create one ExternalService per port", at, text)
-			case slices.ContainsFunc(step.Addresses[:j], func(o string) bool { other, _ := parseExternal(o); return other == a }):
-				return fmt.Errorf("%s: %.80q is listed twice in the step: remove one", at, text)
-			}
-		}
-	}
-	return nil
-}
-
-// validateNames checks that TLS knows which name each server must prove.
-func (s *ExternalServiceSpec) validateNames() error {
-	if s.TLS == nil || s.TLS.ServerName != "" {
-		return nil
+		j := slices.IndexFunc(s.Ports[:i], func(o ExternalPort) bool { return o.Number == p.Number || p.Name != "" && o.Name == p.Name })
+		c.failIf(j >= 0, ".ports[%d] has the same number or name as spec.ports[%d]: both must be unique", i, j)
 	}
 	for i, step := range s.Steps {
 		for j, text := range step.Addresses {
-			if a, _ := parseExternal(text); isIP(a) {
-				return fmt.Errorf("spec.tls.serverName is missing: specify the name in the certificate of %s (spec.steps[%d].addresses[%d])", a.Host, i, j)
-			}
+			a, _ := parseExternal(text)
+			c.failIf(a.Port != 0 && len(s.Ports) > 1,
+				".steps[%d].addresses[%d]: %.80q includes a port, but the service has several ports: omit it, or create one ExternalService per port", i, j, text)
+			_, isIP := a.IP()
+			c.failIf(isIP && s.TLS != nil && s.TLS.ServerName == "",
+				".tls.serverName is missing: specify the name in the certificate of %s (spec.steps[%d].addresses[%d])", a.Host, i, j)
 		}
 	}
-	return nil
 }
 
-func isIP(a ExternalAddress) bool {
-	_, ok := a.IP()
-	return ok
+func (p ExternalPort) check(c *checker) {
+	c.failIf(p.Protocol == string(model.ProtocolUDP), ".protocol: UDP is not supported for external services")
 }
 
-func (s *ExternalServiceSpec) validateFrom() error {
-	if len(s.From) == 0 {
-		return errors.New(`spec.from is empty, so no client is allowed: list clients by namespaces, clusters or identities, or use {namespaces: ["*"]} for all clients`)
+func (s ExternalStep) check(c *checker) {
+	var seen []ExternalAddress
+	for i, text := range s.Addresses {
+		a, err := parseExternal(text)
+		c.failIf(err != nil, ".addresses[%d]: %w", i, err)
+		c.failIf(slices.Contains(seen, a), ".addresses[%d]: %.80q is listed twice in the step: remove one", i, text)
+		seen = append(seen, a)
 	}
-	if len(s.From) > maxExternalCallers {
-		return fmt.Errorf("spec.from has %d entries: at most %d are allowed", len(s.From), maxExternalCallers)
-	}
-	for i, c := range s.From {
-		at := fmt.Sprintf("spec.from[%d]", i)
-		if len(c.Identities)+len(c.Clusters)+len(c.Namespaces) == 0 {
-			return fmt.Errorf(`%s is empty: specify identities, clusters or namespaces, or {namespaces: ["*"]} for all clients`, at)
-		}
-		if err := cmp.Or(
-			notEmpty(at+".identities", c.Identities, "every identity"), notEmpty(at+".clusters", c.Clusters, "every cluster"),
-			notEmpty(at+".namespaces", c.Namespaces, "every namespace"),
-		); err != nil {
-			return err
-		}
-		if err := cmp.Or(identities(at+".identities", c.Identities), names(at+".clusters", c.Clusters), names(at+".namespaces", c.Namespaces)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
-func (t *ExternalTLS) validate() error {
-	if t == nil {
-		return nil
-	}
-	if t.ServerName != "" {
-		if err := checkFullName(strings.ToLower(t.ServerName)); err != nil {
-			return fmt.Errorf("spec.tls.serverName: %w", err)
-		}
-	}
-	return validateRoots("spec.tls.roots", t.Roots)
+func (m ExternalCaller) check(c *checker) {
+	c.skip = c.failIf(len(m.Identities)+len(m.Clusters)+len(m.Namespaces) == 0, ` is empty: specify identities, clusters or namespaces, or {namespaces: ["*"]} for all clients`)
+}
+
+func (t *ExternalTLS) check(c *checker) {
+	err := checkFullName(strings.ToLower(t.ServerName))
+	c.failIf(t.ServerName != "" && err != nil, ".serverName: %w", err)
+	c.add(validateRoots(".roots", t.Roots))
 }
 
 // Certificates returns the certificates in Roots, DER, each once.

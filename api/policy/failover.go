@@ -3,7 +3,6 @@ package policy
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
@@ -12,31 +11,26 @@ import (
 
 // FailoverStep is one place in the order of a FailoverPolicy: clusters, or regions, that serve together.
 type FailoverStep struct {
-	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu-1" doc:"Clusters that share this step's traffic. Listing a cluster takes precedence over listing its region"`
-	Regions  []string `json:"regions,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"us" doc:"Regions that share this step's traffic, excluding clusters that any step lists by name"`
+	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu-1" unit:"names" refers:"cluster" doc:"Clusters that share this step's traffic. Listing a cluster takes precedence over listing its region"`
+	Regions  []string `json:"regions,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"us" refers:"region" unit:"names" doc:"Regions that share this step's traffic, excluding clusters that any step lists by name"`
 	// Weights are keyed by cluster.
 	Weights map[string]int `json:"weights,omitempty" maxProperties:"100" doc:"Each cluster's weight within the step, 1 to 1000. By default, traffic is distributed by ready capacity"`
 }
 
 // Failback sets how calls return to capacity that was dead. A field that is not given has its default.
 type Failback struct {
-	Hold     string `json:"hold,omitempty" maxLength:"16" pattern:"^([0-9]+h)?([0-9]+m)?([0-9]+s)?$" example:"1m" doc:"How long recovered capacity must stay ready before traffic returns. Until then it is used only as a last resort. Default 0s"`
-	Over     string `json:"over,omitempty" maxLength:"16" pattern:"^([0-9]+h)?([0-9]+m)?([0-9]+s)?$" example:"5m" doc:"Ramp-up period after the hold, in which the share grows to 10, 25, 50 and 100%. Default 30s; 0s returns all traffic at once"`
+	Hold     string `json:"hold,omitempty" maxLength:"16" pattern:"^([0-9]+h)?([0-9]+m)?([0-9]+s)?$" example:"1m" between:"0s,24h" invalid:": {value} is not a duration of at most 24h in whole seconds, such as 30s, 5m or 1h30m" doc:"How long recovered capacity must stay ready before traffic returns. Until then it is used only as a last resort. Default 0s"`
+	Over     string `json:"over,omitempty" maxLength:"16" pattern:"^([0-9]+h)?([0-9]+m)?([0-9]+s)?$" example:"5m" between:"0s,24h" invalid:": {value} is not a duration of at most 24h in whole seconds, such as 30s, 5m or 1h30m" doc:"Ramp-up period after the hold, in which the share grows to 10, 25, 50 and 100%. Default 30s; 0s returns all traffic at once"`
 	Manual   bool   `json:"manual,omitempty" doc:"Fail back only after 'hanse failback POLICY'. Until then, recovered capacity is used only as a last resort"`
 	Released string `json:"released,omitempty" maxLength:"20" pattern:"^([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z)?$" example:"2026-01-31T12:00:00Z" doc:"With manual, capacity that had recovered by this time may receive traffic again. Set by 'hanse failback'"`
 }
 
 const (
-	maxSteps = 16
 	// maxStepWeight keeps the smaller of two weights above the rounding of Envoy's.
 	maxStepWeight = 1000
-	// maxFailbackTime bounds each field of a Failback.
-	maxFailbackTime = 24 * time.Hour
 	// releasedForm is the form of Failback.Released, always in UTC.
 	releasedForm = "2006-01-02T15:04:05Z"
 )
-
-var timePattern = regexp.MustCompile(`^([0-9]+h)?([0-9]+m)?([0-9]+s)?$`)
 
 // Extended reports whether the policy has fields that the newest release before them refuses.
 func (s FailoverPolicySpec) Extended() bool {
@@ -115,12 +109,7 @@ func (o RegionOrder) Names(cluster model.ClusterName) bool {
 
 // UnknownClusters returns a warning for each cluster in a step that is not known; none when no cluster is.
 func (p FailoverPolicy) UnknownClusters(known []string) (warnings []string) {
-	for i, o := range p.Spec.Failover {
-		for j, s := range o.Steps {
-			warnings = append(warnings, unknown(fmt.Sprintf("spec.failover[%d].steps[%d].clusters", i, j), "cluster", s.Clusters, known)...)
-		}
-	}
-	return warnings
+	return Inspect(&p).unknown(RefCluster, known)
 }
 
 // PassedOver returns a warning for each region in which steps name some clusters and not others: callers there do not prefer those any more. regions
@@ -153,99 +142,53 @@ func (p FailoverPolicy) PassedOver(regions map[string]string) (warnings []string
 	return warnings
 }
 
-// validateSteps checks each step, and that no two name the same.
-func (o RegionOrder) validateSteps(at string) error {
-	if len(o.Steps) > maxSteps {
-		return fmt.Errorf("%s.steps has %d steps: at most %d are allowed", at, len(o.Steps), maxSteps)
-	}
+// checkSteps checks that no two steps name the same cluster or region.
+func (o RegionOrder) checkSteps(c *checker) {
 	byCluster := slices.ContainsFunc(o.Steps, func(s FailoverStep) bool { return len(s.Clusters) > 0 })
-	clusters, regions := map[string]string{}, map[string]string{}
+	seen := map[[2]string]string{}
+	once := func(step int, what string, list []string) {
+		for i, name := range list {
+			field := fmt.Sprintf(".steps[%d].%ss[%d]", step, what, i)
+			if first, twice := seen[[2]string{what, name}]; twice {
+				c.add(fmt.Errorf("%s: %s %q is already listed at %s: remove one", field, what, name, c.at()+first))
+			} else {
+				seen[[2]string{what, name}] = field
+			}
+		}
+	}
 	for i, s := range o.Steps {
-		step := fmt.Sprintf("%s.steps[%d]", at, i)
-		if err := s.validate(step); err != nil {
-			return err
-		}
-		if err := once(step+".clusters", "cluster", s.Clusters, clusters); err != nil {
-			return err
-		}
-		if err := once(step+".regions", "region", s.Regions, regions); err != nil {
-			return err
-		}
-		if !byCluster && slices.Contains(s.Regions, o.From) {
-			return fmt.Errorf("%s.regions: region %q fails over to itself: the client's own region always comes first, so remove it", step, o.From)
-		}
+		once(i, "cluster", s.Clusters)
+		once(i, "region", s.Regions)
+		c.failIf(!byCluster && slices.Contains(s.Regions, o.From),
+			".steps[%d].regions: region %q fails over to itself: the client's own region always comes first, so remove it", i, o.From)
 	}
-	return nil
 }
 
-// once checks the names of a list, and that none of them was seen before.
-func once(at, what string, list []string, seen map[string]string) error {
-	for i, name := range list {
-		field := fmt.Sprintf("%s[%d]", at, i)
-		if err := model.ValidateLabel(field, name); err != nil {
-			return err
-		}
-		if first, twice := seen[name]; twice {
-			return fmt.Errorf("%s: %s %q is already listed at %s: remove one", field, what, name, first)
-		}
-		seen[name] = field
+func (s FailoverStep) check(c *checker) {
+	c.failIf(len(s.Clusters)+len(s.Regions) == 0, " is empty: list clusters or regions")
+	c.failIf(len(s.Clusters) > 0 && len(s.Regions) > 0, " has both clusters and regions: split it into two steps")
+	if len(s.Weights) == 0 || c.failIf(len(s.Clusters) == 0, ".weights: regions cannot have weights: list their clusters instead") {
+		return
 	}
-	return nil
+	for _, name := range s.Clusters {
+		w, given := s.Weights[name]
+		c.failIf(!given, ".weights: cluster %q has no weight: set a weight for every cluster of the step, or for none", name)
+		c.failIf(given && (w < 1 || w > maxStepWeight),
+			".weights.%s: %d is not a weight from 1 to %d: to use a cluster only when the others are down, move it to a later step", name, w, maxStepWeight)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Weights)) {
+		if !slices.Contains(s.Clusters, name) {
+			c.add(fmt.Errorf(".weights: %.64q is not a cluster of the step%s", name, nearText(name, s.Clusters)))
+			return
+		}
+	}
 }
 
-func (s FailoverStep) validate(at string) error {
-	names := len(s.Clusters) + len(s.Regions)
-	switch {
-	case names == 0:
-		return fmt.Errorf("%s is empty: list clusters or regions", at)
-	case len(s.Clusters) > 0 && len(s.Regions) > 0:
-		return fmt.Errorf("%s has both clusters and regions: split it into two steps", at)
-	case names > maxRegions:
-		return fmt.Errorf("%s has %d names: at most %d are allowed", at, names, maxRegions)
-	case len(s.Weights) > 0 && len(s.Clusters) == 0:
-		return fmt.Errorf("%s.weights: regions cannot have weights: list their clusters instead", at)
-	case len(s.Weights) == 0:
-		return nil
-	}
-	for _, c := range s.Clusters {
-		w, given := s.Weights[c]
-		if !given {
-			return fmt.Errorf("%s.weights: cluster %q has no weight: set a weight for every cluster of the step, or for none", at, c)
-		}
-		if w < 1 || w > maxStepWeight {
-			return fmt.Errorf("%s.weights.%s: %d is not a weight from 1 to %d: to use a cluster only when the others are down, move it to a later step", at, c, w, maxStepWeight)
-		}
-	}
-	for _, c := range slices.Sorted(maps.Keys(s.Weights)) {
-		if !slices.Contains(s.Clusters, c) {
-			return fmt.Errorf("%s.weights: %.64q is not a cluster of the step%s", at, c, nearText(c, s.Clusters))
-		}
-	}
-	return nil
-}
-
-func (f *Failback) validate(at string) error {
-	if f == nil {
-		return nil
-	}
-	for _, field := range [...]struct{ name, text string }{{"hold", f.Hold}, {"over", f.Over}} {
-		if field.text == "" {
-			continue
-		}
-		if d, err := time.ParseDuration(field.text); err != nil || d > maxFailbackTime || !timePattern.MatchString(field.text) {
-			return fmt.Errorf("%s.%s: %.40q is not a duration of at most 24h in whole seconds, such as 30s, 5m or 1h30m", at, field.name, field.text)
-		}
-	}
-	if f.Manual && f.Hold != "" {
-		return fmt.Errorf("%s has both hold and manual: remove hold, because traffic returns only after 'hanse failback'", at)
-	}
-	if f.Released == "" {
-		return nil
-	}
-	if _, err := time.Parse(releasedForm, f.Released); err != nil || !f.Manual {
-		return fmt.Errorf("%s.released: %.40q is not a UTC timestamp such as %s, or manual is not set: let 'hanse failback' set this field", at, f.Released, releasedForm)
-	}
-	return nil
+func (f Failback) check(c *checker) {
+	c.failIf(f.Manual && f.Hold != "", " has both hold and manual: remove hold, because traffic returns only after 'hanse failback'")
+	_, err := time.Parse(releasedForm, f.Released)
+	c.failIf(f.Released != "" && (err != nil || !f.Manual),
+		".released: %.40q is not a UTC timestamp such as %s, or manual is not set: let 'hanse failback' set this field", f.Released, releasedForm)
 }
 
 // ReleasedAt returns the last time when an operator let calls return; the zero time when none did.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 )
 
 // fault is an error in one field of a document. The path's elements are names and "[INDEX]".
@@ -154,22 +154,34 @@ func jsonName(f reflect.StructField) string {
 }
 
 // shape holds the parsed tags of a struct's fields, in their order.
-type shape struct{ names []string }
-
-// shapes caches shapeOf, because parsing tags costs more than decoding a document.
-var shapes sync.Map
-
-func shapeOf(t reflect.Type) *shape {
-	if s, ok := shapes.Load(t); ok {
-		return s.(*shape)
-	}
-	s := &shape{}
-	for f := range t.Fields() {
-		s.names = append(s.names, jsonName(f))
-	}
-	shapes.Store(t, s)
-	return s
+type shape struct {
+	names []string
+	rules []*rules
 }
+
+// shapes has all structs of all kinds. Parsing tags costs more than decoding a document, so it is done once.
+var shapes = func() map[reflect.Type]*shape {
+	out, compiled := map[reflect.Type]*shape{}, map[string]*regexp.Regexp{}
+	var add func(t reflect.Type)
+	add = func(t reflect.Type) {
+		if t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+			add(t.Elem())
+		} else if t.Kind() == reflect.Struct && out[t] == nil {
+			s := &shape{}
+			out[t] = s
+			for f := range t.Fields() {
+				s.names, s.rules = append(s.names, jsonName(f)), append(s.rules, rulesOf(f, compiled))
+				add(f.Type)
+			}
+		}
+	}
+	for _, d := range table {
+		add(d.Type)
+	}
+	return out
+}()
+
+func shapeOf(t reflect.Type) *shape { return shapes[t] }
 
 func describe(content any) string {
 	switch c := content.(type) {

@@ -1,10 +1,6 @@
 package policy
 
-import (
-	"errors"
-	"fmt"
-	"regexp"
-)
+import "regexp"
 
 // GRPCRoute is an HTTPRoute that matches calls by their gRPC service and method. Its spec is that of Gateway API's GRPCRoute.
 type GRPCRoute struct {
@@ -15,8 +11,8 @@ type GRPCRoute struct {
 
 // GRPCRouteSpec sends the calls to some service ports on by rules. Calls that no rule of any route to the port matches are unimplemented.
 type GRPCRouteSpec struct {
-	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" doc:"The service ports that the route applies to"`
-	Rules      []GRPCRouteRule   `json:"rules" minItems:"1" maxItems:"16" doc:"Routing rules. The most specific match among all routes for a port takes precedence: service and method, then the longest service, then a method, then the most headers, then the oldest route. Unmatched requests fail with gRPC status UNIMPLEMENTED"`
+	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports that the route applies to"`
+	Rules      []GRPCRouteRule   `json:"rules" minItems:"1" maxItems:"16" size:" has {value} rules: specify {min} to {max}" doc:"Routing rules. The most specific match among all routes for a port takes precedence: service and method, then the longest service, then a method, then the most headers, then the oldest route. Unmatched requests fail with gRPC status UNIMPLEMENTED"`
 }
 
 // GRPCRouteRule tells what becomes of the calls that one of its matches covers.
@@ -47,48 +43,37 @@ var (
 
 // Validate checks the route as HTTPRoute.Validate does.
 func (p GRPCRoute) Validate(knownClusters []string) (warnings []string, err error) {
-	for i, r := range p.Spec.Rules {
-		at := fmt.Sprintf("spec.rules[%d]", i)
-		for j, m := range r.Matches {
-			if err := m.Method.validate(fmt.Sprintf("%s.matches[%d].method", at, j)); err != nil {
-				return nil, err
-			}
-		}
-		for j, f := range r.Filters {
-			if f.Type == FilterRedirect || f.Type == FilterRewrite {
-				return nil, fmt.Errorf("%s.filters[%d]: filter %s is not supported for gRPC: remove it", at, j, f.Type)
-			}
-		}
-	}
-	rest := p.HTTP()
-	for _, r := range rest.Spec.Rules {
-		for i := range r.Matches {
-			// Methods were checked above, and an HTTPRoute cannot name one.
-			if m := r.Matches[i].Path; m != nil && m.Type == MatchMethodName {
-				r.Matches[i].Path = &HTTPPathMatch{Type: MatchExact, Value: "/any/" + m.Value}
-			}
-		}
-	}
-	return rest.Validate(knownClusters)
+	return validate(&p, RefCluster, knownClusters)
 }
 
-func (m *GRPCMethodMatch) validate(at string) error {
-	switch {
-	case m == nil:
-		return nil
-	case m.Service == "" && m.Method == "":
-		return errors.New(at + " is empty: specify service or method, or omit it to match all")
-	case m.Type == MatchRegularExpression:
-		_, path := m.path()
-		return checkExpression(at, path)
-	case m.Type != "" && m.Type != MatchExact:
-		return oneOfWords(at+".type", m.Type, MatchExact, MatchRegularExpression)
-	case m.Service != "" && !grpcServicePattern.MatchString(m.Service):
-		return fmt.Errorf("%s.service: %q is not a gRPC service: use the form PACKAGE.SERVICE", at, m.Service)
-	case m.Method != "" && !grpcMethodPattern.MatchString(m.Method):
-		return fmt.Errorf("%s.method: %q is not a gRPC method", at, m.Method)
+func (s GRPCRouteSpec) check(c *checker) { GRPCRoute{Spec: s}.HTTP().Spec.check(c) }
+
+func (r GRPCRouteRule) check(c *checker) {
+	for i, f := range r.Filters {
+		c.skip = c.failIf(f.Type == FilterRedirect || f.Type == FilterRewrite, ".filters[%d]: filter %s is not supported for gRPC: remove it", i, f.Type) || c.skip
 	}
-	return nil
+	if !c.skip {
+		HTTPRouteRule{Filters: r.Filters, BackendRefs: r.BackendRefs}.check(c)
+	}
+}
+
+func (m GRPCRouteMatch) check(c *checker) { HTTPRouteMatch{Headers: m.Headers}.check(c) }
+
+func (m *GRPCMethodMatch) check(c *checker) {
+	kind, path := m.path()
+	if kind == MatchMethodName {
+		path = "/any/" + path
+	}
+	switch {
+	case c.failIf(m.Service == "" && m.Method == "", " is empty: specify service or method, or omit it to match all"):
+	case kind == MatchRegularExpression:
+		c.add(checkExpression("", path))
+	default:
+		service := c.failIf(m.Service != "" && !grpcServicePattern.MatchString(m.Service), ".service: %q is not a gRPC service: use the form PACKAGE.SERVICE", m.Service)
+		if !c.failIf(m.Method != "" && !grpcMethodPattern.MatchString(m.Method), ".method: %q is not a gRPC method", m.Method) && !service {
+			c.add(checkPath("", path))
+		}
+	}
 }
 
 // path returns the match of the paths that calls of the method have, /SERVICE/METHOD.

@@ -18,8 +18,8 @@ type HTTPRoute struct {
 
 // HTTPRouteSpec sends the calls to some service ports on by rules. Calls that no rule of any route to the port matches get status 404.
 type HTTPRouteSpec struct {
-	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" doc:"The service ports that the route applies to"`
-	Rules      []HTTPRouteRule   `json:"rules" minItems:"1" maxItems:"16" doc:"Routing rules. The most specific match among all routes for a port takes precedence: exact path, then regular expression, then longest prefix; ties are broken by a method match, the most headers, the most query parameters, and the oldest route. Unmatched requests get 404"`
+	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports that the route applies to"`
+	Rules      []HTTPRouteRule   `json:"rules" minItems:"1" maxItems:"16" size:" has {value} rules: specify {min} to {max}" doc:"Routing rules. The most specific match among all routes for a port takes precedence: exact path, then regular expression, then longest prefix; ties are broken by a method match, the most headers, the most query parameters, and the oldest route. Unmatched requests get 404"`
 }
 
 // The kinds of object that a reference may name. Both mean the service of that name in the whole federation.
@@ -30,13 +30,13 @@ const (
 
 // ParentReference names the ports of a service whose calls a route is about.
 type ParentReference struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" doc:"The API group of kind. Optional"`
-	Kind      string `json:"kind" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
-	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The service's namespace"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Kind      string `json:"kind" enum:"Service,ServiceImport" invalid:": {value} is not supported: the supported kinds are Service and ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
+	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The service's name"`
 	// SectionName and Port are empty for all HTTP and gRPC ports of the service.
 	SectionName string `json:"sectionName,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"Port name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
-	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" doc:"Port number. If neither port nor sectionName is set, all HTTP and gRPC ports"`
+	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. If neither port nor sectionName is set, all HTTP and gRPC ports"`
 }
 
 // HTTPRouteRule tells what becomes of the calls that one of its matches covers.
@@ -52,10 +52,10 @@ type HTTPRouteRule struct {
 
 // HTTPRouteRetry sets the further attempts of a rule's calls. Only GET and HEAD calls that have reached an application are tried again.
 type HTTPRouteRetry struct {
-	Codes []int32 `json:"codes,omitempty" maxItems:"16" minimum:"400" maximum:"599" example:"[503]" doc:"Status codes on which GET and HEAD requests are retried. Requests that did not reach the application are retried for all methods"`
+	Codes []int32 `json:"codes,omitempty" maxItems:"16" minimum:"400" maximum:"599" example:"[503]" unit:"status codes" invalid:": {value} is not an error status: specify {min} to {max}" doc:"Status codes on which GET and HEAD requests are retried. Requests that did not reach the application are retried for all methods"`
 	// Attempts is Hanse's default if it is nil.
-	Attempts *int32 `json:"attempts,omitempty" minimum:"0" maximum:"10" nullable:"false" doc:"Maximum number of retries. Default 4; 0 disables them"`
-	Backoff  string `json:"backoff,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"100ms" doc:"Delay before the first retry; it grows with each retry. Default 10ms"`
+	Attempts *int32 `json:"attempts,omitempty" minimum:"0" maximum:"10" nullable:"false" invalid:": {value} is not from {min} to {max}" doc:"Maximum number of retries. Default 4; 0 disables them"`
+	Backoff  string `json:"backoff,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"100ms" between:"1ms,1m" doc:"Delay before the first retry; it grows with each retry. Default 10ms"`
 }
 
 // The types of a match.
@@ -84,7 +84,7 @@ type HTTPPathMatch struct {
 // HTTPValueMatch matches a named header or query parameter by its value.
 type HTTPValueMatch struct {
 	Type  string `json:"type,omitempty" enum:"Exact,RegularExpression" doc:"Match type. Default Exact. RegularExpression uses RE2 syntax and must match the whole value"`
-	Name  string `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-tenant" doc:"The name to match"`
+	Name  string `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-tenant" invalid:": {value} is not a valid name" doc:"The name to match"`
 	Value string `json:"value" minLength:"1" maxLength:"4096" doc:"The value to match"`
 }
 
@@ -123,7 +123,7 @@ type HTTPHeader struct {
 // HTTPRequestMirrorFilter sends copies of calls to a service.
 type HTTPRequestMirrorFilter struct {
 	BackendRef BackendReference `json:"backendRef" doc:"The service that receives the mirrored requests"`
-	Percent    *int32           `json:"percent,omitempty" minimum:"0" maximum:"100" doc:"Percentage of requests to mirror. Default 100"`
+	Percent    *int32           `json:"percent,omitempty" minimum:"0" maximum:"100" invalid:": {value} is not a percentage: specify {min} to {max}" doc:"Percentage of requests to mirror. Default 100"`
 	Fraction   *Fraction        `json:"fraction,omitempty" doc:"Fraction of requests to mirror, as an alternative to percent"`
 }
 
@@ -151,7 +151,7 @@ type HTTPRequestRedirectFilter struct {
 	Scheme     string            `json:"scheme,omitempty" enum:"http,https" doc:"The new scheme"`
 	Hostname   string            `json:"hostname,omitempty" maxLength:"253" doc:"The new host"`
 	Path       *HTTPPathModifier `json:"path,omitempty" doc:"The new path"`
-	Port       int32             `json:"port,omitempty" minimum:"1" maximum:"65535" doc:"The new port. Defaults to the scheme's well-known port or, if hostname is set without scheme, to the service's port"`
+	Port       int32             `json:"port,omitempty" minimum:"1" maximum:"65535" invalid:": {value} is not a port: specify {min} to {max}" doc:"The new port. Defaults to the scheme's well-known port or, if hostname is set without scheme, to the service's port"`
 	StatusCode int32             `json:"statusCode,omitempty" minimum:"301" maximum:"308" doc:"301, 302, 303, 307 or 308. Default 302"`
 }
 
@@ -163,33 +163,33 @@ type HTTPURLRewriteFilter struct {
 
 // HTTPBackendRef names a service that gets a share of a rule's calls.
 type HTTPBackendRef struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" doc:"The API group of kind. Optional"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string `json:"kind,omitempty" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string `json:"namespace,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The service's namespace. Defaults to the parent service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments-v2" doc:"The service's name"`
-	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" doc:"Port number. Defaults to the port that the client connected to"`
+	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. Defaults to the port that the client connected to"`
 	// Clusters is an extension of Gateway API.
-	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"us" doc:"Sends this backend's share only to workloads in these clusters. Default: all clusters"`
+	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"us" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit clusters to select all" doc:"Sends this backend's share only to workloads in these clusters. Default: all clusters"`
 	// Weight is 1 if it is nil.
-	Weight  *int32            `json:"weight,omitempty" minimum:"0" maximum:"1000000" doc:"The backend's share is its weight divided by the sum of all weights. Default 1. If the backend fails, its share is not redistributed to the others"`
+	Weight  *int32            `json:"weight,omitempty" minimum:"0" maximum:"1000000" invalid:": {value} is not a weight: specify {min} to {max}" doc:"The backend's share is its weight divided by the sum of all weights. Default 1. If the backend fails, its share is not redistributed to the others"`
 	Filters []HTTPRouteFilter `json:"filters,omitempty" maxItems:"16" doc:"Filters for this backend only. Only header modifiers are supported"`
 }
 
 // BackendReference names a service that gets copies of calls.
 type BackendReference struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" doc:"The API group of kind. Optional"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string `json:"kind,omitempty" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string `json:"namespace,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The service's namespace. Defaults to the parent service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments-v2" doc:"The service's name"`
-	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" doc:"Port number. Defaults to the port that the client connected to"`
+	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. Defaults to the port that the client connected to"`
 	// Clusters is an extension of Gateway API.
-	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"Mirrors requests only to workloads in these clusters. Default: all clusters"`
+	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit clusters to select all" doc:"Mirrors requests only to workloads in these clusters. Default: all clusters"`
 }
 
 // HTTPRouteTimeouts are Gateway API durations, such as 1m30s or 250ms; 0s is no limit.
 type HTTPRouteTimeouts struct {
-	Request        string `json:"request,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"10s" doc:"Timeout for the whole request including retries, from the end of the request to the end of the response. It also applies to streams"`
-	BackendRequest string `json:"backendRequest,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"2s" doc:"Timeout for each attempt. Only GET and HEAD requests are retried"`
+	Request        string `json:"request,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"10s" invalid:": {value} is not a duration: use a value such as 1m30s or 250ms, or 0s for no timeout" doc:"Timeout for the whole request including retries, from the end of the request to the end of the response. It also applies to streams"`
+	BackendRequest string `json:"backendRequest,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"2s" invalid:": {value} is not a duration: use a value such as 1m30s or 250ms, or 0s for no timeout" doc:"Timeout for each attempt. Only GET and HEAD requests are retried"`
 }
 
 // Service returns the service that the reference names.

@@ -7,30 +7,18 @@ import (
 	"strings"
 )
 
-// validateFilters checks the rule's filters, and that they go with its backends and matches.
-func (r HTTPRouteRule) validateFilters(at string) error {
-	for i, f := range r.Filters {
-		if err := f.validate(fmt.Sprintf("%s.filters[%d]", at, i)); err != nil {
-			return err
-		}
-	}
-	if err := onceEach(at, r.Filters); err != nil {
-		return err
-	}
+// checkFilters checks that the rule's filters go with each other, and with its backends and matches.
+func (r HTTPRouteRule) checkFilters(c *checker) {
+	onceEach(c, r.Filters)
 	if r.Filter(FilterRedirect) != nil {
-		if len(r.BackendRefs) > 0 {
-			return fmt.Errorf("%s has both backendRefs and a redirect: remove one of them", at)
-		}
+		c.failIf(len(r.BackendRefs) > 0, " has both backendRefs and a redirect: remove one of them")
 		for _, other := range []string{FilterRewrite, FilterRequestHeaders, FilterMirror} {
-			if r.Filter(other) != nil {
-				return fmt.Errorf("%s: %s has no effect on redirected requests: remove it", at, other)
-			}
+			c.failIf(r.Filter(other) != nil, ": %s has no effect on redirected requests: remove it", other)
 		}
 	}
-	if _, replaces := r.PrefixReplacement(); replaces && slices.ContainsFunc(r.Matches, func(m HTTPRouteMatch) bool { kind, _ := m.PathMatch(); return kind != MatchPathPrefix }) {
-		return fmt.Errorf("%s: %s needs matches of type %s: there is no prefix to replace otherwise", at, ReplacePrefixMatch, MatchPathPrefix)
-	}
-	return nil
+	_, replaces := r.PrefixReplacement()
+	c.failIf(replaces && slices.ContainsFunc(r.Matches, func(m HTTPRouteMatch) bool { kind, _ := m.PathMatch(); return kind != MatchPathPrefix }),
+		": %s needs matches of type %s: there is no prefix to replace otherwise", ReplacePrefixMatch, MatchPathPrefix)
 }
 
 // PrefixReplacement returns what a filter of the rule puts in the place of the prefix that matched; false when none does.
@@ -55,41 +43,25 @@ func (f HTTPRouteFilter) path() *HTTPPathModifier {
 }
 
 // onceEach refuses a second filter of the same type. Only copies can go to several services.
-func onceEach(at string, list []HTTPRouteFilter) error {
+func onceEach(c *checker, list []HTTPRouteFilter) {
 	for i, f := range list {
-		if f.Type != FilterMirror && slices.ContainsFunc(list[:i], func(o HTTPRouteFilter) bool { return o.Type == f.Type }) {
-			return fmt.Errorf("%s.filters[%d]: %s is listed twice: combine them into one filter", at, i, f.Type)
-		}
+		c.failIf(f.Type != FilterMirror && filterOf(list[:i], f.Type) != nil, ".filters[%d]: %s is listed twice: combine them into one filter", i, f.Type)
 	}
-	return nil
 }
 
-func (f HTTPRouteFilter) validate(at string) error {
+func (f HTTPRouteFilter) check(c *checker) {
 	given := map[string]bool{
 		FilterRequestHeaders: f.RequestHeaderModifier != nil, FilterResponseHeaders: f.ResponseHeaderModifier != nil, FilterMirror: f.RequestMirror != nil,
 		FilterRedirect: f.RequestRedirect != nil, FilterRewrite: f.URLRewrite != nil,
 	}
-	has, known := given[f.Type]
-	if !known {
-		return fmt.Errorf("%s.type: %q is not supported: specify %s", at, f.Type, oneOf(slices.Sorted(maps.Keys(given))))
+	types := slices.Sorted(maps.Keys(given))
+	if c.failIf(!slices.Contains(types, f.Type), ".type: %q is not supported: specify %s", f.Type, oneOf(types)) {
+		return
 	}
-	for kind, there := range given {
-		if there && kind != f.Type {
-			return fmt.Errorf("%s sets the field for %s, but is of type %s: use a separate filter for each type", at, kind, f.Type)
-		}
+	for _, other := range types {
+		c.failIf(given[other] && other != f.Type, " sets the field for %s, but is of type %s: use a separate filter for each type", other, f.Type)
 	}
-	if !has {
-		return fmt.Errorf("%s is of type %s, but lacks the field %s", at, f.Type, filterField(f.Type))
-	}
-	switch f.Type {
-	case FilterMirror:
-		return f.RequestMirror.validate(at + ".requestMirror")
-	case FilterRedirect:
-		return f.RequestRedirect.validate(at + ".requestRedirect")
-	case FilterRewrite:
-		return f.URLRewrite.validate(at + ".urlRewrite")
-	}
-	return f.headers().validate(at + "." + filterField(f.Type))
+	c.failIf(!given[f.Type], " is of type %s, but lacks the field %s", f.Type, filterField(f.Type))
 }
 
 // filterField returns the name of the field that belongs to a type of filter.
@@ -137,25 +109,18 @@ func (h *HTTPHeaderFilter) common(o *HTTPHeaderFilter) string {
 	return ""
 }
 
-func (h *HTTPHeaderFilter) validate(at string) error {
-	names := h.names()
-	if len(names) == 0 {
-		return fmt.Errorf("%s is empty: specify set, add or remove", at)
-	}
+func (h *HTTPHeaderFilter) check(c *checker) {
+	before, names := len(c.Errors), h.names()
+	c.failIf(len(names) == 0, " is empty: specify set, add or remove")
 	for i, name := range names {
-		if slices.Contains(names[:i], name) {
-			return fmt.Errorf("%s: header %q is listed twice: each header can be modified only once", at, name)
-		}
-		if err := changeable(at, name); err != nil {
-			return err
-		}
+		c.failIf(slices.Contains(names[:i], name), ": header %q is listed twice: each header can be modified only once", name)
+		c.add(changeable("", name))
 	}
 	for _, one := range slices.Concat(h.Set, h.Add) {
-		if one.Value == "" || strings.ContainsFunc(one.Value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
-			return fmt.Errorf("%s: the value of header %q is empty or has control characters", at, one.Name)
-		}
+		c.failIf(one.Value == "" || strings.ContainsFunc(one.Value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }),
+			": the value of header %q is empty or has control characters", one.Name)
 	}
-	return nil
+	c.skip = len(c.Errors) > before
 }
 
 // framing are the headers by which HTTP itself works. Envoy writes them.
@@ -176,17 +141,12 @@ func changeable(at, name string) error {
 	return nil
 }
 
-func (m *HTTPRequestMirrorFilter) validate(at string) error {
-	if m.Percent != nil && m.Fraction != nil {
-		return fmt.Errorf("%s has percent and fraction: remove one", at)
-	}
-	if p := m.Percent; p != nil && (*p < 0 || *p > 100) {
-		return fmt.Errorf("%s.percent: %d is not a percentage: specify 0 to 100", at, *p)
-	}
-	if f := m.Fraction; f != nil && (f.Numerator < 0 || f.Denominator < 0 || f.Numerator > f.Whole()) {
-		return fmt.Errorf("%s.fraction: %d/%d is not between 0 and 1", at, f.Numerator, f.Whole())
-	}
-	return m.BackendRef.validate(at + ".backendRef")
+func (m HTTPRequestMirrorFilter) check(c *checker) {
+	c.failIf(m.Percent != nil && m.Fraction != nil, " has percent and fraction: remove one")
+}
+
+func (f Fraction) check(c *checker) {
+	c.skip = c.failIf(f.Numerator < 0 || f.Numerator > f.Whole(), ": %d/%d is not between 0 and 1", f.Numerator, f.Whole())
 }
 
 // Whole returns the denominator.
@@ -208,59 +168,28 @@ func (m HTTPRequestMirrorFilter) Part() Fraction {
 	return Fraction{1, 1}
 }
 
-func (m *HTTPPathModifier) validate(at string) error {
-	if m == nil {
-		return nil
+func (m HTTPPathModifier) check(c *checker) {
+	switch {
+	case c.failIf(m.Type == ReplaceFullPath && m.ReplacePrefixMatch != "" || m.Type == ReplacePrefixMatch && m.ReplaceFullPath != "",
+		" sets a field that does not belong to type %s: remove it", m.Type):
+	case m.Type == ReplaceFullPath:
+		c.add(checkPath(".replaceFullPath", m.ReplaceFullPath))
+	case m.ReplacePrefixMatch != "":
+		c.add(checkPath(".replacePrefixMatch", m.ReplacePrefixMatch))
 	}
-	if err := oneOfWords(at+".type", m.Type, ReplaceFullPath, ReplacePrefixMatch); err != nil {
-		return err
-	}
-	if m.Type == ReplaceFullPath && m.ReplacePrefixMatch != "" || m.Type == ReplacePrefixMatch && m.ReplaceFullPath != "" {
-		return fmt.Errorf("%s sets a field that does not belong to type %s: remove it", at, m.Type)
-	}
-	if m.Type == ReplaceFullPath {
-		return checkPath(at+".replaceFullPath", m.ReplaceFullPath)
-	}
-	if m.ReplacePrefixMatch == "" {
-		return nil
-	}
-	return checkPath(at+".replacePrefixMatch", m.ReplacePrefixMatch)
 }
 
-func (f *HTTPRequestRedirectFilter) validate(at string) error {
-	if f.Scheme == "" && f.Hostname == "" && f.Path == nil && f.Port == 0 {
-		return fmt.Errorf("%s changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path", at)
-	}
-	if f.Scheme != "" {
-		if err := oneOfWords(at+".scheme", f.Scheme, "http", "https"); err != nil {
-			return err
-		}
-	}
-	if f.Port < 0 || f.Port > 65535 {
-		return fmt.Errorf("%s.port: %d is not a port: specify 1 to 65535", at, f.Port)
-	}
-	if !slices.Contains([]int32{0, 301, 302, 303, 307, 308}, f.StatusCode) {
-		return fmt.Errorf("%s.statusCode: %d is not supported: specify 301, 302, 303, 307 or 308", at, f.StatusCode)
-	}
-	if err := checkHost(at+".hostname", f.Hostname); err != nil {
-		return err
-	}
-	return f.Path.validate(at + ".path")
+func (f HTTPRequestRedirectFilter) check(c *checker) {
+	c.failIf(f == HTTPRequestRedirectFilter{StatusCode: f.StatusCode}, " changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path")
+	c.failIf(!slices.Contains([]int32{0, 301, 302, 303, 307, 308}, f.StatusCode), ".statusCode: %d is not supported: specify 301, 302, 303, 307 or 308", f.StatusCode)
+	checkHost(c, f.Hostname)
 }
 
-func (f *HTTPURLRewriteFilter) validate(at string) error {
-	if f.Hostname == "" && f.Path == nil {
-		return fmt.Errorf("%s is empty: specify hostname or path", at)
-	}
-	if err := checkHost(at+".hostname", f.Hostname); err != nil {
-		return err
-	}
-	return f.Path.validate(at + ".path")
+func (f HTTPURLRewriteFilter) check(c *checker) {
+	c.failIf(f.Hostname == "" && f.Path == nil, " is empty: specify hostname or path")
+	checkHost(c, f.Hostname)
 }
 
-func checkHost(at, host string) error {
-	if host != "" && (!hostPattern.MatchString(host) || len(host) > 253) {
-		return fmt.Errorf("%s: %q is not a host name: use lower case and no port", at, host)
-	}
-	return nil
+func checkHost(c *checker, host string) {
+	c.failIf(host != "" && !hostPattern.MatchString(host), ".hostname: %q is not a host name: use lower case and no port", host)
 }

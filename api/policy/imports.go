@@ -1,10 +1,6 @@
 package policy
 
-import (
-	"fmt"
-
-	"github.com/hanse-mesh/hanse/api/model"
-)
+import "github.com/hanse-mesh/hanse/api/model"
 
 // ImportRule limits the services that clusters take from those that others export to them. A cluster that no rule names takes everything; one that
 // rules name takes what any of them admits. The rules have no effect on the export of its own services.
@@ -17,11 +13,11 @@ type ImportRule struct {
 // ImportRuleSpec admits the services that match all of From, Namespaces and Services to the clusters in To.
 type ImportRuleSpec struct {
 	// To are the importing clusters; "*" is every member.
-	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The importing clusters. Once selected, a cluster imports only what an import rule allows. * matches all clusters"`
+	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters. Once selected, a cluster imports only what an import rule allows. * matches all clusters"`
 	// From are the exporting clusters; "*" is every cluster.
-	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The exporting clusters. * matches all clusters"`
+	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters. * matches all clusters"`
 	// Namespaces are the namespaces that the rule admits; "*" is every namespace.
-	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The namespaces that may be imported. * matches all namespaces"`
+	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" empty:" is empty: list the namespaces to import, or \"*\" for all" doc:"The namespaces that may be imported. * matches all namespaces"`
 	// Services limits the rule to these services; empty is every service of the namespaces.
 	Services []string `json:"services,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the rule to these services. Default: all services in the namespaces"`
 }
@@ -66,28 +62,5 @@ func (s ImportRuleSpec) Covers(origin model.ClusterName, service model.ServiceKe
 // Validate checks the rule. Clusters outside knownClusters give warnings, not errors: a rule may be written before they join. When knownClusters is
 // empty, there are no warnings.
 func (r ImportRule) Validate(knownClusters []string) (warnings []string, err error) {
-	if err := model.ValidateLabel("name", r.Name); err != nil {
-		return nil, err
-	}
-	for _, q := range []struct {
-		field, what string
-		names       []string
-	}{
-		{"spec.to", "the importing clusters", r.Spec.To},
-		{"spec.from", "the exporting clusters", r.Spec.From},
-		{"spec.namespaces", "the namespaces to import", r.Spec.Namespaces},
-	} {
-		if len(q.names) == 0 {
-			return nil, fmt.Errorf(`%s is empty: list %s, or "*" for all`, q.field, q.what)
-		}
-		if err := names(q.field, q.names); err != nil {
-			return nil, err
-		}
-	}
-	if err := names("spec.services", r.Spec.Services); err != nil {
-		return nil, err
-	}
-	warnings = append(warnings, unknown("spec.to", "cluster", r.Spec.To, knownClusters)...)
-	warnings = append(warnings, unknown("spec.from", "cluster", r.Spec.From, knownClusters)...)
-	return warnings, nil
+	return validate(&r, RefCluster, knownClusters)
 }

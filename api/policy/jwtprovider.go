@@ -7,8 +7,6 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // JWTProvider is an issuer of tokens (JWT, RFC 7519) that applications' users send with their requests. AuthorizationPolicies demand what the tokens
@@ -24,7 +22,7 @@ type JWTProviderSpec struct {
 	// Issuer is the value that the claim "iss" must have, letter by letter. Not all issuers have a URL there.
 	Issuer string `json:"issuer" minLength:"1" maxLength:"256" example:"https://login.example.org" doc:"Required value of the iss claim, compared exactly"`
 	// Audiences are the values of which the claim "aud" must have one; none is any, because some issuers leave the claim out.
-	Audiences []string `json:"audiences,omitempty" maxItems:"100" minLength:"1" maxLength:"256" doc:"Accepted audiences. The aud claim must contain one of them. If omitted, tokens issued for other applications are also accepted"`
+	Audiences []string `json:"audiences,omitempty" maxItems:"100" minLength:"1" maxLength:"256" omitted:"to also accept tokens issued for other applications" doc:"Accepted audiences. The aud claim must contain one of them. If omitted, tokens issued for other applications are also accepted"`
 	// JWKSURL is the https URL at which the issuer publishes its keys (RFC 7517). JWKS are the keys themselves, as JSON text. One of the two is given.
 	JWKSURL string `json:"jwksUrl,omitempty" maxLength:"1024" pattern:"^(https://.+)?$" example:"https://login.example.org/jwks" doc:"URL of the issuer's JSON Web Key Set (RFC 7517), which each cluster's agent fetches every minute. Set either jwksUrl or jwks"`
 	JWKS    string `json:"jwks,omitempty" maxLength:"131072" doc:"Inline JSON Web Key Set, for issuers that the agents cannot reach"`
@@ -48,29 +46,19 @@ func (s JWTProviderSpec) TokenHeader() (name string, bearer bool) {
 }
 
 // Validate checks the provider. It has no references, so there are no warnings.
-func (p JWTProvider) Validate([]string) (warnings []string, err error) {
-	if err := model.ValidateLabel("name", p.Name); err != nil {
-		return nil, err
-	}
-	s := p.Spec
-	if s.Issuer == "" || len(s.Issuer) > 256 {
-		return nil, errors.New(`spec.issuer: specify the value of the tokens' "iss" claim, for example https://login.example.org`)
-	}
-	if !printable(s.Issuer) {
-		return nil, fmt.Errorf("spec.issuer: %.80q has trailing whitespace or a control character, so it matches no token: remove it", s.Issuer)
-	}
-	if err := notEmpty("spec.audiences", s.Audiences, "to also accept tokens issued for other applications"); err != nil {
-		return nil, err
-	}
+func (p JWTProvider) Validate(known []string) (warnings []string, err error) {
+	return validate(&p, RefCluster, known)
+}
+
+func (s JWTProviderSpec) check(c *checker) {
+	c.failIf(s.Issuer == "" || len(s.Issuer) > maxSubject, `.issuer: specify the value of the tokens' "iss" claim, for example https://login.example.org`)
+	c.failIf(!printable(s.Issuer), ".issuer: %.80q has trailing whitespace or a control character, so it matches no token: remove it", s.Issuer)
 	for i, a := range s.Audiences {
-		if a == "" || !printable(a) {
-			return nil, fmt.Errorf("spec.audiences[%d]: %.80q is not a valid value of the \"aud\" claim: fix or remove it", i, a)
-		}
+		c.failIf(a == "" || !printable(a), `.audiences[%d]: %.80q is not a valid value of the "aud" claim: fix or remove it`, i, a)
 	}
-	if name, _ := s.TokenHeader(); changeable("spec.header", name) != nil {
-		return nil, fmt.Errorf("spec.header: %.80q is not a valid header name for a token", s.Header)
-	}
-	return nil, validateKeys(s.JWKSURL, s.JWKS, s.JWKSRoots)
+	name, _ := s.TokenHeader()
+	c.failIf(changeable("", name) != nil, ".header: %.80q is not a valid header name for a token", s.Header)
+	c.add(validateRoots(".jwksRoots", s.JWKSRoots), validateKeys(s.JWKSURL, s.JWKS, s.JWKSRoots))
 }
 
 // printable reports whether a text that is compared letter by letter has only what can be seen: YAML's block texts end with a line break.
@@ -80,24 +68,21 @@ func printable(text string) bool {
 
 // validateKeys checks the fields by which a provider's keys come. Which keys can be used is found out where they are.
 func validateKeys(from, text, roots string) error {
-	if err := validateRoots("spec.jwksRoots", roots); err != nil {
-		return err
-	}
 	switch {
 	case from == "" && roots != "":
-		return errors.New("spec.jwksRoots: has no effect without spec.jwksUrl: remove it")
+		return errors.New(".jwksRoots: has no effect without spec.jwksUrl: remove it")
 	case (from == "") == (text == ""):
-		return errors.New("spec.jwksUrl and spec.jwks: specify exactly one of them")
+		return errors.New(".jwksUrl and spec.jwks: specify exactly one of them")
 	case from != "":
 		if u, err := url.Parse(from); err != nil || !strings.HasPrefix(from, "https://") || u.Host == "" {
-			return fmt.Errorf("spec.jwksUrl: %.80q is not an https URL", from)
+			return fmt.Errorf(".jwksUrl: %.80q is not an https URL", from)
 		}
 	default:
 		var set struct {
 			Keys []json.RawMessage `json:"keys"`
 		}
 		if err := json.Unmarshal([]byte(text), &set); err != nil || len(set.Keys) == 0 {
-			return errors.New(`spec.jwks: is not a JSON Web Key Set: specify {"keys": […]} as defined in RFC 7517`)
+			return errors.New(`.jwks: is not a JSON Web Key Set: specify {"keys": […]} as defined in RFC 7517`)
 		}
 	}
 	return nil

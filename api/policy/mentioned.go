@@ -3,11 +3,139 @@ package policy
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
+
+// Referent is the sort of thing that a field names: the value of its tag "refers". It is the Kind if the field names another document.
+type Referent string
+
+// The referents that are not spelled as a kind.
+const (
+	RefCluster          Referent = "cluster"
+	RefRegion           Referent = "region"
+	RefTrustDomain      Referent = "trust domain"
+	RefIdentityProvider Referent = "identity provider"
+	// RefClient is a workload's SPIFFE ID, RefNamespace the namespace of clients.
+	RefClient    Referent = "client"
+	RefNamespace Referent = "namespace"
+	// RefTarget is a service, or a namespace of services, and RefPort one of their ports. They are found by the document's structure, not by tags.
+	RefTarget Referent = "service"
+	RefPort   Referent = "port"
+)
+
+// Reference is a name in a policy.
+type Reference struct {
+	What Referent
+	// Field is the path of the name, such as spec.to[0].
+	Field, Name string
+}
+
+// notAmong says that the name is not one of some sorted ones.
+func (r Reference) notAmong(known []string) string {
+	field := r.Field
+	if strings.HasSuffix(field, "]") {
+		field = field[:strings.LastIndexByte(field, '[')]
+	}
+	return fmt.Sprintf("%s: %s %q is not known (known: %s)%s", field, r.What, r.Name, some(known), suggest(r.Name, known))
+}
+
+// Directory has the names that policies may refer to.
+type Directory struct {
+	// Names returns the sorted names of a sort. References to a sort without names are not checked.
+	Names func(Referent) []string
+	// Services is nil if they are not known.
+	Services *ServiceIndex
+	// Policies has the documents that others refer to, and the ExternalServices. References to the kinds in Unread are not checked.
+	Policies Set
+	Unread   map[Kind]string
+}
+
+// Unresolved is a name in a policy that nothing has.
+type Unresolved struct {
+	What Referent
+	// Text begins with the field.
+	Text string
+	// Plausible is set if the name may be right all the same: the federation does not know the services that are local to a cluster.
+	Plausible bool
+}
+
+// resolver collects the unresolved names of one document.
+type resolver struct {
+	Directory
+	doc   Document
+	found []Unresolved
+}
+
+func (r *resolver) add(what Referent, plausible bool, format string, args ...any) {
+	r.found = append(r.found, Unresolved{what, fmt.Sprintf(format, args...), plausible})
+}
+
+// Resolve returns the names in a document that the directory does not have. references are those of its Inspection.
+func (dir Directory) Resolve(d Document, references []Reference) []Unresolved {
+	r := resolver{Directory: dir, doc: d}
+	for _, ref := range references {
+		r.reference(ref)
+	}
+	if dir.Services != nil {
+		r.services()
+	}
+	return r.found
+}
+
+// absent reports whether some sorted names are known, and a name is not among them.
+func absent(name string, known []string) bool {
+	_, found := slices.BinarySearch(known, name)
+	return len(known) > 0 && !found
+}
+
+func (r *resolver) reference(ref Reference) {
+	if kind := Kind(ref.What); kind.Known() {
+		if r.Unread[kind] == "" && r.Policies.Get(model.Ref{Kind: string(kind), Name: ref.Name}) == nil {
+			r.add(ref.What, false, "%s: there is no %s %q%s%s", ref.Field, kind, ref.Name, r.without(ref), suggest(ref.Name, r.Policies.Names(kind)))
+		}
+		return
+	}
+	known := r.Names(ref.What)
+	if ref.What == RefClient || ref.What == RefTrustDomain {
+		domain, _, _ := strings.Cut(strings.TrimPrefix(ref.Name, "spiffe://"), "/")
+		if domains := r.Names(RefTrustDomain); absent(domain, domains) {
+			r.add(RefTrustDomain, false, "%s: trust domain %q belongs to no member cluster, so it matches no client (known: %s)%s", ref.Field, domain, some(domains), suggest(domain, domains))
+			return
+		}
+		// Workloads of the same name in other clusters are no misspellings.
+		from, _ := slices.BinarySearch(known, "spiffe://"+domain+"/")
+		to, _ := slices.BinarySearch(known, "spiffe://"+domain+"0")
+		known = known[from:to]
+	}
+	switch {
+	case !absent(ref.Name, known):
+	case ref.What != RefClient && ref.What != RefNamespace:
+		r.add(ref.What, false, "%s", ref.notAmong(known))
+	case suggest(ref.Name, known) != "":
+		// Clients are known only from recent traffic, so an unknown one means nothing by itself.
+		r.add(ref.What, false, "%s: %s %q is not known%s", ref.Field, ref.What, ref.Name, suggest(ref.Name, known))
+	}
+}
+
+// without says what an authorization policy does while a document that it names is missing.
+func (r *resolver) without(ref Reference) string {
+	p, ok := r.doc.Policy.(*AuthorizationPolicy)
+	switch {
+	case !ok:
+		return ""
+	case Kind(ref.What) == KindExternalAuthorizer:
+		return ", so all requests that match the rules are denied"
+	case strings.Contains(ref.Field, ".notTokens"):
+		return ", so notTokens exempts no request"
+	case p.Spec.Action == ActionDeny:
+		return ", so the rule denies requests regardless of their token"
+	case p.Spec.Action == ActionCustom:
+		return ", so requests go to the authorizer regardless of their token"
+	}
+	return ", so no token is accepted"
+}
 
 // Known is what the federation knows of names that policies mention.
 type Known struct {
@@ -26,160 +154,24 @@ type Known struct {
 // Misspelt warns of names in a document that nothing goes by. A service that is not known may be one that only its own cluster calls, or may come later:
 // so it is named only if a known one is spelt almost the same, or if a share of the calls would fail.
 func (k Known) Misspelt(d Document) []string {
-	var out []string
-	switch p := d.Policy.(type) {
-	case *AuthorizationPolicy:
-		out = slices.Concat(k.target(p.Spec.Target), k.callers(p.Spec.Rules), k.tokens(p.Spec), k.authorizer(p.Spec))
-	case *ExternalAuthorizer:
-		out = k.service([]string{p.Spec.Service.Namespace}, p.Spec.Service.Name)
-	case *RateLimit:
-		out = k.target(p.Spec.Target)
-	case *TrafficPolicy:
-		out = k.target(p.Spec.Target)
-	case *HTTPRoute:
-		out = k.route(p.Spec)
-	case *GRPCRoute:
-		out = k.route(p.HTTP().Spec)
-	case *TCPRoute:
-		out = k.route(p.HTTP().Spec)
-	case *Rollout:
-		out = k.service([]string{p.Spec.Service.Namespace}, p.Spec.Service.Name)
-		for _, version := range p.Services() {
-			out = append(out, k.backend(version)...)
+	dir := Directory{Unread: map[Kind]string{}, Names: func(what Referent) []string {
+		return map[Referent][]string{RefTrustDomain: distinct(k.TrustDomains)}[what]
+	}}
+	dir.Services = NewServiceIndex(mapped(k.Services, func(s model.ServiceKey) Export { return Export{Service: s, Cluster: Any, Ports: k.Ports[s]} }))
+	for kind, names := range map[Kind][]string{KindJWTProvider: k.JWTProviders, KindExternalAuthorizer: k.Authorizers} {
+		if names == nil {
+			dir.Unread[kind] = "not given"
 		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
-func (k Known) target(t Target) []string {
-	var out []string
-	for _, name := range t.Services {
-		out = append(out, k.service(t.Namespaces, name)...)
-	}
-	return append(out, k.ports(t)...)
-}
-
-// ports warns of a target's ports that none of its services has. It takes all of them to be known: a target that does not list them may mean others.
-func (k Known) ports(t Target) []string {
-	var have []model.Port
-	for _, namespace := range t.Namespaces {
-		for _, name := range t.Services {
-			ports, known := k.Ports[model.ServiceKey{Namespace: namespace, Name: name}]
-			if !known {
-				return nil
-			}
-			have = append(have, ports...)
+		for _, name := range names {
+			named := kind.Descriptor().New()
+			named.field(nameField).SetString(name)
+			dir.Policies = dir.Policies.With(named)
 		}
 	}
 	var out []string
-	for _, port := range t.Ports {
-		is := func(p model.Port) bool { return port == Any || port == p.Name || port == strconv.Itoa(int(p.Number)) }
-		if len(have) > 0 && !slices.ContainsFunc(have, is) {
-			out = append(out, fmt.Sprintf("no service of the target has a port %q, so the policy does not apply there: 'hanse get services' shows the ports", port))
-		}
-	}
-	return out
-}
-
-func (k Known) route(s HTTPRouteSpec) []string {
-	var out []string
-	for _, parent := range s.ParentRefs {
-		out = append(out, k.service([]string{parent.Namespace}, parent.Name)...)
-		for _, r := range s.Rules {
-			for _, b := range r.backends() {
-				service := model.ServiceKey{Namespace: b.Namespace, Name: b.Name}
-				if service.Namespace == "" {
-					service.Namespace = parent.Namespace
-				}
-				out = append(out, k.backend(service)...)
-			}
-		}
-	}
-	return out
-}
-
-// service warns of a service's name that is spelt almost as a known one.
-func (k Known) service(namespaces []string, name string) []string {
-	if text, near := k.near(namespaces, name); near {
-		return []string{text}
-	}
-	return nil
-}
-
-// backend warns of a service that is to get a share of the calls and is not offered.
-func (k Known) backend(service model.ServiceKey) []string {
-	if len(k.Services) == 0 || slices.Contains(k.Services, service) {
-		return nil
-	}
-	text, _ := k.near([]string{service.Namespace}, service.Name)
-	return []string{text + ": its share of requests fails unless the client's own cluster has the service"}
-}
-
-// near says that no service of a name is known, and which one may be meant; near is false if it is known, or nothing is spelt like it.
-func (k Known) near(namespaces []string, name string) (text string, near bool) {
-	var names []string
-	for _, s := range k.Services {
-		if slices.Contains(namespaces, Any) || slices.Contains(namespaces, s.Namespace) {
-			names = append(names, s.Name)
-		}
-	}
-	text = fmt.Sprintf("refers to service %q in %s, which no cluster exports", name, strings.Join(namespaces, ", "))
-	meant, found := Nearest(name, names)
-	if name == Any || slices.Contains(names, name) || !found {
-		return text, false
-	}
-	return fmt.Sprintf("%s: did you mean %q?", text, meant), true
-}
-
-// tokens warns of JWT providers that do not exist, and says what follows.
-func (k Known) tokens(s AuthorizationPolicySpec) []string {
-	var out []string
-	for _, r := range s.Rules {
-		for _, m := range r.Tokens {
-			if k.JWTProviders == nil || slices.Contains(k.JWTProviders, m.Provider) {
-				continue
-			}
-			then := "no token is accepted"
-			switch s.Action {
-			case ActionDeny:
-				then = "the rule denies requests regardless of their token"
-			case ActionCustom:
-				then = "requests go to the authorizer regardless of their token"
-			}
-			out = append(out, fmt.Sprintf("there is no JWTProvider %q, so %s%s", m.Provider, then, nearText(m.Provider, k.JWTProviders)))
-		}
-		for _, m := range r.NotTokens {
-			if k.JWTProviders != nil && !slices.Contains(k.JWTProviders, m.Provider) {
-				out = append(out, fmt.Sprintf("there is no JWTProvider %q, so notTokens exempts no request%s", m.Provider, nearText(m.Provider, k.JWTProviders)))
-			}
-		}
-	}
-	return out
-}
-
-// authorizer warns of an ExternalAuthorizer that does not exist.
-func (k Known) authorizer(s AuthorizationPolicySpec) []string {
-	if s.Authorizer == "" || k.Authorizers == nil || slices.Contains(k.Authorizers, s.Authorizer) {
-		return nil
-	}
-	return []string{fmt.Sprintf("there is no ExternalAuthorizer %q, so all requests that match the rules are denied%s", s.Authorizer, nearText(s.Authorizer, k.Authorizers))}
-}
-
-func (k Known) callers(rules []AuthorizationRule) []string {
-	var out []string
-	for _, r := range rules {
-		for _, c := range r.From {
-			domains := slices.Concat(c.TrustDomains, c.NotTrustDomains)
-			for _, id := range slices.Concat(c.Identities, c.NotIdentities) {
-				domain, _, _ := strings.Cut(strings.TrimPrefix(id, "spiffe://"), "/")
-				domains = append(domains, domain)
-			}
-			for _, d := range domains {
-				if len(k.TrustDomains) > 0 && !slices.Contains(k.TrustDomains, d) {
-					out = append(out, fmt.Sprintf("trust domain %q does not belong to any member, so no client matches it (known: %s)%s", d, some(k.TrustDomains), nearText(d, k.TrustDomains)))
-				}
-			}
+	for _, u := range dir.Resolve(d, Inspect(d.Policy).References) {
+		if !u.Plausible {
+			out = append(out, u.Text)
 		}
 	}
 	return out

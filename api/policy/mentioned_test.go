@@ -25,32 +25,33 @@ func TestMisspeltNamesAreNoticed(t *testing.T) {
 	token := func(action, provider string) Policy {
 		return &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Action: action, Rules: []AuthorizationRule{{Tokens: []TokenMatch{{Provider: provider}}}}}}
 	}
-	crat := `refers to service "crat" in shop, which no cluster exports: did you mean "cart"?`
+	crat := `: refers to service shop/crat, which no cluster exports: did you mean "cart"?`
+	next := ": refers to service shop/next, which no cluster exports: its share of requests fails unless the client's own cluster has the service"
 	for _, tt := range []struct {
 		what   string
 		policy Policy
 		want   []string
 	}{
 		{"a right name", &RateLimit{Spec: RateLimitSpec{Target: target("cart")}}, nil},
-		{"a misspelt one", &TrafficPolicy{Spec: TrafficPolicySpec{Target: target("crat")}}, []string{crat}},
+		{"a misspelt one", &TrafficPolicy{Spec: TrafficPolicySpec{Target: target("crat")}}, []string{`spec.target.services[0]: service "crat" is not known: did you mean "cart"?`}},
 		{"one that only its own cluster may know", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("ledger")}}, nil},
 		{"one of another namespace", &RateLimit{Spec: RateLimitSpec{Target: target("til")}}, nil},
-		{"a misspelt service of a route", route("crat", "cart"), []string{crat}},
-		{"a misspelt backend", route("cart", "crat"), []string{crat + ": its share of requests fails unless the client's own cluster has the service"}},
-		{"a backend that is to come", route("cart", "next"), []string{`refers to service "next" in shop, which no cluster exports: its share of requests fails unless the client's own cluster has the service`}},
-		{"a misspelt canary", rollout("cart", "crat"), []string{crat + ": its share of requests fails unless the client's own cluster has the service"}},
-		{"a canary that is not exported", rollout("cart", "next"), []string{`refers to service "next" in shop, which no cluster exports: its share of requests fails unless the client's own cluster has the service`}},
+		{"a misspelt service of a route", route("crat", "cart"), []string{"spec.parentRefs[0]" + crat}},
+		{"a misspelt backend", route("cart", "crat"), []string{"spec.rules[0].backendRefs[0]" + crat}},
+		{"a backend that is to come", route("cart", "next"), []string{"spec.rules[0].backendRefs[0]" + next}},
+		{"a misspelt canary", rollout("cart", "crat"), []string{"spec.canary" + crat}},
+		{"a canary that is not exported", rollout("cart", "next"), []string{"spec.canary" + next}},
 		{"a member's identity", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Rules: from("spiffe://eu.acme/ns/a/sa/b")}}, nil},
 		{"nobody's identity", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Rules: from("spiffe://eu.acne/ns/a/sa/b")}},
-			[]string{`trust domain "eu.acne" does not belong to any member, so no client matches it (known: eu.acme, us.acme): did you mean "eu.acme"?`}},
+			[]string{`spec.rules[0].from[0].identities[0]: trust domain "eu.acne" belongs to no member cluster, so it matches no client (known: eu.acme, us.acme): did you mean "eu.acme"?`}},
 		{"a provider of tokens", token(ActionAllow, "corp"), nil},
-		{"a misspelt provider that allows", token(ActionAllow, "crop"), []string{`there is no JWTProvider "crop", so no token is accepted: did you mean "corp"?`}},
-		{"a misspelt provider that denies", token(ActionDeny, "crop"), []string{`there is no JWTProvider "crop", so the rule denies requests regardless of their token: did you mean "corp"?`}},
+		{"a misspelt provider that allows", token(ActionAllow, "crop"), []string{`spec.rules[0].tokens[0].provider: there is no JWTProvider "crop", so no token is accepted: did you mean "corp"?`}},
+		{"a misspelt provider that denies", token(ActionDeny, "crop"), []string{`spec.rules[0].tokens[0].provider: there is no JWTProvider "crop", so the rule denies requests regardless of their token: did you mean "corp"?`}},
 		{"an authorizer", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Authorizer: "opa"}}, nil},
 		{"a misspelt authorizer", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Authorizer: "oqa"}},
-			[]string{`there is no ExternalAuthorizer "oqa", so all requests that match the rules are denied: did you mean "opa"?`}},
+			[]string{`spec.authorizer: there is no ExternalAuthorizer "oqa", so all requests that match the rules are denied: did you mean "opa"?`}},
 		{"an authorizer's service that is not exported", &ExternalAuthorizer{Spec: ExternalAuthorizerSpec{Service: AuthorizerService{Namespace: "shop", Name: "judge"}}}, nil},
-		{"an authorizer's misspelt service", &ExternalAuthorizer{Spec: ExternalAuthorizerSpec{Service: AuthorizerService{Namespace: "shop", Name: "crat"}}}, []string{crat}},
+		{"an authorizer's misspelt service", &ExternalAuthorizer{Spec: ExternalAuthorizerSpec{Service: AuthorizerService{Namespace: "shop", Name: "crat"}}}, []string{`spec.service.name: service "crat" is not known: did you mean "cart"?`}},
 	} {
 		if got := known.Misspelt(Document{Policy: tt.policy}); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %q, want %q", tt.what, got, tt.want)

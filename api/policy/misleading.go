@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -31,9 +30,9 @@ func misleadingRule(at string, r AuthorizationRule) error {
 	token := func(at string, t TokenMatch) error {
 		return eachOf(at+".claims", t.Claims, misleadingClaim)
 	}
-	return cmp.Or(
+	return all(
 		eachOf(at+".to", r.To, func(at string, m RequestMatch) error {
-			return cmp.Or(
+			return all(
 				eachOf(at+".paths", m.Paths, misleadingPath), eachOf(at+".notPaths", m.NotPaths, misleadingPath),
 				eachOf(at+".headers", m.Headers, misleadingHeader), eachOf(at+".notHeaders", m.NotHeaders, misleadingHeader),
 			)
@@ -123,7 +122,7 @@ func misleadingRouteMatch(at string, m HTTPRouteMatch) error {
 	if kind != MatchRegularExpression && (strings.Contains(path, Any) || slices.ContainsFunc(strings.Split(path, "/"), parameter)) {
 		return fmt.Errorf("%s.path.value: %q would be matched literally, because type %s has no wildcards: a %s such as /api matches all paths below it; otherwise use a %s", at, path, kind, MatchPathPrefix, MatchRegularExpression)
 	}
-	return cmp.Or(eachOf(at+".headers", m.Headers, misleadingRouteValue), eachOf(at+".queryParams", m.QueryParams, misleadingRouteValue))
+	return all(eachOf(at+".headers", m.Headers, misleadingRouteValue), eachOf(at+".queryParams", m.QueryParams, misleadingRouteValue))
 }
 
 func misleadingRouteValue(at string, m HTTPValueMatch) error {

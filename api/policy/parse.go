@@ -3,7 +3,6 @@ package policy
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -79,7 +78,7 @@ func (p Place) Line(text string) int {
 }
 
 // maxErrors is the largest number of errors that are returned at once.
-const maxErrors = 10
+const maxErrors = 20
 
 // at adds the source and the line to an error.
 func at(source string, err error) error {
@@ -155,19 +154,17 @@ func parseContent(content any) (Document, []fault) {
 	if len(faults) > 0 {
 		return Document{}, faults
 	}
-	spec, strict := reflect.TypeOf(d.Spec()), !d.Kind.Descriptor().Original()
-	if given, ok := fields["spec"]; ok && strict {
-		if faults := valueless(given, spec, []string{"spec"}); len(faults) > 0 {
-			return Document{}, faults
+	if given, ok := fields["spec"]; ok && !d.Kind.Descriptor().Original() {
+		faults = below("spec", valueless(given, d.field(specField).Type(), &rules{}))
+	}
+	_, err := d.Validate(nil)
+	for _, err := range Split(err) {
+		// A field without a value is also missing, which needs no second error.
+		if field := fieldNamed(err.Error()); !slices.ContainsFunc(faults, func(f fault) bool {
+			return len(f.path) > 0 && slices.Equal(f.path, field[:min(len(field), len(f.path))])
+		}) {
+			faults = append(faults, fault{text: err.Error()})
 		}
 	}
-	if _, err := d.Validate(nil); err != nil {
-		return Document{}, []fault{{text: err.Error()}}
-	}
-	if strict {
-		if faults := oversized(fields["spec"], spec, "", []string{"spec"}); len(faults) > 0 {
-			return Document{}, faults
-		}
-	}
-	return d, nil
+	return d, faults
 }

@@ -25,21 +25,21 @@ type FailoverPolicySpec struct {
 	// Services limits the policy to these services of the namespace; empty is every service.
 	Services []string `json:"services,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the policy to these services in the namespace. Default: all services"`
 	// Failover is the order of regions and clusters for callers of each region.
-	Failover []RegionOrder `json:"failover" minItems:"1" maxItems:"1000" doc:"The failover order for clients in each region"`
+	Failover []RegionOrder `json:"failover" minItems:"1" maxItems:"1000" empty:" is empty: specify at least one entry with from and to" doc:"The failover order for clients in each region"`
 }
 
 // RegionOrder is the order in which regions and clusters take over, for callers in one region.
 type RegionOrder struct {
 	// From is the callers' region; "*" is every region without an entry of its own.
-	From string `json:"from" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"eu" doc:"The client's region. * matches every region without its own entry"`
+	From string `json:"from" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" example:"eu" refers:"region" doc:"The client's region. * matches every region without its own entry"`
 	// To lists the regions to use after From itself, nearest first. Regions not listed come last, together.
-	To []string `json:"to" required:"false" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" doc:"The regions to fail over to after the client's own, nearest first. Optional if only is set"`
+	To []string `json:"to" required:"false" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"region" unit:"regions" wildcard:": {value} is not a region: unlisted regions already come last, unless only is set" doc:"The regions to fail over to after the client's own, nearest first. Optional if only is set"`
 	// Only, when true, leaves out everything that neither To nor Steps list.
 	Only bool `json:"only,omitempty" doc:"Never fail over to regions or clusters that are not listed in to or steps"`
 	// Steps stand in the place of To where regions alone do not say enough.
-	Steps []FailoverStep `json:"steps,omitempty" maxItems:"16" doc:"Alternative to the to field: groups of clusters or regions, in failover order. The client's own region comes first, unless a step lists one of its clusters, in which case only the steps determine the order. Unlisted clusters come last"`
+	Steps []FailoverStep `json:"steps,omitempty" maxItems:"16" unit:"steps" doc:"Alternative to the to field: groups of clusters or regions, in failover order. The client's own region comes first, unless a step lists one of its clusters, in which case only the steps determine the order. Unlisted clusters come last"`
 	// SpillBelow is 0 for the default, a factor of 1.4.
-	SpillBelow int `json:"spillBelow,omitempty" minimum:"1" maximum:"100" example:"50" doc:"Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71"`
+	SpillBelow int `json:"spillBelow,omitempty" minimum:"1" maximum:"100" example:"50" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71"`
 	// Failback is nil for the default: 10, 25, 50 and 100 % over 30 s.
 	Failback *Failback `json:"failback,omitempty" doc:"How traffic returns to capacity that has recovered from an outage"`
 }
@@ -55,13 +55,13 @@ type ExportRule struct {
 // ExportRuleSpec opens the services that match all of From, Namespaces and Services to the clusters in To.
 type ExportRuleSpec struct {
 	// From are the exporting clusters; "*" is every cluster.
-	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The exporting clusters. * matches all clusters"`
+	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters. * matches all clusters"`
 	// Namespaces are the namespaces that the rule opens; "*" is every namespace that the cluster may export.
-	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The namespaces to export. * matches all namespaces that the cluster may export"`
+	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" empty:" is empty: list the namespaces to export, or \"*\" for all" doc:"The namespaces to export. * matches all namespaces that the cluster may export"`
 	// Services limits the rule to these services; empty is every exported service of the namespaces.
 	Services []string `json:"services,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the rule to these services. Default: all exported services in the namespaces"`
 	// To are the importing clusters; "*" is every member.
-	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The importing clusters. * matches all clusters"`
+	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters. * matches all clusters"`
 }
 
 // Exports reports whether rules and membership let importer call service of origin.

@@ -50,13 +50,15 @@ type clause struct {
 	RequestMatch
 	// others is the rule with this entry alone, and without its paths.
 	others AuthorizationRule
+	// listed and excluded match Paths and NotPaths.
+	listed, excluded func(path string) bool
 }
 
 func (s AuthorizationPolicySpec) clauses() []clause {
 	var out []clause
 	for _, r := range s.Rules {
 		for _, to := range r.AsMeant().To {
-			c := clause{to, r}
+			c := clause{to, r, pathMatcher(to.Paths), pathMatcher(to.NotPaths)}
 			to.Paths, to.NotPaths = nil, nil
 			c.others.To = []RequestMatch{to}
 			out = append(out, c)
@@ -66,25 +68,20 @@ func (s AuthorizationPolicySpec) clauses() []clause {
 }
 
 func (c clause) hasPath(path string) bool {
-	like := func(pattern string) bool { return pathLike(pattern, path) }
-	return (len(c.Paths) == 0 || slices.ContainsFunc(c.Paths, like)) && !slices.ContainsFunc(c.NotPaths, like)
+	return (len(c.Paths) == 0 || c.listed(path)) && !c.excluded(path)
 }
 
-// pathLike compares a normalized path with a pattern of RequestMatch.Paths.
-func pathLike(pattern, path string) bool {
-	for {
-		before, after, found := strings.Cut(pattern, AnySegment)
-		if !found {
-			prefix, open := strings.CutSuffix(pattern, Any)
-			return path == prefix || open && strings.HasPrefix(path, prefix)
+// pathMatcher returns a function that reports whether a path matches one of some entries of RequestMatch.Paths.
+func pathMatcher(paths []string) func(string) bool {
+	patterns := mapped(paths, func(path string) string {
+		pattern, open := PathPattern(path)
+		if open {
+			return pattern
 		}
-		rest, ok := strings.CutPrefix(path, before)
-		segment, _, _ := strings.Cut(rest, "/")
-		if !ok || segment == "" {
-			return false
-		}
-		pattern, path = after, rest[len(segment):]
-	}
+		return pattern + "$"
+	})
+	expression, err := regexp.Compile("^(?:" + strings.Join(patterns, "|") + ")")
+	return func(path string) bool { return len(paths) > 0 && err == nil && expression.MatchString(path) }
 }
 
 // examples returns some paths that both the clause and a route's match cover.

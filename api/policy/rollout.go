@@ -2,8 +2,6 @@ package policy
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -25,7 +23,7 @@ type RolloutSpec struct {
 	Canary BackendReference  `json:"canary" doc:"The new version: another service, or the same service in different clusters from stable"`
 	// Route is nil for an HTTPRoute of the rollout's own name.
 	Route *RolloutRoute `json:"route,omitempty" doc:"The route that splits the traffic. If it does not exist, the rollout creates it for all requests to the service. If it exists, the rollout sets the weights of the rules that have both versions as backends. Defaults to an HTTPRoute with the rollout's name"`
-	Steps []RolloutStep `json:"steps" minItems:"1" maxItems:"32" doc:"Rollout steps, with increasing weights. After the last step, the canary receives all traffic"`
+	Steps []RolloutStep `json:"steps" minItems:"1" maxItems:"32" size:" has {value} steps: specify {min} to {max}, such as {weight: 10}" doc:"Rollout steps, with increasing weights. After the last step, the canary receives all traffic"`
 	Guard *RolloutGuard `json:"guard,omitempty" doc:"Conditions for automatic rollback. By default, the rollout is rolled back if the canary has a higher error rate than the stable version"`
 	// AllowDifferentPolicies is omitted when false, so that nodes of older releases can read the document.
 	AllowDifferentPolicies bool `json:"allowDifferentPolicies,omitempty" doc:"Start even if different authorization, rate limit or traffic policies apply to the canary and the stable version"`
@@ -33,9 +31,9 @@ type RolloutSpec struct {
 
 // RolloutService names a service, or one of its ports.
 type RolloutService struct {
-	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The service's namespace"`
+	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing" doc:"The service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"cart" doc:"The service's name"`
-	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" doc:"Port number. Default: all HTTP and gRPC ports"`
+	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. Default: all HTTP and gRPC ports"`
 }
 
 // RolloutRoute names a route document.
@@ -46,20 +44,21 @@ type RolloutRoute struct {
 
 // RolloutStep is a share of the calls, and how long it is watched.
 type RolloutStep struct {
-	Weight int32 `json:"weight" minimum:"1" maximum:"100" example:"10" doc:"Percentage of traffic sent to the canary"`
+	Weight int32 `json:"weight" minimum:"1" maximum:"100" example:"10" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage of traffic sent to the canary"`
 	// Clusters is empty for those that Canary names.
-	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu" doc:"The clusters whose canary workloads receive this traffic. Defaults to the clusters of canary"`
-	Hold     Duration `json:"hold,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10m" doc:"How long to stay at this step. Default 5m"`
+	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit clusters to select all" doc:"The clusters whose canary workloads receive this traffic. Defaults to the clusters of canary"`
+	Hold     Duration `json:"hold,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10m" between:"1s,720h" doc:"How long to stay at this step. Default 5m"`
 	Pause    bool     `json:"pause,omitempty" doc:"After the hold, wait for 'hanse rollout promote'"`
 }
 
 // RolloutGuard says which calls of the canary count as failed, and how many are too many.
 type RolloutGuard struct {
 	// MaxErrors is 1 if it is nil.
-	MaxErrors *int32   `json:"maxErrors,omitempty" minimum:"0" maximum:"100" nullable:"false" doc:"Percentage points by which the canary's error rate may exceed the stable version's. Default 1"`
-	Slow      Duration `json:"slow,omitempty" enum:"5ms,10ms,25ms,50ms,100ms,250ms,1s,5s" example:"250ms" doc:"Responses slower than this count as errors. Default: no limit"`
+	MaxErrors *int32 `json:"maxErrors,omitempty" minimum:"0" maximum:"100" nullable:"false" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage points by which the canary's error rate may exceed the stable version's. Default 1"`
+	// The values of Slow are model.LatencyBounds, by which Envoys count responses.
+	Slow Duration `json:"slow,omitempty" enum:"5ms,10ms,25ms,50ms,100ms,250ms,1s,5s" example:"250ms" doc:"Responses slower than this count as errors. Default: no limit"`
 	// MinCalls is 50 if it is nil.
-	MinCalls *int32 `json:"minCalls,omitempty" minimum:"0" maximum:"1000000" nullable:"false" doc:"Minimum number of requests that the canary must receive before a step completes, however long that takes. Default 50"`
+	MinCalls *int32 `json:"minCalls,omitempty" minimum:"0" maximum:"1000000" nullable:"false" invalid:": {value} is not from {min} to {max}" doc:"Minimum number of requests that the canary must receive before a step completes, however long that takes. Default 50"`
 	Breach   string `json:"breach,omitempty" enum:"Rollback,Pause" doc:"Action when the guard is breached. Rollback, the default, returns all traffic to the stable version. Pause keeps the current weight and waits for an operator"`
 }
 
@@ -71,9 +70,6 @@ const (
 
 // defaultHold is the time for which a step is watched if it does not say.
 const defaultHold Duration = "5m"
-
-// maxRolloutSteps is the largest number of steps.
-const maxRolloutSteps = 32
 
 // Key returns the service.
 func (s RolloutService) Key() model.ServiceKey {
@@ -138,130 +134,29 @@ func (s RolloutSpec) Limits() RolloutGuard {
 
 // Validate checks the rollout. Clusters outside knownClusters give warnings, not errors. When knownClusters is empty, there are no warnings.
 func (p Rollout) Validate(knownClusters []string) (warnings []string, err error) {
-	if err := model.ValidateLabel("name", p.Name); err != nil {
-		return nil, err
-	}
-	s := p.Spec
-	if err := (BackendReference{Namespace: s.Service.Namespace, Name: s.Service.Name, Port: s.Service.Port}).validate("spec.service"); err != nil {
-		return nil, err
-	}
-	if s.Service.Namespace == "" {
-		return nil, errors.New("spec.service.namespace is missing")
-	}
-	if s.Stable != nil {
-		if err := s.Stable.validate("spec.stable"); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.Canary.validate("spec.canary"); err != nil {
-		return nil, err
-	}
-	if err := s.distinct(); err != nil {
-		return nil, err
-	}
-	if r := s.Route; r != nil {
-		if r.Kind != "" {
-			if err := oneOfWords("spec.route.kind", r.Kind, string(KindHTTPRoute), string(KindGRPCRoute)); err != nil {
-				return nil, err
-			}
-		}
-		if err := model.ValidateLabel("spec.route.name", r.Name); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.validateSteps(); err != nil {
-		return nil, err
-	}
-	for _, c := range s.clusters() {
-		warnings = append(warnings, unknown(c.field, "cluster", c.names, knownClusters)...)
-	}
-	return warnings, s.Guard.validate()
+	return validate(&p, RefCluster, knownClusters)
 }
 
-// distinct returns an error unless the calls of both versions can be told apart.
-func (s RolloutSpec) distinct() error {
+func (s RolloutSpec) check(c *checker) {
 	stable, canary := s.Present(), s.Next()
-	if stable.Service() != canary.Service() {
-		return nil
-	}
-	if len(stable.Clusters) == 0 || len(canary.Clusters) == 0 {
-		return fmt.Errorf("spec.canary and spec.stable are both service %s: use another service, or set different clusters on each", canary.Service())
-	}
-	for _, c := range canary.Clusters {
-		if slices.Contains(stable.Clusters, c) {
-			return fmt.Errorf("spec.canary.clusters: %q is also listed in spec.stable: a cluster can serve only one of the versions", c)
+	byCluster := stable.Service() == canary.Service()
+	if byCluster {
+		c.failIf(len(stable.Clusters) == 0 || len(canary.Clusters) == 0,
+			".canary and spec.stable are both service %s: use another service, or set different clusters on each", canary.Service())
+		for _, name := range canary.Clusters {
+			c.failIf(slices.Contains(stable.Clusters, name), ".canary.clusters: %q is also listed in spec.stable: a cluster can serve only one of the versions", name)
 		}
 	}
-	return nil
-}
-
-func (s RolloutSpec) validateSteps() error {
-	if n := len(s.Steps); n == 0 || n > maxRolloutSteps {
-		return fmt.Errorf("spec.steps has %d steps: specify 1 to %d, such as {weight: 10}", n, maxRolloutSteps)
-	}
-	last := int32(0)
 	for i, step := range s.Steps {
-		at := fmt.Sprintf("spec.steps[%d]", i)
-		if step.Weight < 1 || step.Weight > 100 {
-			return fmt.Errorf("%s.weight: %d is not a percentage from 1 to 100", at, step.Weight)
-		}
-		if step.Weight < last {
-			return fmt.Errorf("%s.weight: %d%% is lower than in the previous step: weights must not decrease. To roll back, use 'hanse rollout abort'", at, step.Weight)
-		}
-		last = step.Weight
-		if err := (BackendReference{Name: "any", Clusters: step.Clusters}).validate(at); err != nil {
-			return err
-		}
-		if len(step.Clusters) > 0 && s.Present().Service() == s.Next().Service() {
-			return fmt.Errorf("%s.clusters: the two versions are distinguished by cluster, so a step cannot change the clusters: remove it", at)
-		}
-		if err := step.Hold.within(at+".hold", "1s", "720h"); err != nil {
-			return err
-		}
+		c.failIf(i > 0 && step.Weight < s.Steps[i-1].Weight,
+			".steps[%d].weight: %d%% is lower than in the previous step: weights must not decrease. To roll back, use 'hanse rollout abort'", i, step.Weight)
+		c.failIf(byCluster && len(step.Clusters) > 0,
+			".steps[%d].clusters: the two versions are distinguished by cluster, so a step cannot change the clusters: remove it", i)
 	}
-	return nil
 }
 
 // Watched returns the time for which the step's share is watched at least.
 func (s RolloutStep) Watched() Duration { return cmp.Or(s.Hold, defaultHold) }
-
-type clusterList struct {
-	field string
-	names []string
-}
-
-// clusters returns all lists of clusters in the spec.
-func (s RolloutSpec) clusters() []clusterList {
-	out := []clusterList{{"spec.stable.clusters", s.Present().Clusters}, {"spec.canary.clusters", s.Canary.Clusters}}
-	for i, step := range s.Steps {
-		out = append(out, clusterList{fmt.Sprintf("spec.steps[%d].clusters", i), step.Clusters})
-	}
-	return out
-}
-
-func (g *RolloutGuard) validate() error {
-	if g == nil {
-		return nil
-	}
-	if g.Breach != "" {
-		if err := oneOfWords("spec.guard.breach", g.Breach, BreachRollback, BreachPause); err != nil {
-			return err
-		}
-	}
-	if g.Slow != "" {
-		// These are model.LatencyBounds: Envoys count answers by them.
-		if err := oneOfWords("spec.guard.slow", string(g.Slow), "5ms", "10ms", "25ms", "50ms", "100ms", "250ms", "1s", "5s"); err != nil {
-			return err
-		}
-	}
-	if n := g.MaxErrors; n != nil && (*n < 0 || *n > 100) {
-		return fmt.Errorf("spec.guard.maxErrors: %d is not a percentage from 0 to 100", *n)
-	}
-	if n := g.MinCalls; n != nil && (*n < 0 || *n > 1_000_000) {
-		return fmt.Errorf("spec.guard.minCalls: %d is not from 0 to 1000000", *n)
-	}
-	return nil
-}
 
 // Kind returns the kind of document that the spec belongs to.
 func (RolloutSpec) Kind() Kind { return KindRollout }

@@ -105,27 +105,35 @@ const sep = "\x00"
 // maxIndexed bounds the pairs of namespace and service that are indexed or looked up for one target, which may list 10,000 of each.
 const maxIndexed = 256
 
-// indexed returns the namespaces and services of a target, widened to Any where they are too many.
-func (t Target) indexed() (namespaces, services []string) {
-	namespaces, services = t.Namespaces, t.Services
+// Keys returns the services of a target for lookups in an index. Any stands for all namespaces or names, and replaces lists that are too long.
+func (t Target) Keys() []model.ServiceKey {
+	namespaces, services := t.Namespaces, t.Services
 	if len(namespaces) == 0 || len(namespaces) > maxIndexed || slices.Contains(namespaces, Any) {
 		namespaces = []string{Any}
 	}
 	if len(services) == 0 || len(namespaces)*len(services) > maxIndexed || slices.Contains(services, Any) {
 		services = []string{Any}
 	}
-	return namespaces, services
+	var out []model.ServiceKey
+	for _, namespace := range namespaces {
+		for _, name := range services {
+			out = append(out, model.ServiceKey{Namespace: namespace, Name: name})
+		}
+	}
+	return out
+}
+
+// WithWildcards returns the keys under which an index must list a service, so that Target.Keys finds it.
+func WithWildcards(k model.ServiceKey) [4]model.ServiceKey {
+	return [...]model.ServiceKey{k, {Namespace: k.Namespace, Name: Any}, {Namespace: Any, Name: k.Name}, {Namespace: Any, Name: Any}}
 }
 
 func (e *Entry) serviceKeys() []string {
 	var out []string
 	backends := mapped(diverted(e.Document), func(m diversion) Target { return TargetOf(m.to.Service()) })
 	for _, t := range append(backends, e.Targets()...) {
-		namespaces, services := t.indexed()
-		for _, namespace := range namespaces {
-			for _, service := range services {
-				out = append(out, e.Ref.Kind+sep+namespace+sep+service+sep+e.Ref.Name)
-			}
+		for _, k := range t.Keys() {
+			out = append(out, e.Ref.Kind+sep+k.Namespace+sep+k.Name+sep+e.Ref.Name)
 		}
 	}
 	return distinct(out)
@@ -133,21 +141,22 @@ func (e *Entry) serviceKeys() []string {
 
 // About returns the entries of a kind that may select a service of the target or send requests to one, by name. It can return more than those.
 func (s Set) About(kind Kind, t Target) []*Entry {
-	namespaces, services := t.indexed()
-	if namespaces[0] == Any {
-		return slices.Collect(s.OfKind(kind))
+	var prefixes []string
+	for _, k := range t.Keys() {
+		if k.Namespace == Any {
+			return slices.Collect(s.OfKind(kind))
+		}
+		for _, wide := range WithWildcards(k) {
+			prefix := string(kind) + sep + wide.Namespace + sep
+			if k.Name != Any {
+				prefix += wide.Name + sep
+			}
+			prefixes = append(prefixes, prefix)
+		}
 	}
 	var out []*Entry
-	add := func(e *Entry) bool { out = append(out, e); return true }
-	for _, namespace := range append([]string{Any}, namespaces...) {
-		prefix := string(kind) + sep + namespace + sep
-		if services[0] == Any {
-			s.byService.scan(prefix, add)
-			continue
-		}
-		for _, service := range append([]string{Any}, services...) {
-			s.byService.scan(prefix+service+sep, add)
-		}
+	for _, prefix := range distinct(prefixes) {
+		s.byService.scan(prefix, func(e *Entry) bool { out = append(out, e); return true })
 	}
 	slices.SortFunc(out, func(a, b *Entry) int { return a.Ref.Compare(b.Ref) })
 	return slices.Compact(out)

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,17 @@ func nearText(given string, names []string) string {
 		return fmt.Sprintf(": did you mean %q?", best)
 	}
 	return ""
+}
+
+// suggest is nearText for sorted names, of which there may be thousands: it compares only the neighbors of the given one. A name never suggests itself.
+func suggest(given string, sorted []string) string {
+	const neighbors = 32
+	at, found := slices.BinarySearch(sorted, given)
+	if found {
+		return ""
+	}
+	from := max(0, min(at-neighbors, len(sorted)-2*neighbors))
+	return nearText(given, sorted[from:min(len(sorted), from+2*neighbors)])
 }
 
 // Nearest returns the name that was probably meant by given, if one is near enough.

@@ -1,14 +1,9 @@
 package policy
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // TrafficPolicy says how callers call service ports. The callers' Envoys keep to it.
@@ -24,7 +19,7 @@ type TrafficPolicySpec struct {
 	// Target has no clusters: a caller's Envoy picks the serving cluster call by call.
 	Target Target `json:"target" doc:"The destination service ports. target.clusters must be omitted, because the settings are the same for all serving clusters"`
 	// From are the callers' clusters; empty is every cluster.
-	From     []string         `json:"from,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"The clients' clusters. Default: all clusters"`
+	From     []string         `json:"from,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" omitted:"clients in every cluster" doc:"The clients' clusters. Default: all clusters"`
 	Timeouts *TrafficTimeouts `json:"timeouts,omitempty" doc:"Connection, request and idle timeouts"`
 	Retry    *TrafficRetry    `json:"retry,omitempty" doc:"Retries of failed HTTP requests"`
 	Circuit  *TrafficCircuit  `json:"circuit,omitempty" doc:"Circuit breaker, per client proxy. Requests over a limit fail at once with 503"`
@@ -51,9 +46,9 @@ func (d Duration) Length() time.Duration {
 
 // TrafficTimeouts limit the time that calls take. An empty field is the default.
 type TrafficTimeouts struct {
-	Connect Duration `json:"connect,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"2s" doc:"Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s, or 3s for external services"`
-	Request Duration `json:"request,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10s" doc:"Timeout for an HTTP request including retries, from the end of the request to the end of the response. On timeout the client gets 504. Default: none"`
-	Idle    Duration `json:"idle,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"5m" doc:"Idle timeout: how long an HTTP request may go without data in either direction. Default: none"`
+	Connect Duration `json:"connect,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"2s" between:"10ms,1m" doc:"Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s, or 3s for external services"`
+	Request Duration `json:"request,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10s" between:"1ms,24h" doc:"Timeout for an HTTP request including retries, from the end of the request to the end of the response. On timeout the client gets 504. Default: none"`
+	Idle    Duration `json:"idle,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"5m" between:"1ms,24h" doc:"Idle timeout: how long an HTTP request may go without data in either direction. Default: none"`
 }
 
 // The conditions of further attempts. Each includes those before it.
@@ -69,7 +64,7 @@ type TrafficRetry struct {
 	Attempts *int32 `json:"attempts,omitempty" minimum:"0" maximum:"10" nullable:"false" doc:"Maximum number of retries. Default 4; 0 disables them"`
 	// When is RetryReset if it is empty.
 	When   string   `json:"when,omitempty" enum:"Reset,GatewayError,ServerError" doc:"When GET and HEAD requests are retried; each value includes the previous ones. Reset (the default): the connection broke or the attempt exceeded perTry. GatewayError: 502, 503 and 504 responses. ServerError: all 5xx responses. Requests that did not reach the application are retried for all methods"`
-	PerTry Duration `json:"perTry,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"3s" doc:"Per-attempt timeout, after which a GET or HEAD request is retried. Default: none"`
+	PerTry Duration `json:"perTry,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"3s" between:"1ms,24h" doc:"Per-attempt timeout, after which a GET or HEAD request is retried. Default: none"`
 	// Unsafe needs a condition: the Envoy of the workload answers 503 when the application breaks a connection under a POST.
 	Unsafe bool           `json:"unsafe,omitempty" doc:"Retry all methods like GET and HEAD, so the application may receive a POST twice. Requires when to be GatewayError or ServerError"`
 	Budget *TrafficBudget `json:"budget,omitempty" doc:"Retry budget, which limits concurrent retries. Default: 1000 concurrent retries"`
@@ -105,14 +100,14 @@ type TrafficBalance struct {
 // TrafficSession tells which calls belong together: those with the same value of a cookie, or of a header.
 type TrafficSession struct {
 	Cookie *TrafficCookie `json:"cookie,omitempty" doc:"Identifies a session by a cookie's value. Set either cookie or header"`
-	Header string         `json:"header,omitempty" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]*$" example:"x-user" doc:"Identifies a session by this header's value. Set either cookie or header"`
+	Header string         `json:"header,omitempty" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]*$" example:"x-user" invalid:": {value} is not a valid header name" doc:"Identifies a session by this header's value. Set either cookie or header"`
 }
 
 // TrafficCookie names a cookie.
 type TrafficCookie struct {
-	Name string `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"session" doc:"The cookie's name"`
+	Name string `json:"name" minLength:"1" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"session" invalid:": {value} is not a valid cookie name" doc:"The cookie's name"`
 	// TTL is the age for which the caller's Envoy sets the cookie; when it is empty, it does not.
-	TTL Duration `json:"ttl,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10m" doc:"Lifetime of the cookie that the proxy sets for clients without one; 0s lasts until the browser closes. If omitted, the application must set the cookie"`
+	TTL Duration `json:"ttl,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10m" between:"0s,8760h" doc:"Lifetime of the cookie that the proxy sets for clients without one; 0s lasts until the browser closes. If omitted, the application must set the cookie"`
 }
 
 // TrafficBody limits request bodies.
@@ -122,7 +117,7 @@ type TrafficBody struct {
 
 // TrafficTCP sets how TCP sessions are held.
 type TrafficTCP struct {
-	Idle Duration `json:"idle,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"1h" doc:"Idle timeout, after which a connection without data in either direction is closed. Default: none"`
+	Idle Duration `json:"idle,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"1h" between:"100ms,8760h" doc:"Idle timeout, after which a connection without data in either direction is closed. Default: none"`
 }
 
 // TrafficFault injects faults into a share of the calls. The caller's Envoy compares Until with its own clock for every call.
@@ -140,7 +135,7 @@ type TrafficAbort struct {
 
 // TrafficDelay holds up a share of the calls.
 type TrafficDelay struct {
-	Duration Duration `json:"duration" maxLength:"24" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"2s" doc:"Length of the delay. Timeouts start after the delay"`
+	Duration Duration `json:"duration" maxLength:"24" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"2s" between:"1ms,1h" empty:" is missing: specify one, such as 2s" doc:"Length of the delay. Timeouts start after the delay"`
 	Percent  int32    `json:"percent" minimum:"1" maximum:"100" doc:"Percentage of requests affected"`
 }
 
@@ -149,7 +144,7 @@ type TrafficOutlier struct {
 	// ErrorPercent has a lower limit because workloads report one after the other: some percent seem to be a difference also when all fail alike.
 	ErrorPercent int32    `json:"errorPercent,omitempty" minimum:"20" maximum:"100" doc:"Percentage of its recent requests that a workload must fail to be ejected. Default 50. The error rate of the service's other workloads must be below half of this value"`
 	MinCalls     int32    `json:"minCalls,omitempty" minimum:"0" maximum:"1000000" doc:"Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20, also if set to 0"`
-	Duration     Duration `json:"duration,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"30s" doc:"Base ejection time. Default 30s. It doubles each time the workload fails again soon afterwards, up to ten times this value"`
+	Duration     Duration `json:"duration,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"30s" between:"1s,1h" doc:"Base ejection time. Default 30s. It doubles each time the workload fails again soon afterwards, up to ten times this value"`
 	// MaxPercent is 50 if it is nil.
 	MaxPercent *int32 `json:"maxPercent,omitempty" minimum:"0" maximum:"100" nullable:"false" doc:"Maximum percentage of the service's ready workloads in a cluster that may be ejected at once, rounded down. The last workload is never ejected. Default 50; 0 disables ejection"`
 }
@@ -158,7 +153,7 @@ type TrafficOutlier struct {
 type TrafficLog struct {
 	// Percent is 1 if it is nil.
 	Percent  *int32   `json:"percent,omitempty" minimum:"0" maximum:"100" nullable:"false" doc:"Percentage of ordinary requests to log. Default 1. Failed, denied, retried and slow requests are always logged"`
-	Slow     Duration `json:"slow,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"500ms" doc:"Duration from which requests and TCP connections are always logged. Default 1s"`
+	Slow     Duration `json:"slow,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"500ms" between:"1ms,8760h" doc:"Duration from which requests and TCP connections are always logged. Default 1s"`
 	Disabled bool     `json:"disabled,omitempty" doc:"Disables access logging, to exempt services from a broader policy"`
 }
 
@@ -172,211 +167,44 @@ func (o *TrafficOutlier) Off() bool { return o.MaxPercent != nil && *o.MaxPercen
 
 // Validate checks the policy. Clusters outside knownClusters give warnings, not errors. When knownClusters is empty, there are no warnings.
 func (p TrafficPolicy) Validate(knownClusters []string) (warnings []string, err error) {
-	if err := model.ValidateLabel("name", p.Name); err != nil {
-		return nil, err
-	}
-	s := p.Spec
-	if len(s.Target.Clusters) > 0 {
-		return nil, errors.New("spec.target.clusters: settings are the same for all serving clusters: remove it, or list the clients' clusters in spec.from")
-	}
-	if _, err = s.Target.validate("spec.target", nil); err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(notEmpty("spec.from", s.From, "clients in every cluster"), names("spec.from", s.From)); err != nil {
-		return nil, err
-	}
+	return validate(&p, RefCluster, knownClusters)
+}
+
+func (s TrafficPolicySpec) check(c *checker) {
+	c.failIf(len(s.Target.Clusters) > 0, ".target.clusters: settings are the same for all serving clusters: remove it, or list the clients' clusters in spec.from")
 	if len(s.Blocks()) == 0 {
-		return nil, fmt.Errorf("spec sets nothing: specify %s", oneOf(trafficBlockNames()))
+		c.add(fmt.Errorf(" sets nothing: specify %s", oneOf(trafficBlockNames())))
 	}
-	for _, check := range []func() error{s.Timeouts.validate, s.Retry.validate, s.Circuit.validate, s.Balance.validate, s.Session.validate, s.Body.validate, s.TCP.validate, s.Fault.validate, s.Outlier.validate, s.Log.validate, s.Trace.validate} {
-		if err := check(); err != nil {
-			return nil, err
-		}
+	someClients := len(s.From) > 0 && !slices.Contains(s.From, Any)
+	c.failIf(s.Outlier != nil && someClients, ".outlier: ejection applies to all clients: remove spec.from, or move outlier to a separate policy")
+	c.failIf(s.Log != nil && someClients, ".log: requests from all clients are logged, at both ends: remove spec.from, or move log to a separate policy")
+	if s.Timeouts != nil && s.Retry != nil && s.Timeouts.Request != "" {
+		c.warnIf(s.Retry.PerTry.Length() >= s.Timeouts.Request.Length(),
+			".retry.perTry: the request timeout is only %s, so the per-attempt timeout never causes a retry", s.Timeouts.Request)
 	}
-	if s.Outlier != nil && len(s.From) > 0 && !slices.Contains(s.From, Any) {
-		return nil, errors.New("spec.outlier: ejection applies to all clients: remove spec.from, or move outlier to a separate policy")
-	}
-	if s.Log != nil && len(s.From) > 0 && !slices.Contains(s.From, Any) {
-		return nil, errors.New("spec.log: requests from all clients are logged, at both ends: remove spec.from, or move log to a separate policy")
-	}
-	if s.Timeouts != nil && s.Retry != nil && s.Timeouts.Request != "" && s.Retry.PerTry.Length() >= s.Timeouts.Request.Length() {
-		warnings = append(warnings, fmt.Sprintf("spec.retry.perTry: the request timeout is only %s, so the per-attempt timeout never causes a retry", s.Timeouts.Request))
-	}
-	return append(warnings, unknown("spec.from", "cluster", s.From, knownClusters)...), nil
 }
 
-// within returns an error unless a duration is empty or between two limits.
-func (d Duration) within(field string, least, most Duration) error {
-	switch {
-	case d == "":
-	case !durationPattern.MatchString(string(d)):
-		return fmt.Errorf("%s: %.40q is not a duration: use integers with h, m, s or ms, such as 500ms or 1m30s", field, string(d))
-	case d.Length() < least.Length() || d.Length() > most.Length():
-		return fmt.Errorf("%s: %s is not between %s and %s", field, d, least, most)
-	}
-	return nil
+func (r TrafficRetry) check(c *checker) {
+	c.failIf(r.Attempts != nil && *r.Attempts == 0 && r != TrafficRetry{Attempts: r.Attempts},
+		".attempts is 0, which disables retries: remove the other retry fields, or set it above 0")
+	c.failIf(r.Unsafe && r.When != RetryGatewayError && r.When != RetryServerError,
+		".unsafe applies only to retries on error responses: set when to GatewayError or ServerError, or remove it")
 }
 
-// numberWithin returns an error unless a number is between two limits.
-func numberWithin(field string, n, least, most int32) error {
-	if n < least || n > most {
-		return fmt.Errorf("%s: %d is not between %d and %d", field, n, least, most)
-	}
-	return nil
+func (s TrafficSession) check(c *checker) {
+	c.failIf(s.Cookie != nil && s.Header != "", ": specify cookie or header, not both")
 }
 
-func (t *TrafficTimeouts) validate() error {
-	if t == nil {
-		return nil
+func (f TrafficFault) check(c *checker) {
+	if f != (TrafficFault{}) {
+		_, err := time.Parse(time.RFC3339, f.Until)
+		c.failIf(err != nil, ".until: %.40q is not a timestamp: specify when fault injection stops, such as 2030-01-02T15:00:00Z", f.Until)
+		c.failIf(f.Abort == nil && f.Delay == nil, " injects nothing: specify abort or delay")
 	}
-	return cmp.Or(
-		t.Connect.within("spec.timeouts.connect", "10ms", "1m"),
-		t.Request.within("spec.timeouts.request", "1ms", "24h"),
-		t.Idle.within("spec.timeouts.idle", "1ms", "24h"))
 }
 
-func (r *TrafficRetry) validate() error {
-	if r == nil {
-		return nil
-	}
-	if r.Attempts != nil {
-		if err := numberWithin("spec.retry.attempts", *r.Attempts, 0, 10); err != nil {
-			return err
-		}
-		if *r.Attempts == 0 && (r.When != "" || r.PerTry != "" || r.Unsafe || r.Budget != nil) {
-			return errors.New("spec.retry.attempts is 0, which disables retries: remove the other retry fields, or set it above 0")
-		}
-	}
-	if r.When != "" {
-		if err := oneOfWords("spec.retry.when", r.When, RetryReset, RetryGatewayError, RetryServerError); err != nil {
-			return err
-		}
-	}
-	if r.Unsafe && r.When != RetryGatewayError && r.When != RetryServerError {
-		return errors.New("spec.retry.unsafe applies only to retries on error responses: set when to GatewayError or ServerError, or remove it")
-	}
-	if r.Budget != nil {
-		if err := cmp.Or(numberWithin("spec.retry.budget.percent", r.Budget.Percent, 1, 100), numberWithin("spec.retry.budget.min", r.Budget.Min, 0, 100_000)); err != nil {
-			return err
-		}
-	}
-	return r.PerTry.within("spec.retry.perTry", "1ms", "24h")
-}
-
-func (c *TrafficCircuit) validate() error {
-	if c == nil {
-		return nil
-	}
-	const most = 1_000_000
-	return cmp.Or(
-		numberWithin("spec.circuit.maxConnections", c.MaxConnections, 0, most),
-		numberWithin("spec.circuit.maxRequests", c.MaxRequests, 0, most),
-		numberWithin("spec.circuit.maxPending", c.MaxPending, 0, most))
-}
-
-func (b *TrafficBalance) validate() error {
-	if b == nil {
-		return nil
-	}
-	if b.Algorithm != "" {
-		if err := oneOfWords("spec.balance.algorithm", b.Algorithm, LeastRequest, RoundRobin, Random); err != nil {
-			return err
-		}
-	}
-	return numberWithin("spec.balance.requestsPerConnection", b.RequestsPerConnection, 0, 1_000_000)
-}
-
-var tokenPattern = regexp.MustCompile("^[A-Za-z0-9!#$&'*+.^_|~-]{1,256}$")
-
-func (s *TrafficSession) validate() error {
-	switch {
-	case s == nil || s.Cookie == nil && s.Header == "":
-		return nil
-	case s.Cookie != nil && s.Header != "":
-		return errors.New("spec.session: specify cookie or header, not both")
-	case s.Cookie == nil:
-		if !tokenPattern.MatchString(s.Header) {
-			return fmt.Errorf("spec.session.header: %.80q is not a valid header name", s.Header)
-		}
-		return nil
-	case !tokenPattern.MatchString(s.Cookie.Name):
-		return fmt.Errorf("spec.session.cookie.name: %.80q is not a valid cookie name", s.Cookie.Name)
-	}
-	return s.Cookie.TTL.within("spec.session.cookie.ttl", "0s", "8760h")
-}
-
-func (b *TrafficBody) validate() error {
-	if b == nil {
-		return nil
-	}
-	return numberWithin("spec.body.maxBytes", b.MaxBytes, 0, 1<<30)
-}
-
-func (t *TrafficTCP) validate() error {
-	if t == nil {
-		return nil
-	}
-	return t.Idle.within("spec.tcp.idle", "100ms", "8760h")
-}
-
-func (f *TrafficFault) validate() error {
-	if f == nil || f.Abort == nil && f.Delay == nil && f.Until == "" {
-		return nil
-	}
-	if _, err := time.Parse(time.RFC3339, f.Until); err != nil {
-		return fmt.Errorf("spec.fault.until: %.40q is not a timestamp: specify when fault injection stops, such as 2030-01-02T15:00:00Z", f.Until)
-	}
-	if f.Abort == nil && f.Delay == nil {
-		return errors.New("spec.fault injects nothing: specify abort or delay")
-	}
-	if a := f.Abort; a != nil {
-		if err := cmp.Or(numberWithin("spec.fault.abort.status", a.Status, 400, 599), numberWithin("spec.fault.abort.percent", a.Percent, 1, 100)); err != nil {
-			return err
-		}
-	}
-	if d := f.Delay; d != nil {
-		if d.Duration == "" {
-			return errors.New("spec.fault.delay.duration is missing: specify one, such as 2s")
-		}
-		return cmp.Or(d.Duration.within("spec.fault.delay.duration", "1ms", "1h"), numberWithin("spec.fault.delay.percent", d.Percent, 1, 100))
-	}
-	return nil
-}
-
-func (o *TrafficOutlier) validate() error {
-	if o == nil {
-		return nil
-	}
-	if o.MaxPercent != nil {
-		if err := numberWithin("spec.outlier.maxPercent", *o.MaxPercent, 0, 100); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(
-		numberWithin("spec.outlier.errorPercent", cmp.Or(o.ErrorPercent, 50), 20, 100),
-		numberWithin("spec.outlier.minCalls", o.MinCalls, 0, 1_000_000),
-		o.Duration.within("spec.outlier.duration", "1s", "1h"))
-}
-
-func (l *TrafficLog) validate() error {
-	switch {
-	case l == nil:
-		return nil
-	case l.Disabled && (l.Percent != nil || l.Slow != ""):
-		return errors.New("spec.log.disabled turns logging off: remove the other log fields, or remove disabled")
-	case l.Percent != nil:
-		if err := numberWithin("spec.log.percent", *l.Percent, 0, 100); err != nil {
-			return err
-		}
-	}
-	return l.Slow.within("spec.log.slow", "1ms", "8760h")
-}
-
-func (t *TrafficTrace) validate() error {
-	if t == nil {
-		return nil
-	}
-	return numberWithin("spec.trace.percent", t.Percent, 0, 100)
+func (l TrafficLog) check(c *checker) {
+	c.failIf(l.Disabled && (l.Percent != nil || l.Slow != ""), ".disabled turns logging off: remove the other log fields, or remove disabled")
 }
 
 // Kind returns the kind of document that the spec belongs to.

@@ -2,9 +2,12 @@ package policy
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -13,7 +16,7 @@ func TestValidateFailoverPolicy(t *testing.T) {
 	order := func(from string, to ...string) RegionOrder { return RegionOrder{From: from, To: to} }
 	spec := func(o ...RegionOrder) FailoverPolicySpec { return FailoverPolicySpec{Failover: o} }
 	var many []string
-	for i := range maxRegions + 1 {
+	for i := range 101 {
 		many = append(many, fmt.Sprint("r", i))
 	}
 	tests := []struct {
@@ -163,4 +166,65 @@ func TestEditDistance(t *testing.T) {
 			t.Errorf("%s, %s: %d, want %d", tt.a, tt.b, got, tt.want)
 		}
 	}
+}
+
+func TestAllErrorsOfADocumentAreReported(t *testing.T) {
+	_, err := ParseDocuments("f", []byte(`kind: TrafficPolicy
+name: Shop
+labels: {a: "b c"}
+spec:
+  target: {namespaces: [shop, "a b"], services: []}
+  timeouts: {connect: 5m, request: soon}
+  retry: {attempts: 11, unsafe: true}
+  log:
+`))
+	want := []string{
+		"f:2: document 1: name", "f:3: document 1: labels.a", "f:5: document 1: spec.target.namespaces[1]", "f:5: document 1: spec.target.services is an empty list",
+		"f:6: document 1: spec.timeouts.connect: 5m is not between 10ms and 1m", `f:6: document 1: spec.timeouts.request: "soon" is not a duration`,
+		"f:7: document 1: spec.retry.unsafe applies only", "f:7: document 1: spec.retry.attempts: 11 is not between 0 and 10", "f:8: document 1: spec.log: has no value",
+	}
+	if got := strings.Split(fmt.Sprint(err), "\n"); !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("got\n%v\nwant\n%s", err, strings.Join(want, "\n"))
+	}
+}
+
+// A check method runs before the tags are applied, so it must cope with any value of its type.
+func TestValidationAcceptsAnyValue(t *testing.T) {
+	var fill func(t *rapid.T, v reflect.Value, r *rules)
+	fill = func(t *rapid.T, v reflect.Value, r *rules) {
+		switch kind := v.Kind(); {
+		case kind == reflect.Struct:
+			for i, r := range shapeOf(v.Type()).rules {
+				if rapid.IntRange(0, 2).Draw(t, r.name) > 0 {
+					fill(t, v.Field(i), r)
+				}
+			}
+		case kind == reflect.Pointer:
+			v.Set(reflect.New(v.Type().Elem()))
+			fill(t, v.Elem(), r)
+		case kind == reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), rapid.IntRange(0, 2).Draw(t, "entries"), 2))
+			for i := range v.Len() {
+				fill(t, v.Index(i), r)
+			}
+		case kind == reflect.String:
+			v.SetString(rapid.SampledFrom(append([]string{"", Any, "a", "/", "1s", "("}, r.enum...)).Draw(t, "text"))
+		case v.CanInt():
+			v.SetInt(rapid.Int64Range(-1, 101).Draw(t, "number"))
+		}
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		for _, kind := range Descriptors() {
+			d := kind.New()
+			fill(t, reflect.ValueOf(d.Policy).Elem(), nil)
+			_, err := d.Validate([]string{"b"})
+			for _, one := range Split(err) {
+				if field := fieldNamed(one.Error()); len(field) == 0 || !slices.Contains(shapeOf(kind.Type).names, field[0]) {
+					t.Fatalf("%s: %q does not begin with a field", kind.Kind, one)
+				}
+			}
+			// Stored documents are indexed even if they are invalid.
+			NewSet(d)
+		}
+	})
 }

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // schema is a part of the description, as far as its type matters.
@@ -44,6 +46,11 @@ func types() ([]byte, error) {
 		}
 		s.declare(&out, name)
 	}
+	out.WriteString("\n/** kinds gives the word in the API's paths for each kind of policy. */\nexport const kinds: Record<string, string> = {\n")
+	for _, kind := range slices.Sorted(slices.Values(policy.Kinds())) {
+		fmt.Fprintf(&out, "  %s: %q,\n", kind, kind.Descriptor().Path())
+	}
+	out.WriteString("}\n")
 	return out.Bytes(), nil
 }
 

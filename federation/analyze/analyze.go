@@ -42,10 +42,13 @@ type Finding struct {
 // Documents returns what is wrong with documents that are to be applied together, worst first and otherwise in the order of the documents.
 func Documents(given []policy.Document, f Federation) []Finding {
 	a := newAnalysis(given, f)
+	linter := a.linter()
 	for i, d := range given {
-		a.names(d)
-		a.enforced(d)
-		a.order[refOf(d)] = i
+		a.order[d.Ref()] = i
+		a.lint(linter, d)
+		if p, ok := d.Policy.(*policy.Rollout); ok {
+			a.rollout(p)
+		}
 	}
 	a.callers()
 	a.external()
@@ -65,14 +68,17 @@ type analysis struct {
 	// order has the place of each given document.
 	order map[model.Ref]int
 	// before are the policies in force, after those that will be.
-	before, after policies
-	members       map[model.ClusterName]model.Cluster
+	before, after policy.Set
+	// enforced are those of after that proxies enforce; imports are the import rules before and after.
+	enforced policy.Enforced
+	imports  [2][]policy.ImportRule
+	members  map[model.ClusterName]model.Cluster
 	// services are those that are known and those that only the documents name, by key and sorted.
 	services map[model.ServiceKey]*service
 	sorting  []*service
 	found    map[place]*Finding
-	// words are made when they are first needed.
-	words *vocabulary
+	// selected has the services under the keys of policy.WithWildcards.
+	selected map[model.ServiceKey][]*service
 }
 
 // place tells findings apart. A second one with the same message adds its evidence to the first.
@@ -81,8 +87,6 @@ type place struct {
 	code     Code
 	message  string
 }
-
-func refOf(d policy.Document) model.Ref { return model.Ref{Kind: string(d.Kind), Name: d.Name()} }
 
 func (a *analysis) isGiven(kind policy.Kind, name string) bool {
 	_, given := a.order[model.Ref{Kind: string(kind), Name: name}]

@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // parsed reads documents of which kind, name and spec stand in a line each.
@@ -38,14 +39,13 @@ func shop(t testing.TB, inForce ...string) Federation {
 			enforces = append(enforces, string(k))
 		}
 		return diagnose.Cluster{
-			Cluster: model.Cluster{Name: model.ClusterName(name), Region: name, TrustDomain: name + ".test", ExportNamespaces: []string{"shop"}},
-			Status:  &model.SiteStatus{AgentVersion: "v2", Enforces: enforces},
+			Cluster: view.Cluster{Cluster: model.Cluster{Name: model.ClusterName(name), Region: name, TrustDomain: name + ".test", ExportNamespaces: []string{"shop"}}, Status: &model.SiteStatus{AgentVersion: "v2", Enforces: enforces}},
 		}
 	}
-	service := func(name string, port model.Port, clusters ...model.ClusterName) diagnose.Service {
-		s := diagnose.Service{Service: model.ServiceKey{Namespace: "shop", Name: name}}
+	service := func(name string, port model.Port, clusters ...model.ClusterName) view.Service {
+		s := view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}}
 		for _, c := range clusters {
-			s.Offers = append(s.Offers, diagnose.Offer{Cluster: c, Ports: []model.Port{port}, Regions: []string{string(c)}, Ready: 1})
+			s.Offers = append(s.Offers, view.Offer{Cluster: c, Ports: []model.Port{port}, Capacity: []model.Capacity{{Locality: model.Locality{Region: string(c)}, Ready: 1}}})
 		}
 		return s
 	}
@@ -57,13 +57,12 @@ func shop(t testing.TB, inForce ...string) Federation {
 		}
 	}
 	http, tcp := model.Port{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}, model.Port{Name: "sql", Number: 5432, Protocol: model.ProtocolTCP}
-	p := policies{}.with(parsed(t, `ExportRule/shop {from: ["*"], namespaces: [shop], services: [cart, db], to: ["*"]}`)).with(parsed(t, inForce...))
+	p := policy.NewSet(parsed(t, `ExportRule/shop {from: ["*"], namespaces: [shop], services: [cart, db], to: ["*"]}`)...).With(parsed(t, inForce...)...)
 	return Federation{
 		Report: diagnose.Report{
 			Clusters: diagnose.Have([]diagnose.Cluster{member("eu"), member("us"), member("ap")}),
-			Services: diagnose.Have([]diagnose.Service{service("cart", http, "eu", "us"), service("db", tcp, "eu"), service("next", http, "ap")}),
-			Exports:  diagnose.Have(p.exports), Imports: diagnose.Have(p.imports), Failover: diagnose.Have(p.failover), Authorization: diagnose.Have(p.Authorization),
-			RateLimits: diagnose.Have(p.RateLimits), Traffic: diagnose.Have(p.Traffic), HTTPRoutes: diagnose.Have(p.HTTPRoutes), GRPCRoutes: diagnose.Have(p.GRPCRoutes), TCPRoutes: diagnose.Have(p.TCPRoutes), JWTProviders: diagnose.Have(p.JWTProviders), Authorizers: diagnose.Have(p.Authorizers), External: diagnose.Have(p.External),
+			Services: diagnose.Have([]view.Service{service("cart", http, "eu", "us"), service("db", tcp, "eu"), service("next", http, "ap")}),
+			Policies: diagnose.Have(p),
 		},
 		Calls: diagnose.Have([]model.PairCalls{
 			call("shop/cart", "shop/web", "eu", "eu", 600), call("shop/cart", "shop/web", "eu", "us", 6), call("shop/cart", "shop/till", "us", "us", 60),
@@ -142,7 +141,7 @@ var faults = map[string]struct {
 		inForce: []string{`JWTProvider/corp {issuer: "https://login.example.org", jwksUrl: "https://login.example.org/jwks"}`},
 		given:   []string{`AuthorizationPolicy/a {` + cart + `, action: Deny, rules: [{tokens: [{provider: crop}]}]}`},
 		want: []string{
-			`warning unknown-name AuthorizationPolicy/a: spec.rules[0].tokens[0].provider: there is no JWTProvider "crop": did you mean "corp"?`,
+			`warning unknown-name AuthorizationPolicy/a: spec.rules[0].tokens[0].provider: there is no JWTProvider "crop", so the rule denies requests regardless of their token: did you mean "corp"?`,
 			"info may-refuse-callers AuthorizationPolicy/a: may deny all 3 clients of shop/cart seen in the last minute",
 		},
 	},
@@ -167,7 +166,7 @@ var faults = map[string]struct {
 		want: []string{
 			"info unknown-name ExternalAuthorizer/away: spec.service.name: service \"away\" is not known",
 			"warning unknown-port ExternalAuthorizer/port: spec.service.port: no cluster exports a port \"grpc\" of service shop/next that supports GRPC",
-			`warning unknown-name AuthorizationPolicy/a: spec.authorizer: there is no ExternalAuthorizer "oqa": did you mean "opa"?`,
+			`warning unknown-name AuthorizationPolicy/a: spec.authorizer: there is no ExternalAuthorizer "oqa", so all requests that match the rules are denied: did you mean "opa"?`,
 		},
 	},
 	"beside a denial of others, nothing allows": {
@@ -260,7 +259,7 @@ var faults = map[string]struct {
 		},
 		want: []string{
 			"warning unknown-port HTTPRoute/r: spec.parentRefs[0]: db.shop matches no HTTP or gRPC port, so the route has no effect: the service has sql (5432)",
-			"warning unknown-name HTTPRoute/s: spec.parentRefs[0]: refers to service shop/gone, which no cluster exports: the route has no effect",
+			"info unknown-name HTTPRoute/s: spec.parentRefs[0]: refers to service shop/gone, which no cluster exports: the route has no effect",
 		},
 	},
 	"rules that never count": {
@@ -344,7 +343,7 @@ var faults = map[string]struct {
 			"error backend-not-exported Rollout/a: spec.canary: shop/next is not exported to eu, us, whose clients of shop/cart get status 500 for this backend's share of their requests",
 			"warning unknown-name Rollout/b: spec.canary: refers to service shop/crat, which no cluster exports: did you mean \"cart\"?",
 			"warning contradiction Rollout/b: spec.service: Rollout/a also shifts the traffic of shop/cart: run one at a time",
-			"warning unknown-name Rollout/c: spec.service: refers to service shop/gone, which no cluster exports: there is no traffic to shift",
+			"info unknown-name Rollout/c: spec.service: refers to service shop/gone, which no cluster exports: there is no traffic to shift",
 		},
 	},
 	"limits": {

@@ -6,37 +6,31 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 // authorization looks for rules that allow what others deny, and for those that ask for requests where there are none.
 func (a *analysis) authorization() {
-	rules := make([][]authz.Rule, len(a.after.Authorization))
-	all := asIfKnown(a.after.Authorization)
-	for i := range a.after.Authorization {
-		rules[i] = authz.RulesOf(&a.after.Authorization[i], all, a.members)
+	rules, all := map[string][]authz.Rule{}, asIfKnown(a.enforced.Authorization)
+	for i, p := range all.Authorization {
+		rules[p.Name] = authz.RulesOf(&all.Authorization[i], all, a.members)
 	}
-	for i := range a.after.Authorization {
-		allow := &a.after.Authorization[i]
-		if allow.Spec.Action != policy.ActionAllow {
+	for _, d := range a.given {
+		p, ok := d.Policy.(*policy.AuthorizationPolicy)
+		if !ok {
 			continue
 		}
-		for j := range a.after.Authorization {
-			deny := &a.after.Authorization[j]
-			given := a.isGiven(policy.KindAuthorizationPolicy, allow.Name) || a.isGiven(policy.KindAuthorizationPolicy, deny.Name)
-			if given && deny.Spec.Action == policy.ActionDeny && deny.Spec.Target.Overlaps(allow.Spec.Target) && defeats(rules[j], rules[i]) {
+		a.requestless(p)
+		for _, other := range about[policy.AuthorizationPolicy](a.after, p.Spec.Target) {
+			allow, deny := p, &other
+			if p.Spec.Action == policy.ActionDeny {
+				allow, deny = deny, allow
+			}
+			opposed := allow.Spec.Action == policy.ActionAllow && deny.Spec.Action == policy.ActionDeny
+			if opposed && deny.Spec.Target.Overlaps(allow.Spec.Target) && defeats(rules[deny.Name], rules[allow.Name]) {
 				a.defeated(authorizationRef(allow.Name), authorizationRef(deny.Name), deny.Spec.Enforced())
 			}
-		}
-	}
-	coverage := policy.NewCoverage(a.after.Enforced.Set())
-	for _, d := range a.given {
-		if p, ok := d.Policy.(*policy.AuthorizationPolicy); ok {
-			a.requestless(p)
-		}
-		for _, text := range coverage.Escapes(d) {
-			a.add(lessGuarded, refOf(d), text)
 		}
 	}
 }
@@ -76,12 +70,12 @@ func (a *analysis) requestless(p *policy.AuthorizationPolicy) {
 	case policy.ActionCustom:
 		does = "an external authorizer cannot be used, and the rules deny all connections from their clients unless it sets failOpen"
 	}
-	for _, s := range a.sorting {
-		if s.guessed || !p.Spec.Target.Covers(s.key) {
+	for s := range a.covered(p.Spec.Target) {
+		if s.guessed {
 			continue
 		}
 		for _, port := range s.ports {
-			selected := slices.ContainsFunc(s.offers, func(o diagnose.Offer) bool { return p.Spec.Target.Selects(o.Cluster, s.key, port) })
+			selected := slices.ContainsFunc(s.offers, func(o view.Offer) bool { return p.Spec.Target.Selects(o.Cluster, s.key, port) })
 			if selected && !port.Protocol.IsHTTP() {
 				a.add(noEffect, authorizationRef(p.Name), "spec.rules: the target selects ports that are not HTTP or gRPC: on those, "+does, s.at(port))
 			}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -16,40 +15,45 @@ import (
 
 // callers looks for those who call now and could not any more.
 func (a *analysis) callers() {
-	if !a.Calls.Had() {
-		return
-	}
-	whole := change{before: a.before.Authorization, after: a.after.Authorization}
-	var trials []change
-	for _, d := range a.given {
-		p, ok := d.Policy.(*policy.AuthorizationPolicy)
-		if !ok {
-			continue
-		}
-		was := authorizationNamed(a.before.Authorization, p.Name)
-		if was == nil || !reflect.DeepEqual(was.Spec, p.Spec) {
-			whole.of = append(whole.of, changed{p.Name, was, p})
-		}
-		if !p.Spec.Enforced() {
-			enforced := *p
-			enforced.Spec.Mode = policy.ModeEnforce
-			trials = append(trials, change{before: a.after.Authorization, after: a.after.Authorization, of: []changed{{p.Name, nil, &enforced}}, trial: true})
-		}
-	}
-	slices.SortFunc(whole.of, func(x, y changed) int { return strings.Compare(x.name, y.name) })
 	for _, s := range a.sorting {
-		if len(s.calls) == 0 {
-			continue
+		if len(s.calls) > 0 {
+			for _, c := range a.changesAt(s.key) {
+				a.shutOut(s, c)
+			}
+			a.closed(s)
 		}
-		for _, c := range append([]change{whole}, trials...) {
-			a.shutOut(s, c)
-		}
-		a.closed(s)
 	}
 }
 
-func authorizationNamed(list []policy.AuthorizationPolicy, name string) *policy.AuthorizationPolicy {
-	return named(list, func(p *policy.AuthorizationPolicy) bool { return p.Name == name })
+// changesAt returns what the documents change in the authorization policies of a service, and what each one in dry-run mode would change then.
+func (a *analysis) changesAt(k model.ServiceKey) []change {
+	covering := func(s policy.Set) []policy.AuthorizationPolicy {
+		return slices.DeleteFunc(about[policy.AuthorizationPolicy](s, policy.TargetOf(k)), func(p policy.AuthorizationPolicy) bool { return !p.Spec.Target.Covers(k) })
+	}
+	whole := change{before: covering(a.before), after: covering(a.after)}
+	var names []string
+	for _, p := range slices.Concat(whole.before, whole.after) {
+		if a.isGiven(policy.KindAuthorizationPolicy, p.Name) {
+			names = append(names, p.Name)
+		}
+	}
+	slices.Sort(names)
+	var out []change
+	for _, name := range slices.Compact(names) {
+		was, p := policy.Find[policy.AuthorizationPolicy](a.before, name), policy.Find[policy.AuthorizationPolicy](a.after, name)
+		if was == nil || !reflect.DeepEqual(was.Spec, p.Spec) {
+			whole.of = append(whole.of, changed{name, was, p})
+		}
+		if i := slices.IndexFunc(whole.after, func(o policy.AuthorizationPolicy) bool { return o.Name == name }); i >= 0 && !p.Spec.Enforced() {
+			enforced := slices.Clone(whole.after)
+			enforced[i].Spec.Mode = policy.ModeEnforce
+			out = append(out, change{before: whole.after, after: enforced, of: []changed{{name, nil, &enforced[i]}}, trial: true})
+		}
+	}
+	if len(whole.of) > 0 {
+		out = append(out, whole)
+	}
+	return out
 }
 
 // change is a step from some authorization policies to others.
@@ -57,7 +61,7 @@ type change struct {
 	before, after []policy.AuthorizationPolicy
 	// of are the policies that differ.
 	of []changed
-	// trial is set for a policy in dry-run mode: the change is that it would be enforced. It stands in after as it is.
+	// trial is set for a policy in dry-run mode: the change is that it would be enforced.
 	trial bool
 }
 
@@ -93,17 +97,6 @@ type outcome struct {
 
 // shutOut notes the callers of a service that a change refuses.
 func (a *analysis) shutOut(s *service, c change) {
-	covers := func(p policy.AuthorizationPolicy) bool { return p.Spec.Target.Covers(s.key) }
-	if !slices.ContainsFunc(c.of, func(p changed) bool { return covers(*p.wants) || p.was != nil && covers(*p.was) }) {
-		return
-	}
-	not := func(p policy.AuthorizationPolicy) bool { return !covers(p) }
-	c.before, c.after = slices.DeleteFunc(slices.Clone(c.before), not), slices.DeleteFunc(slices.Clone(c.after), not)
-	for i := range c.after {
-		if c.trial && c.after[i].Name == c.of[0].name {
-			c.after[i] = *c.of[0].wants
-		}
-	}
 	j := judge{analysis: a, service: s, change: c, guards: map[guarded][2]authz.Guard{}}
 	found := map[caller]outcome{}
 	for _, call := range s.calls {
@@ -245,24 +238,22 @@ func (j judge) blamed(at guarded, decided string) string {
 
 // closed notes the clusters that call a service and could not any more, by the export and import rules.
 func (a *analysis) closed(s *service) {
+	before, after := about[policy.ExportRule](a.before, policy.TargetOf(s.key)), about[policy.ExportRule](a.after, policy.TargetOf(s.key))
 	for _, call := range s.calls {
 		origin, to := a.members[call.ServingCluster], call.CallerCluster
-		if call.Uses() == 0 || origin.Name == "" || origin.Name == to || !policy.Exports(a.before.exports, origin, s.key, to) || !policy.Admits(a.before.imports, to, origin.Name, s.key) {
+		if call.Uses() == 0 || origin.Name == "" || origin.Name == to || !policy.Exports(before, origin, s.key, to) || !policy.Admits(a.imports[0], to, origin.Name, s.key) {
 			continue
 		}
 		text := fmt.Sprintf("makes %s of cluster %s unavailable to cluster %s, whose workloads used it in the last minute", s.text(), origin.Name, to)
 		evidence := fmt.Sprintf("%s: %d requests", caller{name: call.Caller, cluster: to}, call.Uses())
-		for _, d := range a.given {
-			switch p := d.Policy.(type) {
-			case *policy.ExportRule:
-				was := named(a.before.exports, func(r *policy.ExportRule) bool { return r.Name == p.Name })
-				if was != nil && was.Spec.Opens(origin.Name, s.key) && !policy.Exports(a.after.exports, origin, s.key, to) {
-					a.add(refusesCallers, refOf(d), text, evidence)
-				}
-			case *policy.ImportRule:
-				if !policy.Admits(a.after.imports, to, origin.Name, s.key) {
-					a.add(refusesCallers, refOf(d), text, evidence)
-				}
+		for _, r := range before {
+			if r.Spec.Opens(origin.Name, s.key) && !policy.Exports(after, origin, s.key, to) {
+				a.addIfGiven(refusesCallers, policy.DocumentOf(r).Ref(), text, evidence)
+			}
+		}
+		if !policy.Admits(a.imports[1], to, origin.Name, s.key) {
+			for _, r := range a.imports[1] {
+				a.addIfGiven(refusesCallers, policy.DocumentOf(r).Ref(), text, evidence)
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func Codes() []Code {
 
 var kinds = []kind{
 	refusesCallers, mayRefuse, notEnforced, unknownCluster, unknownRegion, unknownName, unknownPort, notExported, failsCalls, neverCounts, contradicts,
-	noEffect, timeLimits, notFollowed, copiesToItself, overLimit, passedOver, opensNothing, lessGuarded,
+	noEffect, timeLimits, notFollowed, copiesToItself, overLimit, passedOver, opensNothing, lessGuarded, bypassed, nodeRegion,
 }
 
 var (
@@ -43,6 +43,8 @@ var (
 	unknownName    = kind{"unknown-name", diagnose.Warning, "fix the name, or apply the policy once the name exists; 'hanse service list' and 'hanse get KIND' show the existing names"}
 	unknownPort    = kind{"unknown-port", diagnose.Warning, "specify one of the service's ports"}
 	lessGuarded    = kind{"less-guarded", diagnose.Warning, "make the policy cover the routed requests too (add the backend to its target, or match the rewritten request), unless the difference is intended"}
+	bypassed       = kind{"policy-bypassed", diagnose.Warning, "block direct connections with a NetworkPolicy or firewall, or make an application with a sidecar listen on loopback"}
+	nodeRegion     = kind{"node-region", diagnose.Warning, "use the region that the clusters joined with; 'hanse cluster list' shows it"}
 	notExported    = kind{"backend-not-exported", diagnose.Warning, "export it to these clusters with an ExportRule, and allow it in their ImportRules"}
 
 	failsCalls     = kind{"fails-calls", diagnose.Warning, "add a rule or a backend for these requests, unless they are meant to fail"}

@@ -11,7 +11,7 @@ import (
 
 // takeExternal adds the services outside the federation that nobody in it offers under the same name.
 func (a *analysis) takeExternal() {
-	for k, p := range a.after.ExternalByService() {
+	for k, p := range a.enforced.ExternalByService() {
 		one := a.service(k)
 		if len(one.offers) > 0 {
 			continue
@@ -25,8 +25,8 @@ func (a *analysis) takeExternal() {
 
 // external looks for documents about services outside the federation that never count, and for policies that have no effect out there.
 func (a *analysis) external() {
-	counts := a.after.ExternalByService()
-	for _, p := range a.after.External {
+	counts := a.enforced.ExternalByService()
+	for _, p := range a.enforced.External {
 		s, first := a.services[p.Spec.Key()], counts[p.Spec.Key()]
 		ref := model.Ref{Kind: string(policy.KindExternalService), Name: p.Name}
 		switch {
@@ -41,12 +41,12 @@ func (a *analysis) external() {
 		expressly := func(t policy.Target) bool {
 			return s.external && slices.Contains(t.Services, k.Name) && t.Covers(k)
 		}
-		for _, p := range a.after.Authorization {
+		for _, p := range about[policy.AuthorizationPolicy](a.after, policy.TargetOf(k)) {
 			if expressly(p.Spec.Target) {
 				a.addIfGiven(noEffect, model.Ref{Kind: string(policy.KindAuthorizationPolicy), Name: p.Name}, fmt.Sprintf("spec.target: %s is outside the federation: list the permitted clients in spec.from of ExternalService %s", s.text(), counts[k].Name))
 			}
 		}
-		for _, p := range a.after.RateLimits {
+		for _, p := range about[policy.RateLimit](a.after, policy.TargetOf(k)) {
 			if expressly(p.Spec.Target) {
 				a.addIfGiven(noEffect, model.Ref{Kind: string(policy.KindRateLimit), Name: p.Name}, fmt.Sprintf("spec.target: %s is outside the federation, where no Envoy enforces rate limits", s.text()))
 			}

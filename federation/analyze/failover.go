@@ -16,8 +16,7 @@ func (a *analysis) failover() {
 		if !ok {
 			continue
 		}
-		for i := range a.after.failover {
-			o := &a.after.failover[i]
+		for _, o := range about[policy.FailoverPolicy](a.after, d.Targets()[0]) {
 			// Of two given policies, the one that does not count is told of.
 			if o.Name == p.Name || a.isGiven(d.Kind, o.Name) && p.Name < o.Name || !route.Rivals(p.Spec, o.Spec) {
 				continue
@@ -31,7 +30,7 @@ func (a *analysis) failover() {
 					which = "this one will take precedence because its name sorts first"
 				}
 				other := model.Ref{Kind: string(d.Kind), Name: o.Name}
-				a.add(contradicts, refOf(d), fmt.Sprintf("spec.failover[%d].from: %s also sets the failover order for region %q and the same services, and neither is more specific: %s", j, other, order.From, which))
+				a.add(contradicts, d.Ref(), fmt.Sprintf("spec.failover[%d].from: %s also sets the failover order for region %q and the same services, and neither is more specific: %s", j, other, order.From, which))
 			}
 		}
 	}

@@ -17,12 +17,12 @@ func (a *analysis) limits() {
 			continue
 		}
 		a.looser(p)
-		for _, s := range a.sorting {
-			if s.guessed || !p.Spec.Target.Covers(s.key) {
+		for s := range a.covered(p.Spec.Target) {
+			if s.guessed {
 				continue
 			}
 			for _, o := range s.offers {
-				a.limited(refOf(d), p.Spec, s, o.Cluster)
+				a.limited(d.Ref(), p.Spec, s, o.Cluster)
 			}
 		}
 	}
@@ -31,8 +31,7 @@ func (a *analysis) limits() {
 // looser notes limits that no call can reach, as a tighter one of another policy holds for the same calls.
 func (a *analysis) looser(p *policy.RateLimit) {
 	rate := func(l policy.CallLimit) float64 { return float64(l.Requests) / l.Interval().Seconds() }
-	for i := range a.after.RateLimits {
-		o := &a.after.RateLimits[i]
+	for _, o := range about[policy.RateLimit](a.after, p.Spec.Target) {
 		if o.Name == p.Name || !o.Spec.Enforced() || !o.Spec.Target.Includes(p.Spec.Target) {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 func TestOlderAgentsEnforceNothing(t *testing.T) {
@@ -37,6 +38,13 @@ func TestPassedOver(t *testing.T) {
 		[]string{"warning passed-over FailoverPolicy/f: spec.failover[0].steps: clients in region eu give the lowest priority to us"})
 }
 
+func TestPodsWithoutASidecar(t *testing.T) {
+	f := shop(t)
+	f.Report.Services.Value()[0].Offers[0].Terminated = []model.Capacity{{Locality: model.Locality{Region: "eu", NodeRegion: "eu-central-1"}}}
+	given := parsed(t, `RateLimit/r {`+cart+`, limits: [{per: Caller, requests: 1000, every: 1s}]}`, `FailoverPolicy/f {failover: [{from: us, to: [eu-central-1]}]}`)
+	compare(t, Documents(given, f), []string{"warning policy-bypassed RateLimit/r: does not cover", "warning node-region FailoverPolicy/f: refers to region eu-central-1"})
+}
+
 // Without a federation, documents are judged by each other: no name is wrong, and services are those that they name.
 func TestDocumentsAlone(t *testing.T) {
 	given := []string{
@@ -59,7 +67,7 @@ func TestDocumentsAlone(t *testing.T) {
 
 // Every code is that of some finding in the tests' tables: a kind of fault that nothing leads to is none.
 func TestEveryCodeIsFound(t *testing.T) {
-	found := map[Code]bool{notEnforced.code: true, passedOver.code: true}
+	found := map[Code]bool{notEnforced.code: true, passedOver.code: true, bypassed.code: true, nodeRegion.code: true}
 	for _, c := range faults {
 		for _, f := range Documents(parsed(t, c.given...), shop(t, c.inForce...)) {
 			found[f.Code] = true
@@ -95,7 +103,7 @@ func TestLawOrderChangesNothing(t *testing.T) {
 		seen := map[string]bool{}
 		for _, name := range rapid.SliceOfN(rapid.SampledFrom(names), 1, 4).Draw(r, "documents") {
 			for _, d := range parsed(t, faults[name].given...) {
-				if ref := refOf(d).String(); !seen[ref] {
+				if ref := d.Ref().String(); !seen[ref] {
 					seen[ref] = true
 					text, err := d.CanonicalJSON()
 					if err != nil {
@@ -145,17 +153,17 @@ func thousand(t testing.TB) ([]policy.Document, Federation) {
 		m.Name, m.TrustDomain = model.ClusterName(fmt.Sprintf("c%d", i)), fmt.Sprintf("c%d.test", i)
 		members = append(members, m)
 	}
-	var offered []diagnose.Service
+	var offered []view.Service
 	var calls []model.PairCalls
 	for i := range services {
-		s := diagnose.Service{Service: model.ServiceKey{Namespace: "shop", Name: fmt.Sprintf("s%d", i)}}
+		s := view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: fmt.Sprintf("s%d", i)}}
 		for c := range 3 {
-			s.Offers = append(s.Offers, diagnose.Offer{Cluster: members[(i+c)%clusters].Name, Ports: []model.Port{{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}, {Name: "sql", Number: 81}}})
+			s.Offers = append(s.Offers, view.Offer{Cluster: members[(i+c)%clusters].Name, Ports: []model.Port{{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}, {Name: "sql", Number: 81}}})
 		}
 		offered = append(offered, s)
 		for c, m := range members {
 			calls = append(calls, model.PairCalls{CallPair: model.CallPair{
-				Service: "shop/" + s.Service.Name, Caller: fmt.Sprintf("shop/s%d", (i+c)%services), CallerCluster: m.Name, ServingCluster: s.Offers[c%3].Cluster,
+				Service: "shop/" + s.Name, Caller: fmt.Sprintf("shop/s%d", (i+c)%services), CallerCluster: m.Name, ServingCluster: s.Offers[c%3].Cluster,
 				CallerIdentity: model.WorkloadID(m.TrustDomain, "shop", fmt.Sprintf("s%d", (i+c)%services)),
 			}, Calls: model.Calls{Requests: 10}})
 		}
@@ -177,9 +185,53 @@ func thousand(t testing.TB) ([]policy.Document, Federation) {
 		}
 		return out
 	}
-	inForce := policies{}.with(parsed(t, append(documents("old"), `ExportRule/shop {from: ["*"], namespaces: [shop], to: ["*"]}`)...))
+	f.Report.Policies = diagnose.Have(policy.NewSet(parsed(t, append(documents("old"), `ExportRule/shop {from: ["*"], namespaces: [shop], to: ["*"]}`)...)...))
 	f.Report.Clusters, f.Report.Services, f.Calls = diagnose.Have(members), diagnose.Have(offered), diagnose.Have(calls)
-	f.Report.Authorization, f.Report.Traffic = diagnose.Have(inForce.Authorization), diagnose.Have(inForce.Traffic)
-	f.Report.RateLimits, f.Report.HTTPRoutes, f.Report.Exports = diagnose.Have(inForce.RateLimits), diagnose.Have(inForce.HTTPRoutes), diagnose.Have(inForce.exports)
 	return parsed(t, documents("new")...), f
+}
+
+// crowded returns n policies in one namespace, and a federation with n services in which they are in force.
+func crowded(t testing.TB, n int) ([]policy.Document, Federation) {
+	f := shop(t)
+	var services []view.Service
+	var calls []model.PairCalls
+	var lines []string
+	for i := range n {
+		s, call := f.Report.Services.Value()[0], f.Calls.Value()[0]
+		s.Name, call.Service = fmt.Sprint("s", i), fmt.Sprint("shop/s", i)
+		services, calls = append(services, s), append(calls, call)
+		// Every eighth policy names a service that does not exist.
+		target := fmt.Sprintf("target: {namespaces: [shop], services: [s%d]}", i/4)
+		lines = append(lines, fmt.Sprintf([]string{
+			"AuthorizationPolicy/p%d {" + target + ", action: Allow, rules: [{from: [{namespaces: [shop]}]}]}",
+			"AuthorizationPolicy/p%d {" + target + ", action: Deny, mode: DryRun, rules: [{from: [{clusters: [eu]}]}]}",
+			"TrafficPolicy/p%d {" + target + ", timeouts: {request: 5s}}",
+			"RateLimit/p%d {target: {namespaces: [shop], services: [t%[1]d]}, limits: [{per: Caller, requests: 10, every: 1s}]}",
+			"HTTPRoute/p%d {parentRefs: [{kind: Service, namespace: shop, name: s%[1]d}], rules: [{backendRefs: [{name: s0}]}]}",
+			"ExportRule/p%d {from: [eu], namespaces: [shop], services: [s%[1]d], to: [us]}",
+			"FailoverPolicy/p%d {namespace: shop, services: [s%[1]d], failover: [{from: eu, to: [us]}]}",
+			"RateLimit/p%d {" + target + ", limits: [{per: Caller, requests: 10, every: 1s}]}",
+		}[i%8], i))
+	}
+	documents := parsed(t, lines...)
+	f.Report.Services, f.Report.Policies, f.Calls = diagnose.Have(services), diagnose.Have(policy.NewSet(documents...)), diagnose.Have(calls)
+	return documents, f
+}
+
+// BenchmarkGrowth runs the cores of 'hanse policy analyze' and 'hanse check' on as many policies as services. The time per policy must not grow.
+func BenchmarkGrowth(b *testing.B) {
+	for _, n := range []int{1000, 10_000} {
+		given, f := crowded(b, n)
+		run := func(name string, work func()) {
+			b.Run(fmt.Sprint(name, "/", n), func(b *testing.B) {
+				b.ReportAllocs()
+				for b.Loop() {
+					work()
+				}
+				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/policy")
+			})
+		}
+		run("analyze", func() { Documents(given, f) })
+		run("check", func() { diagnose.Diagnose(f.Report) })
+	}
 }

@@ -11,12 +11,8 @@ import (
 
 // rollout looks whether the callers of a service can call both versions of it, before the first of their calls is moved.
 func (a *analysis) rollout(p *policy.Rollout) {
-	document, s := refOf(policy.Document{Kind: policy.KindRollout, Policy: p}), a.services[p.Spec.Service.Key()]
-	if !a.Report.Services.Had() || s == nil {
-		return
-	}
-	if !s.known() {
-		a.unoffered(document, "spec.service", s.key, "there is no traffic to shift, unless the service is local to a cluster")
+	document, s := policy.DocumentOf(*p).Ref(), a.services[p.Spec.Service.Key()]
+	if !a.Report.Services.Had() || s == nil || !s.known() {
 		return
 	}
 	parent := policy.ParentReference{Kind: policy.RefService, Namespace: s.key.Namespace, Name: s.key.Name, Port: p.Spec.Service.Port}
@@ -45,7 +41,7 @@ func (a *analysis) rivals() {
 				return port == 0 || o.Spec.Service.Port == 0 || port == o.Spec.Service.Port
 			})
 			if first >= 0 {
-				a.add(contradicts, refOf(policy.Document{Kind: policy.KindRollout, Policy: p}),
+				a.add(contradicts, policy.DocumentOf(*p).Ref(),
 					fmt.Sprintf("spec.service: Rollout/%s also shifts the traffic of %s/%s: run one at a time", list[first].Name, service.Namespace, service.Name))
 			}
 		}

@@ -9,12 +9,13 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // routes looks for routes that nobody's calls follow, and for calls that fail by them.
 func (a *analysis) routes() {
-	all := a.after.allRoutes()
+	all := a.allRoutes()
 	byParent := map[model.ServiceKey][]routed{}
 	for _, r := range all {
 		for _, p := range r.spec.ParentRefs {
@@ -40,7 +41,7 @@ func (a *analysis) routes() {
 		}
 	}
 	if given {
-		a.covered()
+		a.shadowed()
 	}
 }
 
@@ -64,11 +65,8 @@ func (a *analysis) parent(r routed, i int, ref policy.ParentReference) *service 
 	if s == nil {
 		return nil
 	}
-	if !s.known() && a.Report.Services.Had() {
-		a.unoffered(r.ref, at, s.key, "the route has no effect, unless the service is local to a cluster")
-	}
 	if len(portsNamed(s, ref, r.sessions())) == 0 {
-		a.add(unknownPort, r.ref, fmt.Sprintf("%s: %s matches no %s port, so the route has no effect: the service has %s", at, ref, r.ports(), portNames(s.ports)))
+		a.add(unknownPort, r.ref, fmt.Sprintf("%s: %s matches no %s port, so the route has no effect: the service has %s", at, ref, r.ports(), policy.PortNames(s.ports)))
 		return nil
 	}
 	return s
@@ -83,17 +81,6 @@ func portsNamed(s *service, ref policy.ParentReference, sessions bool) []model.P
 
 func carries(p model.Port, sessions bool) bool {
 	return sessions && p.Protocol.HasSessions() || !sessions && p.Protocol.IsHTTP()
-}
-
-// unoffered notes a service that nobody offers to others.
-func (a *analysis) unoffered(document model.Ref, at string, k model.ServiceKey, otherwise string) {
-	var names []string
-	for _, s := range a.sorting {
-		if s.known() && s.key.Namespace == k.Namespace {
-			names = append(names, s.key.Name)
-		}
-	}
-	a.add(unknownName, document, fmt.Sprintf("%s: refers to service %s/%s, which no cluster exports%s", at, k.Namespace, k.Name, meant(k.Name, names, ": "+otherwise)))
 }
 
 // backends looks at the services to which a route sends the calls of s.
@@ -145,18 +132,14 @@ type backendOf struct {
 // backend looks whether all callers can call a backend.
 func (a *analysis) backend(r routed, at string, b policy.BackendReference, s *service, of backendOf) {
 	document := r.ref
-	if s == nil || !s.known() {
-		a.unoffered(document, at, of.key, "clients in clusters without a local copy of it "+of.gets)
-		return
-	}
-	if s.guessed {
+	if s == nil || s.guessed {
 		return
 	}
 	for _, p := range portsNamed(of.called, of.parent, r.sessions()) {
 		number := cmp.Or(b.Port, int32(p.Number))
 		has := func(p model.Port) bool { return int32(p.Number) == number && carries(p, r.sessions()) }
 		if !of.called.guessed && !slices.ContainsFunc(s.ports, has) {
-			a.addAs(diagnose.Error, unknownPort, document, fmt.Sprintf("%s: %s has no %s port %d, so clients %s: it has %s", at, s.text(), r.ports(), number, of.gets, portNames(s.ports)))
+			a.addAs(diagnose.Error, unknownPort, document, fmt.Sprintf("%s: %s has no %s port %d, so clients %s: it has %s", at, s.text(), r.ports(), number, of.gets, policy.PortNames(s.ports)))
 		}
 	}
 	reaches := a.importers(s)
@@ -175,7 +158,7 @@ func (a *analysis) backend(r routed, at string, b policy.BackendReference, s *se
 		a.addAs(severity, notExported, document, fmt.Sprintf("%s: %s is not exported to %s, whose clients of %s %s", at, s.text(), model.FewNames(missing), of.called.text(), of.gets))
 	}
 	for _, c := range b.Clusters {
-		offers := func(o diagnose.Offer) bool { return string(o.Cluster) == c }
+		offers := func(o view.Offer) bool { return string(o.Cluster) == c }
 		if _, member := a.members[model.ClusterName(c)]; member && !slices.ContainsFunc(s.offers, offers) {
 			a.addAs(diagnose.Warning, failsCalls, document, fmt.Sprintf("%s: cluster %s does not export %s: if no other listed cluster does, its share of the traffic fails", at, c, s.text()))
 		}
@@ -189,9 +172,9 @@ func (a *analysis) unmatched(r routed, s *service, routes []routed) {
 	}
 }
 
-// covered looks for rules that never count, as other ones come first.
-func (a *analysis) covered() {
-	rules := snapshot.CoveredRules(&a.after.Enforced, func(k model.ServiceKey) []model.Port {
+// shadowed looks for rules that never count, as other ones come first.
+func (a *analysis) shadowed() {
+	rules := snapshot.CoveredRules(&a.enforced, func(k model.ServiceKey) []model.Port {
 		if s := a.services[k]; s != nil {
 			return s.ports
 		}
@@ -217,7 +200,7 @@ func refOfRule(r snapshot.CallRule) model.Ref { return model.Ref{Kind: string(r.
 
 // why tells why one of two routes comes first.
 func (a *analysis) why(later, first model.Ref) string {
-	if a.after.Since[later] == a.after.Since[first] && a.after.Since[first] > 0 {
+	if a.enforced.Since[later] == a.enforced.Since[first] && a.enforced.Since[first] > 0 {
 		return "by name; once both are applied, the older route takes precedence"
 	}
 	return "as the older route"

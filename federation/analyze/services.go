@@ -2,6 +2,7 @@ package analyze
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -10,13 +11,13 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // service is one that documents are about.
 type service struct {
 	key    model.ServiceKey
-	offers []diagnose.Offer
+	offers []view.Offer
 	// external is set for one outside the federation.
 	external bool
 	calls    []model.PairCalls
@@ -37,17 +38,17 @@ const maxGuessed = 10_000
 func newAnalysis(given []policy.Document, f Federation) *analysis {
 	a := &analysis{
 		Federation: f, given: given, order: map[model.Ref]int{}, members: map[model.ClusterName]model.Cluster{}, services: map[model.ServiceKey]*service{},
-		found: map[place]*Finding{}, before: inForce(f.Report),
+		found: map[place]*Finding{},
 	}
-	a.after = a.before.with(given)
+	a.takePolicies()
 	for _, c := range f.Report.Clusters.Value() {
-		a.members[c.Name] = c.Cluster
+		a.members[c.Name] = c.Cluster.Cluster
 	}
 	if !f.Report.Clusters.Had() {
 		a.guessMembers()
 	}
 	for _, s := range f.Report.Services.Value() {
-		one := a.service(s.Service)
+		one := a.service(s.ServiceKey)
 		one.offers = s.Offers
 		for _, o := range s.Offers {
 			one.take(o.Ports)
@@ -60,23 +61,50 @@ func newAnalysis(given []policy.Document, f Federation) *analysis {
 			one.calls = append(one.calls, c)
 		}
 	}
-	known := slices.Collect(maps.Values(a.services))
+	a.index()
 	for _, d := range given {
-		a.guess(d, known)
+		a.guess(d)
 	}
-	for _, s := range a.services {
+	a.index()
+	naming := policy.NewSet(given...)
+	for _, s := range a.sorting {
 		if len(s.ports) == 0 {
-			s.guessPorts(given)
+			s.guessPorts(naming)
 		}
-		a.sorting = append(a.sorting, s)
 	}
-	slices.SortFunc(a.sorting, func(x, y *service) int { return x.key.Compare(y.key) })
 	return a
+}
+
+// index sorts and indexes the services that there are so far.
+func (a *analysis) index() {
+	a.sorting = slices.SortedFunc(maps.Values(a.services), func(x, y *service) int { return x.key.Compare(y.key) })
+	a.selected = map[model.ServiceKey][]*service{}
+	for _, s := range a.sorting {
+		keys := policy.WithWildcards(s.key)
+		for i, k := range keys {
+			if !slices.Contains(keys[:i], k) {
+				a.selected[k] = append(a.selected[k], s)
+			}
+		}
+	}
+}
+
+// covered yields the services that a target names.
+func (a *analysis) covered(t policy.Target) iter.Seq[*service] {
+	return func(yield func(*service) bool) {
+		for _, k := range t.Keys() {
+			for _, s := range a.selected[k] {
+				if t.Covers(s.key) && !yield(s) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // guessMembers takes the clusters that authorization policies name for members, each with a trust domain of its own, so that rules about them match.
 func (a *analysis) guessMembers() {
-	for _, p := range a.after.Authorization {
+	for _, p := range a.enforced.Authorization {
 		for _, r := range p.Spec.Rules {
 			for _, from := range r.From {
 				for _, c := range from.Clusters {
@@ -108,10 +136,14 @@ func (s *service) take(ports []model.Port) {
 }
 
 // guess adds the services that a document names and nothing else tells of. Any, as a name, then stands for all services that there may be.
-func (a *analysis) guess(d policy.Document, known []*service) {
-	for _, t := range targetsOf(d) {
-		if slices.ContainsFunc(known, func(s *service) bool { return t.Covers(s.key) }) {
-			continue
+func (a *analysis) guess(d policy.Document) {
+	if !aboutRequests(d.Kind) {
+		return
+	}
+targets:
+	for _, t := range d.Targets() {
+		for range a.covered(t) {
+			continue targets
 		}
 		names := t.Services
 		if len(names) == 0 {
@@ -127,45 +159,14 @@ func (a *analysis) guess(d policy.Document, known []*service) {
 	}
 }
 
-// targetsOf returns what a document about calls selects; a route selects its parents.
-func targetsOf(d policy.Document) []policy.Target {
-	switch p := d.Policy.(type) {
-	case *policy.AuthorizationPolicy:
-		return []policy.Target{p.Spec.Target}
-	case *policy.RateLimit:
-		return []policy.Target{p.Spec.Target}
-	case *policy.TrafficPolicy:
-		return []policy.Target{p.Spec.Target}
-	case *policy.HTTPRoute:
-		return parentsOf(p.Spec.ParentRefs)
-	case *policy.GRPCRoute:
-		return parentsOf(p.Spec.ParentRefs)
-	case *policy.TCPRoute:
-		return parentsOf(p.Spec.ParentRefs)
-	case *policy.Rollout:
-		return parentsOf([]policy.ParentReference{{Namespace: p.Spec.Service.Namespace, Name: p.Spec.Service.Name, Port: p.Spec.Service.Port}})
-	}
-	return nil
-}
-
-func parentsOf(refs []policy.ParentReference) []policy.Target {
-	var out []policy.Target
-	for _, r := range refs {
-		t := policy.Target{Namespaces: []string{r.Namespace}, Services: []string{r.Name}}
-		if r.Port != 0 {
-			t.Ports = append(t.Ports, strconv.Itoa(int(r.Port)))
-		}
-		if r.SectionName != "" {
-			t.Ports = append(t.Ports, r.SectionName)
-		}
-		out = append(out, t)
-	}
-	return out
+// aboutRequests reports whether the documents of a kind act on the requests to their targets.
+func aboutRequests(kind policy.Kind) bool {
+	return !kind.Descriptor().Original() && kind != policy.KindExternalService
 }
 
 // guessPorts gives a service the ports that documents about it name, and one for all others. Ports of which only the name is known get numbers from
 // above.
-func (s *service) guessPorts(given []policy.Document) {
+func (s *service) guessPorts(given policy.Set) {
 	s.guessed = true
 	free := uint16(math.MaxUint16)
 	add := func(p model.Port) {
@@ -176,8 +177,12 @@ func (s *service) guessPorts(given []policy.Document) {
 		s.ports = append(s.ports, p)
 	}
 	seen := map[string]bool{policy.Any: true}
-	for _, d := range given {
-		for _, t := range targetsOf(d) {
+	var naming []*policy.Entry
+	for _, kind := range slices.DeleteFunc(policy.Kinds(), func(k policy.Kind) bool { return !aboutRequests(k) }) {
+		naming = append(naming, given.About(kind, policy.TargetOf(s.key))...)
+	}
+	for _, e := range naming {
+		for _, t := range e.Targets() {
 			if !t.Covers(s.key) {
 				continue
 			}
@@ -218,26 +223,13 @@ func (s *service) at(p model.Port) string {
 	return s.text() + ":" + cmp.Or(p.Name, strconv.Itoa(int(p.Number)))
 }
 
-// portNames lists ports for a person.
-func portNames(ports []model.Port) string {
-	var out []string
-	for _, p := range ports {
-		text := strconv.Itoa(int(p.Number))
-		if p.Name != "" {
-			text = p.Name + " (" + text + ")"
-		}
-		out = append(out, text)
-	}
-	return strings.Join(out, ", ")
-}
-
 // importers returns the clusters whose workloads will be able to call a service: those that offer it, and those to which the export and import rules open
 // it.
 func (a *analysis) importers(s *service) map[model.ClusterName]bool {
 	if s.importers != nil {
 		return s.importers
 	}
-	p, out := a.after, map[model.ClusterName]bool{}
+	out := map[model.ClusterName]bool{}
 	if s.external {
 		// Its document names callers, not clusters.
 		for name := range a.members {
@@ -246,9 +238,9 @@ func (a *analysis) importers(s *service) map[model.ClusterName]bool {
 	}
 	for _, o := range s.offers {
 		out[o.Cluster] = true
-		opening := slices.DeleteFunc(slices.Clone(p.exports), func(r policy.ExportRule) bool { return !r.Spec.Opens(o.Cluster, s.key) })
+		opening := slices.DeleteFunc(about[policy.ExportRule](a.after, policy.TargetOf(s.key)), func(r policy.ExportRule) bool { return !r.Spec.Opens(o.Cluster, s.key) })
 		for name := range a.members {
-			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) && policy.Admits(p.imports, name, o.Cluster, s.key) {
+			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) && policy.Admits(a.imports[1], name, o.Cluster, s.key) {
 				out[name] = true
 			}
 		}

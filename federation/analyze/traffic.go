@@ -37,7 +37,7 @@ type block struct{ policy, name string }
 // traffic looks at how calls to each service port will be made.
 func (a *analysis) traffic() {
 	st := &steering{analysis: a, limited: map[model.ServiceKey][]limitedRule{}, selects: map[block]bool{}, counts: map[block]bool{}, first: map[block]string{}}
-	for _, r := range a.after.allRoutes() {
+	for _, r := range a.allRoutes() {
 		for i, rule := range r.spec.Rules {
 			for _, parent := range r.spec.ParentRefs {
 				if request, attempt := rule.Limits(); request+attempt > 0 {
@@ -47,11 +47,11 @@ func (a *analysis) traffic() {
 		}
 	}
 	for _, s := range a.sorting {
-		about := func(p policy.TrafficPolicy) bool { return p.Spec.Target.Covers(s.key) }
-		given := slices.ContainsFunc(a.after.Traffic, func(p policy.TrafficPolicy) bool { return about(p) && a.isGiven(policy.KindTrafficPolicy, p.Name) }) ||
+		policies := slices.DeleteFunc(about[policy.TrafficPolicy](a.after, policy.TargetOf(s.key)), func(p policy.TrafficPolicy) bool { return !p.Spec.Target.Covers(s.key) })
+		given := slices.ContainsFunc(policies, func(p policy.TrafficPolicy) bool { return a.isGiven(policy.KindTrafficPolicy, p.Name) }) ||
 			slices.ContainsFunc(st.limited[s.key], func(r limitedRule) bool { return a.isGiven(policy.Kind(r.ref.Kind), r.ref.Name) })
 		if given {
-			st.service(s, slices.DeleteFunc(slices.Clone(a.after.Traffic), func(p policy.TrafficPolicy) bool { return !about(p) }))
+			st.service(s, policies)
 		}
 	}
 	for _, b := range slices.SortedFunc(maps.Keys(st.selects), func(x, y block) int { return strings.Compare(x.policy+"/"+x.name, y.policy+"/"+y.name) }) {

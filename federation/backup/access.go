@@ -88,14 +88,14 @@ func describeToken(t model.Token) string {
 func Revoke(grants []Grant, names []string) error {
 	for _, text := range names {
 		kind, name, one := strings.Cut(text, "/")
-		found := !one && grantsAccess(kind)
+		found := !one && slices.Contains(granting(), strings.ToLower(kind))
 		for i, g := range grants {
 			if strings.EqualFold(g.Kind, kind) && (!one || g.Name == name) {
 				grants[i].Revoked, found = true, true
 			}
 		}
 		if !found {
-			return fmt.Errorf("%.100q matches nothing that grants access: use KIND/NAME as a dry run lists it, or cluster, token, rolebinding or identityprovider for all of that kind", text)
+			return fmt.Errorf("%.100q matches nothing that grants access: use KIND/NAME as a dry run lists it, or one of %s for all of that kind", text, strings.Join(granting(), ", "))
 		}
 	}
 	return nil
@@ -119,9 +119,15 @@ func Revoked(grants []Grant) []model.Ref {
 	return out
 }
 
-func grantsAccess(kind string) bool {
-	kinds := []string{model.KindCluster, model.KindToken, string(policy.KindRoleBinding), string(policy.KindIdentityProvider)}
-	return slices.ContainsFunc(kinds, func(k string) bool { return strings.EqualFold(k, kind) })
+// granting returns the kinds that can give access, in lower case.
+func granting() []string {
+	kinds := []string{strings.ToLower(model.KindCluster), strings.ToLower(model.KindToken)}
+	for _, d := range policy.Descriptors() {
+		if d.GrantsAccess {
+			kinds = append(kinds, strings.ToLower(string(d.Kind)))
+		}
+	}
+	return kinds
 }
 
 // Returning lists the grants of a backup that a restore into a working federation creates or changes.

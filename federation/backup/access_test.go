@@ -62,7 +62,7 @@ func TestANewFirstNodeLeavesOutWhatIsRevoked(t *testing.T) {
 	if err := Revoke(grants, []string{"cluster/partnre"}); err == nil {
 		t.Error("a misspelt name is accepted")
 	}
-	if err := Revoke(grants, []string{"cluster/partner", "rolebinding", "identityprovider"}); err != nil {
+	if err := Revoke(grants, []string{"cluster/partner", "rolebinding", "identityprovider", "jwtprovider"}); err != nil {
 		t.Fatal(err)
 	}
 	RevokeJoinTokens(grants)

@@ -61,7 +61,9 @@ type Scope struct {
 
 // Leaves reports whether an object stays as it is now, whatever the backup has.
 func (s Scope) Leaves(kind, name string) bool {
-	return s.PoliciesOnly && grantsAccess(kind) || slices.Contains(s.Revoked, model.Ref{Kind: kind, Name: name})
+	// A JWTProvider grants access too, but the restored authorization policies need it.
+	ofFederation := kind == model.KindCluster || kind == model.KindToken || policy.Kind(kind).Descriptor().Reader == policy.API
+	return s.PoliciesOnly && ofFederation || slices.Contains(s.Revoked, model.Ref{Kind: kind, Name: name})
 }
 
 // left notes an object that the scope leaves as it is, and reports whether it is one.

@@ -9,24 +9,18 @@ import (
 
 // authorizers looks for policies that wait for the word of an external authorizer in vain.
 func (d *diagnosis) authorizers() {
-	lenient := map[string]bool{}
-	for _, a := range d.report.Authorizers.Value() {
-		lenient[a.Name] = a.Spec.FailOpen
-	}
-	asking := map[string]policy.AuthorizationPolicySpec{}
-	for _, p := range d.report.Authorization.Value() {
-		asking[p.Name] = p.Spec
-	}
+	policies := d.report.Policies.Value()
 	for _, r := range d.report.Calls.Value().Refusals {
-		spec, there := asking[r.Policy]
-		if r.Unanswered == 0 || !there {
+		p := policy.Find[policy.AuthorizationPolicy](policies, r.Policy)
+		if r.Unanswered == 0 || p == nil {
 			continue
 		}
+		spec, authorizer := p.Spec, policy.Find[policy.ExternalAuthorizer](policies, p.Spec.Authorizer)
 		severity, then := Error, "they fail with 503"
 		switch {
 		case !spec.Enforced():
 			severity, then = Warning, "they are allowed, because the policy is in dry-run mode"
-		case lenient[spec.Authorizer]:
+		case authorizer != nil && authorizer.Spec.FailOpen:
 			severity, then = Warning, "they are allowed without a check (failOpen)"
 		}
 		d.addAs(severity, authorizerSilent, model.PolicySubject(string(policy.KindAuthorizationPolicy), r.Policy),

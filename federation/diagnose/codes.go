@@ -58,7 +58,7 @@ var kinds = []kind{
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded,
 	nothingReady, portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
-	policyNotEnforced, policyIneffective, policyBypassed, policyEscaped, unknownName, unknownRegion, nodeRegion, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
+	policyNotEnforced, policyIneffective, policyBypassed, policyEscaped, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
 }
 
 var (
@@ -137,6 +137,7 @@ var (
 
 	unknownRegion    = kind{"unknown-region", Error, Policies, "fix the region name and apply the policy again; 'hanse cluster list' shows the regions"}
 	nodeRegion       = kind{"node-region", Warning, Policies, "use the region that the clusters joined with; 'hanse cluster list' shows it"}
+	passedOver       = kind{"passed-over", Warning, Policies, "list all clusters of the region, or add a step for the rest of the region"}
 	unknownCluster   = kind{"unknown-cluster", Error, Policies, "fix the cluster name and apply the policy again; 'hanse cluster list' shows the members"}
 	policyReduced    = kind{"policy-reduced", Warning, Policies, "upgrade the agent; until then its cluster uses only the order of regions, and ignores clusters, weights, thresholds and failback"}
 	rolloutStopped   = kind{"rollout-stopped", Warning, Policies, "check 'hanse rollout status NAME'; after fixing the cause, run 'hanse rollout start NAME' (a blocked rollout starts by itself)"}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // Severity is how bad a finding is.
@@ -54,6 +55,7 @@ type Finding struct {
 // Diagnose returns what is wrong, worst first; equally bad findings by group, code and subject. Of one code and subject there is one.
 func Diagnose(r Report) []Finding {
 	d := &diagnosis{report: r, lost: LossesOf(r), lessened: lessened(r.Clusters.Value()), found: map[[2]string]*Finding{}}
+	d.imports = policy.Of[policy.ImportRule](r.Policies.Value())
 	d.losses()
 	d.nodes()
 	d.clocks()
@@ -83,6 +85,7 @@ type diagnosis struct {
 	lessened map[string]bool
 	// isolated are the clusters that reach no other one.
 	isolated map[model.ClusterName]bool
+	imports  []policy.ImportRule
 	found    map[[2]string]*Finding
 }
 
@@ -146,23 +149,15 @@ func (d *diagnosis) unseen() {
 		{"nodes", r.Nodes.Missing(), "node health, clocks, versions and certificates"},
 		{"clusters", r.Clusters.Missing(), "feeds, gateways, proxies, and the cluster and region names in policies"},
 		{"services", r.Services.Missing(), "port conflicts, access to services, and the service names in export rules"},
-		{"failover-policies", r.Failover.Missing(), "the region names in failover policies"},
-		{"export-rules", r.Exports.Missing(), "the names in export rules"},
-		{"import-rules", r.Imports.Missing(), "the names in import rules, and whether they block needed services"},
-		{"authorization-policies", r.Authorization.Missing(), "the names in authorization policies, and whether all clusters enforce them"},
-		{"rate-limits", r.RateLimits.Missing(), "the names in rate limits, and whether all clusters enforce them"},
-		{"http-routes", r.HTTPRoutes.Missing(), "the names in routes, and whether all clusters apply them"},
 		{"rollouts", r.Rollouts.Missing(), "whether a rollout has stopped"},
-		{"tcp-routes", r.TCPRoutes.Missing(), "the names in routes, and whether all clusters apply them"},
-		{"grpc-routes", r.GRPCRoutes.Missing(), "the names in routes, and whether all clusters apply them"},
-		{"traffic-policies", r.Traffic.Missing(), "the names in traffic policies, and whether all clusters apply them"},
-		{"jwt-providers", r.JWTProviders.Missing(), "whether the JWT providers named in policies exist"},
-		{"external-authorizers", r.Authorizers.Missing(), "whether the authorizers named in policies exist"},
 		{"tokens", r.Tokens.Missing(), "whether operator tokens expire soon"},
 		{"trust-domains", r.Roots.Missing(), "whether the clusters' root certificates expire soon"},
 		{"verdicts", r.Verdicts.Missing(), "which clusters reach which gateways"},
 	} {
 		d.notSeen(part.subject, part.missing, part.hides, nil)
+	}
+	for _, kind := range policy.Descriptors() {
+		d.notSeen(kind.Path(), r.Unreadable(kind.Kind), "the names in "+kind.Plural()+", and whether they are in effect", nil)
 	}
 	if r.DependsOnCalls() {
 		d.notSeen("calls", r.Calls.Missing(), "whether requests fail because a service has no endpoints or an external authorizer does not respond", nil)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 var now = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -15,8 +16,8 @@ var now = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 // empty is the report of a federation in which there is nothing.
 func empty() Report {
 	return Report{
-		At: now, Nodes: Have([]Node{}), Clusters: Have([]Cluster{}), Services: Have([]Service{}), Failover: Have([]policy.FailoverPolicy{}),
-		Exports: Have([]policy.ExportRule{}), Imports: Have([]policy.ImportRule{}), Authorization: Have([]policy.AuthorizationPolicy{}), RateLimits: Have([]policy.RateLimit{}), Traffic: Have([]policy.TrafficPolicy{}), HTTPRoutes: Have([]policy.HTTPRoute{}), GRPCRoutes: Have([]policy.GRPCRoute{}), TCPRoutes: Have([]policy.TCPRoute{}), JWTProviders: Have([]policy.JWTProvider{}), Authorizers: Have([]policy.ExternalAuthorizer{}), Rollouts: Have([]Rollout{}), Tokens: Have([]model.Token{}), Roots: Have([]Root{}), Verdicts: Have([]Path{}),
+		At: now, Nodes: Have([]Node{}), Clusters: Have([]Cluster{}), Services: Have([]view.Service{}), Policies: Have(policy.Set{}),
+		Rollouts: Have([]Rollout{}), Tokens: Have([]model.Token{}), Roots: Have([]Root{}), Verdicts: Have([]Path{}),
 		Calls: Have(Calls{}),
 	}
 }
@@ -32,7 +33,7 @@ func with(changes ...func(*Report)) Report {
 
 // node is a voter that leads or follows n1, with nothing wrong.
 func node(name string, changes ...func(*Node, *NodeSelf)) func(*Report) {
-	n := Node{Node: model.Node{Name: name, Region: "eu-west", GossipAddress: name + ":7703", ProtocolMin: 1, ProtocolMax: 2}, Alive: true}
+	n := Node{Node: view.Node{Node: model.Node{Name: name, Region: "eu-west", GossipAddress: name + ":7703", ProtocolMin: 1, ProtocolMax: 2}, Alive: true}}
 	self := NodeSelf{
 		Version: "v1", Leader: "n1", Clock: Have(Clock{Within: 10 * time.Millisecond}),
 		Certificate: Have(Validity{now.Add(-24 * time.Hour), now.Add(89 * 24 * time.Hour)}),
@@ -60,11 +61,9 @@ func replica(n *Node, _ *NodeSelf) { n.Replica = true }
 // cluster is a member in its own region, with nothing wrong.
 func cluster(name string, changes ...func(*Cluster)) func(*Report) {
 	c := Cluster{
-		Cluster: model.Cluster{
+		Cluster: view.Cluster{Cluster: model.Cluster{
 			Name: model.ClusterName(name), Region: name + "-west", TrustDomain: name + ".test", ExportNamespaces: []string{"shop"}, JoinedAt: now.Add(-time.Hour),
-		},
-		Published: true, Status: &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"FailoverPolicy", "AuthorizationPolicy", "RateLimit", "TrafficPolicy", "HTTPRoute", "GRPCRoute", "JWTProvider", "ExternalAuthorizer"}}, Paths: Have([]Path{}),
-		Agent: Have(AgentSelf{Version: "v1", Clock: Clock{Within: 20 * time.Millisecond}, Certificates: []Certificate{
+		}, Feed: &view.Feed{}, Status: &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"FailoverPolicy", "AuthorizationPolicy", "RateLimit", "TrafficPolicy", "HTTPRoute", "GRPCRoute", "JWTProvider", "ExternalAuthorizer"}}}, Paths: Have([]Path{}), Agent: Have(AgentSelf{Version: "v1", Clock: Clock{Within: 20 * time.Millisecond}, Certificates: []Certificate{
 			{Of: "agent", Until: now.Add(5 * 24 * time.Hour)}, {Of: "ca", Until: now.Add(9 * 365 * 24 * time.Hour)},
 		}}),
 	}
@@ -108,9 +107,9 @@ func age(cluster model.ClusterName, d time.Duration) func(*Node, *NodeSelf) {
 	return sees(Sight{Cluster: cluster, Age: d})
 }
 
-func service(name string, offers ...Offer) func(*Report) {
+func service(name string, offers ...view.Offer) func(*Report) {
 	return func(r *Report) {
-		r.Services = Have(append(r.Services.Value(), Service{model.ServiceKey{Namespace: "shop", Name: name}, offers}))
+		r.Services = Have(append(r.Services.Value(), view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}, Offers: offers}))
 	}
 }
 
@@ -122,27 +121,31 @@ func called(service string, c model.Calls) func(*Report) {
 	}
 }
 
-func offer(c string, protocol model.Protocol, importers ...model.ClusterName) Offer {
-	return Offer{
-		Cluster: model.ClusterName(c), Ports: []model.Port{{Name: "main", Number: 80, Protocol: protocol}}, Regions: []string{c + "-west"}, Ready: 1, Importers: importers,
+func offer(c string, protocol model.Protocol, importers ...model.ClusterName) view.Offer {
+	return view.Offer{
+		Cluster: model.ClusterName(c), Ports: []model.Port{{Name: "main", Number: 80, Protocol: protocol}}, ImportedBy: importers, Capacity: []model.Capacity{{Locality: model.Locality{Region: c + "-west"}, Ready: 1}},
 	}
 }
 
 // labelled has the Kubernetes nodes of an offer say another region than their cluster.
-func labelled(o Offer, region string) Offer {
-	o.NodeRegions = []string{region}
+func labelled(o view.Offer, region string) view.Offer {
+	o.Capacity[0].Locality.NodeRegion = region
 	return o
+}
+
+func store[P policy.Policy](r *Report, p P) {
+	r.Policies = Have(r.Policies.Value().With(policy.DocumentOf(p)))
 }
 
 func rule(name string, spec policy.ExportRuleSpec) func(*Report) {
 	return func(r *Report) {
-		r.Exports = Have(append(r.Exports.Value(), policy.ExportRule{Name: name, Spec: spec}))
+		store(r, policy.ExportRule{Name: name, Spec: spec})
 	}
 }
 
 func importRule(name string, spec policy.ImportRuleSpec) func(*Report) {
 	return func(r *Report) {
-		r.Imports = Have(append(r.Imports.Value(), policy.ImportRule{Name: name, Spec: spec}))
+		store(r, policy.ImportRule{Name: name, Spec: spec})
 	}
 }
 
@@ -150,15 +153,15 @@ var openShop = rule("shop", policy.ExportRuleSpec{From: []string{"*"}, Namespace
 
 func failover(name string, spec policy.FailoverPolicySpec) func(*Report) {
 	return func(r *Report) {
-		r.Failover = Have(append(r.Failover.Value(), policy.FailoverPolicy{Name: name, Spec: spec}))
+		store(r, policy.FailoverPolicy{Name: name, Spec: spec})
 	}
 }
 
 func authorization(name string, clusters ...string) func(*Report) {
 	return func(r *Report) {
-		r.Authorization = Have(append(r.Authorization.Value(), policy.AuthorizationPolicy{Name: name, Spec: policy.AuthorizationPolicySpec{
+		store(r, policy.AuthorizationPolicy{Name: name, Spec: policy.AuthorizationPolicySpec{
 			Target: policy.Target{Namespaces: []string{"shop"}, Clusters: clusters}, Action: policy.ActionAllow,
-		}}))
+		}})
 	}
 }
 
@@ -266,7 +269,7 @@ func TestNoFault(t *testing.T) {
 			a.Clock = Clock{Ahead: 20 * time.Second, Within: 16 * time.Second}
 		}))),
 		"all of one wrong clock": with(node("n1", ahead(time.Second)), cluster("eu", agent(func(a *AgentSelf) { a.Clock.Ahead = time.Second }))),
-		"a join a moment ago":    with(cluster("eu", func(c *Cluster) { c.Published, c.JoinedAt = false, now.Add(-time.Second) })),
+		"a join a moment ago":    with(cluster("eu", func(c *Cluster) { c.Feed, c.JoinedAt = nil, now.Add(-time.Second) })),
 		"a revoked token":        with(token(model.Token{ID: "x", Kind: model.TokenOperator, Revoked: true, ExpiresAt: now})),
 		"a certificate with a short life": with(cluster("eu", agent(func(a *AgentSelf) {
 			a.Certificates = append(a.Certificates, Certificate{Of: "proxy web", Until: now.Add(20 * time.Minute), Life: time.Hour})
@@ -309,9 +312,9 @@ func TestWorstFirst(t *testing.T) {
 func TestOnlyUnknownClustersAreCalledSo(t *testing.T) {
 	some := policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{{Method: "GET"}}, BackendRefs: []policy.HTTPBackendRef{{Name: "cart", Clusters: []string{"mars"}}}}
 	r := with(cluster("eu"))
-	r.HTTPRoutes = Have([]policy.HTTPRoute{{Name: "r", Spec: policy.HTTPRouteSpec{
+	store(&r, policy.HTTPRoute{Name: "r", Spec: policy.HTTPRouteSpec{
 		ParentRefs: []policy.ParentReference{{Kind: policy.RefService, Namespace: "shop", Name: "cart"}}, Rules: []policy.HTTPRouteRule{some},
-	}}})
+	}})
 	for _, f := range Diagnose(r) {
 		if f.Code == unknownCluster.code && (len(f.Evidence) != 1 || !strings.Contains(f.Evidence[0], "mars")) {
 			t.Errorf("%+v", f)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // fault is a report and the finding that it must cause.
@@ -139,7 +140,7 @@ var faults = map[string]fault{
 		Warning, "workload-lost", "proxy/eu/cart-1", []string{"lost at 12:00", "deregister eu/cart-1"}, 0,
 	},
 
-	"never published": {with(node("n1"), cluster("eu", func(c *Cluster) { c.Published = false })), Warning, "never-published", "cluster/eu", []string{"1h0m0s"}, 0},
+	"never published": {with(node("n1"), cluster("eu", func(c *Cluster) { c.Feed = nil })), Warning, "never-published", "cluster/eu", []string{"1h0m0s"}, 0},
 	"silent":          {with(node("n1", age("eu", time.Minute)), node("n2", age("eu", 11*time.Second)), cluster("eu")), Warning, "feed-silent", "cluster/eu", []string{"11s", "n1: 1m0s"}, 0},
 	"stale":           {with(node("n1", age("eu", 6*time.Minute)), cluster("eu")), Error, "feed-stale", "cluster/eu", []string{"6m0s"}, 0},
 	"stuck at one node": {
@@ -240,7 +241,7 @@ var faults = map[string]fault{
 		Error, "port-conflict", "service/shop/cart", []string{"port 80 is http in cluster eu", "port 80 is tcp in cluster us"}, 0,
 	},
 	"nothing ready": {
-		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", Offer{Cluster: "eu", Importers: []model.ClusterName{"us"}})),
+		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", view.Offer{Cluster: "eu", ImportedBy: []model.ClusterName{"us"}})),
 		Warning, "nothing-ready", "service/shop/cart", nil, 0,
 	},
 	"a silent authorizer": {
@@ -256,12 +257,12 @@ var faults = map[string]fault{
 		[]string{"dry-run"}, 0,
 	},
 	"nothing ready while calls fail": {
-		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", Offer{Cluster: "eu", Importers: []model.ClusterName{"us"}}),
+		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", view.Offer{Cluster: "eu", ImportedBy: []model.ClusterName{"us"}}),
 			called("shop/cart", model.Calls{Requests: 9, ServerErrors: 1})),
 		Error, "nothing-ready", "service/shop/cart", []string{"requests to shop/cart failed"}, 0,
 	},
 	"nothing ready while callers give up": {
-		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", Offer{Cluster: "eu", Importers: []model.ClusterName{"us"}}),
+		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", view.Offer{Cluster: "eu", ImportedBy: []model.ClusterName{"us"}}),
 			called("shop/cart", model.Calls{Cancelled: 3})),
 		Error, "nothing-ready", "service/shop/cart", []string{"requests to shop/cart failed or got no response"}, 0,
 	},
@@ -274,12 +275,12 @@ var faults = map[string]fault{
 		}), Warning, "upstream-unknown", "proxy/eu/w", nil, 0,
 	},
 	"nothing ready, and only others are called": {
-		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", Offer{Cluster: "eu", Importers: []model.ClusterName{"us"}}),
+		with(cluster("eu", gateway("g", false)), cluster("us"), openShop, service("cart", view.Offer{Cluster: "eu", ImportedBy: []model.ClusterName{"us"}}),
 			called("shop/pay", model.Calls{Connections: 9, Refused: 9}), called("shop/cart", model.Calls{Requests: 9, ClientErrors: 9})),
 		Warning, "nothing-ready", "service/shop/cart", nil, 0,
 	},
 	"nothing ready, and nobody knows of calls": {
-		with(cluster("eu"), openShop, service("cart", Offer{Cluster: "eu"}), func(r *Report) { r.Calls = Lack[Calls]("old nodes") }),
+		with(cluster("eu"), openShop, service("cart", view.Offer{Cluster: "eu"}), func(r *Report) { r.Calls = Lack[Calls]("old nodes") }),
 		Warning, "not-looked-at", "calls", []string{"old nodes"}, 1,
 	},
 	"a port of two protocols, by words": {
@@ -335,6 +336,9 @@ var faults = map[string]fault{
 		}), failover("default", order("eu-central-1", "eu-west"))),
 		Warning, "node-region", "FailoverPolicy/default", []string{"eu-central-1"}, 0,
 	},
+	"a step that passes over a cluster of the region": {
+		with(cluster("eu"), cluster("eu2", func(c *Cluster) { c.Region = "eu-west" }), failover("f", steps("eu"))), Warning, "passed-over", "FailoverPolicy/f", []string{"eu2"}, 0,
+	},
 	"a wrong cluster in a step": {
 		with(cluster("eu"), cluster("us"), failover("f", steps("us", "uss"))), Error, "unknown-cluster", "FailoverPolicy/f", []string{"uss", `did you mean "us"`}, 0,
 	},
@@ -366,7 +370,7 @@ var faults = map[string]fault{
 		Error, "policy-not-enforced", "AuthorizationPolicy/closed", []string{"agent v1"}, 0,
 	},
 	"a policy for pods without a sidecar": {
-		with(cluster("eu"), service("cart", offer("eu", "http", "eu")), openShop, authorization("closed"), func(r *Report) { r.Services.Value()[0].Offers[0].Plain = true }),
+		with(cluster("eu"), service("cart", offer("eu", "http", "eu")), openShop, authorization("closed"), func(r *Report) { r.Services.Value()[0].Offers[0].Terminated = []model.Capacity{{}} }),
 		Warning, "policy-bypassed", "AuthorizationPolicy/closed", []string{"cluster.local", "shop/cart in eu"}, 1,
 	},
 	"a policy in Kubernetes": {
@@ -375,10 +379,10 @@ var faults = map[string]fault{
 	},
 	"a route to a namespace without the policy": {
 		with(cluster("eu"), authorization("closed"), func(r *Report) {
-			r.HTTPRoutes = Have([]policy.HTTPRoute{{Name: "away", Spec: policy.HTTPRouteSpec{
+			store(r, policy.HTTPRoute{Name: "away", Spec: policy.HTTPRouteSpec{
 				ParentRefs: []policy.ParentReference{{Kind: policy.RefService, Namespace: "shop", Name: "cart"}},
 				Rules:      []policy.HTTPRouteRule{{BackendRefs: []policy.HTTPBackendRef{{Namespace: "lab", Name: "cart"}}}},
-			}}})
+			}})
 		}), Warning, "policy-escaped", "AuthorizationPolicy/closed", []string{"HTTPRoute/away", "not to lab/cart"}, 0,
 	},
 	"an agent too old for a negation": {
@@ -391,14 +395,16 @@ var faults = map[string]fault{
 	},
 	"a misspelt port in a policy": {
 		with(cluster("eu"), service("cart", offer("eu", "http", "eu")), openShop, authorization("closed"), func(r *Report) {
-			r.Authorization.Value()[0].Spec.Target = policy.Target{Namespaces: []string{"shop"}, Services: []string{"cart"}, Ports: []string{"htpp"}}
+			p := *policy.Find[policy.AuthorizationPolicy](r.Policies.Value(), "closed")
+			p.Spec.Target = policy.Target{Namespaces: []string{"shop"}, Services: []string{"cart"}, Ports: []string{"htpp"}}
+			store(r, p)
 		}), Warning, "unknown-name", "AuthorizationPolicy/closed", []string{`a port "htpp"`}, 1,
 	},
 	"a misspelt service in a rate limit": {
 		with(cluster("eu"), service("cart", offer("eu", "http", "eu")), openShop, func(r *Report) {
-			r.RateLimits = Have([]policy.RateLimit{{Name: "busy", Spec: policy.RateLimitSpec{
+			store(r, policy.RateLimit{Name: "busy", Spec: policy.RateLimitSpec{
 				Target: policy.Target{Namespaces: []string{"shop"}, Services: []string{"crat"}}, Limits: []policy.CallLimit{{Per: policy.PerWorkload, Requests: 1, Every: "1s"}},
-			}}})
+			}})
 		}), Warning, "unknown-name", "RateLimit/busy", []string{`did you mean "cart"?`}, 1,
 	},
 	"a policy without effect": {
@@ -415,10 +421,10 @@ var faults = map[string]fault{
 	},
 	"a policy that names no provider": {
 		with(cluster("eu"), func(r *Report) {
-			r.Authorization = Have([]policy.AuthorizationPolicy{{Name: "users", Spec: policy.AuthorizationPolicySpec{
+			store(r, policy.AuthorizationPolicy{Name: "users", Spec: policy.AuthorizationPolicySpec{
 				Target: policy.Target{Namespaces: []string{"shop"}}, Action: policy.ActionAllow,
 				Rules: []policy.AuthorizationRule{{Tokens: []policy.TokenMatch{{Provider: "crop"}}}},
-			}}})
+			}})
 		}), Warning, "unknown-name", "AuthorizationPolicy/users", []string{`no JWTProvider "crop"`}, 0,
 	},
 	"a wrong cluster in an authorization policy": {
@@ -427,16 +433,16 @@ var faults = map[string]fault{
 
 	"an agent too old for a rate limit": {
 		with(cluster("eu"), cluster("us", status(func(s *model.SiteStatus) { s.Enforces = []string{"AuthorizationPolicy"} })), func(r *Report) {
-			r.RateLimits = Have([]policy.RateLimit{{Name: "busy", Spec: policy.RateLimitSpec{
+			store(r, policy.RateLimit{Name: "busy", Spec: policy.RateLimitSpec{
 				Target: policy.Target{Namespaces: []string{"shop"}}, Limits: []policy.CallLimit{{Per: policy.PerCaller, Requests: 1, Every: "1s"}},
-			}}})
+			}})
 		}), Error, "policy-not-enforced", "RateLimit/busy", []string{"agent v1"}, 0,
 	},
 	"a wrong cluster in a traffic policy": {
 		with(cluster("eu"), func(r *Report) {
-			r.Traffic = Have([]policy.TrafficPolicy{{Name: "slow", Spec: policy.TrafficPolicySpec{
+			store(r, policy.TrafficPolicy{Name: "slow", Spec: policy.TrafficPolicySpec{
 				Target: policy.Target{Namespaces: []string{"shop"}}, From: []string{"mon"}, Timeouts: &policy.TrafficTimeouts{},
-			}}})
+			}})
 		}), Error, "unknown-cluster", "TrafficPolicy/slow", []string{"mon"}, 0,
 	},
 
@@ -449,7 +455,7 @@ var faults = map[string]fault{
 	},
 
 	"words that nobody knows": {with(cluster("eu", dropped("the harbour is frozen"))), Warning, "site-problem", "cluster/eu", []string{"harbour"}, 0},
-	"nothing was asked":       {with(func(r *Report) { r.Services = Known[[]Service]{} }), Warning, "not-looked-at", "services", []string{"not requested"}, 0},
+	"nothing was asked":       {with(func(r *Report) { r.Services = Known[[]view.Service]{} }), Warning, "not-looked-at", "services", []string{"not requested"}, 0},
 	"an agent that is too old for one question": {
 		with(cluster("eu", func(c *Cluster) { c.Paths = Lack[[]Path]("old") })), Warning, "not-looked-at", "agent/eu/gateways", []string{"old"}, 0,
 	},
@@ -462,7 +468,7 @@ var faults = map[string]fault{
 	},
 	"a node that says nothing": {
 		with(func(r *Report) {
-			r.Nodes = Have([]Node{{Node: model.Node{Name: "n1"}, Alive: true, Self: Lack[NodeSelf]("timeout")}})
+			r.Nodes = Have([]Node{{Node: view.Node{Node: model.Node{Name: "n1"}, Alive: true}, Self: Lack[NodeSelf]("timeout")}})
 		}),
 		Warning, "not-looked-at", "node/n1", []string{"timeout", "clock"}, 0,
 	},
@@ -491,13 +497,13 @@ func unanswered(failOpen bool, mode string) func(*Report) {
 	return func(r *Report) {
 		service("opa", offer("eu", model.ProtocolGRPC, "us"))(r)
 		gateway("g", false)(&r.Clusters.Value()[0])
-		r.Authorizers = Have([]policy.ExternalAuthorizer{{Name: "opa", Spec: policy.ExternalAuthorizerSpec{
+		store(r, policy.ExternalAuthorizer{Name: "opa", Spec: policy.ExternalAuthorizerSpec{
 			Service: policy.AuthorizerService{Namespace: "shop", Name: "opa", Port: "main"}, Protocol: policy.AskGRPC, FailOpen: failOpen,
-		}}})
-		r.Authorization = Have([]policy.AuthorizationPolicy{{Name: "refunds", Spec: policy.AuthorizationPolicySpec{
+		}})
+		store(r, policy.AuthorizationPolicy{Name: "refunds", Spec: policy.AuthorizationPolicySpec{
 			Target: policy.Target{Namespaces: []string{"shop"}}, Action: policy.ActionCustom, Authorizer: "opa", Mode: mode,
 			Rules: []policy.AuthorizationRule{{}},
-		}}})
+		}})
 		r.Calls = Have(Calls{Refusals: []model.RuleRefusals{
 			{CallRule: model.CallRule{Service: "shop/cart", Cluster: "eu", Policy: "refunds"}, Refusals: model.Refusals{Refused: 3, Unanswered: 3}},
 			{CallRule: model.CallRule{Service: "shop/cart", Cluster: "eu", Policy: "gone"}, Refusals: model.Refusals{Refused: 3, Unanswered: 3}},
@@ -520,8 +526,8 @@ func provider(held bool) func(*Node, *NodeSelf) {
 // denying adds a policy that denies some requests to the namespace shop.
 func denying(m policy.RequestMatch) func(*Report) {
 	return func(r *Report) {
-		r.Authorization = Have([]policy.AuthorizationPolicy{{Name: "deny", Spec: policy.AuthorizationPolicySpec{
+		store(r, policy.AuthorizationPolicy{Name: "deny", Spec: policy.AuthorizationPolicySpec{
 			Target: policy.Target{Clusters: []string{"eu"}, Namespaces: []string{"shop"}}, Action: policy.ActionDeny, Rules: []policy.AuthorizationRule{{To: []policy.RequestMatch{m}}},
-		}}})
+		}})
 	}
 }

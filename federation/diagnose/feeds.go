@@ -28,7 +28,7 @@ func (d *diagnosis) feeds() {
 		subject := "cluster/" + string(c.Name)
 		sights := seen[c.Name]
 		switch {
-		case !c.Published && len(sights) == 0:
+		case c.Feed == nil && len(sights) == 0:
 			if age := d.now().Sub(c.JoinedAt); age > firstWords {
 				d.add(neverPublished, subject, fmt.Sprintf("joined %s ago and has not published anything yet", round(age)), about(c))
 			}

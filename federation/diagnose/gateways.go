@@ -45,7 +45,7 @@ func (d *diagnosis) offeredToOthers() map[model.ClusterName]int {
 	out := map[model.ClusterName]int{}
 	for _, s := range d.report.Services.Value() {
 		for _, o := range s.Offers {
-			if len(o.Importers) > 0 {
+			if len(o.ImportedBy) > 0 {
 				out[o.Cluster]++
 			}
 		}

@@ -12,9 +12,13 @@ import (
 
 // both joins two reports.
 func both(a, b Report) Report {
+	policies := a.Policies.Value()
+	for e := range b.Policies.Value().All() {
+		policies = policies.With(e.Document)
+	}
 	return Report{
 		At: a.At, Nodes: joined(a.Nodes, b.Nodes), Clusters: joined(a.Clusters, b.Clusters), Services: joined(a.Services, b.Services),
-		Failover: joined(a.Failover, b.Failover), Exports: joined(a.Exports, b.Exports), Imports: joined(a.Imports, b.Imports), Authorization: joined(a.Authorization, b.Authorization), RateLimits: joined(a.RateLimits, b.RateLimits), Traffic: joined(a.Traffic, b.Traffic), HTTPRoutes: joined(a.HTTPRoutes, b.HTTPRoutes), GRPCRoutes: joined(a.GRPCRoutes, b.GRPCRoutes), TCPRoutes: joined(a.TCPRoutes, b.TCPRoutes), JWTProviders: joined(a.JWTProviders, b.JWTProviders), Authorizers: joined(a.Authorizers, b.Authorizers), Rollouts: joined(a.Rollouts, b.Rollouts), Tokens: joined(a.Tokens, b.Tokens),
+		Policies: Have(policies), Rollouts: joined(a.Rollouts, b.Rollouts), Tokens: joined(a.Tokens, b.Tokens),
 		Roots: joined(a.Roots, b.Roots), Verdicts: joined(a.Verdicts, b.Verdicts),
 		Calls: Have(Calls{slices.Concat(a.Calls.Value().Pairs, b.Calls.Value().Pairs), slices.Concat(a.Calls.Value().Refusals, b.Calls.Value().Refusals)}),
 	}
@@ -45,7 +49,7 @@ func aboutOthers(list []Finding, cluster model.ClusterName) []Finding {
 func TestLawAnUnrelatedClusterChangesNothing(t *testing.T) {
 	names := slices.Sorted(maps.Keys(faults))
 	unrelated := map[string]func(*Cluster){
-		"silent": func(c *Cluster) { c.Published = false }, "unasked": unasked, "away": proxy(model.ProxyStatus{Workload: "w"}),
+		"silent": func(c *Cluster) { c.Feed = nil }, "unasked": unasked, "away": proxy(model.ProxyStatus{Workload: "w"}),
 		"skewed": agent(func(a *AgentSelf) { a.Clock.Ahead = 3600e9 }), "old": agent(func(a *AgentSelf) { a.Version = "v0" }),
 		"words": dropped("service x.zz is not exported: no export rule opens it", "what?"), "drained": gateway("gw", true),
 		"expired": holds1("proxy w", -1), "refused": func(c *Cluster) { c.Refused = []string{"gateways: no"} },
@@ -74,7 +78,7 @@ func TestLawOrderDoesNotMatter(t *testing.T) {
 		r := faults[rapid.SampledFrom(names).Draw(t, "fault")].report
 		turned := r
 		turned.Nodes, turned.Clusters, turned.Services = shuffled(t, r.Nodes), shuffled(t, r.Clusters), shuffled(t, r.Services)
-		turned.Exports, turned.Failover, turned.Verdicts = shuffled(t, r.Exports), shuffled(t, r.Failover), shuffled(t, r.Verdicts)
+		turned.Verdicts = shuffled(t, r.Verdicts)
 		if before, after := Diagnose(r), Diagnose(turned); !slices.EqualFunc(before, after, sameWords) {
 			t.Fatalf("before %+v\nafter %+v", before, after)
 		}

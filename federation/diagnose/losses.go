@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // Losses are the clusters that are lost, and the regions of which nothing is left.
@@ -79,8 +80,8 @@ func (l *Losses) findRegions(r Report) {
 func (l Losses) Has(c model.ClusterName) bool { return l.clusters[c] }
 
 // Serves reports whether a cluster that is not lost has a ready workload of a service.
-func (l Losses) Serves(s Service) bool {
-	return slices.ContainsFunc(s.Offers, func(o Offer) bool { return o.Ready > 0 && !l.clusters[o.Cluster] })
+func (l Losses) Serves(s view.Service) bool {
+	return slices.ContainsFunc(s.Offers, func(o view.Offer) bool { return o.Serves() && !l.clusters[o.Cluster] })
 }
 
 // subject returns what is lost with a cluster, as a finding names it; empty if the cluster is not lost.

@@ -127,14 +127,14 @@ func (d *diagnosis) reportedUpstream(c Cluster, p model.SiteProblem) {
 func (d *diagnosis) unknownUpstream(c Cluster, proxy string, service model.ServiceKey) {
 	offered := false
 	for _, s := range d.report.Services.Value() {
-		if s.Service != service {
+		if s.ServiceKey != service {
 			continue
 		}
 		offered = true
 		for _, o := range s.Offers {
-			if o.Cluster != c.Name && !slices.Contains(o.Importers, c.Name) {
+			if o.Cluster != c.Name && !slices.Contains(o.ImportedBy, c.Name) {
 				d.add(callerDenied, proxy, model.Text("depends on %s, but no export rule allows cluster %s to import it", service, c.Name), about(c),
-					fmt.Sprintf("cluster %s exports it to: %s", o.Cluster, names(o.Importers)))
+					fmt.Sprintf("cluster %s exports it to: %s", o.Cluster, names(o.ImportedBy)))
 			}
 		}
 	}

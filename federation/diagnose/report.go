@@ -1,10 +1,14 @@
 package diagnose
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/policy/lint"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // Known is a value, or the reason why it could not be had. The zero value is one that nobody asked for.
@@ -40,21 +44,11 @@ type Report struct {
 	At       time.Time
 	Nodes    Known[[]Node]
 	Clusters Known[[]Cluster]
-	Services Known[[]Service]
-	Failover Known[[]policy.FailoverPolicy]
-	Exports  Known[[]policy.ExportRule]
-	Imports  Known[[]policy.ImportRule]
-	// These are the policies about calls.
-	Authorization Known[[]policy.AuthorizationPolicy]
-	RateLimits    Known[[]policy.RateLimit]
-	Traffic       Known[[]policy.TrafficPolicy]
-	External      Known[[]policy.ExternalService]
-	HTTPRoutes    Known[[]policy.HTTPRoute]
-	GRPCRoutes    Known[[]policy.GRPCRoute]
-	TCPRoutes     Known[[]policy.TCPRoute]
-	Rollouts      Known[[]Rollout]
-	JWTProviders  Known[[]policy.JWTProvider]
-	Authorizers   Known[[]policy.ExternalAuthorizer]
+	Services Known[[]view.Service]
+	// Policies lack the kinds in Unread, which has the reasons.
+	Policies Known[policy.Set]
+	Unread   map[policy.Kind]string
+	Rollouts Known[[]Rollout]
 
 	Tokens Known[[]model.Token]
 	Roots  Known[[]Root]
@@ -62,6 +56,30 @@ type Report struct {
 	Verdicts Known[[]Path]
 	// Calls are those of the last minute at most. They matter only if DependsOnCalls says so.
 	Calls Known[Calls]
+}
+
+// Unreadable returns why the policies of a kind could not be read; it is empty if they were.
+func (r Report) Unreadable(kind policy.Kind) string {
+	return cmp.Or(r.Policies.Missing(), r.Unread[kind])
+}
+
+// Federation returns what policies are linted against. others are services that are known without being in the catalog.
+func (r Report) Federation(others ...policy.Export) lint.Federation {
+	out := lint.Federation{Policies: r.Policies.Value(), Unread: map[policy.Kind]string{}}
+	for _, kind := range policy.Kinds() {
+		out.Unread[kind] = r.Unreadable(kind)
+	}
+	if r.Clusters.Had() {
+		out.Clusters = []lint.Cluster{}
+	}
+	var clusters []view.Cluster
+	for _, c := range slices.SortedFunc(slices.Values(r.Clusters.Value()), func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) }) {
+		clusters, out.Clusters = append(clusters, c.Cluster), append(out.Clusters, lint.Cluster{Cluster: c.Cluster.Cluster, Status: c.Status})
+	}
+	if out.Catalog = view.CatalogOf(clusters, r.Services.Value(), others...); !r.Services.Had() {
+		out.Services = nil
+	}
+	return out
 }
 
 // Calls are recent calls between services, and what authorization has done to them.
@@ -72,9 +90,7 @@ type Calls struct {
 
 // Node is a federation node.
 type Node struct {
-	model.Node
-	// Alive is whether the nodes that answered reach it.
-	Alive bool
+	view.Node
 	// Self is what it says when it is asked itself.
 	Self Known[NodeSelf]
 }
@@ -138,14 +154,8 @@ type Root struct {
 
 // Cluster is a member.
 type Cluster struct {
-	model.Cluster
-	// Published is whether any node that answered holds something of it.
-	Published bool
-	Gateways  []model.Gateway
-	// Status is nil until its agent has told one.
-	Status *model.SiteStatus
-	// Refused says which of its records nodes refuse, and why, each as KEY: REASON.
-	Refused []string
+	// Cluster has the newest feed that any node holds, and the records that any node rejects.
+	view.Cluster
 	// Agent and Paths are what its agent says when it is asked.
 	Agent Known[AgentSelf]
 	Paths Known[[]Path]
@@ -194,29 +204,39 @@ const (
 	Untried   PathState = "unknown"
 )
 
-// Service is a service as clusters offer it.
-type Service struct {
-	Service model.ServiceKey
-	Offers  []Offer
-}
-
-// Offer is one cluster's part of a service.
-type Offer struct {
-	Cluster model.ClusterName
-	Ports   []model.Port
-	// Regions are those in which it has capacity, NodeRegions other names that Kubernetes nodes there have by their labels. Of its Total workloads, Ready are
-	// ready.
-	Regions, NodeRegions []string
-	Ready, Total         uint32
-	// Plain is set when some of its workloads have no Envoy.
-	Plain bool
-	// Importers are the other clusters that may call it.
-	Importers []model.ClusterName
-}
-
 // Rollout says why a rollout does not go on.
 type Rollout struct {
 	Name string
 	// Stopped is the reason; empty if it goes on, has ended well, or waits for the operator who has stopped it.
 	Stopped string
+}
+
+// SightsOf returns what a node holds of the clusters' feeds.
+func SightsOf(clusters []view.Cluster) []Sight {
+	var out []Sight
+	for _, c := range clusters {
+		if f := c.Feed; f != nil {
+			out = append(out, Sight{
+				Cluster: c.Name, Age: time.Duration(f.AgeSeconds * float64(time.Second)), Instance: f.Instance, Rivals: f.Rivals, SlowedDown: f.SlowedDown,
+			})
+		}
+	}
+	return out
+}
+
+// PathsOf returns the results of probes as paths. Old ones count for nothing.
+func PathsOf(verdicts []view.Verdict) []Path {
+	out := make([]Path, len(verdicts))
+	for i, v := range verdicts {
+		out[i] = Path{
+			From: v.Prober, To: v.Cluster, Gateway: v.Gateway, Address: policy.ExternalAddress{Host: v.Address, Port: v.Port}.String(), State: Reached, Since: v.Since,
+		}
+		switch {
+		case v.AgeSeconds > view.VerdictAge.Seconds():
+			out[i].State = Untried
+		case v.Bad:
+			out[i].State = Unreached
+		}
+	}
+	return out
 }

@@ -7,24 +7,25 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // services looks at whether clusters agree on what they offer together, and whether anybody may call it.
 func (d *diagnosis) services() {
 	for _, s := range d.report.Services.Value() {
-		subject := serviceSubject(s.Service)
+		subject := serviceSubject(s.ServiceKey)
 		d.portConflicts(subject, s)
 		d.unready(subject, s)
 		for _, o := range s.Offers {
-			if len(o.Importers) == 0 && d.report.Exports.Had() {
-				d.closed(s.Service, o.Cluster)
+			if len(o.ImportedBy) == 0 && d.report.Unreadable(policy.KindExportRule) == "" {
+				d.closed(s.ServiceKey, o.Cluster)
 			}
 		}
 	}
 }
 
 // unready finds services of which nothing is ready anywhere.
-func (d *diagnosis) unready(subject string, s Service) {
+func (d *diagnosis) unready(subject string, s view.Service) {
 	if d.lost.Serves(s) {
 		return
 	}
@@ -32,13 +33,13 @@ func (d *diagnosis) unready(subject string, s Service) {
 	cause := ""
 	for _, o := range s.Offers {
 		clusters = append(clusters, o.Cluster)
-		if o.Ready > 0 {
+		if o.Serves() {
 			cause = cmp.Or(cause, d.lost.subject(o.Cluster))
 		}
 	}
 	if len(clusters) > 0 {
 		d.add(nothingReady, subject, "is exported, but has no ready endpoints: requests to it may fail", clusters)
-		d.fails(nothingReady, subject, s.Service, "")
+		d.fails(nothingReady, subject, s.ServiceKey, "")
 		d.found[[2]string{string(nothingReady.code), subject}].Cause = cause
 	}
 }
@@ -46,12 +47,13 @@ func (d *diagnosis) unready(subject string, s Service) {
 // closed says why nobody may call what a cluster offers. A rule for everybody waits for members, and is no fault.
 func (d *diagnosis) closed(service model.ServiceKey, origin model.ClusterName) {
 	subject, clusters := serviceSubject(service)+"/"+string(origin), []model.ClusterName{origin}
-	if refusing := d.refusing(service, origin); len(refusing) > 0 {
+	exports := policy.Values[policy.ExportRule](d.report.Policies.Value().About(policy.KindExportRule, policy.TargetOf(service)))
+	if refusing := d.refusing(exports, service, origin); len(refusing) > 0 {
 		d.add(nobodyImports, subject, "is exported, but the import rules of the allowed clusters exclude it", append(clusters, refusing...))
 		return
 	}
 	opened := false
-	for _, r := range d.report.Exports.Value() {
+	for _, r := range exports {
 		if !r.Spec.Opens(origin, service) {
 			continue
 		}
@@ -68,10 +70,10 @@ func (d *diagnosis) closed(service model.ServiceKey, origin model.ClusterName) {
 }
 
 // refusing are the members that could call the service if their import rules admitted it.
-func (d *diagnosis) refusing(service model.ServiceKey, origin model.ClusterName) []model.ClusterName {
+func (d *diagnosis) refusing(exports []policy.ExportRule, service model.ServiceKey, origin model.ClusterName) []model.ClusterName {
 	var out []model.ClusterName
 	opens := func(r policy.ExportRule) bool { return r.Spec.Opens(origin, service) }
-	if len(d.report.Imports.Value()) == 0 || !slices.ContainsFunc(d.report.Exports.Value(), opens) {
+	if len(d.imports) == 0 || !slices.ContainsFunc(exports, opens) {
 		return out
 	}
 	for _, exporter := range d.report.Clusters.Value() {
@@ -79,8 +81,8 @@ func (d *diagnosis) refusing(service model.ServiceKey, origin model.ClusterName)
 			continue
 		}
 		for _, c := range d.report.Clusters.Value() {
-			if c.Name != origin && policy.Exports(d.report.Exports.Value(), exporter.Cluster, service, c.Name) &&
-				!policy.Admits(d.report.Imports.Value(), c.Name, origin, service) {
+			if c.Name != origin && policy.Exports(exports, exporter.Cluster.Cluster, service, c.Name) &&
+				!policy.Admits(d.imports, c.Name, origin, service) {
 				out = append(out, c.Name)
 			}
 		}
@@ -94,8 +96,8 @@ func noRule(origin model.ClusterName) string {
 
 func serviceSubject(k model.ServiceKey) string { return "service/" + k.Namespace + "/" + k.Name }
 
-// portConflicts finds ports of which clusters say different protocols. Importers follow one of them and cannot call the others.
-func (d *diagnosis) portConflicts(subject string, s Service) {
+// portConflicts finds ports of which clusters say different protocols. ImportedBy follow one of them and cannot call the others.
+func (d *diagnosis) portConflicts(subject string, s view.Service) {
 	type claim struct {
 		protocol model.Protocol
 		cluster  model.ClusterName

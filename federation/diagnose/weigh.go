@@ -6,6 +6,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // calling names calls of a service, as NAMESPACE/NAME: those from one cluster, or all if from is empty.
@@ -47,6 +48,6 @@ func (r Report) DependsOnCalls() bool {
 		return c.Status != nil && slices.ContainsFunc(c.Status.Problems, func(p model.SiteProblem) bool { return p.Code == model.ProblemUpstreamUnknown })
 	}
 	lost := LossesOf(r)
-	return slices.ContainsFunc(r.Services.Value(), func(s Service) bool { return !lost.Serves(s) }) || slices.ContainsFunc(r.Clusters.Value(), lacksService) ||
-		slices.ContainsFunc(r.Authorization.Value(), func(p policy.AuthorizationPolicy) bool { return p.Spec.Action == policy.ActionCustom })
+	return slices.ContainsFunc(r.Services.Value(), func(s view.Service) bool { return !lost.Serves(s) }) || slices.ContainsFunc(r.Clusters.Value(), lacksService) ||
+		slices.ContainsFunc(policy.Of[policy.AuthorizationPolicy](r.Policies.Value()), func(p policy.AuthorizationPolicy) bool { return p.Spec.Action == policy.ActionCustom })
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // concern is what failed calls have to do with: a service, the cluster that served or was to serve them, or the way there.
@@ -44,7 +45,7 @@ type costs struct {
 	// failed counts the failed calls.
 	failed   map[concern]uint64
 	calls    []model.PairCalls
-	services []diagnose.Service
+	services []view.Service
 	// alone has, for each cluster, the services that are ready nowhere else.
 	alone map[model.ClusterName][]string
 	reach reachability
@@ -71,12 +72,12 @@ func costsOf(f Facts, reach reachability) costs {
 	return out
 }
 
-func nameOf(s diagnose.Service) string { return s.Service.Namespace + "/" + s.Service.Name }
+func nameOf(s view.Service) string { return s.Namespace + "/" + s.Name }
 
-func readyAt(s diagnose.Service) []model.ClusterName {
+func readyAt(s view.Service) []model.ClusterName {
 	var out []model.ClusterName
 	for _, o := range s.Offers {
-		if o.Ready > 0 {
+		if o.Serves() {
 			out = append(out, o.Cluster)
 		}
 	}

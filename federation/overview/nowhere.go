@@ -6,6 +6,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // Nowhere is a service whose calls from some clusters have nowhere to go: they reach none of its ready workloads. The workloads need not be down. What a
@@ -37,16 +38,16 @@ func nowhere(r diagnose.Report, reach reachability) []Nowhere {
 }
 
 // stranded returns the clusters that may call a service and reach nothing of it that is ready, sorted.
-func (r reachability) stranded(s diagnose.Service) []model.ClusterName {
+func (r reachability) stranded(s view.Service) []model.ClusterName {
 	// Of most services everything is within reach: they need no look at each of their callers.
-	if !slices.ContainsFunc(s.Offers, func(o diagnose.Offer) bool { return o.Ready == 0 || r.shut[o.Cluster] }) {
+	if !slices.ContainsFunc(s.Offers, func(o view.Offer) bool { return !o.Serves() || r.shut[o.Cluster] }) {
 		return nil
 	}
 	served := map[model.ClusterName]bool{}
 	for _, o := range s.Offers {
-		served[o.Cluster] = served[o.Cluster] || o.Ready > 0
-		for _, from := range o.Importers {
-			served[from] = served[from] || o.Ready > 0 && r.reaches(from, o.Cluster)
+		served[o.Cluster] = served[o.Cluster] || o.Serves()
+		for _, from := range o.ImportedBy {
+			served[from] = served[from] || o.Serves() && r.reaches(from, o.Cluster)
 		}
 	}
 	maps.DeleteFunc(served, func(_ model.ClusterName, is bool) bool { return is })

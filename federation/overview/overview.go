@@ -173,9 +173,10 @@ func clusters(r diagnose.Report, findings []diagnose.Finding, reach reachability
 		for _, o := range s.Offers {
 			if c := at[o.Cluster]; c != nil {
 				c.Services++
-				c.Total += int(o.Total)
+				ready, total := o.Ready()
+				c.Total += int(total)
 				if !lost.Has(o.Cluster) {
-					c.Ready += int(o.Ready)
+					c.Ready += int(ready)
 				}
 			}
 		}

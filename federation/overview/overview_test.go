@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // A code that is renamed must not make clusters look well that are away.
@@ -33,16 +34,16 @@ func genFacts(t *rapid.T) Facts {
 	f := Facts{Seconds: 10}
 	var clusters []diagnose.Cluster
 	for _, name := range names {
-		clusters = append(clusters, diagnose.Cluster{Cluster: model.Cluster{Name: name, Region: string(name)}})
+		clusters = append(clusters, diagnose.Cluster{Cluster: view.Cluster{Cluster: model.Cluster{Name: name, Region: string(name)}}})
 	}
 	cluster := rapid.SampledFrom(names)
 	service := rapid.SampledFrom([]string{"a", "b", "c"})
-	var services []diagnose.Service
+	var services []view.Service
 	for _, name := range []string{"a", "b", "c"} {
-		s := diagnose.Service{Service: model.ServiceKey{Namespace: "shop", Name: name}}
+		s := view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}}
 		for _, c := range names {
 			if rapid.Bool().Draw(t, "offers") {
-				s.Offers = append(s.Offers, diagnose.Offer{Cluster: c, Ready: rapid.Uint32Range(0, 2).Draw(t, "ready"), Total: 2})
+				s.Offers = append(s.Offers, view.Offer{Cluster: c, Capacity: []model.Capacity{{Ready: rapid.Uint32Range(0, 2).Draw(t, "ready"), Total: 2}}})
 			}
 		}
 		services = append(services, s)
@@ -184,18 +185,18 @@ func TestATroubleThatGrowsKeepsItsBeginning(t *testing.T) {
 }
 
 func TestWhatADeadRegionCosts(t *testing.T) {
-	offer := func(c model.ClusterName, ready uint32) diagnose.Offer {
-		return diagnose.Offer{Cluster: c, Ready: ready, Total: 2}
+	offer := func(c model.ClusterName, ready uint32) view.Offer {
+		return view.Offer{Cluster: c, Capacity: []model.Capacity{{Ready: ready, Total: 2}}}
 	}
-	service := func(name string, offers ...diagnose.Offer) diagnose.Service {
-		return diagnose.Service{Service: model.ServiceKey{Namespace: "shop", Name: name}, Offers: offers}
+	service := func(name string, offers ...view.Offer) view.Service {
+		return view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}, Offers: offers}
 	}
 	silent := func(c string) diagnose.Finding {
 		return diagnose.Finding{Severity: diagnose.Warning, Code: feedSilent, Subject: "cluster/" + c}
 	}
 	f := Facts{
 		Seconds: 10, Findings: []diagnose.Finding{silent("ap"), silent("us")},
-		Report: diagnose.Report{Services: diagnose.Have([]diagnose.Service{
+		Report: diagnose.Report{Services: diagnose.Have([]view.Service{
 			service("both", offer("ap", 1), offer("us", 1)), service("one", offer("us", 2), offer("eu", 0)), service("safe", offer("us", 1), offer("eu", 1)), service("dead", offer("us", 0)),
 		})},
 		Calls: []model.PairCalls{
@@ -228,15 +229,15 @@ func TestALostRegionIsOneProblem(t *testing.T) {
 	gateways := []model.Gateway{{Name: "gw"}}
 	report := diagnose.Report{
 		Nodes: diagnose.Have([]diagnose.Node{
-			{Node: model.Node{Name: "n1", Region: "eu"}, Alive: true, Self: diagnose.Have(diagnose.NodeSelf{Leader: "n1", Sights: []diagnose.Sight{{Cluster: "eu"}, {Cluster: "us", Age: time.Minute}}})},
-			{Node: model.Node{Name: "n2", Region: "us"}}, {Node: model.Node{Name: "n3", Region: "ap"}, Alive: true}, {Node: model.Node{Name: "n4", Region: "ap"}, Alive: true}, {Node: model.Node{Name: "n5", Region: "ap"}, Alive: true},
+			{Node: view.Node{Node: model.Node{Name: "n1", Region: "eu"}, Alive: true}, Self: diagnose.Have(diagnose.NodeSelf{Leader: "n1", Sights: []diagnose.Sight{{Cluster: "eu"}, {Cluster: "us", Age: time.Minute}}})},
+			{Node: view.Node{Node: model.Node{Name: "n2", Region: "us"}}}, {Node: view.Node{Node: model.Node{Name: "n3", Region: "ap"}, Alive: true}}, {Node: view.Node{Node: model.Node{Name: "n4", Region: "ap"}, Alive: true}}, {Node: view.Node{Node: model.Node{Name: "n5", Region: "ap"}, Alive: true}},
 		}),
 		Clusters: diagnose.Have([]diagnose.Cluster{
-			{Cluster: model.Cluster{Name: "eu", Region: "eu"}, Published: true, Gateways: gateways}, {Cluster: model.Cluster{Name: "us", Region: "us"}, Published: true, Gateways: gateways},
+			{Cluster: view.Cluster{Cluster: model.Cluster{Name: "eu", Region: "eu"}, Feed: &view.Feed{}, Gateways: gateways}}, {Cluster: view.Cluster{Cluster: model.Cluster{Name: "us", Region: "us"}, Feed: &view.Feed{}, Gateways: gateways}},
 		}),
-		Services: diagnose.Have([]diagnose.Service{
-			{Service: model.ServiceKey{Namespace: "shop", Name: "both"}, Offers: []diagnose.Offer{{Cluster: "eu", Ready: 1, Total: 1, Importers: names}, {Cluster: "us", Ready: 2, Total: 2, Importers: names}}},
-			{Service: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: []diagnose.Offer{{Cluster: "us", Ready: 3, Total: 3, Importers: names}}},
+		Services: diagnose.Have([]view.Service{
+			{ServiceKey: model.ServiceKey{Namespace: "shop", Name: "both"}, Offers: []view.Offer{{Cluster: "eu", ImportedBy: names, Capacity: []model.Capacity{{Ready: 1, Total: 1}}}, {Cluster: "us", ImportedBy: names, Capacity: []model.Capacity{{Ready: 2, Total: 2}}}}},
+			{ServiceKey: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: []view.Offer{{Cluster: "us", ImportedBy: names, Capacity: []model.Capacity{{Ready: 3, Total: 3}}}}},
 		}),
 		Verdicts: diagnose.Have([]diagnose.Path{{From: "eu", To: "us", Gateway: "gw", State: diagnose.Unreached}}),
 	}
@@ -268,13 +269,13 @@ func TestServicesThatHaveNowhereToGo(t *testing.T) {
 	path := func(from, to model.ClusterName, state diagnose.PathState) diagnose.Path {
 		return diagnose.Path{From: from, To: to, Gateway: "gw", State: state}
 	}
-	offer := func(c model.ClusterName, ready uint32, importers ...model.ClusterName) diagnose.Offer {
-		return diagnose.Offer{Cluster: c, Ready: ready, Total: 1, Importers: importers}
+	offer := func(c model.ClusterName, ready uint32, importers ...model.ClusterName) view.Offer {
+		return view.Offer{Cluster: c, ImportedBy: importers, Capacity: []model.Capacity{{Ready: ready, Total: 1}}}
 	}
 	report := diagnose.Report{
 		Clusters: diagnose.Have([]diagnose.Cluster{
-			{Cluster: model.Cluster{Name: "ap"}, Gateways: gateway}, {Cluster: model.Cluster{Name: "eu"}, Gateways: gateway},
-			{Cluster: model.Cluster{Name: "us"}, Gateways: gateway}, {Cluster: model.Cluster{Name: "sa"}},
+			{Cluster: view.Cluster{Cluster: model.Cluster{Name: "ap"}, Gateways: gateway}}, {Cluster: view.Cluster{Cluster: model.Cluster{Name: "eu"}, Gateways: gateway}},
+			{Cluster: view.Cluster{Cluster: model.Cluster{Name: "us"}, Gateways: gateway}}, {Cluster: view.Cluster{Cluster: model.Cluster{Name: "sa"}}},
 		}),
 		// us is lost, and eu does not reach ap.
 		Verdicts: diagnose.Have([]diagnose.Path{
@@ -283,19 +284,19 @@ func TestServicesThatHaveNowhereToGo(t *testing.T) {
 		}),
 	}
 	for name, c := range map[string]struct {
-		offers []diagnose.Offer
+		offers []view.Offer
 		want   []model.ClusterName
 	}{
-		"ready at home":            {[]diagnose.Offer{offer("eu", 1, "ap", "us")}, nil},
-		"in the lost region only":  {[]diagnose.Offer{offer("us", 1, "ap", "eu")}, []model.ClusterName{"ap", "eu"}},
-		"one way is closed":        {[]diagnose.Offer{offer("ap", 1, "eu", "us")}, []model.ClusterName{"eu"}},
-		"there is another way":     {[]diagnose.Offer{offer("us", 1, "ap", "eu"), offer("eu", 1, "ap")}, nil},
-		"the other one is not his": {[]diagnose.Offer{offer("us", 1, "ap", "eu"), offer("eu", 1)}, []model.ClusterName{"ap"}},
-		"nothing is ready":         {[]diagnose.Offer{offer("eu", 0, "ap")}, []model.ClusterName{"ap", "eu"}},
-		"without a gateway":        {[]diagnose.Offer{offer("sa", 1, "eu")}, []model.ClusterName{"eu"}},
+		"ready at home":            {[]view.Offer{offer("eu", 1, "ap", "us")}, nil},
+		"in the lost region only":  {[]view.Offer{offer("us", 1, "ap", "eu")}, []model.ClusterName{"ap", "eu"}},
+		"one way is closed":        {[]view.Offer{offer("ap", 1, "eu", "us")}, []model.ClusterName{"eu"}},
+		"there is another way":     {[]view.Offer{offer("us", 1, "ap", "eu"), offer("eu", 1, "ap")}, nil},
+		"the other one is not his": {[]view.Offer{offer("us", 1, "ap", "eu"), offer("eu", 1)}, []model.ClusterName{"ap"}},
+		"nothing is ready":         {[]view.Offer{offer("eu", 0, "ap")}, []model.ClusterName{"ap", "eu"}},
+		"without a gateway":        {[]view.Offer{offer("sa", 1, "eu")}, []model.ClusterName{"eu"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			report.Services = diagnose.Have([]diagnose.Service{{Service: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: c.offers}})
+			report.Services = diagnose.Have([]view.Service{{ServiceKey: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: c.offers}})
 			var got []model.ClusterName
 			for _, n := range Of(Facts{Report: report}).Nowhere {
 				got = n.From
@@ -313,7 +314,7 @@ func TestASiteThatReachesNobodyDoesNotHideALostRegion(t *testing.T) {
 	var clusters []diagnose.Cluster
 	var paths []diagnose.Path
 	for _, to := range names {
-		clusters = append(clusters, diagnose.Cluster{Cluster: model.Cluster{Name: to}, Gateways: []model.Gateway{{Name: "gw"}}})
+		clusters = append(clusters, diagnose.Cluster{Cluster: view.Cluster{Cluster: model.Cluster{Name: to}, Gateways: []model.Gateway{{Name: "gw"}}}})
 		f.Findings = append(f.Findings, diagnose.Finding{Severity: diagnose.Error, Code: unreached, Subject: "gateway/" + string(to) + "/gw"})
 		for _, from := range append([]model.ClusterName{"depot"}, names...) {
 			state := diagnose.Reached
@@ -351,9 +352,9 @@ func TestAClusterWithoutAGatewayIsNotReached(t *testing.T) {
 	o := Of(Facts{
 		Findings: []diagnose.Finding{{Severity: diagnose.Error, Code: noGateway, Subject: "cluster/us"}},
 		Report: diagnose.Report{
-			Clusters: diagnose.Have([]diagnose.Cluster{{Cluster: model.Cluster{Name: "us"}}}),
-			Services: diagnose.Have([]diagnose.Service{{
-				Service: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: []diagnose.Offer{{Cluster: "us", Ready: 1, Total: 1}},
+			Clusters: diagnose.Have([]diagnose.Cluster{{Cluster: view.Cluster{Cluster: model.Cluster{Name: "us"}}}}),
+			Services: diagnose.Have([]view.Service{{
+				ServiceKey: model.ServiceKey{Namespace: "shop", Name: "one"}, Offers: []view.Offer{{Cluster: "us", Capacity: []model.Capacity{{Ready: 1, Total: 1}}}},
 			}}),
 		},
 	})
@@ -372,7 +373,7 @@ func TestWhatAnAgentLastToldIsSummedUp(t *testing.T) {
 			node(diagnose.Sight{Cluster: "eu", Age: 9 * time.Second}), node(diagnose.Sight{Cluster: "eu", Age: 2 * time.Second}, diagnose.Sight{Cluster: "us"}), {},
 		}),
 		Clusters: diagnose.Have([]diagnose.Cluster{
-			{Cluster: model.Cluster{Name: "eu"}, Status: &model.SiteStatus{AgentVersion: "v2", Proxies: proxies}}, {Cluster: model.Cluster{Name: "us"}}, {Cluster: model.Cluster{Name: "new"}},
+			{Cluster: view.Cluster{Cluster: model.Cluster{Name: "eu"}, Status: &model.SiteStatus{AgentVersion: "v2", Proxies: proxies}}}, {Cluster: view.Cluster{Cluster: model.Cluster{Name: "us"}}}, {Cluster: view.Cluster{Cluster: model.Cluster{Name: "new"}}},
 		}),
 	}})
 	for i, want := range []*Agent{{HeardSeconds: 2, Version: "v2", Proxies: 3, ProxiesReady: 1}, {}, nil} {

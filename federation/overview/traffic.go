@@ -65,7 +65,7 @@ func homesOf(f Facts) homes {
 	}
 	for _, s := range f.Report.Services.Value() {
 		for _, o := range s.Offers {
-			out.offered[home{out.regions[o.Cluster], s.Service.Namespace + "/" + s.Service.Name}] = true
+			out.offered[home{out.regions[o.Cluster], s.Namespace + "/" + s.Name}] = true
 		}
 	}
 	return out

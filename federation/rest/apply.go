@@ -142,7 +142,7 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 	if out, done, err := appliedBefore(ctx, v); done {
 		return out, err
 	}
-	plan, err := plan(v, docs, in.Prune)
+	plan, err := s.plan(v, docs, in.Prune)
 	if err != nil {
 		return Applied{}, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/access"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 )
 
 // Refused counts the requests that a node has refused since it started.
@@ -65,37 +66,31 @@ func (r *refusals) noteRights(c access.Caller, request *http.Request) {
 }
 
 // take returns the refusals that are due to be reported, as events of this node.
-func (r *refusals) take(now time.Time, node string) []Event {
+func (r *refusals) take(now time.Time, node string) []monitor.Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var out []Event
-	add := func(t EventType, f access.Refusal, format string) {
+	var out []monitor.Event
+	add := func(t monitor.EventType, f access.Refusal, format string) {
 		text := fmt.Sprintf(format, f.Who, f.Last)
 		if f.Times > 1 {
 			text += fmt.Sprintf(" (the last of %d denied requests)", f.Times)
 		}
-		out = append(out, Event{Type: t, Subject: model.Ref{Kind: model.KindNode, Name: node}, Message: text})
+		out = append(out, monitor.Event{Type: t, Subject: model.Ref{Kind: model.KindNode, Name: node}, Message: text})
 	}
 	for _, f := range r.credentials.Take(now) {
-		add(EventCredentialRefused, f, "a credential from %s was rejected: %.300s")
+		add(monitor.EventCredentialRefused, f, "a credential from %s was rejected: %.300s")
 	}
 	for _, f := range r.rights.Take(now) {
-		add(EventRightsLacking, f, "%s, was denied %s")
+		add(monitor.EventRightsLacking, f, "%s, was denied %s")
 	}
 	return out
 }
 
 // tellRefusals reports refused requests at a bounded rate: in the log for those who gather logs, in the events for "hanse events".
-func (s *service) tellRefusals() {
-	now := s.Clock.Now()
-	events := s.refusals.take(now, s.Node)
+func (s *service) tellRefusals() []monitor.Event {
+	events := s.refusals.take(s.Clock.Now(), s.Node)
 	for _, e := range events {
 		s.Logger.Warn("refused", "type", string(e.Type), "what", e.Message)
 	}
-	s.journal.add(now, events)
-}
-
-// tellsOfRefusal reports whether an event names somebody whose request was refused, which is for admins to read.
-func (e Event) tellsOfRefusal() bool {
-	return e.Type == EventCredentialRefused || e.Type == EventRightsLacking
+	return events
 }

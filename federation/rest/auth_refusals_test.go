@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
@@ -52,10 +53,10 @@ func TestWhatIsRefusedLeavesATrace(t *testing.T) {
 		}
 	}
 	// What operators do is for admins to read.
-	var shown rest.List[rest.Event]
+	var shown rest.List[monitor.Event]
 	g.do("lead", http.MethodGet, "/v1/events", "", viewer).ok(http.StatusOK, &shown)
 	for _, e := range shown.Items {
-		if e.Type == rest.EventCredentialRefused || e.Type == rest.EventRightsLacking {
+		if e.Type == monitor.EventCredentialRefused || e.Type == monitor.EventRightsLacking {
 			t.Errorf("a viewer reads %+v", e)
 		}
 	}

@@ -13,27 +13,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// Calls are the calls between services, as the callers' Envoys have counted them.
-type Calls struct {
-	Window model.CallWindow `json:"window" enum:"10s,1m,total"`
-	// Seconds is 0 for the window "total".
-	Seconds  int                  `json:"seconds" doc:"Length of the window used to compute rates, in seconds. 0 for total"`
-	Calls    []model.PairCalls    `json:"calls"`
-	Refusals []model.RuleRefusals `json:"refusals"`
-	Clusters []CallsOfCluster     `json:"clusters" doc:"The clusters whose agents were queried, and any gaps in their data"`
-}
-
-// CallsOfCluster tells whether a cluster's calls are complete.
-type CallsOfCluster struct {
-	Cluster model.ClusterName `json:"cluster"`
-	// Uncounted is the number of proxies whose calls nobody counts.
-	Uncounted int `json:"uncounted,omitempty" doc:"Connected proxies that do not report request counts, because they run an older release or have just started"`
-	// CountedSeconds is 0 once the agent has counted for the whole window.
-	CountedSeconds int `json:"countedSeconds,omitempty" doc:"Seconds of data collected since the agent started. Set only while this is shorter than the window, which means that the counts are too low"`
-	// Problem says why its agent cannot be asked; empty when it has answered.
-	Problem string `json:"problem,omitempty" doc:"Why the agent did not respond. If set, requests from this cluster's workloads are missing"`
-}
-
 type callsInput struct {
 	ReadOptions
 	Service string `query:"service" maxLength:"127" doc:"The destination service as NAMESPACE/NAME. Default: all services" example:"shop/payments"`

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -25,31 +26,26 @@ type Document[S any] struct {
 	Spec   S             `json:"spec"`
 }
 
-// The kinds of document.
+// The documents that other packages write.
 type (
-	FailoverPolicy   = Document[policy.FailoverPolicySpec]
-	ExportRule       = Document[policy.ExportRuleSpec]
-	ImportRule       = Document[policy.ImportRuleSpec]
-	RoleBinding      = Document[policy.RoleBindingSpec]
-	IdentityProvider = Document[policy.IdentityProviderSpec]
-
-	AuthorizationPolicy = Document[policy.AuthorizationPolicySpec]
-	RateLimit           = Document[policy.RateLimitSpec]
-	HTTPRoute           = Document[policy.HTTPRouteSpec]
-	GRPCRoute           = Document[policy.GRPCRouteSpec]
-	TrafficPolicy       = Document[policy.TrafficPolicySpec]
-	TCPRoute            = Document[policy.TCPRouteSpec]
-	Rollout             = Document[policy.RolloutSpec]
-	JWTProvider         = Document[policy.JWTProviderSpec]
-	ExternalService     = Document[policy.ExternalServiceSpec]
-	ExternalAuthorizer  = Document[policy.ExternalAuthorizerSpec]
+	FailoverPolicy = Document[policy.FailoverPolicySpec]
+	ExportRule     = Document[policy.ExportRuleSpec]
+	Rollout        = Document[policy.RolloutSpec]
 )
 
-// TransformSchema adds what the Go type cannot express: the kind, and the form of labels.
-func (Document[S]) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
-	s.Properties["kind"].Enum = []any{string(kindOf[S]())}
-	s.Properties["labels"] = labelsSchema(s.Properties["labels"].Description)
-	return s
+// describeKind adds the schemas of a kind's documents and of their list. Generic types cannot be instantiated from a table, so the document's is built.
+func (s *service) describeKind(k policy.Descriptor) (document, list *huma.Schema) {
+	fields := slices.Collect(reflect.TypeFor[Document[any]]().Fields())
+	fields[len(fields)-1].Type = k.SpecType()
+	one := huma.SchemaFromType(s.schemas, reflect.StructOf(fields))
+	one.Properties["kind"].Enum = []any{string(k.Kind)}
+	one.Properties["labels"] = labelsSchema(one.Properties["labels"].Description)
+	one.PrecomputeMessages()
+	all := huma.SchemaFromType(s.schemas, reflect.TypeFor[List[any]]())
+	document, list = &huma.Schema{Ref: schemaPrefix + string(k.Kind)}, &huma.Schema{Ref: schemaPrefix + "List" + string(k.Kind)}
+	all.Properties["items"].Items = document
+	s.schemas.Map()[string(k.Kind)], s.schemas.Map()["List"+string(k.Kind)] = one, all
+	return document, list
 }
 
 func labelsSchema(description string) *huma.Schema {
@@ -63,32 +59,6 @@ func labelsSchema(description string) *huma.Schema {
 	}
 	s.AdditionalProperties.(*huma.Schema).PrecomputeMessages()
 	return s
-}
-
-func kindOf[S any]() policy.Kind {
-	var spec S
-	switch s := any(spec).(type) {
-	case interface{ Kind() policy.Kind }:
-		return s.Kind()
-	case policy.FailoverPolicySpec:
-		return policy.KindFailoverPolicy
-	case policy.ExportRuleSpec:
-		return policy.KindExportRule
-	case policy.ImportRuleSpec:
-		return policy.KindImportRule
-	case policy.RoleBindingSpec:
-		return policy.KindRoleBinding
-	default:
-		return policy.KindIdentityProvider
-	}
-}
-
-// nameSchemas names the schemas of documents after their kinds.
-func nameSchemas(name string) string {
-	for _, k := range policy.Kinds() {
-		name = strings.ReplaceAll(name, "Document"+string(k)+"Spec", string(k))
-	}
-	return name
 }
 
 // documentText is a document in a request, not parsed yet.
@@ -110,11 +80,10 @@ func (s *service) parseDocument(t documentText) (policy.Document, []*Fault) {
 	if f := t.complete(fields); f != nil {
 		return policy.Document{}, []*Fault{f}
 	}
-	whole, err := json.Marshal(fields)
-	if err != nil {
-		return policy.Document{}, []*Fault{{Location: t.at, Message: err.Error()}}
+	if len(t.data) > policy.MaxBytes {
+		return policy.Document{}, []*Fault{{Location: t.at, Message: fmt.Sprintf("document has %d bytes, more than the %d allowed", len(t.data), policy.MaxBytes)}}
 	}
-	d, err := policy.ParseJSON(t.kind, whole)
+	d, err := policy.ParseFields(t.kind, fields)
 	if err == nil {
 		_, err = d.Validate(nil)
 	}
@@ -122,7 +91,7 @@ func (s *service) parseDocument(t documentText) (policy.Document, []*Fault) {
 		err = checkKeys(d)
 	}
 	if err != nil {
-		return d, []*Fault{documentFault(t.at, err)}
+		return d, mapped(policy.Split(err), func(one error) *Fault { return documentFault(t.at, one) })
 	}
 	return d, s.schemaFaults(t.at, t.kind, fields)
 }
@@ -187,7 +156,7 @@ func (s *service) schemaFaults(at string, kind policy.Kind, fields map[string]an
 // withKind adds the kind to a document of the audit log, so that it can be applied as it is shown. Other objects stay as they are.
 func withKind(kind string, object json.RawMessage) json.RawMessage {
 	fields, ok := bytes.CutPrefix(object, []byte("{"))
-	if !ok || !slices.Contains(policy.Kinds(), policy.Kind(kind)) || bytes.HasPrefix(fields, []byte(`"kind":`)) {
+	if !ok || !policy.Kind(kind).Known() || bytes.HasPrefix(fields, []byte(`"kind":`)) {
 		return object
 	}
 	return slices.Concat([]byte(`{"kind":"`+kind+`",`), fields)
@@ -195,64 +164,23 @@ func withKind(kind string, object json.RawMessage) json.RawMessage {
 
 // verbOn returns the right that changing a document takes.
 func verbOn(kind policy.Kind) access.Verb {
-	if kind == policy.KindRoleBinding || kind == policy.KindIdentityProvider {
+	if kind.Descriptor().Reader == policy.API {
 		return access.Administer
 	}
 	return access.WritePolicy
 }
 
-// namespacesOf returns the namespaces that a document affects.
-func namespacesOf(spec any) []string {
-	switch s := spec.(type) {
-	case policy.FailoverPolicySpec:
-		if s.Namespace == "" {
-			return []string{policy.Any}
-		}
-		return []string{s.Namespace}
-	case policy.ExportRuleSpec:
-		return s.Namespaces
-	case policy.ImportRuleSpec:
-		// An import rule shuts out what it does not name: it affects every namespace.
-		return []string{policy.Any}
-	case interface{ Affects() []string }:
-		return s.Affects()
+// heldOrAll returns the stored document, if any, and the namespaces that it affects: all if it cannot be read here.
+func heldOrAll(v *state.View, ref model.Ref) (policy.Document, []string) {
+	text := v.Object(ref)
+	if text == nil {
+		return policy.Document{}, nil
 	}
-	return nil
-}
-
-// heldNamespaces returns the namespaces that the stored document affects; none when there is no such document, and all when it cannot be read here.
-func heldNamespaces(v *state.View, ref model.Ref) []string {
-	held, _, err := heldDocument(v, ref)
+	held, err := policy.ParseJSON(policy.Kind(ref.Kind), text)
 	if err != nil {
-		return []string{policy.Any}
+		return policy.Document{}, []string{policy.Any}
 	}
-	return namespacesOf(held.Spec())
-}
-
-// known returns the names that may be referred to by documents of a kind.
-func known(v *state.View, kind policy.Kind) []string {
-	switch kind {
-	case policy.KindFailoverPolicy:
-		return knownRegions(v)
-	case policy.KindRoleBinding:
-		return v.Names(string(policy.KindIdentityProvider))
-	case policy.KindIdentityProvider:
-		return nil
-	}
-	return v.Names(model.KindCluster)
-}
-
-// knownRegions returns the regions of all nodes and clusters.
-func knownRegions(v *state.View) []string {
-	var out []string
-	for _, n := range v.Nodes {
-		out = append(out, n.Region)
-	}
-	for _, c := range v.Clusters {
-		out = append(out, c.Region)
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return held, held.Affects()
 }
 
 // refuseDocument returns the 422 answer to documents with faults.

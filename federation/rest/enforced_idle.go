@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/rollout"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -21,27 +20,26 @@ func (e enforcement) idle(d policy.Document) []string {
 				out = append(out, fmt.Sprintf("spec.fault.until: %s is in the past: no faults will be injected", f.Until))
 			}
 		}
-	case *policy.RoleBinding:
-		for i, s := range p.Spec.Subjects {
-			if s.Kind == policy.SubjectCluster && !slices.ContainsFunc(e.clusters(), func(c enforcer) bool { return string(c.name) == s.Name }) {
-				out = append(out, fmt.Sprintf("spec.subjects[%d]: there is no cluster %q", i, s.Name))
-			}
-		}
 	case *policy.HTTPRoute, *policy.GRPCRoute:
-		if r, found := e.rollouts()[model.Ref{Kind: string(d.Kind), Name: d.Name()}]; found && r.Disturbs(d) {
-			out = append(out, fmt.Sprintf("Rollout/%s (%s) has set the weights of this route to %d and %d: different weights block the rollout or undo its result",
-				r.Rollout.Name, r.Status.Phase, 100-r.Status.Weight, r.Status.Weight))
+		for _, name := range e.rolloutsOf(d) {
+			if r, found, err := rollout.Load(e.view, name, e.now); found && err == nil && r.Status != nil && r.Disturbs(d) {
+				out = append(out, fmt.Sprintf("Rollout/%s (%s) has set the weights of this route to %d and %d: different weights block the rollout or undo its result",
+					r.Rollout.Name, r.Status.Phase, 100-r.Status.Weight, r.Status.Weight))
+			}
 		}
 	}
 	return out
 }
 
-// rolloutsByRoute returns the rollouts that have begun, by the routes whose weights they set.
-func rolloutsByRoute(v *state.View, now time.Time) map[model.Ref]rollout.Situation {
-	out := map[model.Ref]rollout.Situation{}
-	for _, name := range v.Names(string(policy.KindRollout)) {
-		if s, found, err := rollout.Load(v, name, now); found && err == nil && s.Status != nil {
-			out[s.Rollout.RouteRef()] = s
+// rolloutsOf returns the names of the rollouts that set the weights of a route. They are about a service of its new or its stored version.
+func (e enforcement) rolloutsOf(route policy.Document) []string {
+	held, _ := heldOrAll(e.view, route.Ref())
+	var out []string
+	for _, t := range append(route.Targets(), held.Targets()...) {
+		for _, r := range policy.Values[policy.Rollout](e.Policies.About(policy.KindRollout, t)) {
+			if r.RouteRef() == route.Ref() && !slices.Contains(out, r.Name) {
+				out = append(out, r.Name)
+			}
 		}
 	}
 	return out
@@ -60,9 +58,12 @@ func leavesShare(v *state.View, held policy.Document) []string {
 }
 
 // stillNamed warns of the authorization policies that name a document which is deleted: what they say of it is in doubt then, and calls are refused.
-func stillNamed(v *state.View, held policy.Document) []string {
+func (s *service) stillNamed(v *state.View, held policy.Document) []string {
+	if held.Kind != policy.KindJWTProvider && held.Kind != policy.KindExternalAuthorizer {
+		return nil
+	}
 	var out []string
-	for _, d := range storedDocuments[policy.AuthorizationPolicySpec](v) {
+	for _, d := range policy.Of[policy.AuthorizationPolicy](s.monitor.Policies(v)) {
 		if slices.Contains(d.Spec.Named(held.Kind), held.Name()) {
 			out = append(out, fmt.Sprintf("AuthorizationPolicy/%s refers to it and denies all matching requests without it: delete that policy first", d.Name))
 		}

@@ -71,7 +71,7 @@ func TestUnknownProvidersOfTokensAreNamed(t *testing.T) {
 	users := `{"kind":"AuthorizationPolicy","name":"users","spec":{"action":"Allow","target":{"namespaces":["shop"]},"rules":[{"tokens":[{"provider":"corp"}]}]}}`
 	provider := `{"kind":"JWTProvider","name":"corp","spec":{"issuer":"https://login.example.org","jwksUrl":"https://login.example.org/jwks"}}`
 	for documents, want := range map[string][]string{
-		users: {`there is no JWTProvider "corp", so no token is accepted`}, users + "," + provider: nil,
+		users: {`spec.rules[0].tokens[0].provider: there is no JWTProvider "corp", so no token is accepted`}, users + "," + provider: nil,
 	} {
 		var set rest.Applied
 		g.do("lead", http.MethodPost, "/v1/apply?dryRun=true", `{"documents":[`+documents+`]}`).ok(http.StatusOK, &set)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
@@ -50,9 +51,9 @@ func observed(g *group, node string) (look func()) {
 	}
 }
 
-func eventsOf(g *group, query string) rest.List[rest.Event] {
+func eventsOf(g *group, query string) rest.List[monitor.Event] {
 	g.t.Helper()
-	var list rest.List[rest.Event]
+	var list rest.List[monitor.Event]
 	g.do("lead", http.MethodGet, "/v1/events"+query, "").ok(http.StatusOK, &list)
 	return list
 }
@@ -207,7 +208,7 @@ func TestEventsOfWhatCallersLose(t *testing.T) {
 			for _, e := range eventsOf(g, fmt.Sprint("?after=", seen)).Items {
 				seen = e.Sequence
 				// The site says nothing while the node waits.
-				if e.Type != rest.EventFeedSilent {
+				if e.Type != monitor.EventFeedSilent {
 					got = append(got, fmt.Sprintf("%s %s %t: %s", e.Subject, e.Phase, e.Recovered, e.Message))
 				}
 			}
@@ -252,7 +253,7 @@ func TestEventsInPages(t *testing.T) {
 	if len(all.Items) != 601 || all.Continue != "" {
 		t.Fatalf("%d events, continue %q", len(all.Items), all.Continue)
 	}
-	var paged []rest.Event
+	var paged []monitor.Event
 	for query := "?limit=100"; query != ""; {
 		page := eventsOf(g, query)
 		paged = append(paged, page.Items...)
@@ -299,7 +300,7 @@ func TestEachNoticeOfARenewalIsAnEvent(t *testing.T) {
 	}
 	var got []string
 	for _, e := range eventsOf(g, "?type=RenewalDue").Items {
-		if first, _, _ := strings.Cut(e.Message, ","); e.Phase == rest.PhaseBegan || e.Recovered {
+		if first, _, _ := strings.Cut(e.Message, ","); e.Phase == monitor.PhaseBegan || e.Recovered {
 			got = append(got, first)
 		}
 	}

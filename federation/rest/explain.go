@@ -71,7 +71,7 @@ func (s *service) explain(ctx context.Context, in *explainInput) (*struct{ Body 
 	}
 	var out explain.Explanation
 	q := explain.Question{Proxy: in.Proxy, Service: key, Port: in.Port}
-	s.watched.looks.want()
+	s.monitor.Looks.Want()
 	if err := s.question(ctx, model.ClusterName(in.Cluster), model.QueryExplain, q, &out); err != nil {
 		return nil, s.unexplained(ctx, err, in)
 	}
@@ -89,7 +89,7 @@ func (s *service) explain(ctx context.Context, in *explainInput) (*struct{ Body 
 
 // lookFor returns what is wrong now, as an overview does.
 func (s *service) lookFor(ctx context.Context) []diagnose.Finding {
-	return s.watched.looks.get(ctx, 3*lookEvery, s.Clock.Now().Add(firstAnswer)).value.findings
+	return s.monitor.Recent(ctx).Value.Findings
 }
 
 // unexplained returns the API's answer if the callers' agent has not explained anything. Whoever cannot be reached is what a check finds that he is.
@@ -140,7 +140,7 @@ func courseOf(e explain.Explanation) diagnose.Course {
 // offered returns the services that clusters publish.
 func (s *service) offered() []model.ServiceKey {
 	found := map[model.ServiceKey]bool{}
-	for origin := range s.published(s.Consensus.View()) {
+	for origin := range s.view().Published() {
 		records, _ := s.Catalog.Records(origin)
 		for key := range records {
 			if k, isService := model.CutRecordKey(key); isService {
@@ -155,7 +155,7 @@ func (s *service) offered() []model.ServiceKey {
 // the callers' agent only knows that nothing comes.
 func (s *service) addReasonsFromElsewhere(e *explain.Explanation) {
 	v := s.Consensus.View()
-	published := s.published(v)
+	published := s.monitor.View(v).Published()
 	for _, member := range v.ClusterList() {
 		reasons := s.whyNotOffered(member.Name, e.Service)
 		if _, known := published[member.Name]; !known && len(reasons) == 0 && e.Expects(member.Name) {
@@ -176,7 +176,7 @@ func (s *service) addReasonsFromElsewhere(e *explain.Explanation) {
 
 // whyLost returns what a cluster's agent says of a workload of a service that it has lost; empty if it has lost none.
 func (s *service) whyLost(cluster model.ClusterName, key model.ServiceKey) string {
-	if _, status := s.siteRecords(cluster); status != nil {
+	if _, status := s.view().Site(cluster); status != nil {
 		for _, p := range status.Problems {
 			if p.Code == model.ProblemWorkloadLost && p.Related == model.RecordKey(key) {
 				return p.Text
@@ -189,7 +189,7 @@ func (s *service) whyLost(cluster model.ClusterName, key model.ServiceKey) strin
 // addSilentAuthorizers adds which external authorizers leave calls of the service without an answer: the Envoys that serve them count that.
 func (s *service) addSilentAuthorizers(ctx context.Context, e *explain.Explanation) {
 	authorizers := map[string]string{}
-	for _, p := range reportPolicies[policy.AuthorizationPolicy](s.Consensus.View(), policy.KindAuthorizationPolicy).Value() {
+	for _, p := range policy.Of[policy.AuthorizationPolicy](s.monitor.Policies(s.Consensus.View())) {
 		selects := func(in explain.Permission) bool {
 			return in.Authorization != nil && slices.Contains(in.Authorization.Policies, p.Name)
 		}
@@ -218,7 +218,7 @@ func (s *service) whyNotOffered(cluster model.ClusterName, key model.ServiceKey)
 			out = append(out, "its record is rejected: "+text)
 		}
 	}
-	_, status := s.siteRecords(cluster)
+	_, status := s.view().Site(cluster)
 	if status == nil {
 		return out
 	}

@@ -8,11 +8,8 @@ import (
 
 // Look has the node look for problems once, as it does by itself, and returns them.
 func (a *API) Look() []diagnose.Finding {
-	return a.service.watched.looks.produce(context.Background()).findings
+	return a.service.monitor.Looks.Refresh(context.Background()).Findings
 }
 
 // AskForCalls has the node ask for the calls of the last minute, as it does after a look that needs them.
-func (a *API) AskForCalls() {
-	k, now := a.service.watched.minute, a.service.Clock.Now()
-	k.put(held[Calls]{k.produce(context.Background()), now}, now)
-}
+func (a *API) AskForCalls() { a.service.monitor.Minute.Refresh(context.Background()) }

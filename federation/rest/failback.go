@@ -10,7 +10,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/access"
-	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // registerFailback registers the operation by which an operator lets calls return. It writes the time into the policy, so that it is kept, logged and
@@ -47,23 +46,10 @@ func (s *service) failback(ctx context.Context, name string, options WriteOption
 		// What somebody else writes meanwhile must not be lost.
 		options.IfMatch = etag(v, ref)
 	}
-	out, err := s.write(ctx, write{command: put, verb: access.WritePolicy, namespaces: namespacesOf(next.Spec), on: ref, options: options})
+	out, err := s.write(ctx, write{command: put, verb: access.WritePolicy, namespaces: policy.DocumentOf(next).Affects(), on: ref, options: options})
 	if err != nil {
 		return nil, err
 	}
 	out.Body.Object = put.JSON
 	return out, nil
-}
-
-// clusterWarnings warns of clusters in a failover policy's steps that are not there, and of members that the steps pass over.
-func clusterWarnings(v *state.View, d policy.Document) []string {
-	p, ok := d.Policy.(*policy.FailoverPolicy)
-	if !ok {
-		return nil
-	}
-	regions := map[string]string{}
-	for name, c := range v.Clusters {
-		regions[string(name)] = c.Region
-	}
-	return append(p.UnknownClusters(v.Names(model.KindCluster)), p.PassedOver(regions)...)
 }

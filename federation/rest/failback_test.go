@@ -47,7 +47,7 @@ func TestAgentsThatKnowNoStepsAreNamed(t *testing.T) {
 	for order, want := range map[string]int{`{"from":"new","to":["old"]}`: 0, `{"from":"new","steps":[{"clusters":["old"]}]}`: 1} {
 		var written rest.Written
 		g.do("lead", http.MethodPut, "/v1/failover-policies/p?dryRun=true", `{"spec":{"failover":[`+order+`]}}`).ok(http.StatusOK, &written)
-		if len(written.Warnings) != want || want > 0 && !strings.HasSuffix(written.Warnings[0], "upgrade the agents of old") {
+		if len(written.Warnings) != want || want > 0 && !strings.HasPrefix(written.Warnings[0], "cluster old uses only the order of regions") {
 			t.Errorf("%s: warnings are %q", order, written.Warnings)
 		}
 	}

@@ -37,6 +37,6 @@ func (s *service) routeOf(r *http.Request) (method, route string) {
 // Faults returns the errors and warnings that this node has found when it last looked, and what it saw; false before the first time. It looks every ten
 // seconds at least.
 func (a *API) Faults() (findings []diagnose.Finding, seen diagnose.Report, known bool) {
-	last := a.service.watched.looks.last()
-	return last.value.findings, last.value.report, !last.at.IsZero()
+	last := a.service.monitor.Looks.Last()
+	return last.Value.Findings, last.Value.Report, !last.At.IsZero()
 }

@@ -4,66 +4,14 @@ import (
 	"context"
 	"encoding/base64"
 	"net/http"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/access"
-	"github.com/hanse-mesh/hanse/federation/catalog"
-	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
-
-// ClusterView is a member with the state of its feed.
-type ClusterView struct {
-	model.Cluster
-	// Connected is true when its agent has a session at the node that answers.
-	Connected bool `json:"connected"`
-	// Feed is nil until the cluster has published.
-	Feed     *Feed             `json:"feed,omitempty"`
-	Gateways []model.Gateway   `json:"gateways,omitempty"`
-	Status   *model.SiteStatus `json:"status,omitempty"`
-	// Refused lists its records that are not accepted, with the reasons.
-	Refused []string `json:"refused,omitempty"`
-	Lost    bool     `json:"lost,omitempty" doc:"The cluster is down or cut off: its agent is silent, and no cluster can reach its gateways"`
-}
-
-// Feed describes the records of a cluster that the answering node holds. They are always complete.
-type Feed struct {
-	Epoch      uint64    `json:"epoch"`
-	Seq        uint64    `json:"seq"`
-	ProducedAt time.Time `json:"producedAt"`
-	// AgeSeconds is the time since its agent last confirmed them, by the node's own clock.
-	AgeSeconds float64 `json:"ageSeconds"`
-	// Complete is true: before the first full state there is no feed.
-	Complete bool `json:"complete"`
-	Records  int  `json:"records"`
-	Bytes    int  `json:"bytes"`
-	// Instance is the agent's process that published them.
-	Instance string `json:"instance"`
-	// Rivals are other processes, connected to this node, that try to publish as the cluster: copies of one agent.
-	Rivals []string `json:"rivals,omitempty"`
-	// SlowedDown is true when the cluster lately sent more than a node takes.
-	SlowedDown bool `json:"slowedDown,omitempty"`
-	// Stale is true when the agent has been silent for longer than staleAfter: importers prefer others.
-	Stale bool `json:"stale"`
-}
-
-const (
-	// silentAfter is the silence after which a feed is a problem to look at: several missed heartbeats.
-	silentAfter = 10 * time.Second
-	// staleAfter is the silence after which importers prefer the services of other clusters.
-	staleAfter = 5 * time.Minute
-)
-
-// NodeView is a federation node as the answering node sees it.
-type NodeView struct {
-	model.Node
-	Alive  bool `json:"alive"`
-	Leader bool `json:"leader"`
-}
 
 const clustersPath, nodesPath = "/v1/clusters", "/v1/nodes"
 
@@ -91,7 +39,7 @@ func (s *service) listClusters(_ context.Context, in *struct {
 	RegionOption
 }) (*struct{ Body List[ClusterView] }, error) {
 	v, name := s.Consensus.View(), func(c ClusterView) string { return string(c.Name) }
-	items := keep(s.clusters(), func(c ClusterView) bool { return in.Region == "" || c.Region == in.Region })
+	items := keep(s.view().Clusters(), func(c ClusterView) bool { return in.Region == "" || c.Region == in.Region })
 	out, err := page(items, name, in.PageOptions, clustersPath, in.Region)
 	return &struct{ Body List[ClusterView] }{versioned(out, v, model.KindCluster, name)}, err
 }
@@ -100,7 +48,7 @@ func (s *service) getCluster(_ context.Context, in *struct {
 	NameInPath
 	ReadOptions
 }) (*tagged[ClusterView], error) {
-	for _, c := range s.clusters() {
+	for _, c := range s.view().Clusters() {
 		if string(c.Name) == in.Name {
 			return &tagged[ClusterView]{etag(s.Consensus.View(), model.Ref{Kind: model.KindCluster, Name: in.Name}), c}, nil
 		}
@@ -172,83 +120,4 @@ func (s *service) removeNode(ctx context.Context, in *struct {
 	return s.write(ctx, write{
 		command: state.RemoveNode{Name: in.Name}, verb: access.Administer, on: model.Ref{Kind: model.KindNode, Name: in.Name}, options: in.WriteOptions,
 	})
-}
-
-func (s *service) clusters() []ClusterView {
-	out, lost := s.clustersBy(s.sight()), s.lost()
-	for i := range out {
-		out[i].Lost = lost.Has(out[i].Name)
-	}
-	return out
-}
-
-// lost returns which clusters were lost when the node looked last, at most ten seconds ago.
-func (s *service) lost() diagnose.Losses { return s.watched.looks.last().value.lost }
-
-func (s *service) clustersBy(by sight) []ClusterView {
-	connected, published := s.Live.Connected(), s.published(by.view)
-	out := []ClusterView{}
-	for _, c := range by.view.ClusterList() {
-		c.ExportNamespaces = orEmpty(c.ExportNamespaces)
-		view := ClusterView{Cluster: c, Connected: connected[c.Name], Refused: s.Live.Refused(c.Name)}
-		if origin, ok := published[c.Name]; ok {
-			view.Feed = s.feed(origin)
-			view.Gateways, view.Status = s.siteRecordsBy(by.decode, c.Name)
-		}
-		out = append(out, view)
-	}
-	return out
-}
-
-// published returns the valid origins: the feeds that the present members have published under their present memberships.
-func (s *service) published(v *state.View) map[model.ClusterName]catalog.Origin {
-	out := map[model.ClusterName]catalog.Origin{}
-	for _, o := range s.Catalog.Origins() {
-		if member, ok := v.Clusters[o.Name]; ok && o.Version.Incarnation == member.Incarnation {
-			out[o.Name] = o
-		}
-	}
-	return out
-}
-
-func (s *service) feed(o catalog.Origin) *Feed {
-	live := s.Live.Feed(o)
-	return &Feed{
-		Epoch: o.Version.Epoch, Seq: o.Version.Seq, ProducedAt: o.ProducedAt, AgeSeconds: live.Age.Seconds(), Complete: true,
-		Records: o.Records, Bytes: o.Bytes, Instance: o.Instance, Rivals: live.Rivals, SlowedDown: live.SlowedDown, Stale: live.Age > staleAfter,
-	}
-}
-
-// siteRecords decodes a cluster's gateways and status.
-func (s *service) siteRecords(name model.ClusterName) ([]model.Gateway, *model.SiteStatus) {
-	return s.siteRecordsBy(decode, name)
-}
-
-func (s *service) siteRecordsBy(decode decoder, name model.ClusterName) ([]model.Gateway, *model.SiteStatus) {
-	records, _ := s.Catalog.Records(name)
-	var gateways []model.Gateway
-	var status *model.SiteStatus
-	if r, ok := records[model.GatewaysKey]; ok {
-		if rec, err := decode(r); err == nil {
-			gateways = rec.Gateways
-		}
-	}
-	if r, ok := records[model.StatusKey]; ok {
-		if rec, err := decode(r); err == nil && rec.Status != nil {
-			own := *rec.Status
-			own.Proxies = orEmpty(own.Proxies)
-			status = &own
-		}
-	}
-	return gateways, status
-}
-
-func (s *service) nodes() []NodeView {
-	leader, _, _ := s.Consensus.Leader()
-	alive := s.Live.Alive()
-	out := []NodeView{}
-	for _, n := range s.Consensus.View().NodeList() {
-		out = append(out, NodeView{Node: n, Alive: alive[n.Name] || n.Name == s.Node, Leader: n.Name == leader})
-	}
-	return out
 }

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/policy/lint"
 	"github.com/hanse-mesh/hanse/federation/access"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
@@ -73,7 +73,7 @@ type objectWriter struct {
 func (s *service) objectWriter(cluster model.ClusterName) *objectWriter {
 	v := s.Consensus.View()
 	return &objectWriter{
-		planned: planned{view: v, known: knownWith(v, nil), ofObjects: true}, service: s, cluster: cluster, policy: s.enforcement(v).ifConnected(),
+		planned: planned{view: v, ofObjects: true}, service: s, cluster: cluster, policy: s.enforcement(v),
 		caller: access.Caller{Actor: model.Actor{Name: string(cluster), Credential: "cluster"}, Grants: access.OfCluster(cluster, v.BindingList())},
 		given:  map[model.Ref]bool{}, answers: []model.PolicyObjectResult{},
 	}
@@ -117,21 +117,11 @@ func (w *objectWriter) put(o model.PolicyObject) {
 	}
 	if err == nil {
 		answer.Index = w.view.ModifiedAt(ref)
-		answer.Uncovered = w.policy.uncovered(d)
-		answer.Warnings = slices.Concat(w.warned(), w.policy.idle(d), answer.Uncovered, w.policy.followed(d))
-		if spec, ok := d.Spec().(interface{ EnforcedIn() []string }); ok {
-			answer.Clusters = spec.EnforcedIn()
-		}
+		// A cluster reconnects without the object being sent again, so that warning would stay.
+		answer.Warnings, answer.Uncovered = w.policy.warnings(d, func(code lint.Code) bool { return code != lint.Disconnected })
+		answer.Clusters, _ = d.EnforcedIn()
 	}
 	w.answers = append(w.answers, answer)
-}
-
-// warned returns the warnings about the document that was planned last.
-func (w *objectWriter) warned() []string {
-	if len(w.results) == 0 {
-		return nil
-	}
-	return w.results[len(w.results)-1].Warnings
 }
 
 // refusal returns the reason why an object is refused, and what to say about it.
@@ -158,14 +148,15 @@ func (w *objectWriter) document(o model.PolicyObject) (policy.Document, error) {
 	if len(faults) == 0 {
 		return d, nil
 	}
-	first := *faults[0]
-	first.Location = strings.TrimPrefix(first.Location, ".")
-	return d, &first
+	return d, policy.Errors(mapped(faults[:min(len(faults), maxFaults)], func(f *Fault) error {
+		f.Location = strings.TrimPrefix(f.Location, ".")
+		return f
+	}))
 }
 
 // accept plans to write a document, unless it is somebody else's, or the cluster may not write it.
 func (w *objectWriter) accept(d policy.Document, ref model.Ref) error {
-	about := namespacesOf(d.Spec())
+	about := d.Affects()
 	if err := w.permitted(w.caller.May(verbOn(d.Kind), about), about); err != nil {
 		return err
 	}
@@ -229,7 +220,7 @@ func (w *objectWriter) prune(in model.PolicyObjects) {
 		if owner, _, _ := held.Labels().Owner(); err != nil || owner != w.cluster {
 			continue
 		}
-		err = w.caller.May(verbOn(held.Kind), namespacesOf(held.Spec()))
+		err = w.caller.May(verbOn(held.Kind), held.Affects())
 		if err == nil && w.fits(ref, 0) {
 			err = w.delete(held, ref)
 		}
@@ -298,7 +289,7 @@ func (a *API) Followed(ctx context.Context, asking model.ClusterName, index uint
 		if c.More > 0 {
 			f.Index = 0
 		}
-		if _, status := a.service.siteRecords(c.Cluster); status != nil {
+		if _, status := a.service.view().Site(c.Cluster); status != nil {
 			f.Enforces = status.Enforces
 		}
 		out[i] = f

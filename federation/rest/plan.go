@@ -16,8 +16,6 @@ import (
 // planned holds the changes that bring the stored documents to the state that a set asks for.
 type planned struct {
 	view *state.View
-	// known are the names that documents of each kind may refer to, those of the set included.
-	known map[policy.Kind][]string
 	// ofObjects is true for documents that stand for Kubernetes objects. They are in no set, and nobody is warned that he changes them.
 	ofObjects bool
 
@@ -38,8 +36,8 @@ type need struct {
 }
 
 // plan compares documents with the stored ones. When prune names a set, other documents with its label are deleted.
-func plan(v *state.View, docs []policy.Document, prune string) (planned, error) {
-	p := planned{view: v, known: knownWith(v, docs)}
+func (s *service) plan(v *state.View, docs []policy.Document, prune string) (planned, error) {
+	p := planned{view: v}
 	given := make(map[model.Ref]bool, len(docs))
 	for _, d := range docs {
 		ref := model.Ref{Kind: string(d.Kind), Name: d.Name()}
@@ -55,11 +53,18 @@ func plan(v *state.View, docs []policy.Document, prune string) (planned, error) 
 	if err != nil {
 		return p, unprocessable(&Fault{Location: "body.prune", Message: err.Error()})
 	}
-	for _, held := range heldDocuments(v) {
-		ref := model.Ref{Kind: string(held.Kind), Name: held.Name()}
+	var stored []*policy.Entry
+	for _, kind := range policy.Kinds() {
+		stored = slices.AppendSeq(stored, s.monitor.Policies(v).OfKind(kind))
+	}
+	for _, e := range stored {
 		// What a cluster has as a Kubernetes object ends there, whatever set somebody has put it into.
-		if set.Matches(held.Labels()) && !given[ref] && len(ofObject(v, held)) == 0 {
-			if err := p.delete(held, ref); err != nil {
+		if !set.Matches(e.Labels()) || given[e.Ref] || len(ofObject(v, e.Document)) > 0 {
+			continue
+		}
+		// Documents of newer releases cannot be read here. They belong to no set that this node could prune.
+		if held, _ := heldOrAll(v, e.Ref); held.Policy != nil {
+			if err := p.delete(held, e.Ref); err != nil {
 				return p, err
 			}
 		}
@@ -69,11 +74,6 @@ func plan(v *state.View, docs []policy.Document, prune string) (planned, error) 
 
 // put plans to write a document. One without a set label stays in the set that it is in: else a later prune of that set would leave it in force.
 func (p *planned) put(d policy.Document, ref model.Ref) error {
-	warnings, err := d.Validate(p.known[d.Kind])
-	if err != nil {
-		return unprocessable(documentFault("body.documents", err))
-	}
-	warnings = append(warnings, clusterWarnings(p.view, d)...)
 	held, before, err := heldDocument(p.view, ref)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (p *planned) put(d policy.Document, ref model.Ref) error {
 	if err != nil {
 		return err
 	}
-	result := AppliedResult{Kind: d.Kind, Name: d.Name(), Action: ActionCreated, Before: before, After: put.JSON, Warnings: warnings}
+	result := AppliedResult{Kind: d.Kind, Name: d.Name(), Action: ActionCreated, Before: before, After: put.JSON}
 	p.expect = append(p.expect, state.Expectation{Ref: ref, Index: p.view.ModifiedAt(ref)})
 	switch {
 	case bytes.Equal(before, put.JSON):
@@ -104,7 +104,7 @@ func (p *planned) put(d policy.Document, ref model.Ref) error {
 			put.JSON = append([]byte("{"), rest...)
 		}
 		p.command.Put = append(p.command.Put, put)
-		p.needs = append(p.needs, need{verbOn(d.Kind), slices.Concat(namespacesOf(d.Spec()), namespacesOf(held.Spec())), ref, len(p.results)})
+		p.needs = append(p.needs, need{verbOn(d.Kind), slices.Concat(d.Affects(), held.Affects()), ref, len(p.results)})
 	}
 	p.results = append(p.results, result)
 	return nil
@@ -116,24 +116,10 @@ func (p *planned) delete(held policy.Document, ref model.Ref) error {
 		return huma.Error500InternalServerError("read " + ref.String() + ": " + err.Error())
 	}
 	p.expect = append(p.expect, state.Expectation{Ref: ref, Index: p.view.ModifiedAt(ref)})
-	p.needs = append(p.needs, need{verbOn(held.Kind), namespacesOf(held.Spec()), ref, len(p.results)})
+	p.needs = append(p.needs, need{verbOn(held.Kind), held.Affects(), ref, len(p.results)})
 	p.results = append(p.results, AppliedResult{Kind: held.Kind, Name: ref.Name, Action: ActionDeleted, Before: before, Warnings: leavesShare(p.view, held)})
 	p.command.Delete = append(p.command.Delete, state.DeletePolicy(ref))
 	return nil
-}
-
-// knownWith returns known for every kind, with the names that the set itself adds.
-func knownWith(v *state.View, set []policy.Document) map[policy.Kind][]string {
-	out := map[policy.Kind][]string{}
-	for _, kind := range policy.Kinds() {
-		out[kind] = known(v, kind)
-	}
-	for _, d := range set {
-		if d.Kind == policy.KindIdentityProvider {
-			out[policy.KindRoleBinding] = append(out[policy.KindRoleBinding], d.Name())
-		}
-	}
-	return out
 }
 
 // heldDocument returns the stored document and its canonical form; empty when there is none.
@@ -150,31 +136,4 @@ func heldDocument(v *state.View, ref model.Ref) (policy.Document, json.RawMessag
 		return d, nil, huma.Error500InternalServerError("read " + ref.String() + ": " + err.Error())
 	}
 	return d, text, nil
-}
-
-// heldDocuments returns all stored documents, by kind and name.
-func heldDocuments(v *state.View) []policy.Document {
-	var out []policy.Document
-	for _, p := range v.FailoverList() {
-		out = append(out, policy.Document{Kind: policy.KindFailoverPolicy, Policy: &p})
-	}
-	for _, p := range v.ExportList() {
-		out = append(out, policy.Document{Kind: policy.KindExportRule, Policy: &p})
-	}
-	for _, p := range v.ImportList() {
-		out = append(out, policy.Document{Kind: policy.KindImportRule, Policy: &p})
-	}
-	for _, p := range v.BindingList() {
-		out = append(out, policy.Document{Kind: policy.KindRoleBinding, Policy: &p})
-	}
-	for _, p := range v.ProviderList() {
-		out = append(out, policy.Document{Kind: policy.KindIdentityProvider, Policy: &p})
-	}
-	for ref := range v.Documents.All() {
-		// Documents of newer releases cannot be read here. They belong to no set that this node could prune.
-		if d, _, err := heldDocument(v, ref); err == nil {
-			out = append(out, d)
-		}
-	}
-	return out
 }

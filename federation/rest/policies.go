@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/policy/lint"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -30,58 +31,16 @@ type tagged[T any] struct {
 	Body T
 }
 
-// kind describes the routes of one kind of document.
-type kind[S any] struct {
-	// path is the last segment of the list's path; one names a document of the kind in a sentence, and id in operation IDs.
-	path, one, id string
-	all           func(*state.View) []Document[S]
-}
-
 func (s *service) registerPolicies(api huma.API) {
-	registerKind(s, api, kind[policy.FailoverPolicySpec]{"failover-policies", "a failover policy", "failover-policy", func(v *state.View) []FailoverPolicy {
-		return mapped(v.FailoverList(), func(p policy.FailoverPolicy) FailoverPolicy { return documentOf(p.Name, p.Labels, p.Spec) })
-	}})
-	s.registerFailback(api)
-	registerKind(s, api, kind[policy.ExportRuleSpec]{"export-rules", "an export rule", "export-rule", func(v *state.View) []ExportRule {
-		return mapped(v.ExportList(), func(p policy.ExportRule) ExportRule { return documentOf(p.Name, p.Labels, p.Spec) })
-	}})
-	registerKind(s, api, kind[policy.ImportRuleSpec]{"import-rules", "an import rule", "import-rule", func(v *state.View) []ImportRule {
-		return mapped(v.ImportList(), func(p policy.ImportRule) ImportRule { return documentOf(p.Name, p.Labels, p.Spec) })
-	}})
-	registerKind(s, api, kind[policy.RoleBindingSpec]{"role-bindings", "a role binding", "role-binding", func(v *state.View) []RoleBinding {
-		return mapped(v.BindingList(), func(p policy.RoleBinding) RoleBinding { return documentOf(p.Name, p.Labels, p.Spec) })
-	}})
-	registerKind(s, api, kind[policy.IdentityProviderSpec]{"identity-providers", "an identity provider", "identity-provider", func(v *state.View) []IdentityProvider {
-		return mapped(v.ProviderList(), func(p policy.IdentityProvider) IdentityProvider { return documentOf(p.Name, p.Labels, p.Spec) })
-	}})
-	registerKind(s, api, kind[policy.AuthorizationPolicySpec]{"authorization-policies", "an authorization policy", "authorization-policy", storedDocuments[policy.AuthorizationPolicySpec]})
-	registerKind(s, api, kind[policy.RateLimitSpec]{"rate-limits", "a rate limit", "rate-limit", storedDocuments[policy.RateLimitSpec]})
-	registerKind(s, api, kind[policy.HTTPRouteSpec]{"http-routes", "an HTTP route", "http-route", storedDocuments[policy.HTTPRouteSpec]})
-	registerKind(s, api, kind[policy.GRPCRouteSpec]{"grpc-routes", "a gRPC route", "grpc-route", storedDocuments[policy.GRPCRouteSpec]})
-	registerKind(s, api, kind[policy.TrafficPolicySpec]{"traffic-policies", "a traffic policy", "traffic-policy", storedDocuments[policy.TrafficPolicySpec]})
-	registerKind(s, api, kind[policy.TCPRouteSpec]{"tcp-routes", "a TCP route", "tcp-route", storedDocuments[policy.TCPRouteSpec]})
-	registerKind(s, api, kind[policy.RolloutSpec]{"rollouts", "a rollout", "rollout", storedDocuments[policy.RolloutSpec]})
-	s.registerRollouts(api)
-	registerKind(s, api, kind[policy.JWTProviderSpec]{"jwt-providers", "a JWT provider", "jwt-provider", storedDocuments[policy.JWTProviderSpec]})
-	registerKind(s, api, kind[policy.ExternalServiceSpec]{"external-services", "an external service", "external-service", storedDocuments[policy.ExternalServiceSpec]})
-	registerKind(s, api, kind[policy.ExternalAuthorizerSpec]{"external-authorizers", "an external authorizer", "external-authorizer", storedDocuments[policy.ExternalAuthorizerSpec]})
-}
-
-// storedDocuments returns the documents of a kind that has no list of its own in the state, by name.
-func storedDocuments[S any](v *state.View) []Document[S] {
-	out := []Document[S]{}
-	for _, name := range v.Names(string(kindOf[S]())) {
-		d := Document[S]{}
-		if json.Unmarshal(v.Object(model.Ref{Kind: string(kindOf[S]()), Name: name}), &d) == nil {
-			d.Kind = kindOf[S]()
-			out = append(out, d)
-		}
+	for _, k := range policy.Descriptors() {
+		s.registerKind(api, k)
 	}
-	return out
+	s.registerFailback(api)
+	s.registerRollouts(api)
 }
 
-func documentOf[S any](name string, labels policy.Labels, spec S) Document[S] {
-	return Document[S]{Kind: kindOf[S](), Name: name, Labels: labels, Spec: spec}
+func documentOf(d policy.Document) Document[any] {
+	return Document[any]{Kind: d.Kind, Name: d.Name(), Labels: d.Labels(), Spec: d.Spec()}
 }
 
 func mapped[A, B any](list []A, f func(A) B) []B {
@@ -93,32 +52,26 @@ func mapped[A, B any](list []A, f func(A) B) []B {
 }
 
 // registerKind registers the operations on one kind of document.
-func registerKind[S any](s *service, api huma.API, k kind[S]) {
+func (s *service) registerKind(api huma.API, k policy.Descriptor) {
 	const tag = "Policies"
-	list, object := "/v1/"+k.path, "/v1/"+k.path+"/{name}"
-	huma.Register(api, operation(tag, "list-"+k.path, http.MethodGet, list, "List "+k.path+" by name"),
+	list, object := "/v1/"+k.Path(), "/v1/"+k.Path()+"/{name}"
+	huma.Register(api, operation(tag, "list-"+k.Path(), http.MethodGet, list, "List "+k.Path()+" by name"),
 		func(_ context.Context, in *struct {
 			ReadOptions
 			PageOptions
 			SelectorOption
-		}) (*struct{ Body List[Document[S]] }, error) {
-			selector, err := parseSelector(in.Selector)
-			if err != nil {
-				return nil, err
-			}
-			v, name := s.Consensus.View(), func(d Document[S]) string { return d.Name }
-			items := keep(k.all(v), func(d Document[S]) bool { return selector.Matches(d.Labels) })
-			found, err := page(items, name, in.PageOptions, k.path, in.Selector)
-			return &struct{ Body List[Document[S]] }{versioned(found, v, string(kindOf[S]()), name)}, err
+		}) (*struct{ Body any }, error) {
+			found, err := s.listDocuments(k, in.Selector, in.PageOptions)
+			return &struct{ Body any }{found}, err
 		})
-	huma.Register(api, operation(tag, "get-"+k.id, http.MethodGet, object, "Get "+k.one),
+	huma.Register(api, operation(tag, "get-"+k.ID(), http.MethodGet, object, "Get "+k.Noun),
 		func(_ context.Context, in *struct {
 			NameInPath
 			ReadOptions
-		}) (*tagged[Document[S]], error) {
-			return getDocument[S](s.Consensus.View(), in.Name)
+		}) (*tagged[any], error) {
+			return getDocument(s.Consensus.View(), model.Ref{Kind: string(k.Kind), Name: in.Name})
 		})
-	put := described(operation(tag, "put-"+k.id, http.MethodPut, object, "Create or replace "+k.one),
+	put := described(operation(tag, "put-"+k.ID(), http.MethodPut, object, "Create or replace "+k.Noun),
 		"The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a "+
 			"new policy; see the created field. "+viewersMayTry)
 	huma.Register(api, put, func(ctx context.Context, in *struct {
@@ -126,18 +79,33 @@ func registerKind[S any](s *service, api huma.API, k kind[S]) {
 		WriteOptions
 		Body json.RawMessage
 	}) (*writtenAnswer, error) {
-		return s.putDocument(ctx, kindOf[S](), in.Name, in.Body, in.WriteOptions)
+		return s.putDocument(ctx, k.Kind, in.Name, in.Body, in.WriteOptions)
 	})
-	// The library would describe the body as anything.
-	body := api.OpenAPI().Paths[object].Put.RequestBody.Content["application/json"]
-	body.Schema = &huma.Schema{Ref: schemaPrefix + string(kindOf[S]())}
-	huma.Register(api, described(operation(tag, "delete-"+k.id, http.MethodDelete, object, "Delete "+k.one), viewersMayTry),
+	huma.Register(api, described(operation(tag, "delete-"+k.ID(), http.MethodDelete, object, "Delete "+k.Noun), viewersMayTry),
 		func(ctx context.Context, in *struct {
 			NameInPath
 			WriteOptions
 		}) (*writtenAnswer, error) {
-			return s.deleteDocument(ctx, model.Ref{Kind: string(kindOf[S]()), Name: in.Name}, in.WriteOptions)
+			return s.deleteDocument(ctx, model.Ref{Kind: string(k.Kind), Name: in.Name}, in.WriteOptions)
 		})
+	// The library would describe these bodies as anything.
+	const media = "application/json"
+	paths := api.OpenAPI().Paths
+	one, all := s.describeKind(k)
+	paths[list].Get.Responses["200"].Content[media].Schema = all
+	paths[object].Get.Responses["200"].Content[media].Schema, paths[object].Put.RequestBody.Content[media].Schema = one, one
+}
+
+func (s *service) listDocuments(k policy.Descriptor, selectorText string, options PageOptions) (List[Document[any]], error) {
+	selector, err := parseSelector(selectorText)
+	if err != nil {
+		return List[Document[any]]{}, err
+	}
+	v, name := s.Consensus.View(), func(e *policy.Entry) string { return e.Ref.Name }
+	entries := keep(slices.Collect(s.monitor.Policies(v).OfKind(k.Kind)), func(e *policy.Entry) bool { return selector.Matches(e.Labels()) })
+	found, err := page(entries, name, options, k.Path(), selectorText)
+	found = versioned(found, v, string(k.Kind), name)
+	return List[Document[any]]{Items: mapped(found.Items, func(e *policy.Entry) Document[any] { return documentOf(e.Document) }), Continue: found.Continue, ETags: found.ETags}, err
 }
 
 func parseSelector(text string) (policy.Selector, error) {
@@ -148,18 +116,16 @@ func parseSelector(text string) (policy.Selector, error) {
 	return selector, nil
 }
 
-func getDocument[S any](v *state.View, name string) (*tagged[Document[S]], error) {
-	ref := model.Ref{Kind: string(kindOf[S]()), Name: name}
+func getDocument(v *state.View, ref model.Ref) (*tagged[any], error) {
 	text := v.Object(ref)
 	if text == nil {
-		return nil, missing(ref.Kind, name)
+		return nil, missing(ref.Kind, ref.Name)
 	}
-	out := &tagged[Document[S]]{ETag: etag(v, ref)}
-	if err := json.Unmarshal(text, &out.Body); err != nil {
+	d, err := policy.Decode(policy.Kind(ref.Kind), text)
+	if err != nil {
 		return nil, huma.Error500InternalServerError("read " + ref.String() + ": " + err.Error())
 	}
-	out.Body.Kind = kindOf[S]()
-	return out, nil
+	return &tagged[any]{ETag: etag(v, ref), Body: documentOf(d)}, nil
 }
 
 func (s *service) putDocument(ctx context.Context, kind policy.Kind, name string, body []byte, options WriteOptions) (*writtenAnswer, error) {
@@ -168,20 +134,16 @@ func (s *service) putDocument(ctx context.Context, kind policy.Kind, name string
 		return nil, refuseDocument(faults)
 	}
 	v := s.Consensus.View()
-	warnings, err := d.Validate(known(v, kind))
-	if err != nil {
-		return nil, unprocessable(documentFault("body", err))
-	}
-	warnings = append(warnings, clusterWarnings(v, d)...)
 	put, err := putOf(d)
 	if err != nil {
 		return nil, err
 	}
 	ref := model.Ref{Kind: string(kind), Name: name}
-	held, _, _ := heldDocument(v, ref)
-	warnings = slices.Concat(warnings, leavesSet(v, ref, d), ofObject(v, held, d), s.enforcement(v).warnings(d))
+	held, affected := heldOrAll(v, ref)
+	warnings, _ := s.enforcement(v, d).warnings(d, func(lint.Code) bool { return true })
+	warnings = slices.Concat(leavesSet(held, d), ofObject(v, held, d), warnings)
 	out, err := s.write(ctx, write{
-		command: put, verb: verbOn(kind), namespaces: slices.Concat(namespacesOf(d.Spec()), heldNamespaces(v, ref)), on: ref, options: options,
+		command: put, verb: verbOn(kind), namespaces: slices.Concat(d.Affects(), affected), on: ref, options: options,
 	}, warnings...)
 	if err != nil {
 		return nil, err
@@ -191,10 +153,9 @@ func (s *service) putDocument(ctx context.Context, kind policy.Kind, name string
 }
 
 // leavesSet warns of a document that drops out of its set because it has no set label any more.
-func leavesSet(v *state.View, ref model.Ref, d policy.Document) []string {
-	held, _, err := heldDocument(v, ref)
+func leavesSet(held, d policy.Document) []string {
 	set, member := held.Set()
-	if _, said := d.Set(); err != nil || !member || set == "" || said {
+	if _, said := d.Set(); !member || set == "" || said {
 		return nil
 	}
 	return []string{fmt.Sprintf("the policy is removed from set %q and will not be pruned with it: keep the label %s to leave it in the set", set, policy.SetLabel)}
@@ -213,8 +174,8 @@ func (s *service) deleteDocument(ctx context.Context, ref model.Ref, options Wri
 	if _, before := repeated(ctx, v); v.Object(ref) == nil && options.IfMatch == "" && !before {
 		return nil, missing(ref.Kind, ref.Name)
 	}
-	held, _, _ := heldDocument(v, ref)
+	held, affected := heldOrAll(v, ref)
 	return s.write(ctx, write{
-		command: state.DeletePolicy(ref), verb: verbOn(policy.Kind(ref.Kind)), namespaces: heldNamespaces(v, ref), on: ref, options: options,
-	}, slices.Concat(leavesShare(v, held), ofObject(v, held), stillNamed(v, held))...)
+		command: state.DeletePolicy(ref), verb: verbOn(policy.Kind(ref.Kind)), namespaces: affected, on: ref, options: options,
+	}, slices.Concat(leavesShare(v, held), ofObject(v, held), s.stillNamed(v, held))...)
 }

@@ -24,7 +24,7 @@ var documents = map[string]struct {
 	rest string
 }{
 	"failover-policies":  {policy.KindFailoverPolicy, `"labels":{"team":"shop"},"spec":` + euToUS},
-	"export-rules":       {policy.KindExportRule, `"spec":{"from":["*"],"namespaces":["shop"],"services":["cart"],"to":["*"]}`},
+	"export-rules":       {policy.KindExportRule, `"spec":{"from":["*"],"namespaces":["shop"],"services":["*"],"to":["*"]}`},
 	"role-bindings":      {policy.KindRoleBinding, `"spec":{"role":"operator","namespaces":["shop"],"subjects":[{"kind":"certificate","name":"ana"}]}`},
 	"identity-providers": {policy.KindIdentityProvider, `"spec":{"issuer":"https://login.example.org","audiences":["hanse"],"jwksUrl":"https://login.example.org/jwks"}`},
 }
@@ -98,6 +98,7 @@ func TestPoliciesAreReplacedListedAndDeleted(t *testing.T) {
 func TestWhatLooksWrongIsWrittenWithAWarning(t *testing.T) {
 	g := newGroup(t)
 	joined(g, "ap", 1)
+	joined(g, "us", 2)
 	for path, c := range map[string]struct{ doc, says string }{
 		"failover-policies/p": {`{"spec":{"failover":[{"from":"ap","to":["us","moon"]}]}}`, "moon"},
 		"export-rules/r":      {`{"spec":{"from":["ap"],"namespaces":["shop"],"to":["mars"]}}`, "mars"},

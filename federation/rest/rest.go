@@ -10,7 +10,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"reflect"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -18,11 +17,9 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/access"
-	"github.com/hanse-mesh/hanse/federation/catalog"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/federation/tracing"
-	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 // Consensus is the replicated state, with what this API uses of it.
@@ -42,44 +39,11 @@ type Consensus interface {
 	Leader() (name, raftAddress string, ok bool)
 }
 
-// Catalog is the service catalog, with what this API uses of it.
-type Catalog interface {
-	Origins() []catalog.Origin
-	Records(origin model.ClusterName) (map[string]model.SignedRecord, bool)
-}
-
-// Live is this node's present knowledge of agents and other nodes.
-type Live interface {
-	// Connected lists the agents with a session at this node.
-	Connected() map[model.ClusterName]bool
-	// Alive lists the federation nodes that answer, by name.
-	Alive() map[string]bool
-	// Refused lists the records of a cluster that are not accepted, with the reasons.
-	Refused(model.ClusterName) []string
-	// Feed describes how fresh the records of a cluster are at this node.
-	Feed(o catalog.Origin) LiveFeed
-	// Age is the time since this node last heard from its leader, 0 on the leader itself; false before it ever has.
-	Age() (age time.Duration, known bool)
-}
-
-// LiveFeed says how fresh a cluster's records are at the node that answers, and who else tries to publish them.
-type LiveFeed struct {
-	// Age is the time since the cluster's agent last confirmed them.
-	Age time.Duration
-	// Rivals are the other processes that try to publish as the cluster.
-	Rivals []string
-	// SlowedDown is true when the cluster had to wait lately because it sent more than its share.
-	SlowedDown bool
-}
-
 // Forward sends a request on to the named node and copies its answer.
 type Forward func(w http.ResponseWriter, r *http.Request, to model.Node)
 
 // Clock tells the time and makes timers.
-type Clock interface {
-	Now() time.Time
-	NewTimer(d time.Duration) clock.Timer
-}
+type Clock = monitor.Clock
 
 // Config holds the API's dependencies and limits.
 type Config struct {
@@ -143,13 +107,12 @@ type service struct {
 	schemas huma.Registry
 	changes changeLog
 	seats   seats
-	journal *journal
+	monitor *monitor.Monitor
 	// stopping is closed when the node begins to stop: watches end then, so that nobody waits for them.
 	stopping chan struct{}
 	attempts attempts
 	refusals *refusals
 	homes    homes
-	watched  watched
 	targets  targets
 }
 
@@ -172,7 +135,7 @@ func New(cfg Config) *API {
 // Run records events, and keeps the overview up to date, until ctx ends. Then watches end, too.
 func (a *API) Run(ctx context.Context) error {
 	defer close(a.service.stopping)
-	return run.Group(ctx, a.service.observe, a.service.watched.looks.run, a.service.watched.calls.run, a.service.watched.minute.run)
+	return a.service.monitor.Run(ctx)
 }
 
 // assemble registers all operations.
@@ -182,10 +145,10 @@ func assemble(cfg Config) (*service, *http.ServeMux, huma.API) {
 	api := humago.New(mux, description(cfg.Version, cfg.Limits))
 	s := &service{
 		Config: cfg, mux: mux, schemas: api.OpenAPI().Components.Schemas, attempts: attempts{held: access.NewAttempts()}, refusals: newRefusals(),
-		seats:   seats{most: cfg.Limits.Watches, perCaller: cfg.Limits.WatchesPerCaller},
-		journal: startJournal(cfg.Clock.Now()), stopping: make(chan struct{}),
+		seats:    seats{most: cfg.Limits.Watches, perCaller: cfg.Limits.WatchesPerCaller},
+		stopping: make(chan struct{}),
 	}
-	s.startWatching()
+	s.startMonitor()
 	api.UseMiddleware(strictQuery(api), strictBody(api))
 	for _, register := range []func(huma.API){
 		s.registerStatus, s.registerOverview, s.registerMembers, s.registerNodeRoles, s.registerUpgrade, s.registerTokens, s.registerServices, s.registerSites, s.registerWorkloads, s.registerTrust, s.registerPolicies,
@@ -202,9 +165,7 @@ func assemble(cfg Config) (*service, *http.ServeMux, huma.API) {
 func description(version string, l Limits) huma.Config {
 	config := huma.DefaultConfig("Hanse federation API", version)
 	config.Info.Description = introduction(l)
-	config.Components.Schemas = huma.NewMapRegistry(schemaPrefix, func(t reflect.Type, hint string) string {
-		return nameSchemas(huma.DefaultSchemaNamer(t, hint))
-	})
+	config.Components.Schemas = huma.NewMapRegistry(schemaPrefix, nameOfSchema)
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"operator":    {Type: "http", Scheme: "bearer", Description: "An operator token, or the JWT of an identity provider"},
 		"certificate": {Type: "mutualTLS", Description: "An operator certificate. Requests that need the leader are redirected to it"},

@@ -48,31 +48,16 @@ func (s *service) simulation(ctx context.Context, fail []string) (Simulation, er
 
 // world returns what this node knows of the federation, as package simulate takes it.
 func (s *service) world(calls Calls) simulate.World {
-	by := s.sight()
-	sites := s.sitesBy(by)
-	clusters := s.clustersBy(by)
-	lost := diagnose.LossesOf(diagnose.Report{
-		Nodes: diagnose.Have(s.reportNodes(clusters)), Clusters: diagnose.Have(mapped(clusters, reportCluster)), Verdicts: diagnose.Have(ReportVerdicts(verdictViews(sites))),
-	})
-	out := simulate.World{Failover: by.view.FailoverList(), Calls: calls.Calls, Seconds: calls.Seconds}
-	for _, n := range s.nodes() {
-		out.Nodes = append(out.Nodes, simulate.Node{Node: n.Node, Alive: n.Alive})
+	v := s.view()
+	clusters := v.Clusters()
+	// The monitor's last look may be ten seconds old.
+	lost := diagnose.LossesOf(s.monitor.Members(v, clusters))
+	for i, c := range clusters {
+		clusters[i].Lost = lost.Has(c.Name)
 	}
-	gateways := map[model.ClusterName][]simulate.Gateway{}
-	for _, g := range gatewayViews(sites) {
-		gateways[g.Cluster] = append(gateways[g.Cluster], simulate.Gateway{Gateway: g.Gateway, BadTo: g.BadTo})
+	return simulate.World{
+		Nodes: s.nodes(), Clusters: clusters, Gateways: v.Gateways(), Services: v.Services(nil), Failover: v.State.FailoverList(), Calls: calls.Calls, Seconds: calls.Seconds,
 	}
-	for _, c := range by.view.ClusterList() {
-		out.Clusters = append(out.Clusters, simulate.Cluster{Cluster: c, Gateways: gateways[c.Name], Lost: lost.Has(c.Name)})
-	}
-	for _, service := range s.servicesBy(by, nil) {
-		one := simulate.Service{ServiceKey: service.ServiceKey}
-		for _, o := range service.Offers {
-			one.Offers = append(one.Offers, simulate.Offer{Cluster: o.Cluster, Capacity: o.Capacity, Terminated: o.Terminated, Importers: o.ImportedBy, Stale: o.Stale})
-		}
-		out.Services = append(out.Services, one)
-	}
-	return out
 }
 
 // incomplete returns the clusters whose calls are not known, or not all of them.

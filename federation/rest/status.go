@@ -12,8 +12,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // Status is an overview of the federation, as the answering node sees it.
@@ -70,10 +71,10 @@ func (s *service) unreached() []string {
 func (s *service) status() Status {
 	v := s.Consensus.View()
 	leader, _, _ := s.Consensus.Leader()
-	services := s.services(nil)
+	services := s.view().Services(nil)
 	st := Status{
 		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CommandVersion, Leader: leader, Index: v.Index,
-		Nodes: s.nodes(), Clusters: s.clusters(), Services: len(services), Now: s.Clock.Now().UTC(), Certificates: s.certificates(v), Troubles: s.troubles(),
+		Nodes: s.nodes(), Clusters: s.view().Clusters(), Services: len(services), Now: s.Clock.Now().UTC(), Certificates: s.certificates(v), Troubles: s.troubles(),
 		Unreached: s.unreached(), Problems: []string{},
 	}
 	if leader == "" {
@@ -95,9 +96,9 @@ func (s *service) status() Status {
 			st.Problems = append(st.Problems, fmt.Sprintf("cluster %s exports services (%d) but has no gateway, so other clusters cannot reach them; start one with "+
 				"'hanse proxy --gateway'", c.Name, n))
 		}
-		st.Problems = append(st.Problems, c.problems()...)
+		st.Problems = append(st.Problems, problemsOf(c)...)
 	}
-	st.OutageBudgetSeconds = outageBudget(mapped(st.Clusters, reportCluster), s.Clock.Now())
+	st.OutageBudgetSeconds = monitor.OutageBudget(st.Clusters, s.Clock.Now())
 	return st
 }
 
@@ -133,7 +134,7 @@ func offeredToOthers(services []ServiceView) map[model.ClusterName]int {
 	return count
 }
 
-func (c ClusterView) problems() []string {
+func problemsOf(c ClusterView) []string {
 	var out []string
 	if c.Feed == nil {
 		return []string{fmt.Sprintf("cluster %s has not published anything yet", c.Name)}
@@ -143,8 +144,8 @@ func (c ClusterView) problems() []string {
 			"status' shows which instance a machine runs)",
 			c.Name, c.Feed.Instance, strings.Join(c.Feed.Rivals, ", ")))
 	}
-	if c.Feed.AgeSeconds > silentAfter.Seconds() {
-		out = append(out, c.Feed.silence(c.Name))
+	if c.Feed.AgeSeconds > view.SilentAfter.Seconds() {
+		out = append(out, silence(c.Feed, c.Name))
 	}
 	if c.Feed.SlowedDown {
 		out = append(out, fmt.Sprintf("cluster %s exceeds the node's update rate limit and is throttled", c.Name))
@@ -169,27 +170,10 @@ func (c ClusterView) problems() []string {
 	return out
 }
 
-func (f *Feed) silence(name model.ClusterName) string {
+func silence(f *Feed, name model.ClusterName) string {
 	text := fmt.Sprintf("cluster %s has been silent for %.0f s: its last known state remains in effect", name, f.AgeSeconds)
 	if f.Stale {
 		text += ", but clusters with fresh data are preferred"
 	}
 	return text
-}
-
-func outageBudget(clusters []diagnose.Cluster, now time.Time) *float64 {
-	var first time.Time
-	for _, c := range clusters {
-		if c.Status == nil || c.Status.EarliestExpiry.IsZero() {
-			continue
-		}
-		if first.IsZero() || c.Status.EarliestExpiry.Before(first) {
-			first = c.Status.EarliestExpiry
-		}
-	}
-	if first.IsZero() {
-		return nil
-	}
-	left := max(0, first.Sub(now).Seconds())
-	return &left
 }

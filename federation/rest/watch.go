@@ -48,7 +48,7 @@ Nth of several changes at the same index. After status 410 or "gone", restart th
 or use another node. The client's credential is rechecked during the watch, which closes when the client loses read access.`
 
 type watchInput struct {
-	Kinds       []string `query:"kind,explode" maxItems:"32" enum:"Node,Cluster,Token,TrustDomain,FailoverPolicy,ExportRule,ImportRule,RoleBinding,IdentityProvider,AuthorizationPolicy,RateLimit,HTTPRoute,GRPCRoute,TrafficPolicy,TCPRoute,Rollout,JWTProvider,ExternalService,ExternalAuthorizer" doc:"Kinds to watch. Default: all kinds that the client may read"`
+	Kinds       []string `query:"kind,explode" maxItems:"32" doc:"Kinds to watch. Default: all kinds that the client may read"`
 	Name        string   `query:"name" maxLength:"253" doc:"Only objects with this name"`
 	After       string   `query:"after" maxLength:"32" pattern:"^([0-9]{1,20}([.][0-9]{1,9})?)?$" doc:"ID of the last event received"`
 	LastEventID string   `header:"Last-Event-ID" maxLength:"32" pattern:"^([0-9]{1,20}([.][0-9]{1,9})?)?$" doc:"Same as after, and takes precedence over it"`
@@ -70,6 +70,12 @@ func (s *service) registerWatch(api huma.API) {
 		},
 	}
 	huma.Register(api, op, s.watch)
+	for _, p := range api.OpenAPI().Paths[watchPath].Get.Parameters {
+		if p.Name == "kind" {
+			p.Schema.Items.Enum = mapped(state.Kinds(), func(kind string) any { return kind })
+			p.Schema.PrecomputeMessages()
+		}
+	}
 }
 
 // watch answers with a problem, or with a stream that lasts.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // Clusters tells what becomes of the members.
@@ -28,7 +29,7 @@ func (f *failure) clusters(w World) Clusters {
 
 // cut reports whether all gateways of a cluster fail.
 func (f *failure) cut(c model.ClusterName) bool {
-	stays := func(g Gateway) bool { return !f.takes(c, g.Locality) }
+	stays := func(g view.Gateway) bool { return !f.takes(c, g.Locality) }
 	return len(f.gateways[c]) > 0 && !slices.ContainsFunc(f.gateways[c], stays)
 }
 
@@ -42,7 +43,7 @@ type Nodes struct {
 }
 
 // nodes takes nodes to fail with their region only: nobody knows in which zone or cluster they run.
-func (f *failure) nodes(nodes []Node) Nodes {
+func (f *failure) nodes(nodes []view.Node) Nodes {
 	out := Nodes{Lost: []string{}}
 	for _, n := range nodes {
 		fails := f.takes("", model.Locality{Region: n.Region})

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
 
@@ -65,15 +66,15 @@ func (f *failure) services(w World) []Outcome {
 }
 
 // touches reports whether workloads of a service fail, or all gateways that lead to some.
-func (f *failure) touches(s Service) bool {
-	return slices.ContainsFunc(s.Offers, func(o Offer) bool {
+func (f *failure) touches(s view.Service) bool {
+	return slices.ContainsFunc(s.Offers, func(o view.Offer) bool {
 		return slices.ContainsFunc(slices.Concat(o.Capacity, o.Terminated), func(c model.Capacity) bool { return c.Ready > 0 && f.takes(o.Cluster, c.Locality) }) ||
 			f.cut(o.Cluster)
 	})
 }
 
 // outcome judges a service. called is false if nobody remains who could call it.
-func (f *failure) outcome(w World, s Service, calls []model.PairCalls) (out Outcome, called bool) {
+func (f *failure) outcome(w World, s view.Service, calls []model.PairCalls) (out Outcome, called bool) {
 	out = Outcome{Service: s.Namespace + "/" + s.Name, Result: Served}
 	now, rates := map[model.ClusterName]float64{}, f.callers(s)
 	for _, c := range calls {
@@ -117,10 +118,10 @@ func (f *failure) outcome(w World, s Service, calls []model.PairCalls) (out Outc
 }
 
 // callers returns those that a service is judged for even if they do not call it now: one cluster in each region that may. Their rate is 0.
-func (f *failure) callers(s Service) map[model.ClusterName]float64 {
+func (f *failure) callers(s view.Service) map[model.ClusterName]float64 {
 	out, regions := map[model.ClusterName]float64{}, map[string]bool{}
 	for _, o := range s.Offers {
-		for _, c := range append(slices.Clone(o.Importers), o.Cluster) {
+		for _, c := range append(slices.Clone(o.ImportedBy), o.Cluster) {
 			if region := f.members[c].Region; !regions[region] && f.remains(c) > 0 {
 				regions[region] = true
 				out[c] = 0
@@ -130,7 +131,7 @@ func (f *failure) callers(s Service) map[model.ClusterName]float64 {
 	return out
 }
 
-func (f *failure) servers(s Service, now, then map[model.ClusterName]float64) []Server {
+func (f *failure) servers(s view.Service, now, then map[model.ClusterName]float64) []Server {
 	out := []Server{}
 	// usual is the largest number of calls that workloads of a cluster take now, each.
 	usual := 0.0

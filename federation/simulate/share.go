@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
 
 // shares returns which part of a cluster's calls from a locality each cluster serves, before the failure or after it. It is empty when no healthy endpoint is
 // left.
-func (f *failure) shares(s Service, caller model.ClusterName, from model.Locality, failed bool, failover followed) map[model.ClusterName]float64 {
+func (f *failure) shares(s view.Service, caller model.ClusterName, from model.Locality, failed bool, failover followed) map[model.ClusterName]float64 {
 	r := route.Request{Service: s.ServiceKey, Cluster: caller, From: from, Gateways: map[model.ClusterName][]route.GatewayPoint{}}
 	failover(&r)
 	scale := scaleOf(s, caller)
@@ -17,7 +18,7 @@ func (f *failure) shares(s Service, caller model.ClusterName, from model.Localit
 		o.Capacity, o.Terminated = scale.down(o.Capacity), scale.down(o.Terminated)
 		if o.Cluster == caller {
 			r.Local = append(f.local(o.Cluster, o.Capacity, false, failed), f.local(o.Cluster, o.Terminated, true, failed)...)
-		} else if slices.Contains(o.Importers, caller) {
+		} else if slices.Contains(o.ImportedBy, caller) {
 			r.Remote = append(append(r.Remote, f.remote(o, o.Capacity, false, failed)...), f.remote(o, o.Terminated, true, failed)...)
 			r.Gateways[o.Cluster] = f.points(o.Cluster, caller, failed)
 		}
@@ -47,7 +48,7 @@ const mostWorkloads = 2000
 // scale is how many workloads one stands for. Shares depend on proportions only.
 type scale uint64
 
-func scaleOf(s Service, caller model.ClusterName) scale {
+func scaleOf(s view.Service, caller model.ClusterName) scale {
 	sum := uint64(0)
 	for _, o := range s.Offers {
 		if o.Cluster == caller {
@@ -91,7 +92,7 @@ func (f *failure) local(c model.ClusterName, capacity []model.Capacity, plain, f
 	return out
 }
 
-func (f *failure) remote(o Offer, capacity []model.Capacity, terminated, failed bool) []route.RemoteCapacity {
+func (f *failure) remote(o view.Offer, capacity []model.Capacity, terminated, failed bool) []route.RemoteCapacity {
 	var out []route.RemoteCapacity
 	for _, at := range capacity {
 		if failed && f.takes(o.Cluster, at.Locality) {

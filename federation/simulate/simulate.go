@@ -9,53 +9,20 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // World is what a node knows of the federation.
 type World struct {
-	Nodes    []Node
-	Clusters []Cluster
-	Services []Service
+	Nodes []view.Node
+	// Clusters that are lost neither send nor serve requests, whatever they published last.
+	Clusters []view.Cluster
+	Gateways []view.Gateway
+	Services []view.Service
 	Failover []policy.FailoverPolicy
 	// Calls are those of the last Seconds.
 	Calls   []model.PairCalls
 	Seconds int
-}
-
-// Node is a federation node.
-type Node struct {
-	model.Node
-	Alive bool
-}
-
-// Cluster is a member with its gateways.
-type Cluster struct {
-	model.Cluster
-	Gateways []Gateway
-	// Lost says that nothing of it is heard or reached now. It neither calls nor serves anybody, whatever it published last.
-	Lost bool
-}
-
-// Gateway is a gateway and the clusters whose probes find that it does not answer.
-type Gateway struct {
-	model.Gateway
-	BadTo []model.ClusterName
-}
-
-// Service is a service with the clusters that offer it.
-type Service struct {
-	model.ServiceKey
-	Offers []Offer
-}
-
-// Offer is one cluster's part of a service.
-type Offer struct {
-	Cluster model.ClusterName
-	// Capacity counts workloads with an Envoy, Terminated those for which the cluster's gateways answer.
-	Capacity, Terminated []model.Capacity
-	// Importers are the other clusters that may call it.
-	Importers []model.ClusterName
-	Stale     bool
 }
 
 // Simulation tells what would be if some places failed.
@@ -83,9 +50,12 @@ func assumptions() []string {
 
 // Fail returns what would be if places failed, each written as region/REGION, zone/REGION/ZONE or cluster/NAME. The error is an UnknownPlace.
 func Fail(w World, places []string) (Simulation, error) {
-	f := failure{members: map[model.ClusterName]model.Cluster{}, gateways: map[model.ClusterName][]Gateway{}}
+	f := failure{members: map[model.ClusterName]model.Cluster{}, gateways: map[model.ClusterName][]view.Gateway{}}
 	for _, c := range w.Clusters {
-		f.members[c.Name], f.gateways[c.Name] = c.Cluster, c.Gateways
+		f.members[c.Name] = c.Cluster
+	}
+	for _, g := range w.Gateways {
+		f.gateways[g.Cluster] = append(f.gateways[g.Cluster], g)
 	}
 	known := placesOf(w)
 	for _, text := range places {
@@ -120,13 +90,13 @@ func (w World) left() (World, []model.ClusterName) {
 		return w, nil
 	}
 	isLost := func(c model.ClusterName) bool { return among[c] }
-	w.Clusters = slices.DeleteFunc(slices.Clone(w.Clusters), func(c Cluster) bool { return c.Lost })
+	w.Clusters = slices.DeleteFunc(slices.Clone(w.Clusters), func(c view.Cluster) bool { return c.Lost })
 	w.Calls = slices.DeleteFunc(slices.Clone(w.Calls), func(c model.PairCalls) bool { return isLost(c.CallerCluster) })
 	w.Services = slices.Clone(w.Services)
 	for i, s := range w.Services {
-		w.Services[i].Offers = slices.DeleteFunc(slices.Clone(s.Offers), func(o Offer) bool { return isLost(o.Cluster) })
+		w.Services[i].Offers = slices.DeleteFunc(slices.Clone(s.Offers), func(o view.Offer) bool { return isLost(o.Cluster) })
 		for j, o := range w.Services[i].Offers {
-			w.Services[i].Offers[j].Importers = slices.DeleteFunc(slices.Clone(o.Importers), isLost)
+			w.Services[i].Offers[j].ImportedBy = slices.DeleteFunc(slices.Clone(o.ImportedBy), isLost)
 		}
 	}
 	return w, lost
@@ -136,7 +106,7 @@ func (w World) left() (World, []model.ClusterName) {
 type failure struct {
 	places   []place
 	members  map[model.ClusterName]model.Cluster
-	gateways map[model.ClusterName][]Gateway
+	gateways map[model.ClusterName][]view.Gateway
 	spread   map[model.ClusterName][]part
 }
 

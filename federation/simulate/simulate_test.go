@@ -10,30 +10,30 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // three is a federation of the clusters eu, us and ap in regions of their own, with a node and a gateway each.
-func three(services ...Service) World {
+func three(services ...view.Service) World {
 	w := World{Seconds: 10, Services: services}
 	for _, name := range []string{"ap", "eu", "us"} {
-		w.Nodes = append(w.Nodes, Node{Node: model.Node{Name: "node-" + name, Region: name}, Alive: true})
-		w.Clusters = append(w.Clusters, Cluster{
-			Cluster:  model.Cluster{Name: model.ClusterName(name), Region: name},
-			Gateways: []Gateway{{Gateway: model.Gateway{Name: "gw", Address: name + ".test", Port: 7722, Locality: model.Locality{Region: name, Zone: "a"}}}},
-		})
+		w.Nodes = append(w.Nodes, view.Node{Node: model.Node{Name: "node-" + name, Region: name}, Alive: true})
+		gateway := model.Gateway{Name: "gw", Address: name + ".test", Port: 7722, Locality: model.Locality{Region: name, Zone: "a"}}
+		w.Clusters = append(w.Clusters, view.Cluster{Cluster: model.Cluster{Name: model.ClusterName(name), Region: name}, Gateways: []model.Gateway{gateway}})
+		w.Gateways = append(w.Gateways, view.Gateway{Cluster: model.ClusterName(name), Gateway: gateway})
 	}
 	return w
 }
 
 // service is offered by clusters, each with so many ready workloads in its zone a, and may be called from everywhere.
-func service(name string, ready map[model.ClusterName]uint32) Service {
+func service(name string, ready map[model.ClusterName]uint32) view.Service {
 	all := []model.ClusterName{"ap", "eu", "us"}
-	s := Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}}
+	s := view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}}
 	for _, c := range all {
 		if n, offers := ready[c]; offers {
-			s.Offers = append(s.Offers, Offer{
+			s.Offers = append(s.Offers, view.Offer{
 				Cluster: c, Capacity: []model.Capacity{{Locality: model.Locality{Region: string(c), Zone: "a"}, Ready: n, Total: n}},
-				Importers: slices.DeleteFunc(slices.Clone(all), func(o model.ClusterName) bool { return o == c }),
+				ImportedBy: slices.DeleteFunc(slices.Clone(all), func(o model.ClusterName) bool { return o == c }),
 			})
 		}
 	}

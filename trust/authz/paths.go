@@ -54,24 +54,9 @@ func pathIn(patterns []string) Condition {
 	return Condition{Header: pathHeader, Pattern: either(patterns...)}
 }
 
-var escape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
-
 // certainPattern matches a path as it is written in the rule.
 func certainPattern(path string) string {
-	// A segment has no escape of a slash, backslash or percent sign or of what ends a path, and does not vanish when a server drops dots,
-	// white space and parameters.
-	const (
-		letter  = `(?:[^/\\?%]|%(?i:[146-9a-f][[:xdigit:]]|0[1-9a-f]|2[0-246-9a-e]|3[0-9a-e]|5[0-9abd-f]))`
-		solid   = `(?:[^/\\?%.;]|%(?i:[46-9a-f][[:xdigit:]]|2[1246-9a-d]|3[0-9ac-e]|5[0-9abd-f]))`
-		segment = `\.*` + solid + letter + `*`
-	)
-	path, open := strings.CutSuffix(path, policy.Any)
-	pattern := strings.Join(each(strings.Split(path, "/"), func(s string) string {
-		if s == policy.AnySegment {
-			return segment
-		}
-		return escape.ReplaceAllString(regexp.QuoteMeta(s), `(?i:$0)`)
-	}), "/")
+	pattern, open := policy.PathPattern(path)
 	if open {
 		return pattern + anyText
 	}

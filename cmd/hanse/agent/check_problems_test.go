@@ -14,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
@@ -28,9 +29,9 @@ var (
 func findingsOf(problems []model.SiteProblem, refused ...string) []string {
 	status := &model.SiteStatus{}
 	status.SetProblems(problems)
-	c := diagnose.Cluster{Cluster: checkedEU, Published: true, Status: status, Refused: refused}
+	c := diagnose.Cluster{Cluster: view.Cluster{Cluster: checkedEU, Feed: &view.Feed{}, Status: status, Refused: refused}}
 	var out []string
-	for _, f := range diagnose.Diagnose(diagnose.Report{Clusters: diagnose.Have([]diagnose.Cluster{c}), Services: diagnose.Have([]diagnose.Service{})}) {
+	for _, f := range diagnose.Diagnose(diagnose.Report{Clusters: diagnose.Have([]diagnose.Cluster{c}), Services: diagnose.Have([]view.Service{})}) {
 		if f.Group != diagnose.Unseen {
 			out = append(out, string(f.Code)+" "+f.Subject)
 		}
@@ -51,7 +52,7 @@ func TestCheckUnderstandsProblemsWithoutTheirTexts(t *testing.T) {
 		"a closed door": {exportProblems(nil, model.Workload{Namespace: "hr", Service: model.ServiceKey{Namespace: "hr", Name: "pay"}}), "namespace-closed service/hr/pay/eu"},
 		"unfit":         {exportProblems(nil, model.Workload{Namespace: "other"}), "workload-not-exported proxy/eu/cart-1"},
 		"bad gateway":   {exportProblems(nil, model.Workload{Gateway: &model.WorkloadGateway{}}), "gateway-not-published gateway/eu/cart-1"},
-		"upstream":      {snapshotProblems(model.Upstream{Service: model.ServiceKey{Namespace: "shop", Name: "moon"}, Bind: "127.0.0.1:1"}), "upstream-unknown proxy/eu/cart-1"},
+		"upstream":      {snapshotProblems(model.Upstream{ServiceKey: model.ServiceKey{Namespace: "shop", Name: "moon"}, Bind: "127.0.0.1:1"}), "upstream-unknown proxy/eu/cart-1"},
 		"wrong port":    {snapshotProblems(model.Upstream{Service: cartKey, Port: "x", Bind: "127.0.0.1:1"}), "upstream-wrong proxy/eu/cart-1"},
 		"protocols":     {snapshotProblems(model.Upstream{Service: cartKey, Bind: "127.0.0.1:1"}), "port-conflict service/shop/cart"},
 		"unreachable":   {[]model.SiteProblem{site.UnreachableProblem(point, verdict.Voices{})}, "gateway-unreachable gateway/us/gw-1"},

@@ -85,7 +85,7 @@ func lacksData(g diagnose.Group, r diagnose.Report) bool {
 	case diagnose.Services:
 		return !r.Clusters.Had() || !r.Services.Had()
 	default:
-		return !r.Clusters.Had() || !r.Failover.Had() || !r.Exports.Had() || !r.Imports.Had()
+		return !r.Clusters.Had() || !r.Policies.Had() || len(r.Unread) > 0
 	}
 }
 
@@ -107,8 +107,7 @@ func extentText(g diagnose.Group, r diagnose.Report) string {
 	case diagnose.Gateways:
 		return ": " + reachedText(r)
 	case diagnose.Policies:
-		return fmt.Sprintf(": %d", len(r.Failover.Value())+len(r.Exports.Value())+len(r.Imports.Value())+
-			len(r.Authorization.Value())+len(r.RateLimits.Value())+len(r.Traffic.Value())+len(r.HTTPRoutes.Value())+len(r.GRPCRoutes.Value())+len(r.TCPRoutes.Value())+len(r.JWTProviders.Value())+len(r.Authorizers.Value()))
+		return fmt.Sprintf(": %d", r.Policies.Value().Len())
 	default:
 		return ""
 	}

@@ -86,7 +86,7 @@ func fakeFederation() *fakeAPI {
 	node := func(name string) rest.NodeView {
 		return rest.NodeView{Node: model.Node{Name: name, RESTAddress: name + ":1", ProtocolMax: 3}, Alive: true}
 	}
-	return &fakeAPI{clock: c, answers: map[string]any{
+	a := &fakeAPI{clock: c, answers: map[string]any{
 		"/v1/status":     rest.Status{Federation: "test", Node: "n1", Leader: "n1", Version: "v1", Now: sitetest.Start},
 		"n2:1/v1/status": rest.Status{Federation: "test", Node: "n2", Leader: "n1", Version: "v1", Now: sitetest.Start},
 		"/v1/nodes":      []any{node("n1"), node("n2")},
@@ -95,25 +95,19 @@ func fakeFederation() *fakeAPI {
 			Cluster: "us", ImportedBy: []model.ClusterName{"eu"}, Ports: []model.Port{{Number: 80}}, Capacity: []model.Capacity{{Locality: model.Locality{Region: "us-west"}, Ready: 1, Total: 2}},
 		}}}},
 		"/v1/failover-policies": []any{policy.FailoverPolicy{Name: "default", Spec: policy.FailoverPolicySpec{Failover: []policy.RegionOrder{{From: "eu-west", To: []string{"us-west"}}}}}},
-		"/v1/import-rules":      []any{},
-
-		"/v1/authorization-policies": []any{},
-		"/v1/http-routes":            []any{},
-		"/v1/grpc-routes":            []any{},
-		"/v1/tcp-routes":             []any{},
-		"/v1/rollouts":               []any{},
-		"/v1/rate-limits":            []any{},
-		"/v1/traffic-policies":       []any{},
-		"/v1/jwt-providers":          []any{},
-		"/v1/external-services":      []any{},
-		"/v1/external-authorizers":   []any{},
-		"/v1/export-rules":           []any{policy.ExportRule{Name: "shop", Spec: policy.ExportRuleSpec{From: []string{"*"}, Namespaces: []string{"shop"}, To: []string{"*"}}}},
-		"/v1/tokens":                 []any{model.Token{ID: "ann", Kind: model.TokenOperator}},
-		"/v1/verdicts":               []any{},
-		"/v1/trust-domains":          []any{rest.TrustDomain{Name: "eu.test", Bundle: &rest.TrustBundle{Roots: []rest.TrustRoot{{Subject: "CN=eu", NotAfter: sitetest.Start.Add(1000 * 24 * time.Hour)}}}}},
-		"/v1/agents/eu/clock":        agent, "/v1/agents/us/clock": agent,
+		"/v1/export-rules":      []any{policy.ExportRule{Name: "shop", Spec: policy.ExportRuleSpec{From: []string{"*"}, Namespaces: []string{"shop"}, To: []string{"*"}}}},
+		"/v1/tokens":            []any{model.Token{ID: "ann", Kind: model.TokenOperator}},
+		"/v1/verdicts":          []any{},
+		"/v1/trust-domains":     []any{rest.TrustDomain{Name: "eu.test", Bundle: &rest.TrustBundle{Roots: []rest.TrustRoot{{Subject: "CN=eu", NotAfter: sitetest.Start.Add(1000 * 24 * time.Hour)}}}}},
+		"/v1/agents/eu/clock":   agent, "/v1/agents/us/clock": agent,
 		"/v1/agents/eu/gateways": []any{model.GatewayFinding{Cluster: "us", Gateway: "gw", Address: "10.0.0.1:7722", Reachable: "good"}}, "/v1/agents/us/gateways": []any{},
 	}}
+	for _, d := range policy.Descriptors() {
+		if path := "/v1/" + d.Path(); a.answers[path] == nil {
+			a.answers[path] = []any{}
+		}
+	}
+	return a
 }
 
 func (a *fakeAPI) gatherer() *gather.Gatherer {
@@ -324,5 +318,27 @@ func TestNodeClock(t *testing.T) {
 	}
 	if got := gather.NodeClock(time.Time{}, gather.Seen{}); got.Had() {
 		t.Errorf("from nothing: %+v", got)
+	}
+}
+
+func TestEveryKindIsCountedOrReportedAsUnreadable(t *testing.T) {
+	for _, d := range policy.Descriptors() {
+		a, path := fakeFederation(), "/v1/"+d.Path()
+		a.answers["/v1/calls"], a.answers["/v1/rollouts/extra/status"] = rest.Calls{}, rest.RolloutProgress{}
+		a.answers[path] = append(a.answers[path].([]any), map[string]string{"name": "extra"})
+		got, err := a.gatherer().Gather(t.Context())
+		if count := extentText(diagnose.Policies, got.Report); err != nil || count != ": 3" {
+			t.Errorf("with one more %s, check counts%s (%v)", d.Kind, count, err)
+		}
+		a.answers[path] = errors.New("planted")
+		if _, text := a.checked(t, checkOptions{}); !strings.Contains(text, "planted") || strings.Contains(text, "✓ policies") {
+			t.Errorf("check does not report that %s is unreadable:\n%s", d.Kind, text)
+		}
+		if _, missing, err := a.gatherer().ForDocuments(t.Context()); err != nil || !slices.Equal(missing, []string{d.Plural() + ": planted"}) {
+			t.Errorf("with %s unreadable, analyze reports %q (%v)", d.Kind, missing, err)
+		}
+		if found, err := findKinds(d.Short); err != nil || found[0].name != string(d.Kind) {
+			t.Errorf("%q is not %s: %v", d.Short, d.Kind, err)
+		}
 	}
 }

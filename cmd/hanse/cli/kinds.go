@@ -79,9 +79,13 @@ func layoutOf[T any](titles, wide []string, name func(T) string, rows func(T) []
 
 func decodeObject[T any](raw json.RawMessage) (object T, err error) {
 	if err = json.Unmarshal(raw, &object); err != nil {
-		err = fmt.Errorf("this version of hanse cannot parse the response ('hanse version' shows the node's version): %w", err)
+		err = unparsable(err)
 	}
 	return object, err
+}
+
+func unparsable(err error) error {
+	return fmt.Errorf("this version of hanse cannot parse the response ('hanse version' shows the node's version): %w", err)
 }
 
 // oneRow makes a layout's function rows for kinds whose objects have one row each.

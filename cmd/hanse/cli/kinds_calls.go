@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	restapi "github.com/hanse-mesh/hanse/api/client"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // listCall requests a page of a kind's list, objectCall reads or deletes one object by its name.
@@ -27,6 +29,23 @@ func listing[P any](call func(*restapi.Client, context.Context, *P, ...restapi.R
 func naming[P any](call func(*restapi.Client, context.Context, string, *P, ...restapi.RequestEditorFn) (*http.Response, error)) objectCall {
 	return func(ctx context.Context, api *restapi.Client, name string, edit restapi.RequestEditorFn) (*http.Response, error) {
 		return call(api, ctx, name, nil, edit)
+	}
+}
+
+// documentCall returns the request for a policy of a kind, or for their list if the name is empty. The client's generated methods cannot be chosen by kind.
+func documentCall(method string, kind policy.Descriptor) objectCall {
+	return func(ctx context.Context, api *restapi.Client, name string, edit restapi.RequestEditorFn) (*http.Response, error) {
+		path := strings.TrimSuffix("/v1/"+kind.Path()+"/"+url.PathEscape(name), "/")
+		req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(api.Server, "/")+path, nil)
+		if err != nil {
+			return nil, err
+		}
+		for _, edit := range append(slices.Clone(api.RequestEditors), edit) {
+			if err := edit(ctx, req); err != nil {
+				return nil, err
+			}
+		}
+		return api.Client.Do(req)
 	}
 }
 

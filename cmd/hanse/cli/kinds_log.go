@@ -7,7 +7,7 @@ import (
 
 	restapi "github.com/hanse-mesh/hanse/api/client"
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 )
 
 // logKinds returns the kinds that record what has happened.
@@ -19,7 +19,7 @@ func logKinds() []kind {
 			filters: []string{"type", "kind", "name", "after"}, view: eventLayout().layout,
 			none: "this node has no matching events: each node keeps only its own events, and loses them when it restarts (use --server HOST:PORT to query another)",
 			after: func(raw json.RawMessage) (string, error) {
-				e, err := decodeObject[rest.Event](raw)
+				e, err := decodeObject[monitor.Event](raw)
 				return strconv.FormatUint(e.Sequence, 10), err
 			}},
 		{
@@ -33,11 +33,11 @@ func logKinds() []kind {
 	}
 }
 
-func eventLayout() typedLayout[rest.Event] {
+func eventLayout() typedLayout[monitor.Event] {
 	return layoutOf(
 		[]string{"AT", "EVENT", "ABOUT", "MESSAGE"}, []string{"SEQUENCE"},
-		func(e rest.Event) string { return strconv.FormatUint(e.Sequence, 10) },
-		oneRow(func(e rest.Event) []any {
+		func(e monitor.Event) string { return strconv.FormatUint(e.Sequence, 10) },
+		oneRow(func(e monitor.Event) []any {
 			what := string(e.Type)
 			if e.Phase != "" {
 				what += " " + string(e.Phase)

@@ -2,8 +2,11 @@ package cli
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -13,110 +16,94 @@ import (
 
 // policyKinds returns the kinds of documents that operators write.
 func policyKinds() []kind {
-	list := slices.Concat(accessKinds(), callKinds())
-	for i := range list {
-		list[i].document, list[i].logged, list[i].ending = true, true, "deleted"
+	var list []kind
+	for _, d := range policy.Descriptors() {
+		k := kind{name: string(d.Kind), plural: d.Resource(), short: []string{d.Short}, document: true, logged: true, ending: "deleted", view: policyLayout(d)}
+		k.get, k.remove = documentCall(http.MethodGet, d), documentCall(http.MethodDelete, d)
+		k.list = func(ctx context.Context, api *restapi.Client, edit restapi.RequestEditorFn) (*http.Response, error) {
+			return documentCall(http.MethodGet, d)(ctx, api, "", edit)
+		}
+		list = append(list, k)
 	}
 	return list
 }
 
-// accessKinds returns those about clusters and operators.
-func accessKinds() []kind {
-	return []kind{
-		{
-			name: string(policy.KindFailoverPolicy), plural: "failoverpolicies", short: []string{"fp"},
-			list: listing((*restapi.Client).ListFailoverPolicies), get: naming((*restapi.Client).GetFailoverPolicy), remove: naming((*restapi.Client).DeleteFailoverPolicy),
-			view: failoverLayout().layout,
+// policyLayout returns the table of a kind: the name, its columns, and with -o wide the labels.
+func policyLayout(kind policy.Descriptor) layout {
+	titles, _ := policyColumns(kind.New())
+	return layout{
+		titles: slices.Concat([]string{"NAME"}, strings.Split(titles, ","), []string{"LABELS"}), wide: 1,
+		name: func(raw json.RawMessage) (string, error) {
+			named, err := decodeObject[struct{ Name string }](raw)
+			return named.Name, err
 		},
-		{
-			name: string(policy.KindExportRule), plural: "exportrules", short: []string{"er"},
-			list: listing((*restapi.Client).ListExportRules), get: naming((*restapi.Client).GetExportRule), remove: naming((*restapi.Client).DeleteExportRule),
-			view: exportLayout().layout,
-		},
-		{
-			name: string(policy.KindImportRule), plural: "importrules", short: []string{"ir"},
-			list: listing((*restapi.Client).ListImportRules), get: naming((*restapi.Client).GetImportRule), remove: naming((*restapi.Client).DeleteImportRule),
-			view: importLayout().layout,
-		},
-		{
-			name: string(policy.KindRoleBinding), plural: "rolebindings", short: []string{"rb"},
-			list: listing((*restapi.Client).ListRoleBindings), get: naming((*restapi.Client).GetRoleBinding), remove: naming((*restapi.Client).DeleteRoleBinding),
-			view: bindingLayout().layout,
-		},
-		{
-			name: string(policy.KindIdentityProvider), plural: "identityproviders", short: []string{"idp"},
-			list: listing((*restapi.Client).ListIdentityProviders), get: naming((*restapi.Client).GetIdentityProvider), remove: naming((*restapi.Client).DeleteIdentityProvider),
-			view: providerLayout().layout,
-		},
-	}
-}
-
-// callKinds returns those about calls.
-func callKinds() []kind {
-	return []kind{
-		{
-			name: string(policy.KindAuthorizationPolicy), plural: "authorizationpolicies", short: []string{"ap"},
-			list: listing((*restapi.Client).ListAuthorizationPolicies), get: naming((*restapi.Client).GetAuthorizationPolicy), remove: naming((*restapi.Client).DeleteAuthorizationPolicy),
-			view: authorizationLayout().layout,
-		},
-		{
-			name: string(policy.KindRateLimit), plural: "ratelimits", short: []string{"rl"},
-			list: listing((*restapi.Client).ListRateLimits), get: naming((*restapi.Client).GetRateLimit), remove: naming((*restapi.Client).DeleteRateLimit),
-			view: rateLimitLayout().layout,
-		},
-		{
-			name: string(policy.KindHTTPRoute), plural: "httproutes", short: []string{"hr"},
-			list: listing((*restapi.Client).ListHttpRoutes), get: naming((*restapi.Client).GetHttpRoute), remove: naming((*restapi.Client).DeleteHttpRoute),
-			view: routeLayout(func(p policy.HTTPRoute) policy.HTTPRoute { return p }).layout,
-		},
-		{
-			name: string(policy.KindGRPCRoute), plural: "grpcroutes", short: []string{"gr"},
-			list: listing((*restapi.Client).ListGrpcRoutes), get: naming((*restapi.Client).GetGrpcRoute), remove: naming((*restapi.Client).DeleteGrpcRoute),
-			view: routeLayout(policy.GRPCRoute.HTTP).layout,
-		},
-		{
-			name: string(policy.KindTrafficPolicy), plural: "trafficpolicies", short: []string{"tp"},
-			list: listing((*restapi.Client).ListTrafficPolicies), get: naming((*restapi.Client).GetTrafficPolicy), remove: naming((*restapi.Client).DeleteTrafficPolicy),
-			view: trafficLayout().layout,
-		},
-		{
-			name: string(policy.KindTCPRoute), plural: "tcproutes", short: []string{"tr"},
-			list: listing((*restapi.Client).ListTcpRoutes), get: naming((*restapi.Client).GetTcpRoute), remove: naming((*restapi.Client).DeleteTcpRoute),
-			view: routeLayout(policy.TCPRoute.HTTP).layout,
-		},
-		{
-			name: string(policy.KindRollout), plural: "rollouts", short: []string{"ro"},
-			list: listing((*restapi.Client).ListRollouts), get: naming((*restapi.Client).GetRollout), remove: naming((*restapi.Client).DeleteRollout),
-			view: rolloutLayout().layout,
-		},
-		{
-			name: string(policy.KindJWTProvider), plural: "jwtproviders", short: []string{"jp"},
-			list: listing((*restapi.Client).ListJwtProviders), get: naming((*restapi.Client).GetJwtProvider), remove: naming((*restapi.Client).DeleteJwtProvider),
-			view: jwtProviderLayout().layout,
-		},
-		{
-			name: string(policy.KindExternalService), plural: "externalservices", short: []string{"es"},
-			list: listing((*restapi.Client).ListExternalServices), get: naming((*restapi.Client).GetExternalService), remove: naming((*restapi.Client).DeleteExternalService),
-			view: externalLayout().layout,
-		},
-		{
-			name: string(policy.KindExternalAuthorizer), plural: "externalauthorizers", short: []string{"ea"},
-			list: listing((*restapi.Client).ListExternalAuthorizers), get: naming((*restapi.Client).GetExternalAuthorizer), remove: naming((*restapi.Client).DeleteExternalAuthorizer),
-			view: authorizerLayout().layout,
-		},
-	}
-}
-
-func failoverLayout() typedLayout[policy.FailoverPolicy] {
-	return layoutOf([]string{"NAME", "SELECTS", "SAYS"}, []string{"LABELS"},
-		func(p policy.FailoverPolicy) string { return p.Name },
-		func(p policy.FailoverPolicy) [][]any {
-			var rows [][]any
-			for _, o := range p.Spec.Failover {
-				rows = append(rows, []any{p.Name, selector(p.Spec.Namespace, p.Spec.Services), orderText(o), labelsText(p.Labels)})
+		rows: func(raw json.RawMessage) ([][]any, error) {
+			d, err := policy.Decode(kind.Kind, raw)
+			if err != nil {
+				return nil, unparsable(err)
 			}
-			return rows
-		})
+			_, rows := policyColumns(d)
+			for i, cells := range rows {
+				rows[i] = slices.Concat([]any{d.Name()}, cells, []any{labelsText(d.Labels())})
+			}
+			return rows, nil
+		},
+	}
+}
+
+// policyColumns returns the titles of a kind's own columns, separated by commas, and the rows of a document. A kind without a case shows its targets.
+func policyColumns(d policy.Document) (titles string, rows [][]any) {
+	list := func(names []string) string { return strings.Join(names, ",") }
+	one := func(titles string, cells ...any) (string, [][]any) { return titles, [][]any{cells} }
+	if route, ok := d.Route(); ok {
+		for _, r := range route.Rules {
+			rows = append(rows, []any{joined(route.ParentRefs, ", ", policy.ParentReference.String), r.MatchText(), r.TargetText()})
+		}
+		return "CALLS TO,MATCH,GO", rows
+	}
+	switch s := d.Spec().(type) {
+	case policy.FailoverPolicySpec:
+		for _, o := range s.Failover {
+			rows = append(rows, []any{selector(s.Namespace, s.Services), orderText(o)})
+		}
+		return "SELECTS,SAYS", rows
+	case policy.ExportRuleSpec:
+		return one("SELECTS,SAYS", selector(list(s.Namespaces), s.Services), list(s.From)+" → "+list(s.To))
+	case policy.ImportRuleSpec:
+		return one("SELECTS,SAYS", selector(list(s.Namespaces), s.Services), list(s.To)+" ← "+list(s.From))
+	case policy.RoleBindingSpec:
+		return one("ROLE,NAMESPACES,SUBJECTS", s.Role, cmp.Or(list(s.Namespaces), policy.Any), subjectsText(s.Subjects))
+	case policy.IdentityProviderSpec:
+		return one("ISSUER,AUDIENCES,KEYS", s.Issuer, list(s.Audiences), cmp.Or(s.JWKSURL, "inline"))
+	case policy.JWTProviderSpec:
+		header, _ := s.TokenHeader()
+		return one("ISSUER,AUDIENCES,KEYS,HEADER", s.Issuer, cmp.Or(list(s.Audiences), policy.Any), cmp.Or(s.JWKSURL, "inline"), header)
+	case policy.ExternalAuthorizerSpec:
+		silence := map[bool]string{false: "fail with 503", true: "allow requests"}[s.FailOpen]
+		return one("SERVICE,PROTOCOL,TIMEOUT,WITHOUT ANSWER", s.Service.Key().Path()+":"+s.Service.Port, s.Protocol, s.Patience(), silence)
+	case policy.AuthorizationPolicySpec:
+		return one("SELECTS,ACTION,MODE,RULES", targetText(s.Target), s.Action, cmp.Or(s.Mode, policy.ModeEnforce), len(s.Rules))
+	case policy.RateLimitSpec:
+		return one("SELECTS,MODE,LIMITS", targetText(s.Target), cmp.Or(s.Mode, policy.ModeEnforce), joined(s.Limits, ", ", policy.CallLimit.String))
+	case policy.TrafficPolicySpec:
+		return one("CALLERS,SELECTS,SETS", cmp.Or(list(s.From), policy.Any), targetText(s.Target), list(s.Blocks()))
+	case policy.RolloutSpec:
+		return one("FROM,TO,STEPS", versionText(s.Present()), versionText(s.Next()), joined(s.Steps, ", ", func(step policy.RolloutStep) string { return fmt.Sprint(step.Weight, "%") }))
+	case policy.ExternalServiceSpec:
+		return one("SERVICE,ADDRESSES,CALLERS", s.Key().Path(), joined(s.Steps, " → ", func(step policy.ExternalStep) string { return list(step.Addresses) }),
+			joined(s.From, ", ", func(c policy.ExternalCaller) string {
+				return strings.Join(slices.Concat(c.Clusters, c.Namespaces, c.Identities), " ")
+			}))
+	}
+	return one("SELECTS", joined(d.Targets(), ", ", targetText))
+}
+
+func joined[T any](list []T, separator string, text func(T) string) string {
+	out := make([]string, len(list))
+	for i, entry := range list {
+		out[i] = text(entry)
+	}
+	return strings.Join(out, separator)
 }
 
 func orderText(o policy.RegionOrder) string {
@@ -151,36 +138,6 @@ func stepText(s policy.FailoverStep) string {
 	return "(" + strings.Join(names, " ") + ")"
 }
 
-func exportLayout() typedLayout[policy.ExportRule] {
-	return layoutOf([]string{"NAME", "SELECTS", "SAYS"}, []string{"LABELS"},
-		func(r policy.ExportRule) string { return r.Name },
-		oneRow(func(r policy.ExportRule) []any {
-			return []any{r.Name, selector(strings.Join(r.Spec.Namespaces, ","), r.Spec.Services),
-				strings.Join(r.Spec.From, ",") + " → " + strings.Join(r.Spec.To, ","), labelsText(r.Labels)}
-		}))
-}
-
-func importLayout() typedLayout[policy.ImportRule] {
-	return layoutOf([]string{"NAME", "SELECTS", "SAYS"}, []string{"LABELS"},
-		func(r policy.ImportRule) string { return r.Name },
-		oneRow(func(r policy.ImportRule) []any {
-			return []any{r.Name, selector(strings.Join(r.Spec.Namespaces, ","), r.Spec.Services),
-				strings.Join(r.Spec.To, ",") + " ← " + strings.Join(r.Spec.From, ","), labelsText(r.Labels)}
-		}))
-}
-
-func bindingLayout() typedLayout[policy.RoleBinding] {
-	return layoutOf([]string{"NAME", "ROLE", "NAMESPACES", "SUBJECTS"}, []string{"LABELS"},
-		func(b policy.RoleBinding) string { return b.Name },
-		oneRow(func(b policy.RoleBinding) []any {
-			namespaces := strings.Join(b.Spec.Namespaces, ",")
-			if namespaces == "" {
-				namespaces = policy.Any
-			}
-			return []any{b.Name, b.Spec.Role, namespaces, subjectsText(b.Spec.Subjects), labelsText(b.Labels)}
-		}))
-}
-
 func subjectsText(list []policy.Subject) string {
 	out := make([]string, len(list))
 	for i, s := range list {
@@ -190,97 +147,6 @@ func subjectsText(list []policy.Subject) string {
 		}
 	}
 	return strings.Join(out, ", ")
-}
-
-func providerLayout() typedLayout[policy.IdentityProvider] {
-	return layoutOf([]string{"NAME", "ISSUER", "AUDIENCES", "KEYS"}, []string{"LABELS"},
-		func(p policy.IdentityProvider) string { return p.Name },
-		oneRow(func(p policy.IdentityProvider) []any {
-			keys := p.Spec.JWKSURL
-			if keys == "" {
-				keys = "inline"
-			}
-			return []any{p.Name, p.Spec.Issuer, strings.Join(p.Spec.Audiences, ","), keys, labelsText(p.Labels)}
-		}))
-}
-
-func jwtProviderLayout() typedLayout[policy.JWTProvider] {
-	return layoutOf([]string{"NAME", "ISSUER", "AUDIENCES", "KEYS", "HEADER"}, []string{"LABELS"},
-		func(p policy.JWTProvider) string { return p.Name },
-		oneRow(func(p policy.JWTProvider) []any {
-			header, _ := p.Spec.TokenHeader()
-			return []any{p.Name, p.Spec.Issuer, cmp.Or(strings.Join(p.Spec.Audiences, ","), policy.Any), cmp.Or(p.Spec.JWKSURL, "inline"), header, labelsText(p.Labels)}
-		}))
-}
-
-func authorizerLayout() typedLayout[policy.ExternalAuthorizer] {
-	return layoutOf([]string{"NAME", "SERVICE", "PROTOCOL", "TIMEOUT", "WITHOUT ANSWER"}, []string{"LABELS"},
-		func(p policy.ExternalAuthorizer) string { return p.Name },
-		oneRow(func(p policy.ExternalAuthorizer) []any {
-			silence := "fail with 503"
-			if p.Spec.FailOpen {
-				silence = "allow requests"
-			}
-			return []any{p.Name, p.Spec.Service.Key().Path() + ":" + p.Spec.Service.Port, p.Spec.Protocol, p.Spec.Patience(), silence, labelsText(p.Labels)}
-		}))
-}
-
-func authorizationLayout() typedLayout[policy.AuthorizationPolicy] {
-	return layoutOf([]string{"NAME", "SELECTS", "ACTION", "MODE", "RULES"}, []string{"LABELS"},
-		func(p policy.AuthorizationPolicy) string { return p.Name },
-		oneRow(func(p policy.AuthorizationPolicy) []any {
-			return []any{p.Name, targetText(p.Spec.Target), p.Spec.Action, cmp.Or(p.Spec.Mode, policy.ModeEnforce), len(p.Spec.Rules), labelsText(p.Labels)}
-		}))
-}
-
-func rateLimitLayout() typedLayout[policy.RateLimit] {
-	return layoutOf([]string{"NAME", "SELECTS", "MODE", "LIMITS"}, []string{"LABELS"},
-		func(p policy.RateLimit) string { return p.Name },
-		oneRow(func(p policy.RateLimit) []any {
-			limits := make([]string, len(p.Spec.Limits))
-			for i, l := range p.Spec.Limits {
-				limits[i] = l.String()
-			}
-			return []any{p.Name, targetText(p.Spec.Target), cmp.Or(p.Spec.Mode, policy.ModeEnforce), strings.Join(limits, ", "), labelsText(p.Labels)}
-		}))
-}
-
-// routeLayout shows routes of a kind that can be read as HTTPRoutes.
-func routeLayout[T any](read func(T) policy.HTTPRoute) typedLayout[T] {
-	return layoutOf([]string{"NAME", "CALLS TO", "MATCH", "GO"}, []string{"LABELS"},
-		func(document T) string { return read(document).Name },
-		func(document T) [][]any {
-			p := read(document)
-			var parents []string
-			for _, r := range p.Spec.ParentRefs {
-				parents = append(parents, r.String())
-			}
-			var rows [][]any
-			for _, r := range p.Spec.Rules {
-				rows = append(rows, []any{p.Name, strings.Join(parents, ", "), r.MatchText(), r.TargetText(), labelsText(p.Labels)})
-			}
-			return rows
-		})
-}
-
-func trafficLayout() typedLayout[policy.TrafficPolicy] {
-	return layoutOf([]string{"NAME", "CALLERS", "SELECTS", "SETS"}, []string{"LABELS"},
-		func(p policy.TrafficPolicy) string { return p.Name },
-		oneRow(func(p policy.TrafficPolicy) []any {
-			return []any{p.Name, cmp.Or(strings.Join(p.Spec.From, ","), policy.Any), targetText(p.Spec.Target), strings.Join(p.Spec.Blocks(), ","), labelsText(p.Labels)}
-		}))
-}
-
-func rolloutLayout() typedLayout[policy.Rollout] {
-	return layoutOf([]string{"NAME", "FROM", "TO", "STEPS"}, []string{"LABELS"},
-		func(p policy.Rollout) string { return p.Name },
-		oneRow(func(p policy.Rollout) []any {
-			steps := make([]string, len(p.Spec.Steps))
-			for i, s := range p.Spec.Steps {
-				steps[i] = fmt.Sprintf("%d%%", s.Weight)
-			}
-			return []any{p.Name, versionText(p.Spec.Present()), versionText(p.Spec.Next()), strings.Join(steps, ", "), labelsText(p.Labels)}
-		}))
 }
 
 // versionText returns a service as NAMESPACE/NAME, and the clusters to which it is limited.

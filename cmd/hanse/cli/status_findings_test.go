@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
@@ -88,8 +89,8 @@ func TestCheckFindsAnIdentityProviderThatNobodyReaches(t *testing.T) {
 func TestCheckTellsOfRefusedCredentials(t *testing.T) {
 	f := fakeFederation()
 	f.answers["n2:1/v1/events"] = []any{
-		rest.Event{At: sitetest.Start.Add(-2 * time.Hour), Type: rest.EventCredentialRefused, Message: "long ago"},
-		rest.Event{At: sitetest.Start.Add(-time.Minute), Type: rest.EventCredentialRefused, Message: "a credential from 198.51.100.1 does not count"},
+		monitor.Event{At: sitetest.Start.Add(-2 * time.Hour), Type: monitor.EventCredentialRefused, Message: "long ago"},
+		monitor.Event{At: sitetest.Start.Add(-time.Minute), Type: monitor.EventCredentialRefused, Message: "a credential from 198.51.100.1 does not count"},
 	}
 	result, text := f.checked(t, checkOptions{})
 	if result.Errors+result.Warnings != 0 || !strings.Contains(text, "node/n2  [credential-refused]") || !strings.Contains(text, "from 198.51.100.1") || strings.Contains(text, "long ago") {

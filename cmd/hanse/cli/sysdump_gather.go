@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/federation/diagnose/gather"
 	"github.com/hanse-mesh/hanse/federation/rest"
@@ -93,11 +94,15 @@ func fileName(path string) string {
 }
 
 // dumpedLists are the lists that one node knows. Tokens, role bindings, identity providers and the audit log are not among them: they are about people.
-var dumpedLists = []string{
-	"/v1/nodes", "/v1/clusters", "/v1/services", "/v1/gateways", "/v1/verdicts", "/v1/workloads", "/v1/trust-domains", "/v1/events", "/v1/export-rules", "/v1/import-rules",
-	"/v1/failover-policies", "/v1/authorization-policies", "/v1/rate-limits", "/v1/traffic-policies", "/v1/http-routes", "/v1/grpc-routes", "/v1/tcp-routes",
-	"/v1/rollouts", "/v1/jwt-providers", "/v1/external-services", "/v1/external-authorizers",
-}
+var dumpedLists = func() []string {
+	paths := []string{"/v1/nodes", "/v1/clusters", "/v1/services", "/v1/gateways", "/v1/verdicts", "/v1/workloads", "/v1/trust-domains", "/v1/events"}
+	for _, d := range policy.Descriptors() {
+		if d.Reader != policy.API {
+			paths = append(paths, "/v1/"+d.Path())
+		}
+	}
+	return paths
+}()
 
 // federation asks one node for what is the same at all, and then each node and each agent for itself. An error means that nobody answers, or that the operator
 // may not ask.

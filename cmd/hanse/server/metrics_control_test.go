@@ -4,13 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
 func TestFaultsAreMeasured(t *testing.T) {
 	findings := []diagnose.Finding{{Severity: diagnose.Error, Code: "a"}, {Severity: diagnose.Error, Code: "a"}, {Severity: diagnose.Warning, Code: "b"}}
-	services := []diagnose.Service{{Offers: []diagnose.Offer{{Ready: 0, Total: 2}, {Ready: 1, Total: 1}}}, {Offers: []diagnose.Offer{{Total: 3}}}, {}}
+	services := []view.Service{{Offers: []view.Offer{{Capacity: []model.Capacity{{Ready: 0, Total: 2}}}, {Capacity: []model.Capacity{{Ready: 1, Total: 1}}}}}, {Offers: []view.Offer{{Capacity: []model.Capacity{{Total: 3}}}}}, {}}
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	seen := diagnose.Report{At: now, Services: diagnose.Have(services), Roots: diagnose.Have([]diagnose.Root{
 		{TrustDomain: "acme", Until: now.Add(time.Hour)}, {TrustDomain: "eu", Until: now.Add(time.Minute)}, {TrustDomain: "eu", Until: now.Add(time.Second)},

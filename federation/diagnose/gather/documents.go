@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/analyze"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/rest"
@@ -19,14 +20,12 @@ func (g *Gatherer) ForDocuments(ctx context.Context) (f analyze.Federation, miss
 	}
 	f.Report.Clusters = Known(ReportClusters([]NodeView{{Clusters: clusters}}))
 	g.AskPolicies(ctx, &f.Report)
-	for _, part := range []struct{ what, missing string }{
-		{"services", f.Report.Services.Missing()}, {"export rules", f.Report.Exports.Missing()}, {"import rules", f.Report.Imports.Missing()},
-		{"failover policies", f.Report.Failover.Missing()}, {"authorization policies", f.Report.Authorization.Missing()}, {"rate limits", f.Report.RateLimits.Missing()},
-		{"traffic policies", f.Report.Traffic.Missing()}, {"HTTP routes", f.Report.HTTPRoutes.Missing()}, {"gRPC routes", f.Report.GRPCRoutes.Missing()},
-		{"TCP routes", f.Report.TCPRoutes.Missing()},
-	} {
-		if part.missing != "" {
-			missing = append(missing, part.what+": "+part.missing)
+	if why := f.Report.Services.Missing(); why != "" {
+		missing = append(missing, "services: "+why)
+	}
+	for _, kind := range policy.Descriptors() {
+		if why := f.Report.Unreadable(kind.Kind); why != "" {
+			missing = append(missing, kind.Plural()+": "+why)
 		}
 	}
 	g.Say("querying the agents of %d clusters for recent traffic", len(clusters))

@@ -4,6 +4,7 @@ package gather
 import (
 	"context"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,7 +17,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
@@ -94,7 +97,7 @@ type NodeView struct {
 	// providers are absent where a node does not tell: older ones do not.
 	providers []rest.ProviderKeys
 	// refusals are the credentials that it has refused lately; only admins hear of them.
-	refusals []rest.Event
+	refusals []monitor.Event
 	met      Seen
 	Err      error
 }
@@ -124,7 +127,7 @@ func (g *Gatherer) askNodes(ctx context.Context, nodes []rest.NodeView, home str
 		default:
 			v.Clusters, v.Err = ListAll[rest.ClusterView](ctx, get, "/v1/clusters")
 			v.providers, _ = ListAll[rest.ProviderKeys](ctx, get, "/v1/provider-keys")
-			v.refusals, _ = ListAll[rest.Event](ctx, get, "/v1/events?type="+string(rest.EventCredentialRefused))
+			v.refusals, _ = ListAll[monitor.Event](ctx, get, "/v1/events?type="+string(monitor.EventCredentialRefused))
 		}
 	})
 	return views
@@ -132,25 +135,20 @@ func (g *Gatherer) askNodes(ctx context.Context, nodes []rest.NodeView, home str
 
 // AskPolicies asks for what is the same at each node.
 func (g *Gatherer) AskPolicies(ctx context.Context, r *diagnose.Report) {
-	services, err := ListAll[rest.ServiceView](ctx, g.Api.Get, "/v1/services")
-	r.Services = Known(rest.ReportServices(services), err)
-	r.Failover = Known(ListAll[policy.FailoverPolicy](ctx, g.Api.Get, "/v1/failover-policies"))
-	r.Imports = Known(ListAll[policy.ImportRule](ctx, g.Api.Get, "/v1/import-rules"))
-	r.Exports = Known(ListAll[policy.ExportRule](ctx, g.Api.Get, "/v1/export-rules"))
-	r.Authorization = Known(listNewer[policy.AuthorizationPolicy](ctx, g.Api.Get, "/v1/authorization-policies"))
-	r.RateLimits = Known(listNewer[policy.RateLimit](ctx, g.Api.Get, "/v1/rate-limits"))
-	r.Traffic = Known(listNewer[policy.TrafficPolicy](ctx, g.Api.Get, "/v1/traffic-policies"))
-	r.External = Known(listNewer[policy.ExternalService](ctx, g.Api.Get, "/v1/external-services"))
-	r.HTTPRoutes = Known(listNewer[policy.HTTPRoute](ctx, g.Api.Get, "/v1/http-routes"))
-	r.TCPRoutes = Known(listNewer[policy.TCPRoute](ctx, g.Api.Get, "/v1/tcp-routes"))
-	r.GRPCRoutes = Known(listNewer[policy.GRPCRoute](ctx, g.Api.Get, "/v1/grpc-routes"))
-	r.Rollouts = Known(g.rollouts(ctx))
-	r.JWTProviders = Known(listNewer[policy.JWTProvider](ctx, g.Api.Get, "/v1/jwt-providers"))
-	r.Authorizers = Known(listNewer[policy.ExternalAuthorizer](ctx, g.Api.Get, "/v1/external-authorizers"))
+	r.Services = Known(ListAll[view.Service](ctx, g.Api.Get, "/v1/services"))
+	var all policy.Set
+	r.Unread = map[policy.Kind]string{}
+	for _, kind := range policy.Descriptors() {
+		documents, err := g.documents(ctx, kind)
+		if all = all.With(documents...); err != nil {
+			r.Unread[kind.Kind] = err.Error()
+		}
+	}
+	r.Policies, r.Rollouts = diagnose.Have(all), Known(g.rollouts(ctx, all.Names(policy.KindRollout)))
 	domains, err := ListAll[rest.TrustDomain](ctx, g.Api.Get, "/v1/trust-domains")
 	r.Roots = Known(rest.ReportRoots(domains), err)
 	verdicts, err := ListAll[rest.VerdictView](ctx, g.Api.Get, "/v1/verdicts")
-	r.Verdicts = Known(rest.ReportVerdicts(verdicts), err)
+	r.Verdicts = Known(diagnose.PathsOf(verdicts), err)
 	r.Calls = g.callsFor(ctx, *r)
 }
 
@@ -169,23 +167,27 @@ func (g *Gatherer) callsFor(ctx context.Context, r diagnose.Report) diagnose.Kno
 }
 
 // rollouts returns which rollouts do not go on, and why.
-func (g *Gatherer) rollouts(ctx context.Context) ([]diagnose.Rollout, error) {
-	list, err := listNewer[rest.Rollout](ctx, g.Api.Get, "/v1/rollouts")
-	out := make([]diagnose.Rollout, len(list))
-	errs := make([]error, len(list))
-	InParallel(len(list), func(i int) {
+func (g *Gatherer) rollouts(ctx context.Context, names []string) ([]diagnose.Rollout, error) {
+	out, errs := make([]diagnose.Rollout, len(names)), make([]error, len(names))
+	InParallel(len(names), func(i int) {
 		var p rest.RolloutProgress
-		_, errs[i] = g.Api.Get(ctx, "/v1/rollouts/"+list[i].Name+"/status", &p)
-		out[i] = diagnose.Rollout{Name: list[i].Name, Stopped: p.Stopped()}
+		_, errs[i] = g.Api.Get(ctx, "/v1/rollouts/"+names[i]+"/status", &p)
+		out[i] = diagnose.Rollout{Name: names[i], Stopped: p.Stopped()}
 	})
-	return out, errors.Join(append(errs, err)...)
+	return out, errors.Join(errs...)
 }
 
-// listNewer is ListAll for objects that nodes of older releases do not have: there are none then.
-func listNewer[T any](ctx context.Context, get func(context.Context, string, any) (Seen, error), path string) ([]T, error) {
-	out, err := ListAll[T](ctx, get, path)
-	if errors.Is(err, ErrNoSuchPath) {
+// documents lists the policies of a kind. A node of a release that does not know the kind has none.
+func (g *Gatherer) documents(ctx context.Context, kind policy.Descriptor) ([]policy.Document, error) {
+	texts, err := ListAll[json.RawMessage](ctx, g.Api.Get, "/v1/"+kind.Path())
+	if errors.Is(err, ErrNoSuchPath) && !kind.Original() {
 		return nil, nil
+	}
+	out := make([]policy.Document, len(texts))
+	for i, text := range texts {
+		if out[i], err = policy.Decode(kind.Kind, text); err != nil {
+			return nil, err
+		}
 	}
 	return out, err
 }

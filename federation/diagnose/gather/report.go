@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // ReportNodes joins what one node says of all with what each says of itself.
@@ -21,7 +22,8 @@ func ReportNodes(nodes []rest.NodeView, views []NodeView) []diagnose.Node {
 	for i, n := range nodes {
 		self := Known(nodeSelf(views[i]), views[i].Err)
 		// Whoever answers is alive, whatever the others take him for.
-		out[i] = diagnose.Node{Node: n.Node, Alive: n.Alive || self.Had(), Self: self}
+		n.Alive = n.Alive || self.Had()
+		out[i] = diagnose.Node{Node: n, Self: self}
 	}
 	return out
 }
@@ -44,7 +46,7 @@ func nodeSelf(v NodeView) diagnose.NodeSelf {
 	for _, p := range v.providers {
 		self.Providers = append(self.Providers, diagnose.Provider{Name: p.Provider, Held: !p.FetchedAt.IsZero(), Failure: p.Failure})
 	}
-	self.Sights = rest.ReportSights(v.Clusters)
+	self.Sights = diagnose.SightsOf(v.Clusters)
 	return self
 }
 
@@ -83,7 +85,6 @@ var errNoNodeTold = errors.New("no node reported them")
 
 // ReportClusters joins what the nodes hold of each cluster: the newest state, and all that any of them complains of.
 func ReportClusters(views []NodeView) ([]diagnose.Cluster, error) {
-	newest := map[model.ClusterName]float64{}
 	found := map[model.ClusterName]*diagnose.Cluster{}
 	told := false
 	for _, v := range views {
@@ -91,16 +92,12 @@ func ReportClusters(views []NodeView) ([]diagnose.Cluster, error) {
 		for _, c := range v.Clusters {
 			joined := found[c.Name]
 			if joined == nil {
-				joined = &diagnose.Cluster{Cluster: c.Cluster}
+				joined = &diagnose.Cluster{Cluster: view.Cluster{Cluster: c.Cluster}}
 				found[c.Name] = joined
 			}
 			joined.Refused = append(joined.Refused, c.Refused...)
-			if c.Feed == nil {
-				continue
-			}
-			if age, seen := newest[c.Name]; !seen || c.Feed.AgeSeconds < age {
-				newest[c.Name] = c.Feed.AgeSeconds
-				joined.Published, joined.Gateways, joined.Status = true, c.Gateways, c.Status
+			if c.Feed != nil && (joined.Feed == nil || c.Feed.AgeSeconds < joined.Feed.AgeSeconds) {
+				joined.Feed, joined.Gateways, joined.Status = c.Feed, c.Gateways, c.Status
 			}
 		}
 	}

@@ -1756,3 +1756,22 @@ export interface Written {
   "object"?: unknown
   "warnings"?: Array<string>
 }
+
+/** kinds gives the word in the API's paths for each kind of policy. */
+export const kinds: Record<string, string> = {
+  AuthorizationPolicy: "authorization-policies",
+  ExportRule: "export-rules",
+  ExternalAuthorizer: "external-authorizers",
+  ExternalService: "external-services",
+  FailoverPolicy: "failover-policies",
+  GRPCRoute: "grpc-routes",
+  HTTPRoute: "http-routes",
+  IdentityProvider: "identity-providers",
+  ImportRule: "import-rules",
+  JWTProvider: "jwt-providers",
+  RateLimit: "rate-limits",
+  RoleBinding: "role-bindings",
+  Rollout: "rollouts",
+  TCPRoute: "tcp-routes",
+  TrafficPolicy: "traffic-policies",
+}

@@ -1,23 +1,8 @@
 // The kinds of policy, and which of them have to do with a service.
 
-/** kinds gives the word in the API's paths for each kind. */
-export const kinds: Record<string, string> = {
-  AuthorizationPolicy: 'authorization-policies',
-  ExportRule: 'export-rules',
-  ExternalAuthorizer: 'external-authorizers',
-  ExternalService: 'external-services',
-  FailoverPolicy: 'failover-policies',
-  GRPCRoute: 'grpc-routes',
-  HTTPRoute: 'http-routes',
-  IdentityProvider: 'identity-providers',
-  ImportRule: 'import-rules',
-  JWTProvider: 'jwt-providers',
-  RateLimit: 'rate-limits',
-  RoleBinding: 'role-bindings',
-  Rollout: 'rollouts',
-  TCPRoute: 'tcp-routes',
-  TrafficPolicy: 'traffic-policies',
-}
+import { kinds } from '../api/types.gen'
+
+export { kinds }
 
 /** pathOf returns the path of a kind's documents, or of one of them; empty for what is no kind. */
 export function pathOf(kind: string, name = ''): string {

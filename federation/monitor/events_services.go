@@ -1,4 +1,4 @@
-package rest
+package monitor
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // servedServices are the services of which something has been ready: with the zero time if that is still so, else with the time of which on nothing was.
@@ -26,10 +27,10 @@ const (
 )
 
 // next takes in what clusters offer now, and returns the events since the last call.
-func (s servedServices) next(now time.Time, services []diagnose.Service, lost diagnose.Losses) []Event {
+func (s servedServices) next(now time.Time, services []view.Service, lost diagnose.Losses) []Event {
 	ready := map[string]bool{}
 	for _, one := range services {
-		ready[one.Service.Namespace+"/"+one.Service.Name] = lost.Serves(one)
+		ready[one.Namespace+"/"+one.Name] = lost.Serves(one)
 	}
 	var died, back []string
 	for _, name := range slices.Sorted(maps.Keys(s)) {
@@ -61,8 +62,10 @@ func serviceEvents(names []string, e Event, one, several string) []Event {
 		e.Message = fmt.Sprintf("%d services %s: %s and %d more", len(names), several, strings.Join(names[:namedServices], ", "), len(names)-namedServices)
 		return []Event{e}
 	}
-	return mapped(names, func(name string) Event {
+	var out []Event
+	for _, name := range names {
 		e.Subject, e.Message = model.Ref{Kind: kindService, Name: name}, "service "+name+" "+one
-		return e
-	})
+		out = append(out, e)
+	}
+	return out
 }

@@ -1,8 +1,9 @@
-package rest
+package monitor
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/catalog"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // observeEvery is the interval between two observations.
@@ -29,10 +31,10 @@ const (
 )
 
 // observe records events until ctx ends. The first observation makes no events of members and leader, only of the conditions that last then.
-func (s *service) observe(ctx context.Context) error {
-	o := observer{service: s, read: map[model.ClusterName]reading{}, services: servedServices{}}
+func (m *Monitor) observe(ctx context.Context) error {
+	o := observer{Monitor: m, read: map[model.ClusterName]reading{}, services: servedServices{}}
 	var before observation
-	timer := s.Clock.NewTimer(observeEvery)
+	timer := m.Clock.NewTimer(observeEvery)
 	defer timer.Stop()
 	for {
 		select {
@@ -40,15 +42,15 @@ func (s *service) observe(ctx context.Context) error {
 			return ctx.Err()
 		case <-timer.C():
 		}
-		s.tellRefusals()
-		if v := s.Consensus.View(); v.Federation != "" {
-			found := s.watched.looks.last()
-			after := o.look(v, before.leader, found.value.findings)
+		m.journal.add(m.Clock.Now(), m.Refusals())
+		if v := m.Consensus.View(); v.Federation != "" {
+			found := m.Looks.Last()
+			after := o.look(v, before.leader, found.Value.Findings)
 			if before.members == nil {
 				before.members, before.leader = after.members, after.leader
 			}
 			after.mended = o.mended(before, after)
-			s.journal.add(s.Clock.Now(), append(transitions(before, after), o.lookAtServices(found)...))
+			m.journal.add(m.Clock.Now(), append(transitions(before, after), o.lookAtServices(found)...))
 			before = after
 		}
 		timer.Reset(observeEvery)
@@ -57,7 +59,7 @@ func (s *service) observe(ctx context.Context) error {
 
 // observer makes observations. It is used by one goroutine.
 type observer struct {
-	*service
+	*Monitor
 	// read caches the decoded records of clusters until they change: a catalog may be large.
 	read map[model.ClusterName]reading
 	// services are as they were at lookedAt, when the node last looked for faults.
@@ -66,12 +68,12 @@ type observer struct {
 }
 
 // lookAtServices returns what has happened to services since the last call.
-func (o *observer) lookAtServices(found held[look]) []Event {
-	if found.at.Equal(o.lookedAt) {
+func (o *observer) lookAtServices(found Held[Look]) []Event {
+	if found.At.Equal(o.lookedAt) {
 		return nil
 	}
-	o.lookedAt = found.at
-	return o.services.next(found.at, found.value.report.Services.Value(), diagnose.LossesOf(found.value.report))
+	o.lookedAt = found.At
+	return o.services.next(found.At, found.Value.Report.Services.Value(), diagnose.LossesOf(found.Value.Report))
 }
 
 // reading holds the decoded status and verdicts of one version of a cluster's records. Two processes may publish different records as one version.
@@ -99,7 +101,7 @@ func (o *observer) look(v *state.View, lastLeader string, findings []diagnose.Fi
 			out.note(EventNodeDead, ref, "", "node "+n.Name+" is not responding", "node "+n.Name+" is responding again")
 		}
 	}
-	connected, published := o.Live.Connected(), o.published(v)
+	connected, published := o.Live.Connected(), o.At(v).Published()
 	for _, c := range v.ClusterList() {
 		ref := model.Ref{Kind: model.KindCluster, Name: string(c.Name)}
 		out.members[ref] = c.Incarnation
@@ -195,12 +197,12 @@ func withoutNumbers(text string) string {
 	return strings.Join(kept, " ")
 }
 
-func (o observation) noteFeed(ref model.Ref, f LiveFeed) {
+func (o observation) noteFeed(ref model.Ref, f view.LiveFeed) {
 	name := ref.Name
-	if f.Age > silentAfter {
+	if f.Age > view.SilentAfter {
 		o.note(EventFeedSilent, ref, "", "cluster "+name+" is silent: its last known state remains in effect", "cluster "+name+" is back")
 	}
-	if f.Age > staleAfter {
+	if f.Age > view.StaleAfter {
 		o.note(EventFeedStale, ref, "", "cluster "+name+" is stale: clusters with fresh data are preferred", "cluster "+name+" is no longer stale")
 	}
 	if f.SlowedDown {
@@ -250,8 +252,8 @@ func reports(s *model.SiteStatus) []string {
 	if len(s.Problems) == 0 {
 		return s.Dropped
 	}
-	others := keep(s.Problems, func(p model.SiteProblem) bool {
-		return p.Code != model.ProblemRemovalsHeld && p.Code != model.ProblemGatewayUnreachable
+	others := slices.DeleteFunc(slices.Clone(s.Problems), func(p model.SiteProblem) bool {
+		return p.Code == model.ProblemRemovalsHeld || p.Code == model.ProblemGatewayUnreachable
 	})
 	return model.ProblemTexts(others)
 }

@@ -1,4 +1,4 @@
-package rest
+package monitor
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 // keeper runs a kept value: a number that grows by one each time it is made.
 type keeper struct {
-	*kept[int]
+	*Kept[int]
 	t     *testing.T
 	clock *clock.Fake
 	made  chan int
@@ -19,7 +19,7 @@ type keeper struct {
 func newKeeper(t *testing.T, idle time.Duration) *keeper {
 	k := &keeper{t: t, clock: clock.NewFake(time.Unix(1000, 0)), made: make(chan int, 100)}
 	n := 0
-	k.kept = newKept(k.clock, idle, func(time.Duration) time.Duration { return 2 * time.Second }, func(context.Context) int {
+	k.Kept = newKept(k.clock, idle, func(time.Duration) time.Duration { return 2 * time.Second }, func(context.Context) int {
 		n++
 		k.made <- n
 		return n
@@ -33,7 +33,7 @@ func newKeeper(t *testing.T, idle time.Duration) *keeper {
 
 // ask asks for a value that is at most three seconds old.
 func (k *keeper) ask() int {
-	return k.get(k.t.Context(), 3*time.Second, k.clock.Now().Add(time.Hour)).value
+	return k.get(k.t.Context(), 3*time.Second, k.clock.Now().Add(time.Hour)).Value
 }
 
 // timers waits until so many timers run.
@@ -85,7 +85,7 @@ func TestAValueIsMadeNowAndThenWhileNobodyAsks(t *testing.T) {
 func TestAnOldValueIsBetterThanNone(t *testing.T) {
 	c := clock.NewFake(time.Unix(1000, 0))
 	k := newKept(c, 0, func(time.Duration) time.Duration { return time.Minute }, func(context.Context) int { return 0 })
-	answered := make(chan held[int], 1)
+	answered := make(chan Held[int], 1)
 	ask := func() { answered <- k.get(t.Context(), time.Second, c.Now().Add(time.Second)) }
 	go ask()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -94,13 +94,13 @@ func TestAnOldValueIsBetterThanNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Advance(time.Second)
-	if got := <-answered; !got.at.IsZero() {
+	if got := <-answered; !got.At.IsZero() {
 		t.Errorf("got %+v of nothing", got)
 	}
 	// Before the next one can be there, nobody waits for it.
-	k.put(held[int]{7, c.Now()}, c.Now().Add(time.Minute))
+	k.put(Held[int]{7, c.Now()}, c.Now().Add(time.Minute))
 	c.Advance(30 * time.Second)
-	if ask(); (<-answered).value != 7 {
+	if ask(); (<-answered).Value != 7 {
 		t.Error("the last value is not given out")
 	}
 }

@@ -1,4 +1,4 @@
-package rest
+package monitor
 
 import (
 	"fmt"
@@ -8,11 +8,12 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
-func offered(ready uint32, names ...string) []diagnose.Service {
-	return mapped(names, func(name string) diagnose.Service {
-		return diagnose.Service{Service: model.ServiceKey{Namespace: "shop", Name: name}, Offers: []diagnose.Offer{{Cluster: "eu"}, {Cluster: "us", Ready: ready, Total: 1}}}
+func offered(ready uint32, names ...string) []view.Service {
+	return mapped(names, func(name string) view.Service {
+		return view.Service{ServiceKey: model.ServiceKey{Namespace: "shop", Name: name}, Offers: []view.Offer{{Cluster: "eu"}, {Cluster: "us", Capacity: []model.Capacity{{Ready: ready, Total: 1}}}}}
 	})
 }
 
@@ -22,7 +23,7 @@ func messages(events []Event) []string {
 
 func TestServicesThatNeverLivedDoNotDie(t *testing.T) {
 	s := servedServices{}
-	for _, services := range [][]diagnose.Service{offered(0, "new"), offered(0, "new"), nil, offered(1, "new")} {
+	for _, services := range [][]view.Service{offered(0, "new"), offered(0, "new"), nil, offered(1, "new")} {
 		if got := s.next(time.Unix(1, 0), services, diagnose.Losses{}); len(got) != 0 {
 			t.Errorf("%v", messages(got))
 		}
@@ -59,4 +60,11 @@ func TestDeadServicesAreForgottenAfterADay(t *testing.T) {
 	if len(s) != 0 {
 		t.Errorf("it remembers %v", s)
 	}
+}
+
+func mapped[A, B any](list []A, f func(A) B) (out []B) {
+	for _, a := range list {
+		out = append(out, f(a))
+	}
+	return out
 }

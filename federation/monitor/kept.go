@@ -1,4 +1,4 @@
-package rest
+package monitor
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 // askedLately is the time for which a kept value is made again and again after somebody has asked for it.
 const askedLately = 30 * time.Second
 
-// kept is a value that costs too much to be made for each request: one goroutine makes it anew while somebody asks for it, and all requests share it. It
+// Kept is a value that costs too much to be made for each request: one goroutine makes it anew while somebody asks for it, and all requests share it. It
 // is safe for concurrent use.
-type kept[T any] struct {
+type Kept[T any] struct {
 	clock   Clock
 	produce func(context.Context) T
 	// pause returns the shortest time between one value, which took so long, and the next.
@@ -22,7 +22,7 @@ type kept[T any] struct {
 	idle time.Duration
 
 	mu   sync.Mutex
-	held held[T]
+	held Held[T]
 	// next is the time before which no further value is made.
 	next  time.Time
 	asked time.Time
@@ -31,30 +31,36 @@ type kept[T any] struct {
 	wanted chan struct{}
 }
 
-// held is a value and the time at which it was made, which is the zero time before the first one.
-type held[T any] struct {
-	value T
-	at    time.Time
+// Held is a value and the time at which it was made, which is the zero time before the first one.
+type Held[T any] struct {
+	Value T
+	At    time.Time
 }
 
-func newKept[T any](c Clock, idle time.Duration, pause func(took time.Duration) time.Duration, produce func(context.Context) T) *kept[T] {
-	return &kept[T]{clock: c, produce: produce, pause: pause, idle: idle, newer: make(chan struct{}), wanted: make(chan struct{}, 1)}
+func newKept[T any](c Clock, idle time.Duration, pause func(took time.Duration) time.Duration, produce func(context.Context) T) *Kept[T] {
+	return &Kept[T]{clock: c, produce: produce, pause: pause, idle: idle, newer: make(chan struct{}), wanted: make(chan struct{}, 1)}
 }
 
 // run makes values until ctx ends.
-func (k *kept[T]) run(ctx context.Context) error {
+func (k *Kept[T]) run(ctx context.Context) error {
 	for k.due(ctx) {
-		began := k.clock.Now()
-		value := k.produce(ctx)
-		now := k.clock.Now()
-		k.put(held[T]{value, now}, now.Add(k.pause(now.Sub(began))))
+		k.Refresh(ctx)
 	}
 	return ctx.Err()
 }
 
+// Refresh makes the next value now. It must not be called while the monitor runs, which calls it.
+func (k *Kept[T]) Refresh(ctx context.Context) T {
+	began := k.clock.Now()
+	value := k.produce(ctx)
+	now := k.clock.Now()
+	k.put(Held[T]{value, now}, now.Add(k.pause(now.Sub(began))))
+	return value
+}
+
 // due waits until the next value is due: until the pause is over, and while nobody asks, until somebody does or the idle time has passed. It returns false
 // when ctx has ended.
-func (k *kept[T]) due(ctx context.Context) bool {
+func (k *Kept[T]) due(ctx context.Context) bool {
 	if !k.lately() && !k.wait(ctx, k.idle, k.wanted) {
 		return false
 	}
@@ -65,7 +71,7 @@ func (k *kept[T]) due(ctx context.Context) bool {
 }
 
 // wait returns after a time, for which 0 is never, or when it is woken. It returns false when ctx has ended.
-func (k *kept[T]) wait(ctx context.Context, d time.Duration, woken <-chan struct{}) bool {
+func (k *Kept[T]) wait(ctx context.Context, d time.Duration, woken <-chan struct{}) bool {
 	var over <-chan time.Time
 	if d > 0 {
 		timer := k.clock.NewTimer(d)
@@ -82,13 +88,13 @@ func (k *kept[T]) wait(ctx context.Context, d time.Duration, woken <-chan struct
 }
 
 // lately reports whether somebody has asked lately.
-func (k *kept[T]) lately() bool {
+func (k *Kept[T]) lately() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return !k.asked.IsZero() && k.clock.Now().Sub(k.asked) < askedLately
 }
 
-func (k *kept[T]) put(h held[T], next time.Time) {
+func (k *Kept[T]) put(h Held[T], next time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.held, k.next = h, next
@@ -96,23 +102,23 @@ func (k *kept[T]) put(h held[T], next time.Time) {
 	k.newer = make(chan struct{})
 }
 
-// want has a value made, without waiting for it.
-func (k *kept[T]) want() {
+// Want has a value made, without waiting for it.
+func (k *Kept[T]) Want() {
 	k.mu.Lock()
 	k.asked = k.clock.Now()
 	k.mu.Unlock()
 	run.Signal(k.wanted)
 }
 
-// last returns the value that there is, however old.
-func (k *kept[T]) last() held[T] {
+// Last returns the value that there is, however old.
+func (k *Kept[T]) Last() Held[T] {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.held
 }
 
 // get returns the last value if it is not older than fresh, or if there is no newer one to be had yet. Else it waits for the next one, at most until a time.
-func (k *kept[T]) get(ctx context.Context, fresh time.Duration, until time.Time) held[T] {
+func (k *Kept[T]) get(ctx context.Context, fresh time.Duration, until time.Time) Held[T] {
 	timer := k.clock.NewTimer(until.Sub(k.clock.Now()))
 	defer timer.Stop()
 	for {
@@ -121,7 +127,7 @@ func (k *kept[T]) get(ctx context.Context, fresh time.Duration, until time.Time)
 		k.asked = now
 		last, next, newer := k.held, k.next, k.newer
 		k.mu.Unlock()
-		if !last.at.IsZero() && (now.Sub(last.at) <= fresh || now.Before(next)) {
+		if !last.At.IsZero() && (now.Sub(last.At) <= fresh || now.Before(next)) {
 			return last
 		}
 		run.Signal(k.wanted)

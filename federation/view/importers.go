@@ -1,12 +1,10 @@
-package rest
+package view
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // importers tells which clusters may call which services, as policy.Exports and policy.Admits decide it. Services that the same rules cover have the same
@@ -15,14 +13,21 @@ type importers struct {
 	members []model.Cluster
 	exports []policy.ExportRule
 	takes   []policy.ImportRule
-	// from has the rules that are about an exporting cluster at all.
-	from map[model.ClusterName]rulesFrom
+	// selecting has the positions of the export rules by service; from has those of the import rules that are about an exporting cluster at all.
+	selecting map[model.ServiceKey][]int
+	from      map[model.ClusterName][]int
 	// found holds the importers by exporting cluster and rules that cover a service.
 	found map[covered][]model.ClusterName
 }
 
-// rulesFrom are indexes of rules.
-type rulesFrom struct{ exports, takes []int }
+func (i *importers) index() {
+	i.selecting = map[model.ServiceKey][]int{}
+	for n, r := range i.exports {
+		for _, k := range (policy.Target{Namespaces: r.Spec.Namespaces, Services: r.Spec.Services}).Keys() {
+			i.selecting[k] = append(i.selecting[k], n)
+		}
+	}
+}
 
 // covered names services of one cluster that the same rules cover.
 type covered struct {
@@ -30,10 +35,10 @@ type covered struct {
 	rules  string
 }
 
-func importersOf(v *state.View) *importers {
-	return &importers{
-		members: v.ClusterList(), exports: v.ExportList(), takes: v.ImportList(), from: map[model.ClusterName]rulesFrom{}, found: map[covered][]model.ClusterName{},
-	}
+func newImporters(members []model.Cluster, exports []policy.ExportRule, takes []policy.ImportRule) *importers {
+	i := &importers{members: members, exports: exports, takes: takes, from: map[model.ClusterName][]int{}, found: map[covered][]model.ClusterName{}}
+	i.index()
+	return i
 }
 
 // of returns the other clusters that may call a service of origin, by name. Callers share the list.
@@ -45,16 +50,18 @@ func (i *importers) of(origin model.Cluster, service model.ServiceKey) []model.C
 	}
 	var opening []policy.ExportRule
 	var rules []byte
-	for _, n := range about.exports {
-		if r := i.exports[n]; r.Spec.Opens(origin.Name, service) {
-			opening, rules = append(opening, r), binary.AppendUvarint(rules, uint64(n)+1)
+	for _, k := range policy.WithWildcards(service) {
+		for _, n := range i.selecting[k] {
+			if r := i.exports[n]; r.Spec.Opens(origin.Name, service) {
+				opening, rules = append(opening, r), binary.AppendUvarint(rules, uint64(n)+1)
+			}
 		}
 	}
 	if len(opening) == 0 || !policy.NamespaceAllowed(origin, service.Namespace) {
 		return []model.ClusterName{}
 	}
 	rules = append(rules, 0)
-	for _, n := range about.takes {
+	for _, n := range about {
 		if i.takes[n].Spec.Covers(origin.Name, service) {
 			rules = binary.AppendUvarint(rules, uint64(n)+1)
 		}
@@ -68,18 +75,10 @@ func (i *importers) of(origin model.Cluster, service model.ServiceKey) []model.C
 	return out
 }
 
-func (i *importers) about(origin model.ClusterName) (out rulesFrom) {
-	named := func(from []string) bool {
-		return slices.Contains(from, policy.Any) || slices.Contains(from, string(origin))
-	}
-	for n, r := range i.exports {
-		if named(r.Spec.From) {
-			out.exports = append(out.exports, n)
-		}
-	}
+func (i *importers) about(origin model.ClusterName) (out []int) {
 	for n, r := range i.takes {
-		if named(r.Spec.From) {
-			out.takes = append(out.takes, n)
+		if policy.EnforcedAt(r.Spec.From, origin) {
+			out = append(out, n)
 		}
 	}
 	return out

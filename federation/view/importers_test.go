@@ -1,4 +1,4 @@
-package rest
+package view
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ func TestLawImportersFollowTheRules(t *testing.T) {
 	some := rapid.SliceOfN(rapid.SampledFrom(append([]string{policy.Any}, names...)), 1, 2)
 	services := rapid.SliceOfN(rapid.SampledFrom(append([]string{policy.Any}, names...)), 0, 2)
 	rapid.Check(t, func(t *rapid.T) {
-		i := &importers{from: map[model.ClusterName]rulesFrom{}, found: map[covered][]model.ClusterName{}}
+		i := &importers{}
 		for _, name := range names {
 			i.members = append(i.members, model.Cluster{Name: model.ClusterName(name), ExportNamespaces: some.Draw(t, "may export")})
 		}
@@ -30,6 +30,7 @@ func TestLawImportersFollowTheRules(t *testing.T) {
 				From: some.Draw(t, "from"), Namespaces: some.Draw(t, "namespaces"), Services: services.Draw(t, "services"), To: some.Draw(t, "to"),
 			}})
 		}
+		i = newImporters(i.members, i.exports, i.takes)
 		for range 10 {
 			origin := rapid.SampledFrom(i.members).Draw(t, "origin")
 			service := model.ServiceKey{Namespace: rapid.SampledFrom(names).Draw(t, "namespace"), Name: rapid.SampledFrom(names).Draw(t, "service")}

@@ -1,4 +1,4 @@
-package rest
+package view
 
 import (
 	"testing"
@@ -16,7 +16,7 @@ func TestRecordsAreDecodedOnceWhileEachLookReadsThem(t *testing.T) {
 		}
 		return model.SignedRecord{Key: model.StatusKey, Record: data}
 	}
-	var m memory
+	var m Cache
 	read := func(r model.SignedRecord) *model.SiteStatus {
 		got, err := m.decode(r)
 		if err != nil {
@@ -24,17 +24,17 @@ func TestRecordsAreDecodedOnceWhileEachLookReadsThem(t *testing.T) {
 		}
 		return got.Status
 	}
-	view, old, changed := &state.View{}, record("v1"), record("v2")
-	by := m.sight(view)
+	held, old, changed := &state.View{}, record("v1"), record("v2")
+	by := m.At(Source{}, held)
 	first := read(old)
-	if m.sight(view); read(old) != first || read(changed).AgentVersion != "v2" {
+	if m.At(Source{}, held); read(old) != first || read(changed).AgentVersion != "v2" {
 		t.Error("a record is decoded anew, or taken for another")
 	}
-	m.sight(view)
-	if m.sight(view); read(old) == first || len(m.now) != 1 {
+	m.At(Source{}, held)
+	if m.At(Source{}, held); read(old) == first || len(m.now) != 1 {
 		t.Error("what a look does not read is not forgotten")
 	}
-	if m.sight(view).callers != by.callers || m.sight(&state.View{}).callers == by.callers {
+	if callers := by.importers(); m.At(Source{}, held).importers() != callers || m.At(Source{}, &state.View{}).importers() == callers {
 		t.Error("who may call whom does not follow the state")
 	}
 }

@@ -1,4 +1,4 @@
-package rest
+package monitor
 
 import (
 	"slices"
@@ -33,7 +33,7 @@ func (o *observer) isWell(c condition) bool {
 	case EventRenewalDue:
 		return o.renewalNotice() == 0
 	case EventGatewayMissing:
-		gateways, _ := o.siteRecords(cluster)
+		gateways, _ := o.At(o.Consensus.View()).Site(cluster)
 		return len(gateways) > 0
 	default:
 		return true

@@ -1,0 +1,143 @@
+// Package lint owns the rules by which one policy is judged against a federation: unknown names, requests that it does not cover, and clusters that do
+// not enforce it.
+//
+// It is pure, and returns data. 'hanse apply', the status of Kubernetes objects, 'hanse policy analyze' and 'hanse check' all print these findings, each
+// under its own codes.
+package lint
+
+import (
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// Code names a rule.
+type Code string
+
+// The rules.
+const (
+	// Invalid and Misleading concern stored policies: a new one is rejected instead.
+	Invalid    Code = "invalid"
+	Misleading Code = "misleading"
+	// Questionable is content that is probably unintended, judged by the policy alone.
+	Questionable Code = "questionable"
+
+	UnknownCluster Code = "unknown-cluster"
+	UnknownRegion  Code = "unknown-region"
+	// UnknownExport is a service in a rule about exports, imports or failover.
+	UnknownExport Code = "unknown-export"
+	UnknownPort   Code = "unknown-port"
+	UnknownName   Code = "unknown-name"
+	// NodeRegion is a region that only the labels of Kubernetes nodes name.
+	NodeRegion   Code = "node-region"
+	PassedOver   Code = "passed-over"
+	OpensNothing Code = "opens-nothing"
+
+	// Bypassed is a policy that misses the requests that pass no proxy. Escaped is one that a route leads requests past, and Escaping is that route.
+	Bypassed Code = "bypassed"
+	Escaped  Code = "escaped"
+	Escaping Code = "escaping"
+
+	// These have one finding for each cluster: its agent is too old for the kind, for some fields of a failover policy or of an authorization policy, or
+	// is not connected.
+	NotEnforced  Code = "not-enforced"
+	Reduced      Code = "reduced"
+	Stricter     Code = "stricter"
+	Disconnected Code = "disconnected"
+)
+
+// Severity is how bad a finding is.
+type Severity string
+
+// The severities. A Hint is about a name that may well be right, so it is shown only on request, by 'hanse policy analyze'.
+const (
+	Error   Severity = "error"
+	Warning Severity = "warning"
+	Info    Severity = "info"
+	Hint    Severity = "hint"
+)
+
+// Finding is one result of a rule.
+type Finding struct {
+	Code     Code
+	Severity Severity
+	// Text begins with the field if there is one, such as "spec.to[0]: …".
+	Text     string
+	Evidence []string
+	// Cluster is set by the rules that have one finding for each.
+	Cluster *Cluster
+}
+
+// Cluster is a member.
+type Cluster struct {
+	model.Cluster
+	// Status is nil until its agent has reported one.
+	Status *model.SiteStatus
+	// Disconnected is set if a change would not reach its agent now.
+	Disconnected bool
+}
+
+// Catalog is what the clusters publish, indexed. It is immutable.
+type Catalog struct {
+	// Services is nil if they are not known.
+	Services *policy.ServiceIndex
+	Exposure policy.Exposure
+	// Regions are those of gateways and workloads. NodeRegions are other names that they have by the labels of Kubernetes nodes.
+	Regions, NodeRegions []string
+}
+
+// Federation is what policies are judged against. What is not known is not judged.
+type Federation struct {
+	// Clusters are sorted by name.
+	Clusters []Cluster
+	Catalog
+	// Policies include those that are judged. Unread has the kinds that could not be listed, with the reasons.
+	Policies policy.Set
+	Unread   map[policy.Kind]string
+	// Clients and ClientNamespaces are sorted, and come from recent traffic.
+	Clients, ClientNamespaces []string
+}
+
+// Linter applies the rules. It caches what several policies need, and is not safe for concurrent use.
+type Linter struct {
+	Federation
+	coverage *policy.Coverage
+	names    map[policy.Referent][]string
+	found    []Finding
+}
+
+// New returns a linter for a federation.
+func New(f Federation) *Linter {
+	return &Linter{Federation: f, coverage: policy.NewCoverage(f.Policies), names: map[policy.Referent][]string{}}
+}
+
+// Document returns the findings of all rules about a document.
+func (l *Linter) Document(d policy.Document) []Finding {
+	l.found = nil
+	in := policy.Inspect(d.Policy)
+	if len(in.Errors) > 0 {
+		l.add(Invalid, Error, in.Errors.Error())
+		return l.found
+	}
+	if err := d.Misleading(); err != nil {
+		l.add(Misleading, Warning, err.Error())
+	}
+	l.add(Questionable, Warning, in.Warnings...)
+	l.uncovered(d)
+	l.unknownNames(d, in.References)
+	switch p := d.Policy.(type) {
+	case *policy.FailoverPolicy:
+		l.failover(p)
+	case *policy.ExportRule:
+		l.opensNothing(p.Spec)
+	case *policy.RoleBinding:
+		l.subjects(p.Spec)
+	}
+	l.unenforced(d)
+	return l.found
+}
+
+func (l *Linter) add(code Code, severity Severity, texts ...string) {
+	for _, text := range texts {
+		l.found = append(l.found, Finding{Code: code, Severity: severity, Text: text})
+	}
+}

@@ -1,0 +1,146 @@
+package lint
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// known returns the sorted names of a sort.
+func (l *Linter) known(what policy.Referent) []string {
+	names, cached := l.names[what]
+	if cached {
+		return names
+	}
+	of := func(field func(Cluster) string) {
+		for _, c := range l.Clusters {
+			names = append(names, field(c))
+		}
+	}
+	switch what {
+	case policy.RefClient:
+		return l.Clients
+	case policy.RefNamespace:
+		return l.ClientNamespaces
+	case policy.RefIdentityProvider:
+		names = l.Policies.Names(policy.KindIdentityProvider)
+	case policy.RefCluster:
+		of(func(c Cluster) string { return string(c.Name) })
+	case policy.RefTrustDomain:
+		of(func(c Cluster) string { return c.TrustDomain })
+	case policy.RefRegion:
+		// The region of a federation node does not count: nodes serve no requests.
+		names = slices.Concat(l.Regions, l.NodeRegions)
+		of(func(c Cluster) string { return c.Region })
+	case policy.RefTarget, policy.RefPort:
+	}
+	slices.Sort(names)
+	l.names[what] = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+	return l.names[what]
+}
+
+func (l *Linter) unknownNames(d policy.Document, references []policy.Reference) {
+	dir := policy.Directory{Names: l.known, Services: l.Services, Policies: l.Policies, Unread: l.Unread}
+	for _, u := range dir.Resolve(d, references) {
+		code, severity := UnknownName, Warning
+		switch {
+		case u.What == policy.RefCluster:
+			code, severity = UnknownCluster, Error
+		case u.What == policy.RefRegion:
+			code, severity = UnknownRegion, Error
+		case u.What == policy.RefPort:
+			code = UnknownPort
+		case u.What == policy.RefTarget && d.Kind.Descriptor().Reader == policy.Agents:
+			code = UnknownExport
+		}
+		if u.Plausible {
+			severity = Hint
+		}
+		l.add(code, severity, u.Text)
+	}
+}
+
+func (l *Linter) subjects(s policy.RoleBindingSpec) {
+	for i, subject := range s.Subjects {
+		if subject.Kind == policy.SubjectCluster && l.Clusters != nil && !slices.Contains(l.known(policy.RefCluster), subject.Name) {
+			l.add(UnknownName, Warning, fmt.Sprintf("spec.subjects[%d]: there is no cluster %q", i, subject.Name))
+		}
+	}
+}
+
+func (l *Linter) failover(p *policy.FailoverPolicy) {
+	for _, region := range p.Spec.Regions() {
+		if slices.Contains(l.NodeRegions, region) && !slices.Contains(l.Regions, region) && !slices.ContainsFunc(l.Clusters, func(c Cluster) bool { return c.Region == region }) {
+			l.add(NodeRegion, Warning, "refers to region "+region+", which appears only in Kubernetes node labels: clusters and workloads of the same region without that label are excluded")
+		}
+	}
+	if p.Spec.Extended() {
+		regions := map[string]string{}
+		for _, c := range l.Clusters {
+			regions[string(c.Name)] = c.Region
+		}
+		l.add(PassedOver, Warning, p.PassedOver(regions)...)
+	}
+}
+
+// opensNothing finds the namespaces of an export rule that none of its clusters may export.
+func (l *Linter) opensNothing(s policy.ExportRuleSpec) {
+	from := slices.DeleteFunc(slices.Clone(l.Clusters), func(c Cluster) bool { return !policy.EnforcedAt(s.From, c.Name) })
+	for i, name := range s.Namespaces {
+		if name == policy.Any || len(from) == 0 || slices.ContainsFunc(from, func(c Cluster) bool { return policy.NamespaceAllowed(c.Cluster, name) }) {
+			continue
+		}
+		f := Finding{Code: OpensNothing, Severity: Warning, Text: fmt.Sprintf("spec.namespaces[%d]: none of the rule's clusters may export namespace %q: their join tokens do not allow it", i, name)}
+		for _, c := range from {
+			f.Evidence = append(f.Evidence, fmt.Sprintf("cluster %s may export %s", c.Name, cmp.Or(strings.Join(c.ExportNamespaces, ", "), "nothing")))
+		}
+		l.found = append(l.found, f)
+	}
+}
+
+// uncovered finds the requests to which a policy does not apply, and the policies past which a route sends requests.
+func (l *Linter) uncovered(d policy.Document) {
+	code := Escaping
+	if _, selects := d.Target(); selects {
+		code = Escaped
+	}
+	l.add(code, Warning, l.coverage.Escapes(d)...)
+	if text, certain := l.Exposure.Bypass(d); certain {
+		l.add(Bypassed, Warning, text)
+	} else if text != "" {
+		l.add(Bypassed, Info, text)
+	}
+}
+
+// unenforced finds the clusters that do not do what a document says.
+func (l *Linter) unenforced(d policy.Document) {
+	where, enforced := d.EnforcedIn()
+	failover, _ := d.Policy.(*policy.FailoverPolicy)
+	authorization, _ := d.Policy.(*policy.AuthorizationPolicy)
+	if !enforced && (failover == nil || !failover.Spec.Extended()) {
+		return
+	}
+	for i := range l.Clusters {
+		c := &l.Clusters[i]
+		if !policy.EnforcedAt(where, c.Name) {
+			continue
+		}
+		add := func(code Code, severity Severity, text string) {
+			l.found = append(l.found, Finding{Code: code, Severity: severity, Text: "cluster " + string(c.Name) + " " + text, Cluster: c})
+		}
+		switch old := c.Status != nil && !slices.Contains(c.Status.Enforces, string(d.Kind)); {
+		case old && failover != nil:
+			add(Reduced, Warning, "uses only the order of regions: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
+		case old:
+			add(NotEnforced, Error, "does not enforce it: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
+		case c.Disconnected && enforced:
+			add(Disconnected, Warning, "is not connected: its proxies will not receive this change until it reconnects")
+		}
+		if authorization != nil && c.Status != nil && authorization.Spec.StricterIn(c.Name, c.Status.Enforces) {
+			add(Stricter, Error, policy.Stricter+"; upgrade it")
+		}
+	}
+}

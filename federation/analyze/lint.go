@@ -1,0 +1,77 @@
+package analyze
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/policy/lint"
+	"github.com/hanse-mesh/hanse/federation/diagnose"
+)
+
+// linted has the finding for each rule of package lint that has one text for all clusters. Questionable is left out: the analysis judges the same with
+// the other policies in view.
+var linted = map[lint.Code]kind{
+	lint.UnknownCluster: unknownCluster, lint.UnknownRegion: unknownRegion, lint.UnknownExport: unknownName, lint.UnknownName: unknownName,
+	lint.UnknownPort: unknownPort, lint.NodeRegion: nodeRegion, lint.PassedOver: passedOver, lint.OpensNothing: opensNothing,
+	lint.Bypassed: bypassed, lint.Escaped: lessGuarded, lint.Escaping: lessGuarded, lint.Stricter: notEnforced,
+}
+
+// linter returns the linter of the policies that will be in force. Recent traffic tells it of clients, and of services that are not exported.
+func (a *analysis) linter() *lint.Linter {
+	var local []policy.Export
+	clients, namespaces := map[string]bool{}, map[string]bool{}
+	for _, s := range a.sorting {
+		if namespaces[s.key.Namespace] = namespaces[s.key.Namespace] || s.known(); len(s.offers) == 0 && !s.external && s.known() {
+			local = append(local, policy.Export{Service: s.key})
+		}
+		for _, c := range s.calls {
+			namespace, _, _ := strings.Cut(c.Caller, "/")
+			clients[c.CallerIdentity], namespaces[namespace] = true, namespaces[namespace] || c.Caller != model.OtherCalls
+		}
+	}
+	sorted := func(set map[string]bool) []string {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(set)), func(name string) bool { return name == "" || !set[name] })
+	}
+	f := a.Report.Federation(local...)
+	f.Policies, f.Clients, f.ClientNamespaces = a.after, sorted(clients), sorted(namespaces)
+	return lint.New(f)
+}
+
+// lint adds the findings of the shared rules about a document.
+func (a *analysis) lint(l *lint.Linter, d policy.Document) {
+	var old []model.ClusterName
+	var agents []string
+	for _, f := range l.Document(d) {
+		severity := diagnose.Severity(f.Severity)
+		if f.Severity == lint.Hint {
+			severity = diagnose.Info
+		}
+		if k, shown := linted[f.Code]; shown {
+			a.addAs(severity, k, d.Ref(), f.Text, f.Evidence...)
+		} else if f.Code == lint.NotEnforced || f.Code == lint.Reduced {
+			old, agents = append(old, f.Cluster.Name), append(agents, fmt.Sprintf("cluster %s has agent %s", f.Cluster.Name, f.Cluster.Status.AgentVersion))
+		}
+	}
+	if len(old) > 0 {
+		severity, text := unenforced(d, model.FewNames(old))
+		a.addAs(severity, notEnforced, d.Ref(), text, agents...)
+	}
+}
+
+// unenforced says what follows from agents that are too old for a document. Only missing authorization is an error, because errors decide the exit code.
+func unenforced(d policy.Document, clusters string) (diagnose.Severity, string) {
+	switch p := d.Policy.(type) {
+	case *policy.FailoverPolicy:
+		return diagnose.Warning, "steps, thresholds and failback have no effect in " + clusters + ": agents of an older release use only the order of regions"
+	case *policy.AuthorizationPolicy:
+		if p.Spec.Action == policy.ActionDeny {
+			return diagnose.Error, "denies nothing in " + clusters + ": agents of an older release cannot enforce it, so the clients that it matches are allowed there"
+		}
+		return diagnose.Error, "restricts nothing in " + clusters + ": agents of an older release cannot enforce it"
+	}
+	return diagnose.Warning, "has no effect in " + clusters + ": agents of an older release cannot enforce it"
+}

@@ -1,0 +1,75 @@
+package monitor
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/api/policy/lint"
+	"github.com/hanse-mesh/hanse/federation/catalog"
+	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/federation/view"
+)
+
+// indexes make a write's warnings independent of the numbers of policies and services.
+type indexes struct {
+	policiesMu sync.Mutex
+	policies   view.Policies
+
+	catalogMu sync.Mutex
+	catalog   lint.Catalog
+	statuses  map[model.ClusterName]*model.SiteStatus
+	// origins are the feeds that the catalog was made of. It is not made again before rested.
+	origins map[model.ClusterName]catalog.Origin
+	rested  time.Time
+}
+
+// Policies returns the decoded policies of a state. Only those are decoded that have changed since the last call.
+func (m *Monitor) Policies(at *state.View) policy.Set {
+	x := &m.indexes
+	x.policiesMu.Lock()
+	defer x.policiesMu.Unlock()
+	if x.policies.State == at {
+		return x.policies.Set
+	}
+	next := x.policies.At(at)
+	if x.policies.State == nil || at.Index >= x.policies.State.Index {
+		x.policies = next
+	}
+	return next.Set
+}
+
+// Federation returns what the policies of a state are linted against.
+func (m *Monitor) Federation(at *state.View) lint.Federation {
+	v := m.At(at)
+	published := v.Published()
+	indexed, statuses := m.catalog(v, published)
+	out := lint.Federation{Catalog: indexed, Policies: m.Policies(at), Clusters: []lint.Cluster{}}
+	for _, c := range at.ClusterList() {
+		// The agent may have its session at any node, but all of them know the age of its feed.
+		feed, heard := published[c.Name]
+		out.Clusters = append(out.Clusters, lint.Cluster{Cluster: c, Status: statuses[c.Name], Disconnected: !heard || m.Live.Feed(feed).Age > view.SilentAfter})
+	}
+	return out
+}
+
+// catalog indexes the catalog again if a feed has changed. Feeds may change all the time, so this takes at most a share of a processor, like the looks:
+// in a federation of 10,000 services, warnings may be based on a catalog that is a second old.
+func (m *Monitor) catalog(v *view.View, published map[model.ClusterName]catalog.Origin) (lint.Catalog, map[model.ClusterName]*model.SiteStatus) {
+	x := &m.indexes
+	x.catalogMu.Lock()
+	defer x.catalogMu.Unlock()
+	same := func(a, b catalog.Origin) bool { return a.Version == b.Version && a.Instance == b.Instance }
+	if began := m.Clock.Now(); x.origins == nil || !began.Before(x.rested) && !maps.EqualFunc(x.origins, published, same) {
+		var clusters []view.Cluster
+		clusters, x.catalog = v.Index()
+		x.origins, x.statuses = published, map[model.ClusterName]*model.SiteStatus{}
+		for _, c := range clusters {
+			x.statuses[c.Name] = c.Status
+		}
+		x.rested = began.Add(min(lookShare*m.Clock.Now().Sub(began), lookIdle))
+	}
+	return x.catalog, x.statuses
+}

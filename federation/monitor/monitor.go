@@ -1,0 +1,170 @@
+// Package monitor owns what a node works out in the background: the diagnosis of the federation, its overview, the events, and the indexes by which
+// policies are linted.
+//
+// All of it runs on timers or on demand. A write starts none of it.
+package monitor
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/overview"
+	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/federation/view"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/run"
+)
+
+// Clock tells the time and makes timers.
+type Clock interface {
+	Now() time.Time
+	NewTimer(d time.Duration) clock.Timer
+}
+
+// Consensus is the replicated state, as far as it is read here.
+type Consensus interface {
+	View() *state.View
+	Leader() (name, raftAddress string, ok bool)
+}
+
+// Config holds a monitor's dependencies.
+type Config struct {
+	view.Source
+	Consensus Consensus
+	Clock     Clock
+	// Self returns what only the node itself knows: its version, its troubles, and whom it does not reach.
+	Self func() diagnose.NodeSelf
+	// Roots returns the root certificates of the federation and its members.
+	Roots func(*state.View) []diagnose.Root
+	// Calls queries all agents for their traffic. A patience of 0 is the usual one.
+	Calls func(ctx context.Context, window model.CallWindow, patience time.Duration) view.Calls
+	// Refusals returns the events about denied requests that are due.
+	Refusals func() []Event
+	// PathEnd, if set, returns the time until which holders of tokens trust this node.
+	PathEnd func() time.Time
+}
+
+// Monitor watches a federation from one node. It is safe for concurrent use.
+type Monitor struct {
+	Config
+	*journal
+	// Looks has the last diagnosis. Minute has the traffic of the last minute, which is queried while the diagnosis depends on it.
+	Looks  *Kept[Look]
+	Minute *Kept[view.Calls]
+	// calls has the traffic of the last ten seconds, for the overview.
+	calls    *Kept[view.Calls]
+	overview joined
+	indexes  indexes
+}
+
+// Look is the result of one diagnosis.
+type Look struct {
+	Report   diagnose.Report
+	Findings []diagnose.Finding
+	// Budget is the outage budget in seconds; nil if it is not known.
+	Budget *float64
+	lost   diagnose.Losses
+	since  overview.Since
+}
+
+const (
+	// lookEvery is the shortest time between two looks, and lookIdle that while nobody asks. So the beginning of a fault is known to ten seconds.
+	lookEvery, lookIdle = time.Second, 10 * time.Second
+	// lookShare bounds the time that looking takes to a twentieth of one processor's, as long as no more than lookIdle lies between two looks: on a busy machine
+	// they take long, and just then old news is worth little. 1,000 clusters with 10,000 services cost 0.3 s, so that the bound holds for them in any case.
+	lookShare = 20
+	// countEvery is the time between two questions to the agents for their calls.
+	countEvery = 5 * time.Second
+	// weighEvery is that between two questions for the calls of the last minute.
+	weighEvery = 30 * time.Second
+	// firstAnswer bounds the time that a request waits for what nobody has asked for lately. The agents then have firstCount to answer in.
+	firstAnswer, firstCount = 900 * time.Millisecond, 700 * time.Millisecond
+	// settling is the time after its start in which a node hears of most of what is wrong: nobody knows for how long it has been.
+	settling = 15 * time.Second
+)
+
+// New returns a monitor. Its Run must be called once.
+func New(cfg Config) *Monitor {
+	m := &Monitor{Config: cfg, journal: startJournal(cfg.Clock.Now())}
+	m.Looks = newKept(m.Clock, lookIdle, func(took time.Duration) time.Duration { return min(max(lookEvery, lookShare*took), lookIdle) }, m.looker())
+	var counted time.Time
+	m.calls = newKept(m.Clock, 0, func(time.Duration) time.Duration { return countEvery }, func(ctx context.Context) view.Calls {
+		var patience time.Duration
+		if m.Clock.Now().Sub(counted) > 3*countEvery {
+			patience = firstCount
+		}
+		calls := m.Calls(ctx, model.LastTenSeconds, patience)
+		counted = m.Clock.Now()
+		return calls
+	})
+	m.Minute = newKept(m.Clock, 0, func(time.Duration) time.Duration { return weighEvery }, func(ctx context.Context) view.Calls {
+		return m.Calls(ctx, model.LastMinute, 0)
+	})
+	return m
+}
+
+// Run records events and repeats the diagnosis until ctx ends.
+func (m *Monitor) Run(ctx context.Context) error {
+	return run.Group(ctx, m.observe, m.Looks.run, m.calls.run, m.Minute.run)
+}
+
+// View returns the read model of a state, in which the clusters are lost that were at the last look, at most ten seconds ago.
+func (m *Monitor) View(at *state.View) *view.View {
+	v := m.At(at)
+	v.Lost = m.Looks.Last().Value.lost.Has
+	return v
+}
+
+// looker returns the function that makes each look.
+func (m *Monitor) looker() func(context.Context) Look {
+	started := m.Clock.Now()
+	var since overview.Since
+	var cache view.Cache
+	return func(context.Context) Look {
+		v := cache.At(m.Source, m.Consensus.View())
+		clusters := v.Clusters()
+		r := m.report(v, clusters)
+		found := Look{Report: r, Findings: overview.Findings(r), lost: diagnose.LossesOf(r), Budget: OutageBudget(clusters, r.At)}
+		at := r.At
+		if at.Sub(started) < settling {
+			at = time.Time{}
+		}
+		since = since.Seen(at, found.Findings)
+		found.since = since
+		return found
+	}
+}
+
+// Recent returns a look of the last few seconds, and waits briefly for one if there is none.
+func (m *Monitor) Recent(ctx context.Context) Held[Look] {
+	return m.Looks.get(ctx, 3*lookEvery, m.Clock.Now().Add(firstAnswer))
+}
+
+// joined is the last overview, and the times of the look and the traffic data that it was made of.
+type joined struct {
+	mu              sync.Mutex
+	last            overview.Overview
+	lookAt, callsAt time.Time
+}
+
+// Overview returns the overview and what it is made of. It is made once for all who ask.
+func (m *Monitor) Overview(ctx context.Context) (overview.Overview, Held[Look], Held[view.Calls]) {
+	until := m.Clock.Now().Add(firstAnswer)
+	m.calls.Want()
+	found := m.Looks.get(ctx, 3*lookEvery, until)
+	calls := m.calls.get(ctx, 3*countEvery, until)
+	o := &m.overview
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.lookAt.Equal(found.At) || !o.callsAt.Equal(calls.At) || found.At.IsZero() {
+		o.last = overview.Of(overview.Facts{
+			Report: found.Value.Report, Findings: found.Value.Findings, Since: found.Value.since, Calls: calls.Value.Calls,
+			Refusals: calls.Value.Refusals, Seconds: calls.Value.Seconds,
+		})
+		o.lookAt, o.callsAt = found.At, calls.At
+	}
+	return o.last, found, calls
+}
