@@ -77,10 +77,10 @@ func (w *ringWait) over(v *state.View, alive map[string]bool, now time.Time) boo
 	return v.Gossip.Step == state.GossipAdds || now.Sub(w.complete) >= ringTail
 }
 
-// AnnounceRing says that this node uses the gossip ring of an index.
+// AnnounceRing says that this node uses the gossip ring of an index. Before the first rotation, the state has no ring and would record nothing.
 func (s *Server) AnnounceRing(ctx context.Context, changed uint64) error {
 	view, name := s.view(), s.cfg.Node.Name
-	if _, member := view.Nodes[name]; !member || view.Gossip.Changed != changed || slices.Contains(view.Gossip.Taken, name) {
+	if _, member := view.Nodes[name]; !member || changed == 0 || view.Gossip.Changed != changed || slices.Contains(view.Gossip.Taken, name) {
 		return nil
 	}
 	_, err := s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_GossipRingTaken{

@@ -247,3 +247,12 @@ func (r *rotation) finish() {
 		}
 	}
 }
+
+// A node announces after every change of the state. With nothing to say, it must not call the leader.
+func TestNoRingIsAnnouncedBeforeTheFirstRotation(t *testing.T) {
+	f := newFederation(t)
+	f.raft.lead("unreachable")
+	if err := f.nodes["n2"].AnnounceRing(f.ctx, 0); err != nil {
+		t.Errorf("it has tried to reach the leader: %v", err)
+	}
+}
