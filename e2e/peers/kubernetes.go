@@ -76,6 +76,9 @@ func (b *bench) measureAgent(ctx context.Context, s *source) error {
 		return err
 	}
 	defer nodes.close()
+	if err := s.Reset(ctx); err != nil {
+		return err
+	}
 	site, err := nodes.join(ctx, "near", "--kubernetes", "--kubeconfig", s.Kubeconfig)
 	if err != nil {
 		return err

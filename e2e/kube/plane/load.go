@@ -79,6 +79,11 @@ func (p *Plane) prepare(ctx context.Context) error {
 	return nil
 }
 
+// Reset deletes the Secrets in which an agent keeps its state, so that the next one starts as the first did.
+func (p *Plane) Reset(ctx context.Context) error {
+	return p.Kube.CoreV1().Secrets(model.SystemNamespace).DeleteCollection(ctx, metav1.DeleteOptions{}, metav1.ListOptions{})
+}
+
 // Fill creates and exports the services.
 func (p *Plane) Fill(ctx context.Context, l Load) error {
 	all, ctx := errgroup.WithContext(ctx)
