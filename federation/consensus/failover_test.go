@@ -34,11 +34,36 @@ func untimed(t *testing.T, size int, change func(*Config)) []*member {
 	return group
 }
 
+// distant makes a node's connections take a round trip to open, and one for each request.
+func distant(roundTrip time.Duration) func(*Config) {
+	return func(c *Config) {
+		dial := c.Dial
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			sleep(ctx, roundTrip)
+			conn, err := dial(ctx, address)
+			return slowConn{conn, roundTrip}, err
+		}
+	}
+}
+
+type slowConn struct {
+	net.Conn
+	delay time.Duration
+}
+
+func (c slowConn) Write(data []byte) (int, error) {
+	<-time.After(c.delay)
+	return c.Conn.Write(data)
+}
+
 // Followers with equal logs do not split the vote.
 func TestAKilledLeaderIsReplacedInOneElectionWithoutATimeout(t *testing.T) {
-	for _, size := range []int{3, 5} {
-		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			group := untimed(t, size, func(*Config) {})
+	for _, c := range []struct {
+		size      int
+		roundTrip time.Duration
+	}{{3, 0}, {5, 0}, {3, 160 * time.Millisecond}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			group := untimed(t, c.size, distant(c.roundTrip))
 			term := group[0].raft.CurrentTerm()
 			_ = group[0].stream.Close()
 			next := propose(t, group[1:], rule("after"))
@@ -52,6 +77,7 @@ func TestAKilledLeaderIsReplacedInOneElectionWithoutATimeout(t *testing.T) {
 func TestAClosedConnectionToALiveLeaderStartsNoElection(t *testing.T) {
 	probes := make(chan struct{}, 100)
 	group := untimed(t, 3, func(c *Config) {
+		distant(160 * time.Millisecond)(c)
 		dial := c.Dial
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			defer func() { probes <- struct{}{} }()
