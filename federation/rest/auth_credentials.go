@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -101,7 +102,7 @@ func (s *service) credentialOf(r *http.Request) (credential, error) {
 	if text = strings.TrimSpace(text); jwt.LooksLikeToken(text) && s.Providers != nil {
 		return s.byProvider(text), nil
 	}
-	t, err := token.Parse(text)
+	t, err := s.tokens.parse(text)
 	if err != nil {
 		return credential{}, err
 	}
@@ -111,12 +112,51 @@ func (s *service) credentialOf(r *http.Request) (credential, error) {
 	return s.byToken(t), nil
 }
 
-func (s *service) byToken(t token.Token) credential {
+// parsedToken is what authentication needs of a token. It does not hold the secret.
+type parsedToken struct {
+	Kind       model.TokenKind
+	ID         string
+	secretHash []byte
+	digest     access.Credential
+}
+
+// parsedTokens caches the parsing of tokens by the hash of their text, which took 6% of a write's CPU time. Every request is still checked against the state.
+type parsedTokens struct {
+	mu     sync.Mutex
+	byHash map[[sha256.Size]byte]parsedToken
+}
+
+// maxParsedTokens is the size at which the cache is emptied.
+const maxParsedTokens = 256
+
+func (c *parsedTokens) parse(text string) (parsedToken, error) {
+	key := sha256.Sum256([]byte(text))
+	c.mu.Lock()
+	parsed, found := c.byHash[key]
+	c.mu.Unlock()
+	if found {
+		return parsed, nil
+	}
+	t, err := token.Parse(text)
+	if err != nil {
+		return parsed, err
+	}
+	parsed = parsedToken{t.Kind, t.ID, token.Hash(t.Secret), sha256.Sum256([]byte(t.ID + " " + t.Secret))}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byHash == nil || len(c.byHash) >= maxParsedTokens {
+		c.byHash = map[[sha256.Size]byte]parsedToken{}
+	}
+	c.byHash[key] = parsed
+	return parsed, nil
+}
+
+func (s *service) byToken(t parsedToken) credential {
 	return credential{
-		digest:  sha256.Sum256([]byte(t.ID + " " + t.Secret)),
+		digest:  t.digest,
 		passage: travels,
 		check: func(_ context.Context, v *state.View) (access.Caller, error) {
-			held, err := v.CheckToken(t.ID, token.Hash(t.Secret), model.TokenOperator, s.Clock.Now())
+			held, err := v.CheckToken(t.ID, t.secretHash, model.TokenOperator, s.Clock.Now())
 			if err != nil {
 				return access.Caller{}, err
 			}

@@ -111,6 +111,7 @@ type service struct {
 	// stopping is closed when the node begins to stop: watches end then, so that nobody waits for them.
 	stopping chan struct{}
 	attempts attempts
+	tokens   parsedTokens
 	refusals *refusals
 	homes    homes
 	targets  targets

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -27,29 +28,46 @@ func (p *serverParts) keepAuthorities(ctx context.Context) error {
 		view, changed := p.consensus.WatchPaced()
 		again := authorityLook
 		followed := p.identity.FollowedIndex()
+		settled := view.Index >= followed
 		if p.issuing.IsCurrent(view, p.node.Name, followed) {
 			trusted := node.Trusted(view)
 			trusted.KeyOf = p.agentKey
 			if err := p.identity.Keep(p.authoritiesFile(), trusted); err != nil {
 				p.logger.Error("the federation's list of issuing CAs is not in force, or not on the disk", "error", err)
+				settled = false
 			}
 		}
 		if view.Federation != "" && view.Index >= followed {
 			if err := p.keepOwnAuthority(ctx, view); err != nil && ctx.Err() == nil {
 				p.logger.Warn("this node's issuing CA is not up to date yet; trying again", "error", rpc.PlainStatus(err))
-				again = authorityRetry
+				again, settled = authorityRetry, false
 			}
 		}
-		timer := p.clock.NewTimer(again)
-		select {
-		case <-changed:
-			timer.Stop()
-		case <-timer.C():
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
+		timer, ended := p.clock.NewTimer(again), p.clock.Now()
+		// A round parses certificates, which a burst of policy writes must not repeat more than once a second.
+		for due := false; !due; {
+			select {
+			case <-changed:
+				var next *state.View
+				next, changed = p.consensus.WatchPaced()
+				due = !settled || !sameAuthorities(view, next) || p.clock.Now().Sub(ended).Abs() > time.Second
+			case <-timer.C():
+				due = true
+			case <-ctx.Done():
+				timer.Stop()
+				return ctx.Err()
+			}
 		}
+		timer.Stop()
 	}
+}
+
+// sameAuthorities reports whether two states agree in everything that keepAuthorities reads, apart from the index.
+func sameAuthorities(a, b *state.View) bool {
+	read := func(v *state.View) []any {
+		return []any{v.Federation, v.Root, v.FormerRoots, v.Nodes, v.Authorities, v.AuthoritiesSince, v.Retired, v.NodeKeys, state.Generation(v.Index)}
+	}
+	return reflect.DeepEqual(read(a), read(b))
 }
 
 func (p *serverParts) authoritiesFile() string {
