@@ -4,7 +4,7 @@ GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
 
-.PHONY: help build test test-envoys test-apiserver test-differential quick golden race verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-kube e2e-traces e2e-networkpolicies bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
+.PHONY: help build test test-envoys test-apiserver test-differential quick golden race lint verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-kube e2e-traces e2e-networkpolicies bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
 
 help: ## Show the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -37,6 +37,9 @@ golden: ## Write all golden files and the generated parts of docs/ anew: read th
 
 race: ## Run all tests with the race detector (needs a C compiler)
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" CGO_ENABLED=1 $(GO) test -race -timeout 60m ./...
+
+lint: ## Run go vet and Staticcheck on all Go code, and further linters on new code (PACKAGES=./gateway/xds for some)
+	@deploy/scripts/lint.sh $(PACKAGES)
 
 verify: ## Check format, vet, lint, chart, generated files, import rules, package comments
 	deploy/scripts/verify.sh

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Runs the linters of .golangci.yml on some packages, or on all.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+deploy/scripts/released.sh >/dev/null # Explains what to do in a clone without history, where new lines cannot be told from old ones.
+lint=$(go tool -modfile=tools/golangci-lint.mod -n golangci-lint)
+"$lint" run "$@"
+
+# golangci-lint has one baseline for all linters. This second run reads the first one's cache, so nothing is analyzed twice.
+findings=$("$lint" run --new-from-rev= --issues-exit-code 0 "$@")
+! grep -E ' \((govet|staticcheck|unused|typecheck)\)$' <<<"$findings"
