@@ -240,12 +240,12 @@ func (a *agent) take(b model.Batch) (gap bool) {
 	}
 	before, _ := importedOf(a, b.Origin)
 	gap = a.core.Import(w.seams.imported(b))
-	after, _ := importedOf(a, b.Origin)
+	after, held := importedOf(a, b.Origin)
 	changed := before.Version != after.Version || !sameList(before.Records, after.Records)
 	if changed {
 		w.trace.add(w.now, "imported", a.name, string(b.Origin), b.To.Incarnation, b.To.Epoch, b.To.Seq)
 	}
-	w.oracle.took(a, b, changed)
+	w.oracle.took(a, b, after, held, changed)
 	a.follow()
 	return gap
 }

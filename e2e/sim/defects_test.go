@@ -190,22 +190,19 @@ func TestDefectsAreFound(t *testing.T) {
 	}
 	for _, d := range defects {
 		t.Run(d.name, func(t *testing.T) {
-			var found Result
-			n := search(1, seedsForADefect, func(seed uint64) Result {
-				return Run(Options{Seed: seed, Troubled: troubled, Quiet: quiet, wrap: d.plant})
-			}, func(r Result) bool {
-				if r.Violation != "" && (found.Violation == "" || r.Seed < found.Seed) {
-					found = r
+			t.Parallel()
+			for seed := uint64(1); seed <= seedsForADefect; seed++ {
+				found := Run(Options{Seed: seed, Troubled: troubled, Quiet: quiet, wrap: d.plant})
+				if found.Violation == "" {
+					continue
 				}
-				return found.Violation == ""
-			})
-			if found.Violation == "" {
-				t.Fatalf("not found in %d seeds", n)
+				t.Logf("found in seed %d at %v: %s: %s", seed, found.At, found.Violation, found.Detail)
+				if r := runOnce(seed); r.Violation != "" {
+					t.Errorf("seed %d fails without the defect, too: %s: %s", seed, r.Violation, r.Detail)
+				}
+				return
 			}
-			t.Logf("found after %d seeds, in seed %d at %v: %s: %s", n, found.Seed, found.At, found.Violation, found.Detail)
-			if r := run(found.Seed); r.Violation != "" {
-				t.Errorf("seed %d fails without the defect, too: %s: %s", r.Seed, r.Violation, r.Detail)
-			}
+			t.Errorf("not found in %d seeds", seedsForADefect)
 		})
 	}
 }
@@ -214,7 +211,7 @@ func TestDefectsAreFound(t *testing.T) {
 func TestASeedReplays(t *testing.T) {
 	seen := map[uint64]bool{}
 	for seed := range uint64(3) {
-		first, second := run(seed+1), run(seed+1)
+		first, second := runOnce(seed+1), run(seed+1)
 		if first.Digest != second.Digest || first.Events != second.Events {
 			t.Errorf("seed %d: %016x after %d events, then %016x after %d", seed+1, first.Digest, first.Events, second.Digest, second.Events)
 		}

@@ -39,14 +39,13 @@ func (o *oracle) note(a *agent, i catalog.Imported, instance string) {
 }
 
 // took checks what a batch has made of an origin at an importer.
-func (o *oracle) took(a *agent, b model.Batch, changed bool) {
+func (o *oracle) took(a *agent, b model.Batch, i catalog.Imported, held, changed bool) {
 	w := o.w
 	before := a.seen.origins[b.Origin]
 	if !changed && before != nil && before.version == b.To {
 		return
 	}
-	i, ok := importedOf(a, b.Origin)
-	if !ok {
+	if !held {
 		delete(a.seen.origins, b.Origin)
 		return
 	}

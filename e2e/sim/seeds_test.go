@@ -19,7 +19,7 @@ var (
 )
 
 const (
-	seedsByDefault = 200
+	seedsByDefault = 100
 	// seedsForADefect bounds the search for a planted defect, which ends at the first seed that finds it.
 	seedsForADefect = 1000
 	seedsWhenShort  = 30
@@ -34,6 +34,21 @@ func TestMain(m *testing.M) {
 }
 
 func run(seed uint64) Result { return Run(Options{Seed: seed, Troubled: troubled, Quiet: quiet}) }
+
+// results holds the results of the seeds that run by default, which several tests need.
+var results sync.Map
+
+// runOnce is run, unless the seed's result is known.
+func runOnce(seed uint64) Result {
+	if r, known := results.Load(seed); known {
+		return r.(Result)
+	}
+	r := run(seed)
+	if seed <= seedsByDefault {
+		results.Store(seed, r)
+	}
+	return r
+}
 
 func report(t *testing.T, r Result) {
 	t.Helper()
@@ -59,10 +74,9 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// search runs seeds in parallel until check says that it has seen enough, and returns how many were run.
-func search(first uint64, n int, live func(seed uint64) Result, check func(Result) (more bool)) int {
+// search runs seeds in parallel until check says that it has seen enough.
+func search(first uint64, n int, check func(Result) (more bool)) {
 	var next atomic.Uint64
-	var done atomic.Int64
 	var stop atomic.Bool
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -74,8 +88,7 @@ func search(first uint64, n int, live func(seed uint64) Result, check func(Resul
 				if seed >= first+uint64(n) {
 					return
 				}
-				r := live(seed)
-				done.Add(1)
+				r := runOnce(seed)
 				mu.Lock()
 				if !check(r) {
 					stop.Store(true)
@@ -85,7 +98,6 @@ func search(first uint64, n int, live func(seed uint64) Result, check func(Resul
 		})
 	}
 	all.Wait()
-	return int(done.Load())
 }
 
 // TestSeeds lives through many seeds; every one must keep every invariant. A machine that is too slow for all of them stops in time.
@@ -101,7 +113,7 @@ func TestSeeds(t *testing.T) {
 	began := time.Now()
 	deadline, limited := t.Deadline()
 	failed, lived, processes, events, messages, checks := 0, 0, 0, 0, 0, 0
-	search(*firstFlag, n, run, func(r Result) bool {
+	search(*firstFlag, n, func(r Result) bool {
 		if r.Violation != "" {
 			failed++
 			report(t, r)

@@ -54,9 +54,11 @@ type session struct {
 	instance string
 	open     bool
 
-	feed     *feed.Feed
-	view     *state.View
-	rules    []policy.ExportRule
+	feed  *feed.Feed
+	view  *state.View
+	rules []policy.ExportRule
+	// exports is the index of rules.
+	exports  policy.ExportSet
 	takes    []policy.ImportRule
 	sees     map[model.ClusterName]bool
 	revision int
@@ -217,7 +219,8 @@ func (s *session) follow(own model.Cluster) {
 	s.view = s.n.view
 	s.end.send(s.n.w, viewed{s.view})
 	rules, takes := s.view.ExportList(), s.view.ImportList()
-	sees := feed.Sees(policy.NewExportSet(rules), takes, s.view.Clusters, s.cluster)
+	s.exports = policy.NewExportSet(rules)
+	sees := feed.Sees(s.exports, takes, s.view.Clusters, s.cluster)
 	if s.revision == 0 || !reflect.DeepEqual(rules, s.rules) || !reflect.DeepEqual(takes, s.takes) || !maps.Equal(sees, s.sees) {
 		s.rules, s.takes, s.sees = rules, takes, sees
 		s.revision++
@@ -270,7 +273,7 @@ func (s *session) update(origin model.ClusterName, force bool) feed.Update {
 		return s.feed.Forget(origin, force)
 	}
 	f := feed.Filter{
-		Origin: cluster, Importer: s.cluster, Rules: policy.NewExportSet(s.rules), Takes: s.takes, Sees: s.sees, Revision: s.revision, Refused: s.n.board[origin].reasons,
+		Origin: cluster, Importer: s.cluster, Rules: s.exports, Takes: s.takes, Sees: s.sees, Revision: s.revision, Refused: s.n.board[origin].reasons,
 	}
 	f = s.n.w.seams.filter(s, f)
 	if force {
