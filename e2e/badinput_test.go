@@ -96,7 +96,7 @@ func (b *badInput) flags(t *testing.T, replace ...string) []string {
 // agent returns the flags of an agent of a cluster in its own folder.
 func agent(t *testing.T, cluster string, more ...string) []string {
 	t.Helper()
-	a := freeAddresses(t, 2)
+	a := ports.Addresses(2)
 	return append([]string{
 		"agent", "--cluster", cluster, "--region", "eu", "--data-dir", filepath.Join(t.TempDir(), "agent"), "--listen", a[0], "--health-listen", a[1],
 	}, more...)
@@ -201,7 +201,7 @@ func (b *badInput) policies(t *testing.T) {
 }
 
 func (b *badInput) nobodyAnswers(t *testing.T) {
-	a := freeAddresses(t, 1)[0]
+	a := ports.Addresses(1)[0]
 	away := parse(t, b.f.operator)
 	away.Addresses = []string{a}
 	checkAll(t, b.f.binary, []invocation{

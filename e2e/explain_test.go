@@ -44,7 +44,7 @@ func (s *site) newProxy(t *testing.T, envoy, name string, args ...string) *proce
 	if err != nil {
 		t.Fatalf("%v: %s", err, stderrOf(err))
 	}
-	a := freeAddresses(t, 2)
+	a := ports.Addresses(2)
 	_, inbound, _ := strings.Cut(a[1], ":")
 	dir := filepath.Join(s.f.dir, name)
 	// Envoys outlive their proxies.
@@ -73,7 +73,7 @@ func TestWaitAndExplain(t *testing.T) {
 		}
 		return nil
 	})
-	a := freeAddresses(t, 2)
+	a := ports.Addresses(2)
 	pay := eu.newProxy(t, envoy, "pay-1", "--service", "pay", "--export", "--port", "name=http,number=80,protocol=http,target="+a[0])
 	eu.newProxy(t, envoy, "web-1", "--upstream", "service=pay.shop,bind="+a[1])
 	f.eventually(ctx, 60*time.Second, "two proxies follow", func() error {

@@ -4,10 +4,8 @@ package e2e
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,11 +14,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
 // federationName is the trust domain of the federations under test.
 const federationName = "e2e.test"
+
+// ports serves all tests of the suite.
+var ports local.Ports
 
 // federation is some nodes on this machine.
 type federation struct {
@@ -75,7 +77,7 @@ func newFederation(t *testing.T, ctx context.Context, size int, place func(i int
 // newNode makes a node that has not started, with a folder and addresses of its own.
 func (f *federation) newNode(name, region string) *node {
 	f.t.Helper()
-	a := freeAddresses(f.t, 5)
+	a := ports.Addresses(5)
 	return &node{
 		name: name, region: region, dir: filepath.Join(f.dir, name), log: filepath.Join(f.dir, name+".log"),
 		grpc: a[0], rest: a[1], raft: a[2], gossip: a[3], health: a[4],
@@ -85,28 +87,16 @@ func (f *federation) newNode(name, region string) *node {
 // init makes the federation on its first node and returns the tokens for the others.
 func (f *federation) init() []string {
 	f.t.Helper()
-	args := append([]string{
-		"server", "init", "-o", "json", "--federation", federationName,
-		"--operator-token-file", f.operatorFile, "--root-key-file", filepath.Join(f.dir, "root.key"),
-	}, f.nodes[0].args()...)
-	cmd := exec.Command(f.binary, args...)
-	cmd.Env = environment(f.t)
-	out, err := cmd.Output()
+	tokens, err := commands(f.binary, f.dir).Found(f.t.Context(), f.nodes[0].local())
 	if err != nil {
-		f.t.Fatalf("server init: %v: %s", err, stderrOf(err))
-	}
-	var made struct {
-		NodeTokens []string `json:"nodeTokens"`
-	}
-	if err := json.Unmarshal(out, &made); err != nil {
-		f.t.Fatalf("server init printed %q: %v", out, err)
+		f.t.Fatal(err)
 	}
 	text, err := os.ReadFile(f.operatorFile)
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	f.operator = strings.TrimSpace(string(text))
-	return made.NodeTokens
+	return tokens
 }
 
 func stderrOf(err error) string {
@@ -117,13 +107,17 @@ func stderrOf(err error) string {
 	return ""
 }
 
-// args are the flags that make the binary this node.
-func (n *node) args() []string {
-	return []string{
-		"--data-dir", n.dir, "--name", n.name, "--region", n.region,
-		"--listen", n.grpc, "--rest-listen", n.rest, "--raft-listen", n.raft, "--gossip-listen", n.gossip, "--health-listen", n.health,
-	}
+// commands returns a federation that only runs commands. These tests run in parallel, so each owns its processes: a fleet would reap those of all.
+func commands(binary, dir string) *local.Federation {
+	return &local.Federation{Config: local.Config{Name: federationName, Hanse: binary, Dir: dir}}
 }
+
+func (n *node) local() *local.Node {
+	return &local.Node{Name: n.name, Region: n.region, Dir: n.dir, GRPC: n.grpc, REST: n.rest, Raft: n.raft, Gossip: n.gossip, Health: n.health}
+}
+
+// args are the flags that make the binary this node.
+func (n *node) args() []string { return commands("", "").NodeFlags(n.local()) }
 
 // start starts a node from its data folder.
 func (f *federation) start(n *node, extra ...string) {
@@ -161,21 +155,7 @@ func (n *node) ready(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errEnded, n.proc.err)
 	default:
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.health+"/readyz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("status %d", resp.StatusCode)
-	}
-	return nil
+	return local.Ready(ctx, n.health)
 }
 
 // waitLeader waits until a node that runs names a leader that runs, and returns the leader.

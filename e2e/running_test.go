@@ -164,7 +164,7 @@ func (o *operator) addNode(n *node) {
 }
 
 func (o *operator) addSite(name string) {
-	a := freeAddresses(o.t, 4)
+	a := ports.Addresses(4)
 	m := &machine{root: filepath.Join(o.f.dir, name), typed: map[string][]string{}, running: map[string]*process{}}
 	m.flags = map[string][]string{
 		"agent": {"--data-dir", filepath.Join(m.root, "agent"), "--listen", a[0], "--health-listen", a[1]},

@@ -53,7 +53,7 @@ func TestWorkloadsByAPI(t *testing.T) {
 		t.Errorf("in a namespace that the site keeps to itself: exit code %d: %s", code, out)
 	}
 	f.offers(ctx, home, "1 of 1")
-	web := freeAddresses(t, 1)
+	web := ports.Addresses(1)
 	eu.newProxy(t, envoy, "web-1", "--upstream", "service=pay.shop,bind="+web[0])
 	called := func() error {
 		out, code := f.hanse(other, "explain", "eu/web-1", "shop/pay", "-o", "json")
@@ -71,7 +71,7 @@ func TestWorkloadsByAPI(t *testing.T) {
 	f.eventually(ctx, 60*time.Second, "the caller still has the workload", called)
 	f.offers(ctx, home, "1 of 1")
 
-	a := freeAddresses(t, 1)
+	a := ports.Addresses(1)
 	eu.newProxy(t, envoy, "pay-1", "--service", "pay", "--export", "--port", "name=http,number=80,protocol=http,target="+a[0])
 	f.eventually(ctx, 60*time.Second, "the proxy takes the workload over", func() error {
 		var w rest.WorkloadDetail

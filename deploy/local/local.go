@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,8 +36,9 @@ type Config struct {
 type Federation struct {
 	Config
 	Processes *fleet.Fleet
-	Ports     Ports
-	environ   []string
+	Ports     *Ports
+	// host is where processes and commands run: see On.
+	host Host
 }
 
 // New prepares a federation without any process.
@@ -47,7 +47,7 @@ func New(c Config) (*Federation, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Federation{Config: c, Processes: processes, environ: environment(os.Environ(), c.Dir)}
+	f := &Federation{Config: c, Processes: processes, Ports: &Ports{}}
 	return f, os.MkdirAll(f.Logs(), 0o700)
 }
 
@@ -56,6 +56,10 @@ func New(c Config) (*Federation, error) {
 func environment(inherited []string, home string) []string {
 	own := slices.DeleteFunc(slices.Clone(inherited), func(v string) bool { return strings.HasPrefix(v, "HANSE_") })
 	return append(own, "HOME="+home, "XDG_CONFIG_HOME="+home)
+}
+
+func (f *Federation) environ() []string {
+	return append(environment(os.Environ(), f.Dir), f.host.Env...)
 }
 
 // Logs is the folder with one log for each process.
@@ -70,23 +74,29 @@ func (f *Federation) Data(name string) string { return filepath.Join(f.Dir, name
 // OperatorTokenFile holds the token of the first operator.
 func (f *Federation) OperatorTokenFile() string { return filepath.Join(f.Dir, "operator.token") }
 
-// Start runs a program in the background under a name. It ends when this process does.
+// Start runs a program in the background under a name. It ends when this process does, or with its network namespace.
 func (f *Federation) Start(name string, argv ...string) error {
-	return f.Processes.Start(fleet.Program{Name: name, Argv: argv, Environ: f.environ, Log: f.Log(name), Tied: true})
+	return f.Processes.Start(fleet.Program{Name: name, Argv: argv, Environ: f.environ(), Log: f.Log(name), Within: f.host.Within, Tied: f.host.Within == nil})
 }
 
-// Run runs a command of the command line, as the first operator, and returns its standard output without the space around it.
+// Run runs a command of the command line, as the first operator, and returns its standard output without the space around it, even if it fails.
 func (f *Federation) Run(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, f.Hanse, args...)
-	cmd.Env = append(slices.Clone(f.environ), "HANSE_OPERATOR_TOKEN_FILE="+f.OperatorTokenFile())
+	cmd.Env = append(f.environ(), "HANSE_OPERATOR_TOKEN_FILE="+f.OperatorTokenFile())
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
-	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("hanse %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(errOut.String()))
+	var err error
+	if f.host.Within == nil {
+		err = cmd.Run()
+	} else if err = f.host.Within(cmd.Start); err == nil {
+		err = cmd.Wait()
 	}
-	return strings.TrimSpace(out.String()), nil
+	if err != nil {
+		err = fmt.Errorf("hanse %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(errOut.String()))
+	}
+	return strings.TrimSpace(out.String()), err
 }
 
 // Read runs a command with -o json and decodes what it prints.
@@ -117,25 +127,7 @@ func (f *Federation) Apply(ctx context.Context, documents string, flags ...strin
 }
 
 // Ready asks a role at its health address whether it can do its work, and returns what it lacks.
-func Ready(ctx context.Context, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode == http.StatusOK {
-		return nil
-	}
-	var body bytes.Buffer
-	_, _ = body.ReadFrom(resp.Body)
-	return errors.New(strings.TrimSpace(body.String()))
-}
+func Ready(ctx context.Context, address string) error { return Host{}.Ready(ctx, address) }
 
 // WaitReady waits for the roles at these health addresses, for each as long as patience says.
 func WaitReady(ctx context.Context, patience time.Duration, addresses ...string) error {

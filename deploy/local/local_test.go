@@ -21,9 +21,10 @@ func TestEnvironmentIsNotTheUsers(t *testing.T) {
 }
 
 func TestPortsAreHandedOutOnce(t *testing.T) {
-	p := Ports{next: lastPort - 2}
+	// The second stands for another federation. The first wraps around.
+	first, second := Ports{next: lastPort - block}, Ports{}
 	seen := map[string]bool{}
-	for _, a := range p.Addresses(20) {
+	for _, a := range slices.Concat(second.Addresses(block), first.Addresses(3*block), second.Addresses(block)) {
 		if seen[a] {
 			t.Errorf("%s is handed out twice", a)
 		}

@@ -2,8 +2,7 @@ package local
 
 import (
 	"net"
-	"os"
-	"strconv"
+	"sync"
 )
 
 // The range of ports. It ends below the one from which the kernel picks those of outgoing connections, so that none of these takes a port between its
@@ -13,8 +12,16 @@ const (
 	lastPort  = 32000
 )
 
-// Ports hands out addresses of loopback whose ports nobody uses at the moment, each once. The zero value is ready.
-type Ports struct{ next int }
+// block is how many ports are claimed at once.
+const block = 50
+
+// Ports hands out loopback addresses with unused ports, each once. The zero value is ready, and safe for concurrent use.
+type Ports struct {
+	mu   sync.Mutex
+	next int
+	// claims listen on the first port of each block. That keeps other federations from choosing a port that was handed out here but is not open yet.
+	claims []net.Listener
+}
 
 // Addresses returns so many addresses.
 func (p *Ports) Addresses(n int) []string {
@@ -26,27 +33,33 @@ func (p *Ports) Addresses(n int) []string {
 }
 
 // Address returns an address.
-func (p *Ports) Address() string { return "127.0.0.1:" + strconv.Itoa(p.Port()) }
+func (p *Ports) Address() string { return Host{}.At(p.Port()) }
 
-// Port returns a free port. Federations that start at the same time begin to look in different places.
+// Port returns a free port.
 func (p *Ports) Port() int {
-	if p.next == 0 {
-		p.next = firstPort + os.Getpid()*64%(lastPort-firstPort)
-	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for range lastPort - firstPort {
-		port := p.next
-		if p.next++; p.next == lastPort {
+		if p.next < firstPort || p.next >= lastPort {
 			p.next = firstPort
 		}
-		if free(port) {
-			return port
+		port := p.next
+		p.next++
+		if port%block != 0 {
+			if free(port) {
+				return port
+			}
+		} else if claim, err := net.Listen("tcp", Host{}.At(port)); err == nil {
+			p.claims = append(p.claims, claim)
+		} else {
+			p.next = port + block
 		}
 	}
 	panic("no free port between 20000 and 32000 on 127.0.0.1")
 }
 
 func free(port int) bool {
-	address := "127.0.0.1:" + strconv.Itoa(port)
+	address := Host{}.At(port)
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return false

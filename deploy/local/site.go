@@ -13,6 +13,8 @@ type Site struct {
 	// Listen is where proxies reach the agent, Gateway where other sites reach this one.
 	Listen, Health         string
 	Gateway, GatewayHealth string
+	// Host is the agent's.
+	Host Host
 }
 
 // NewSite gives a site its ports.
@@ -39,6 +41,18 @@ func (f *Federation) JoinToken(ctx context.Context, site string, namespaces ...s
 	return f.Run(ctx, args...)
 }
 
+// Join starts the agent of a new site that may export the namespace shop, with further flags, and waits until it is ready.
+func (f *Federation) Join(ctx context.Context, s *Site, flags ...string) error {
+	token, err := f.JoinToken(ctx, s.Name, "shop")
+	if err != nil {
+		return err
+	}
+	if err := f.StartAgent(s, token, flags...); err != nil {
+		return err
+	}
+	return f.On(s.Host).Await(ctx, s.AgentName(), s.Health)
+}
+
 // StartAgent starts a site's agent, with further flags; token is empty for a site that is a member already.
 func (f *Federation) StartAgent(s *Site, token string, flags ...string) error {
 	argv := []string{
@@ -48,7 +62,7 @@ func (f *Federation) StartAgent(s *Site, token string, flags ...string) error {
 	if token != "" {
 		argv = append(argv, "--token", token)
 	}
-	return f.Start(s.AgentName(), append(argv, flags...)...)
+	return f.On(s.Host).Start(s.AgentName(), append(argv, flags...)...)
 }
 
 // StartGateway starts a site's gateway, with a new token each time and with further flags.
@@ -70,6 +84,6 @@ func (f *Federation) WorkloadToken(ctx context.Context, site string, flags ...st
 func (f *Federation) StartProxy(name, health, token string, flags ...string) error {
 	return f.Start(name, append([]string{
 		f.Hanse, "proxy", "--data-dir", f.Data(name), "--name", name, "--token", token,
-		"--envoy", f.Envoy, "--concurrency", "1", "--health-listen", health, "--address", "127.0.0.1",
+		"--envoy", f.Envoy, "--concurrency", "1", "--health-listen", health, "--address", f.host.address(),
 	}, flags...)...)
 }

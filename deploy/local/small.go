@@ -1,20 +1,13 @@
 package local
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
-
-// patience is how long each part may take to get ready. A machine that is busy needs many times what an idle one does.
-const patience = 2 * time.Minute
 
 // Small is a federation to play with: one node, the sites eu and us with a gateway each, the service cart in both, and the service web in eu, which
 // calls cart.
@@ -45,13 +38,7 @@ func RaiseSmall(ctx context.Context, f *Federation, tell func(string)) (*Small, 
 		CartEU: f.Define(&Workload{Name: "cart-eu", Site: "eu", Namespace: "shop", Service: "cart", Export: true}),
 		CartUS: f.Define(&Workload{Name: "cart-us", Site: "us", Namespace: "shop", Service: "cart", Export: true}),
 	}
-	if _, err := f.Found(ctx, s.Node); err != nil {
-		return nil, err
-	}
-	if err := f.StartNode(s.Node, ""); err != nil {
-		return nil, err
-	}
-	if err := f.await(ctx, process{s.Node.Name, s.Node.Health}); err != nil {
+	if err := f.RaiseNodes(ctx, s.Node); err != nil {
 		return nil, err
 	}
 	tell("a federation node is running")
@@ -121,46 +108,12 @@ func (s *Small) awaitAnswer(ctx context.Context) error {
 	})
 }
 
-// await waits until these processes can do their work. One that has ended is not waited for: the error says what it said last.
+// await waits until these processes are ready.
 func (f *Federation) await(ctx context.Context, processes ...process) error {
 	for _, p := range processes {
-		waiting, cancel := context.WithCancel(ctx)
-		var ended error
-		err := fleet.Eventually(waiting, patience, func() error {
-			err := Ready(waiting, p.health)
-			if err != nil && !f.Processes.Running(p.name) {
-				ended = errors.New("it has exited")
-				cancel()
-			}
+		if err := f.Await(ctx, p.name, p.health); err != nil {
 			return err
-		})
-		cancel()
-		switch {
-		case err == nil:
-		case ctx.Err() != nil:
-			return ctx.Err()
-		default:
-			if ended != nil {
-				err = ended
-			}
-			return fmt.Errorf("%s is not working: %w\nIts last output:\n%s", p.name, err, f.lastWords(p.name))
 		}
 	}
 	return nil
-}
-
-// lastWords are the last lines of a process's log.
-func (f *Federation) lastWords(name string) []byte {
-	const lines, length = 5, 4096
-	file, err := os.Open(f.Log(name))
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = file.Close() }()
-	if info, err := file.Stat(); err == nil && info.Size() > length {
-		_, _ = file.Seek(-length, io.SeekEnd)
-	}
-	text, _ := io.ReadAll(file)
-	all := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
-	return bytes.Join(all[max(0, len(all)-lines):], []byte("\n"))
 }

@@ -79,8 +79,13 @@ func (f *Federation) startApp(w *Workload) error {
 	if w.Service == "" {
 		return nil
 	}
-	return f.Start(w.AppName(), append(slices.Clone(f.App),
-		"-service", w.Service, "-instance", w.Name, "-region", w.Site, "-http", w.HTTP, "-tcp", w.Lines, "-failing", strconv.Itoa(w.Failing), "-delay", w.Delay.String())...)
+	return f.StartApp(w.AppName(),
+		"-service", w.Service, "-instance", w.Name, "-region", w.Site, "-http", w.HTTP, "-tcp", w.Lines, "-failing", strconv.Itoa(w.Failing), "-delay", w.Delay.String())
+}
+
+// StartApp starts the sample application under a name.
+func (f *Federation) StartApp(name string, flags ...string) error {
+	return f.Start(name, slices.Concat(f.App, flags)...)
 }
 
 func (w *Workload) account() string { return cmp.Or(w.Account, w.Service, "web") }

@@ -4,6 +4,8 @@ package faults
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/deploy/sample"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
@@ -19,8 +22,8 @@ import (
 const patience = 30 * time.Second
 
 func TestMain(m *testing.M) {
-	if os.Getenv(roleVariable) == "app" {
-		if err := sample.Run(os.Args[1:]); err != nil {
+	if suite.IsApp() {
+		if err := sample.Run(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, "faults:", err)
 			os.Exit(1)
 		}
@@ -62,9 +65,9 @@ func TestPlantedFaults(t *testing.T) {
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			w.showLogs(t)
+			t.Log(w.LastOutput())
 		}
-		w.fleet.Close()
+		w.Processes.Close()
 	})
 	if err := w.raise(ctx); err != nil {
 		t.Fatal(err)
@@ -111,7 +114,7 @@ func (w *world) seen(t *testing.T, ctx context.Context, p plant) {
 	})
 	if e := p.explained; e.caller != "" {
 		w.eventually(t, ctx, patience, func(ctx context.Context) error {
-			text, err := w.cli(ctx, "explain", e.caller, "shop/cart")
+			text, err := w.Run(ctx, "explain", e.caller, "shop/cart")
 			// What a node alone does not know of a proxy, its agent says.
 			found := strings.Contains(text, p.subject+": ") && strings.Contains(text, "["+string(p.code)+"]") || p.code == "certificate-expired"
 			if err == nil && (!strings.Contains(text, e.says) || !found) {
@@ -170,20 +173,17 @@ func (r result) String() string {
 
 // check runs `hanse check` and holds its exit code against what it says.
 func (w *world) check(ctx context.Context) (result, error) {
-	a, err := w.run(ctx, "check", "-o", "json")
-	if err != nil {
-		return result{}, err
-	}
+	out, failure := w.Run(ctx, "check", "-o", "json")
 	var r result
-	if err := decode(a.out, &r); err != nil {
-		return r, fmt.Errorf("exit code %d, %s: %w", a.code, a.err, err)
+	if err := json.Unmarshal([]byte(out), &r); err != nil {
+		return r, fmt.Errorf("output %.200q: %w", out, errors.Join(err, failure))
 	}
 	want := 0
 	if r.Errors > 0 {
 		want = 7
 	}
-	if a.code != want {
-		return r, fmt.Errorf("exit code %d with %d errors", a.code, r.Errors)
+	if code := suite.ExitCode(failure); code != want {
+		return r, fmt.Errorf("exit code %d with %d errors", code, r.Errors)
 	}
 	return r, nil
 }

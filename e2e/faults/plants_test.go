@@ -16,15 +16,15 @@ func expiredCertificate() plant {
 	return plant{
 		name: "expired certificate", after: certificateLife, code: "certificate-expired", subject: "proxy/ap/parts-ap-1", says: "expired at",
 		explained: explanation{"ap/parts-ap-1", "the certificate of proxy parts-ap-1 expired at"},
-		strike:    func(_ context.Context, w *world) error { w.fleet.KillOnly("parts-ap-1"); return nil },
+		strike:    func(_ context.Context, w *world) error { w.Processes.KillOnly("parts-ap-1"); return nil },
 		mend:      func(_ context.Context, w *world) error { return w.startProxy(w.proxies["parts-ap-1"]) },
 	}
 }
 
 // documents is a fault that stands in a document.
 func documents(wrong string) (strike, mend func(context.Context, *world) error) {
-	return func(ctx context.Context, w *world) error { return w.apply(ctx, wrong) },
-		func(ctx context.Context, w *world) error { return w.apply(ctx, wellRules) }
+	return func(ctx context.Context, w *world) error { return w.Apply(ctx, wrong) },
+		func(ctx context.Context, w *world) error { return w.Apply(ctx, wellRules) }
 }
 
 // plants are the faults that show within seconds and leave every clock alone.
@@ -46,7 +46,7 @@ func refused() plant {
 		name: "NACK", code: "nack", subject: "proxy/us/web-us-1", says: "ddress already in use",
 		explained: explanation{"us/web-us-1", "rejected part of its configuration"},
 		strike: func(ctx context.Context, w *world) (err error) {
-			if taken, err = net.Listen("tcp", w.ports.address()); err != nil {
+			if taken, err = net.Listen("tcp", w.Ports.Address()); err != nil {
 				return err
 			}
 			late.upstream = taken.Addr().String()
@@ -72,7 +72,7 @@ func unreachable() plant {
 	return plant{
 		name: "gateway unreachable", code: "gateway-unreachable", subject: "gateway/us/gw-us-2", says: "is unreachable from ap, eu",
 		explained: explanation{"eu/web-eu-1", "gateway gw-us-2 of us"},
-		strike:    func(_ context.Context, w *world) error { w.fleet.Kill("gw-us-2"); return nil },
+		strike:    func(_ context.Context, w *world) error { w.Processes.Kill("gw-us-2"); return nil },
 		mend:      func(_ context.Context, w *world) error { return w.startProxy(w.proxies["gw-us-2"]) },
 	}
 }
@@ -81,7 +81,7 @@ func unreachable() plant {
 func hanging() plant {
 	signal := func(s syscall.Signal) func(context.Context, *world) error {
 		return func(_ context.Context, w *world) error {
-			return syscall.Kill(envoy.Left(w.data("web-eu-1")+"/envoy"), s)
+			return syscall.Kill(envoy.Left(w.Data("web-eu-1")+"/envoy"), s)
 		}
 	}
 	return plant{name: "hanging Envoy", code: "proxy-unready", subject: "proxy/eu/web-eu-1", says: "is not ready", strike: signal(syscall.SIGSTOP), mend: signal(syscall.SIGCONT)}
@@ -90,7 +90,7 @@ func hanging() plant {
 func draining() plant {
 	drain := func(verb string) func(context.Context, *world) error {
 		return func(ctx context.Context, w *world) error {
-			_, err := w.cli(ctx, "proxy", verb, "--data-dir", w.data("gw-us-1"))
+			_, err := w.Run(ctx, "proxy", verb, "--data-dir", w.Data("gw-us-1"))
 			return err
 		}
 	}
@@ -116,11 +116,11 @@ func stale() plant {
 	return plant{
 		name: "stale feed", code: "feed-stale", subject: "cluster/ap", says: "has been silent for",
 		strike: func(_ context.Context, w *world) error {
-			w.fleet.Freeze("agent-ap")
+			w.Processes.Freeze("agent-ap")
 			return w.nodesAhead(6 * time.Minute)
 		},
 		mend: func(_ context.Context, w *world) error {
-			w.fleet.Thaw("agent-ap")
+			w.Processes.Thaw("agent-ap")
 			return w.nodesAhead(0)
 		},
 	}

@@ -37,7 +37,7 @@ func (w *world) processes(names ...string) []string {
 		s := w.sites[name]
 		if s == nil {
 			out = append(out, name)
-			if w.fleet.Running("app-" + name) {
+			if w.Processes.Running("app-" + name) {
 				out = append(out, "app-"+name)
 			}
 			continue
@@ -53,7 +53,7 @@ func (w *world) processes(names ...string) []string {
 // killed kills what is named — regions, proxies with their Envoys and applications, nodes, agents — and starts it again.
 func killed(names ...string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.Kill(w.processes(names...)...); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.Kill(w.processes(names...)...); return nil },
 		mend:   func(_ context.Context, w *world) error { return w.restart(names...) },
 	}
 }
@@ -73,12 +73,12 @@ func (w *world) restart(names ...string) error {
 				}
 			}
 		case role == "node":
-			err = w.startNode(region)
+			err = w.StartNode(w.sites[region].node, "")
 		case role == "agent":
-			err = w.startAgent(region)
+			err = w.StartAgent(w.sites[region].agent, "")
 		default:
 			p := w.proxy(name)
-			if !w.fleet.Running("app-" + name) {
+			if !w.Processes.Running("app-" + name) {
 				err = w.startApp(p)
 			}
 			if err == nil {
@@ -95,15 +95,15 @@ func (w *world) restart(names ...string) error {
 // frozen stops what is named without ending it, and lets it go on.
 func frozen(names ...string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.Freeze(w.processes(names...)...); return nil },
-		mend:   func(_ context.Context, w *world) error { w.fleet.Thaw(w.processes(names...)...); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.Freeze(w.processes(names...)...); return nil },
+		mend:   func(_ context.Context, w *world) error { w.Processes.Thaw(w.processes(names...)...); return nil },
 	}
 }
 
 // appKilled kills a workload's application alone, as a restart of its service does; its proxy and Envoy go on.
 func appKilled(name string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.KillOnly("app-" + name); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.KillOnly("app-" + name); return nil },
 		mend:   func(_ context.Context, w *world) error { return w.startApp(w.proxy(name)) },
 	}
 }
@@ -111,15 +111,15 @@ func appKilled(name string) fault {
 // appFrozen stops a workload's application alone.
 func appFrozen(name string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.Freeze("app-" + name); return nil },
-		mend:   func(_ context.Context, w *world) error { w.fleet.Thaw("app-" + name); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.Freeze("app-" + name); return nil },
+		mend:   func(_ context.Context, w *world) error { w.Processes.Thaw("app-" + name); return nil },
 	}
 }
 
 // sidecarKilled kills a workload's proxy and Envoy; the application goes on.
 func sidecarKilled(name string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.Kill(name); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.Kill(name); return nil },
 		mend:   func(_ context.Context, w *world) error { return w.startProxy(w.proxy(name)) },
 	}
 }
@@ -127,7 +127,7 @@ func sidecarKilled(name string) fault {
 // proxyKilled kills a workload's proxy; its Envoy and the application go on.
 func proxyKilled(name string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { w.fleet.KillOnly(name); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.KillOnly(name); return nil },
 		mend:   func(_ context.Context, w *world) error { return w.startProxy(w.proxy(name)) },
 	}
 }
@@ -135,8 +135,8 @@ func proxyKilled(name string) fault {
 // unhealthy makes a workload's check fail; it goes on answering all else.
 func unhealthy(name string) fault {
 	return fault{
-		strike: func(_ context.Context, w *world) error { return w.fleet.Signal("app-"+name, syscall.SIGUSR1) },
-		mend:   func(_ context.Context, w *world) error { return w.fleet.Signal("app-"+name, syscall.SIGUSR2) },
+		strike: func(_ context.Context, w *world) error { return w.Processes.Signal("app-"+name, syscall.SIGUSR1) },
+		mend:   func(_ context.Context, w *world) error { return w.Processes.Signal("app-"+name, syscall.SIGUSR2) },
 	}
 }
 
@@ -144,15 +144,15 @@ func unhealthy(name string) fault {
 func drained(name string, stop bool) fault {
 	return fault{
 		strike: func(ctx context.Context, w *world) error {
-			if _, err := w.cli(ctx, w.proxy(name).region, "proxy", "drain", "--data-dir", w.data(name)); err != nil || !stop {
+			if _, err := w.Run(ctx, "proxy", "drain", "--data-dir", w.Data(name)); err != nil || !stop {
 				return err
 			}
 			pause(ctx, 5*time.Second)
-			if err := w.fleet.Signal(name, syscall.SIGTERM); err != nil {
+			if err := w.Processes.Signal(name, syscall.SIGTERM); err != nil {
 				return err
 			}
 			select {
-			case <-w.fleet.Done(name):
+			case <-w.Processes.Done(name):
 				return nil
 			case <-time.After(20 * time.Second):
 				return fmt.Errorf("%s did not end within 20 s of SIGTERM", name)
@@ -165,11 +165,11 @@ func drained(name string, stop bool) fault {
 				}
 				// A drain outlives a restart. The proxy's own socket is there once the old one has been replaced.
 				return fleet.Eventually(ctx, 20*time.Second, func() error {
-					_, err := w.cli(ctx, w.proxy(name).region, "proxy", "undrain", "--data-dir", w.data(name))
+					_, err := w.Run(ctx, "proxy", "undrain", "--data-dir", w.Data(name))
 					return err
 				})
 			}
-			_, err := w.cli(ctx, w.proxy(name).region, "proxy", "undrain", "--data-dir", w.data(name))
+			_, err := w.Run(ctx, "proxy", "undrain", "--data-dir", w.Data(name))
 			return err
 		},
 	}
@@ -184,7 +184,7 @@ func flapping(name string) fault {
 				if i%2 == 1 {
 					signal = syscall.SIGUSR2
 				}
-				if err := w.fleet.Signal("app-"+name, signal); err != nil {
+				if err := w.Processes.Signal("app-"+name, signal); err != nil {
 					return err
 				}
 				pause(ctx, 500*time.Millisecond)
@@ -224,8 +224,8 @@ func leaderFrozen() fault {
 			region, err = w.leadElsewhere(ctx)
 			return err
 		},
-		strike: func(_ context.Context, w *world) error { w.fleet.Freeze(w.processes(region)...); return nil },
-		mend:   func(_ context.Context, w *world) error { w.fleet.Thaw(w.processes(region)...); return nil },
+		strike: func(_ context.Context, w *world) error { w.Processes.Freeze(w.processes(region)...); return nil },
+		mend:   func(_ context.Context, w *world) error { w.Processes.Thaw(w.processes(region)...); return nil },
 	}
 }
 
@@ -237,9 +237,9 @@ func (w *world) leadElsewhere(ctx context.Context) (string, error) {
 			return "", fmt.Errorf("the leader stays in %s", leader)
 		}
 		old := leader
-		w.fleet.Kill("node-" + old)
+		w.Processes.Kill("node-" + old)
 		leader, err = w.leader(ctx, old)
-		if err := w.startNode(old); err != nil {
+		if err := w.StartNode(w.sites[old].node, ""); err != nil {
 			return "", err
 		}
 		if err == nil {
@@ -254,7 +254,7 @@ func (w *world) leader(ctx context.Context, not string) (leader string, err erro
 	err = fleet.Eventually(ctx, 30*time.Second, func() error {
 		var st rest.Status
 		for _, region := range order {
-			if region == not || w.cliJSON(ctx, region, &st, "status", "--server", w.at(region, restPort)) != nil {
+			if region == not || w.in(region).Read(ctx, &st, "status", "--server", w.sites[region].node.REST) != nil {
 				continue
 			}
 			if leader = strings.TrimPrefix(st.Leader, "node-"); leader != "" && leader != not {

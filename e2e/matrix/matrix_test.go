@@ -30,11 +30,11 @@ const (
 func TestMain(m *testing.M) {
 	var err error
 	code := 0
-	switch role := os.Getenv(roleVariable); {
-	case role == "app":
-		err = sample.Run(os.Args[1:])
-	case role == "load":
-		err = runLoad(os.Args[1], os.Args[2], os.Args[3])
+	switch {
+	case suite.IsApp():
+		err = sample.Run(os.Args[2:])
+	case len(os.Args) == 5 && os.Args[1] == "load":
+		err = runLoad(os.Args[2], os.Args[3], os.Args[4])
 	case wan.Inside():
 		code = m.Run()
 	default:
@@ -60,7 +60,7 @@ func enter() (int, error) {
 	if code == 0 || ctx.Err() != nil {
 		return code, errors.Join(err, os.RemoveAll(dir))
 	}
-	suite.KeepLogs(dir, filepath.Join(dir, "data"))
+	suite.KeepLogs(dir)
 	fmt.Fprintln(os.Stderr, "matrix: logs are in", filepath.Join(dir, "logs"))
 	return code, err
 }
@@ -72,7 +72,7 @@ func TestMatrix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer w.fleet.Close()
+	defer w.Processes.Close()
 	if err := w.raise(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,14 @@ package matrix
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/load"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
@@ -32,16 +31,10 @@ spec:
 `
 
 // The ports of every region's address. Gateways and workloads add their index to theirs.
-const (
-	grpcPort, restPort, raftPort, gossipPort = 7700, 7701, 7702, 7703
-	sitePort                                 = 7710
-	gatewayPort, inboundPort                 = 7740, 7760
-)
+const gatewayPort, inboundPort = 7740, 7760
 
 // The ports of every region's loopback.
 const (
-	nodeHealth   = "127.0.0.1:7704"
-	agentHealth  = "127.0.0.1:7711"
 	healthPort   = 7800
 	appHTTPPort  = 8100
 	appGRPCPort  = 8200
@@ -78,11 +71,20 @@ func cast() []*proxy {
 
 // raise starts everything and waits until it works.
 func (w *world) raise(ctx context.Context) error {
-	if err := w.raiseFederation(ctx); err != nil {
-		return fmt.Errorf("raise the federation: %w", err)
+	var nodes []*local.Node
+	for _, name := range order {
+		nodes = append(nodes, w.sites[name].node)
 	}
-	if err := w.joinSites(ctx); err != nil {
-		return fmt.Errorf("join the sites: %w", err)
+	if err := w.RaiseNodes(ctx, nodes...); err != nil {
+		return err
+	}
+	for _, name := range order {
+		if err := w.Join(ctx, w.sites[name].agent); err != nil {
+			return err
+		}
+	}
+	if err := w.Apply(ctx, policies); err != nil {
+		return err
 	}
 	for _, p := range cast() {
 		s := w.sites[p.region]
@@ -96,91 +98,11 @@ func (w *world) raise(ctx context.Context) error {
 	return fleet.Eventually(ctx, time.Minute, func() error { return w.whole(ctx) })
 }
 
-func (w *world) raiseFederation(ctx context.Context) error {
-	text, err := w.cli(ctx, order[0], append([]string{
-		"server", "init", "--federation", federationName, "-o", "json",
-		"--operator-token-file", w.operatorTokenFile(), "--root-key-file", filepath.Join(w.dir, "root.key"),
-	}, w.nodeArgs(order[0])...)...)
-	if err != nil {
-		return err
-	}
-	var made struct {
-		NodeTokens []string `json:"nodeTokens"`
-	}
-	if err := json.Unmarshal([]byte(text), &made); err != nil {
-		return fmt.Errorf("output of server init: %w", err)
-	}
-	for i, name := range order {
-		var join []string
-		if i > 0 {
-			join = []string{"--join", made.NodeTokens[i-1]}
-		}
-		if err := w.startNode(name, join...); err != nil {
-			return err
-		}
-		if err := fleet.Eventually(ctx, 30*time.Second, func() error { return w.ready(ctx, name, nodeHealth) }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w *world) nodeArgs(region string) []string {
-	return []string{
-		"--data-dir", w.data("node-" + region), "--name", "node-" + region, "--region", region,
-		"--listen", w.at(region, grpcPort), "--rest-listen", w.at(region, restPort),
-		"--raft-listen", w.at(region, raftPort), "--gossip-listen", w.at(region, gossipPort), "--health-listen", nodeHealth,
-	}
-}
-
-func (w *world) startNode(region string, extra ...string) error {
-	return w.start(region, "node-"+region, nil, append(append([]string{w.hanse, "server"}, w.nodeArgs(region)...), extra...)...)
-}
-
-func (w *world) startAgent(region string, extra ...string) error {
-	return w.start(region, "agent-"+region, nil, append([]string{
-		w.hanse, "agent", "--data-dir", w.data("agent-" + region), "--cluster", region, "--region", region,
-		"--listen", w.at(region, sitePort), "--health-listen", agentHealth,
-	}, extra...)...)
-}
-
-func (w *world) joinSites(ctx context.Context) error {
-	for _, name := range order {
-		token, err := w.cli(ctx, order[0], "token", "create", "cluster", name, "--export", "shop")
-		if err != nil {
-			return err
-		}
-		if err := w.startAgent(name, "--token", strings.TrimSpace(token)); err != nil {
-			return err
-		}
-		if err := fleet.Eventually(ctx, 30*time.Second, func() error { return w.ready(ctx, name, agentHealth) }); err != nil {
-			return err
-		}
-	}
-	path := filepath.Join(w.dir, "policies.yaml")
-	if err := os.WriteFile(path, []byte(policies), 0o644); err != nil {
-		return err
-	}
-	_, err := w.cli(ctx, order[0], "apply", "-f", path)
-	return err
-}
-
 // introduce gets a proxy its token and starts it.
-func (w *world) introduce(ctx context.Context, p *proxy) error {
-	args := []string{"token", "create", "workload", "--data-dir", w.data("agent-" + p.region)}
-	switch {
-	case p.gateway:
-		args = append(args, "--gateway")
-	case p.service == "":
-		args = append(args, "--namespace", "shop", "--service-account", "web")
-	default:
-		args = append(args, "--namespace", "shop", "--service-account", p.service, "--service", p.service)
-	}
-	text, err := w.cli(ctx, p.region, args...)
-	if err != nil {
+func (w *world) introduce(ctx context.Context, p *proxy) (err error) {
+	if p.token, err = suite.ProxyToken(ctx, w.Federation, p.region, p.service, p.gateway); err != nil {
 		return err
 	}
-	p.token = strings.TrimSpace(text)
 	if err := w.startApp(p); err != nil {
 		return err
 	}
@@ -188,13 +110,10 @@ func (w *world) introduce(ctx context.Context, p *proxy) error {
 }
 
 func (w *world) startProxy(p *proxy) error {
-	argv := []string{
-		w.hanse, "proxy", "--data-dir", w.data(p.name), "--name", p.name, "--token", p.token, "--envoy", w.envoy, "--concurrency", "1",
-		"--health-listen", p.health, "--address", w.sites[p.region].region.Address.String(), "--locality", p.region + "/" + p.region + "-a",
-	}
+	argv := []string{"--locality", p.region + "/" + p.region + "-a"}
 	switch {
 	case p.gateway:
-		argv = append(argv, "--gateway", "--gateway-listen", w.at(p.region, gatewayPort+p.index))
+		argv = append(argv, "--gateway", "--gateway-listen", w.sites[p.region].host.At(gatewayPort+p.index))
 	case p.service == "":
 		for _, protocol := range Protocols {
 			argv = append(argv, "--upstream", fmt.Sprintf("service=cart,port=%s,bind=%s", servicePorts[protocol].name, upstreams[protocol]))
@@ -207,7 +126,7 @@ func (w *world) startProxy(p *proxy) error {
 			argv = append(argv, "--port", fmt.Sprintf("name=%s,number=%d,protocol=%s,target=%s", sp.name, sp.number, sp.protocol, p.app(protocol)))
 		}
 	}
-	return w.start(p.region, p.name, nil, argv...)
+	return w.in(p.region).StartProxy(p.name, p.health, p.token, argv...)
 }
 
 // app is where the application behind a proxy serves a protocol.
@@ -219,14 +138,14 @@ func (w *world) startApp(p *proxy) error {
 	if p.service == "" {
 		return nil
 	}
-	return w.start(p.region, "app-"+p.name, []string{roleVariable + "=app"}, w.self, "-service", p.service, "-instance", p.name, "-region", p.region,
+	return w.in(p.region).StartApp("app-"+p.name, "-service", p.service, "-instance", p.name, "-region", p.region,
 		"-http", p.app(HTTP), "-grpc", p.app(GRPC), "-tcp", p.app(TCP))
 }
 
 // makeCalls makes the calls of a pass, and ends those of the pass before.
 func (w *world) makeCalls(protocols []string) error {
 	for _, protocol := range w.protocols {
-		w.fleet.Kill("load-" + protocol)
+		w.Processes.Kill("load-" + protocol)
 	}
 	w.protocols = protocols
 	for _, protocol := range protocols {
@@ -241,9 +160,9 @@ func (w *world) makeCalls(protocols []string) error {
 func (w *world) startLoad(protocol string) error {
 	record := &load.Record{}
 	w.records[protocol] = record
-	socket := filepath.Join(w.dir, protocol+".sock")
+	socket := filepath.Join(w.Dir, protocol+".sock")
 	if err := collect(socket, record); err != nil {
 		return err
 	}
-	return w.start(order[0], "load-"+protocol, []string{roleVariable + "=load"}, w.self, protocol, upstreams[protocol], socket)
+	return w.Start("load-"+protocol, w.App[0], "load", protocol, upstreams[protocol], socket)
 }

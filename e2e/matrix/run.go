@@ -80,7 +80,7 @@ func (w *world) logTrouble(name string, fault time.Time) error {
 				protocol, o.Due.Sub(fault).Seconds(), o.Latency.Seconds(), o.Kept, o.Post, o.Instance, o.Err)
 		}
 	}
-	return os.WriteFile(w.log("calls "+name), []byte(b.String()), 0o644)
+	return os.WriteFile(w.Log("calls "+name), []byte(b.String()), 0o644)
 }
 
 // count sums up a protocol's calls since a fault. Those that may still be under way do not count.

@@ -37,7 +37,7 @@ type sessions struct {
 func (w *world) openSessions(ctx context.Context, s *sessions) error {
 	for i := range sessionCount {
 		dial, cancel := context.WithTimeout(ctx, callTimeout)
-		conn, err := w.sites[order[0]].region.Dial(dial, "tcp", upstreams[TCP])
+		conn, err := w.sites[order[0]].host.Dial(dial, "tcp", upstreams[TCP])
 		cancel()
 		if err != nil {
 			return fmt.Errorf("open a session: %w", err)

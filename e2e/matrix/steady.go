@@ -23,19 +23,20 @@ const steadySpan = 2 * time.Second
 // whole checks that every process is ready and that the nodes agree.
 func (w *world) whole(ctx context.Context) error {
 	for _, name := range order {
-		for _, address := range []string{nodeHealth, agentHealth} {
-			if err := w.ready(ctx, name, address); err != nil {
-				return err
+		s := w.sites[name]
+		for _, address := range []string{s.node.Health, s.agent.Health} {
+			if err := s.host.Ready(ctx, address); err != nil {
+				return fmt.Errorf("%s in %s: %w", address, name, err)
 			}
 		}
-		for _, p := range w.sites[name].proxies {
-			if err := w.ready(ctx, name, p.health); err != nil {
+		for _, p := range s.proxies {
+			if err := s.host.Ready(ctx, p.health); err != nil {
 				return fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
 	}
 	var st rest.Status
-	if err := w.cliJSON(ctx, order[0], &st, "status"); err != nil {
+	if err := w.Read(ctx, &st, "status"); err != nil {
 		return err
 	}
 	if st.Leader == "" {
@@ -52,7 +53,7 @@ func (w *world) whole(ctx context.Context) error {
 // offered checks that the federation knows every workload as ready.
 func (w *world) offered(ctx context.Context) error {
 	var list rest.List[rest.ServiceView]
-	if err := w.cliJSON(ctx, order[0], &list, "service", "list"); err != nil {
+	if err := w.Read(ctx, &list, "service", "list"); err != nil {
 		return err
 	}
 	want := map[string]uint32{"us": 3, "ap": 2}
@@ -97,7 +98,7 @@ func (w *world) admin(ctx context.Context, proxy, path string) (string, error) {
 	client := &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(w.data(proxy), "envoy", "admin.sock"))
+			return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(w.Data(proxy), "envoy", "admin.sock"))
 		},
 	}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://envoy"+path, nil)

@@ -58,7 +58,7 @@ func enter() (int, error) {
 	if code == 0 || ctx.Err() != nil {
 		return code, errors.Join(err, os.RemoveAll(dir))
 	}
-	suite.KeepLogs(dir, dir)
+	suite.KeepLogs(dir)
 	fmt.Fprintln(os.Stderr, "ordinary: logs are in", filepath.Join(dir, "logs"))
 	return code, err
 }
@@ -69,7 +69,7 @@ func TestOrdinary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer w.fleet.Close()
+	defer w.Processes.Close()
 	text, err := os.ReadFile("differences.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -115,7 +115,7 @@ func (p *podSites) describe() error {
 	serving, calling := p.inputs[home], p.inputs[far]
 	serving.OwnExports = []model.ServiceExport{export}
 	serving.Workloads = []model.Workload{p.pod(ports), p.egressAt(home), {
-		ID: "gate", Namespace: model.SystemNamespace, ServiceAccount: "gateway", Locality: in(home), Gateway: &model.WorkloadGateway{Bind: p.at(home, gatePort)},
+		ID: "gate", Namespace: model.SystemNamespace, ServiceAccount: "gateway", Locality: in(home), Gateway: &model.WorkloadGateway{Bind: p.host(home).At(gatePort)},
 		Bootstrap: model.BootstrapVersion,
 	}}
 	record := &model.ServiceRecord{Service: cart, Ports: ports, Export: &export, Terminated: []model.Capacity{{Locality: in(home), Ready: 1, Total: 1}}}
@@ -167,7 +167,7 @@ func (p *podSites) envoyOf(cluster, region, id, account string) error {
 		return err
 	}
 	set[xds.SecretType] = append(set[xds.SecretType], secret)
-	dir := p.data(id)
+	dir := p.Data(id)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (p *podSites) envoyOf(cluster, region, id, account string) error {
 	if err := os.WriteFile(config, text, 0o600); err != nil {
 		return err
 	}
-	return p.start(region, "envoy-"+id, p.envoy, "--disable-hot-restart", "--log-level", "warning", "--concurrency", "1", "-c", config)
+	return p.On(p.host(region)).Start("envoy-"+id, p.Envoy, "--disable-hot-restart", "--log-level", "warning", "--concurrency", "1", "-c", config)
 }
 
 // serveResources serves one Envoy until the process ends.

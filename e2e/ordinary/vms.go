@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -30,17 +28,20 @@ var vmPorts = Ports[:len(Ports)-1]
 
 // raiseVMs makes a federation of two sites with real processes: home serves, far calls, and so do workloads behind slow lines.
 func (w *world) raiseVMs(ctx context.Context) error {
-	if err := w.raiseNode(ctx); err != nil {
-		return fmt.Errorf("raise the federation: %w", err)
+	if err := w.RaiseNodes(ctx, w.host(home).Node("node", home)); err != nil {
+		return err
+	}
+	if err := w.Apply(ctx, policies); err != nil {
+		return err
 	}
 	for _, site := range []string{home, far} {
-		if err := w.raiseAgent(ctx, site); err != nil {
-			return fmt.Errorf("raise the site %s: %w", site, err)
+		if err := w.Join(ctx, w.host(site).Site(site)); err != nil {
+			return err
 		}
 	}
 	var proxies errgroup.Group
 	proxies.Go(func() error {
-		return w.proxy(ctx, home, home, "gw", []string{"--gateway"}, "--gateway", "--gateway-listen", w.at(home, 7722))
+		return w.proxy(ctx, home, home, "gw", []string{"--gateway"}, "--gateway", "--gateway-listen", w.host(home).At(7722))
 	})
 	proxies.Go(func() error {
 		return w.proxy(ctx, home, home, "cart", identity("cart"), append(w.served(), "--service", "cart", "--export")...)
@@ -51,48 +52,6 @@ func (w *world) raiseVMs(ctx context.Context) error {
 		proxies.Go(func() error { return w.proxy(ctx, far, l.region, "web-"+l.region, identity("web"), caller()...) })
 	}
 	return proxies.Wait()
-}
-
-func (w *world) at(region string, port int) string {
-	return net.JoinHostPort(w.net.Region(region).Address.String(), strconv.Itoa(port))
-}
-
-func (w *world) data(name string) string { return filepath.Join(w.dir, name) }
-
-func (w *world) raiseNode(ctx context.Context) error {
-	args := []string{
-		"--data-dir", w.data("node"), "--name", "node", "--region", home, "--listen", w.at(home, 7700), "--rest-listen", w.at(home, 7701),
-		"--raft-listen", w.at(home, 7702), "--gossip-listen", w.at(home, 7703), "--health-listen", "127.0.0.1:7704",
-	}
-	if _, err := w.cli(ctx, home, append([]string{
-		"server", "init", "--federation", "ordinary.test", "--operator-token-file", w.data("operator.token"), "--root-key-file", w.data("root.key"),
-	}, args...)...); err != nil {
-		return err
-	}
-	if err := w.start(home, "node", append([]string{w.hanse, "server"}, args...)...); err != nil {
-		return err
-	}
-	if err := w.ready(ctx, home, "127.0.0.1:7704"); err != nil {
-		return err
-	}
-	if err := os.WriteFile(w.data("policies.yaml"), []byte(policies), 0o644); err != nil {
-		return err
-	}
-	_, err := w.cli(ctx, home, "apply", "-f", w.data("policies.yaml"))
-	return err
-}
-
-func (w *world) raiseAgent(ctx context.Context, site string) error {
-	token, err := w.cli(ctx, home, "token", "create", "cluster", site, "--export", "shop")
-	if err != nil {
-		return err
-	}
-	err = w.start(site, "agent-"+site, w.hanse, "agent", "--data-dir", w.data("agent-"+site), "--cluster", site, "--region", site,
-		"--listen", w.at(site, 7710), "--health-listen", "127.0.0.1:7711", "--token", token)
-	if err != nil {
-		return err
-	}
-	return w.ready(ctx, site, "127.0.0.1:7711")
 }
 
 func identity(name string) []string {
@@ -119,20 +78,17 @@ func caller() []string {
 
 // proxy starts a proxy of a site in a region, and waits until it is ready.
 func (w *world) proxy(ctx context.Context, site, region, name string, token []string, args ...string) error {
-	text, err := w.cli(ctx, site, append([]string{"token", "create", "workload", "--data-dir", w.data("agent-" + site)}, token...)...)
+	text, err := w.WorkloadToken(ctx, site, token...)
 	if err != nil {
 		return err
 	}
 	index := int(w.proxies.Add(1))
 	health := fmt.Sprint("127.0.0.1:", 7800+index)
-	argv := append([]string{
-		w.hanse, "proxy", "--data-dir", w.data(name), "--name", name, "--token", text, "--envoy", w.envoy, "--concurrency", "1",
-		"--health-listen", health, "--address", w.net.Region(region).Address.String(), "--inbound-port", strconv.Itoa(7760 + index), "--locality", site + "/" + site + "-a",
-	}, args...)
-	if err := w.start(region, name, argv...); err != nil {
+	there := w.On(w.host(region))
+	if err := there.StartProxy(name, health, text, append(args, "--inbound-port", strconv.Itoa(7760+index), "--locality", site+"/"+site+"-a")...); err != nil {
 		return err
 	}
-	return w.ready(ctx, region, health)
+	return there.Await(ctx, name, health)
 }
 
 // byHost is where a calling workload reaches every HTTP service by its Host.
@@ -143,7 +99,7 @@ func byHost() map[Port]string {
 
 // virtual is where it reaches the service's virtual address.
 func (w *world) virtual(ctx context.Context) (map[Port]string, error) {
-	text, err := w.cli(ctx, far, "service", "vips", "--data-dir", w.data("agent-"+far))
+	text, err := w.Run(ctx, "service", "vips", "--data-dir", w.Data("agent-"+far))
 	if err != nil {
 		return nil, err
 	}

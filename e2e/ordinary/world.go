@@ -3,21 +3,16 @@
 package ordinary
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/wan"
 	"github.com/hanse-mesh/hanse/internal/fleet"
@@ -44,9 +39,8 @@ const delay = 15 * time.Millisecond
 
 // world is the regions with the applications in them. What leads to those through Hanse is raised when the first caller needs it.
 type world struct {
-	hanse, envoy, dir string
-	net               *wan.Network
-	fleet             *fleet.Fleet
+	*local.Federation
+	net *wan.Network
 	// proxies counts those that were started: each has ports of its own.
 	proxies   atomic.Int32
 	vms, pods func() error
@@ -61,17 +55,12 @@ func newWorld(ctx context.Context, dir string) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
-	processes, err := fleet.New()
+	f, err := suite.NewFederation("ordinary.test", dir)
 	if err != nil {
 		return nil, err
 	}
-	w := &world{dir: dir, net: network, fleet: processes, envoy: os.Getenv("HANSE_ENVOY")}
-	if w.hanse, err = suite.Binary(); err != nil {
-		return nil, err
-	}
-	if w.envoy == "" {
-		return nil, errors.New("HANSE_ENVOY names no Envoy: run this by `make e2e-ordinary`")
-	}
+	// Operators work at home.
+	w := &world{Federation: f.On(suite.Host(network.Region(home))), net: network}
 	w.between(far, 0)
 	for _, l := range lineRates {
 		w.between(l.region, l.rate)
@@ -126,45 +115,7 @@ func (w *world) target(region string, at map[Port]string) Target {
 	return Target{Dial: r.Dial, Within: r.Do, At: at}
 }
 
-// start runs a program in a region.
-func (w *world) start(region, name string, argv ...string) error {
-	return w.fleet.Start(fleet.Program{Name: name, Argv: argv, Log: filepath.Join(w.dir, "logs", name+".log"), Within: w.net.Region(region).Do})
-}
-
-// cli runs an operator's command and returns its standard output.
-func (w *world) cli(ctx context.Context, region string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, w.hanse, args...)
-	cmd.Env = append(os.Environ(), "HANSE_OPERATOR_TOKEN_FILE="+filepath.Join(w.dir, "operator.token"))
-	var out, errOut bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errOut
-	if err := w.net.Region(region).Do(cmd.Start); err != nil {
-		return "", err
-	}
-	if err := cmd.Wait(); err != nil {
-		return "", fmt.Errorf("hanse %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(errOut.String()))
-	}
-	return strings.TrimSpace(out.String()), nil
-}
-
-// ready waits until a role says that it is, and returns what it lacks when it does not.
-func (w *world) ready(ctx context.Context, region, address string) error {
-	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: w.net.Region(region).Dial, DisableKeepAlives: true}}
-	return fleet.Eventually(ctx, 2*time.Minute, func() error {
-		resp, err := client.Get("http://" + address + "/readyz")
-		if err != nil {
-			return err
-		}
-		defer func() { _ = resp.Body.Close() }()
-		if resp.StatusCode != http.StatusOK {
-			var body bytes.Buffer
-			_, _ = body.ReadFrom(resp.Body)
-			return fmt.Errorf("%s in %s: %s", address, region, strings.TrimSpace(body.String()))
-		}
-		return nil
-	})
-}
+func (w *world) host(region string) local.Host { return suite.Host(w.net.Region(region)) }
 
 // answers waits until every port is reached.
 func (w *world) answers(ctx context.Context, to Target) error {

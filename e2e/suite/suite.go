@@ -1,4 +1,4 @@
-// Package suite owns what the suites with real processes share: the binary that they run, and what is kept of a run.
+// Package suite owns what the suites with real processes share: the binary that they run, how they prepare a federation, and what is kept of a run.
 package suite
 
 import (
@@ -24,10 +24,9 @@ func Binary() (string, error) {
 	return path, nil
 }
 
-// KeepLogs removes everything but the folder "logs" from a suite's folder. The logs of the Envoys, whose proxies have their folders below data,
-// are moved there first.
-func KeepLogs(dir, data string) {
-	envoys, _ := filepath.Glob(filepath.Join(data, "*", "envoy", "envoy.log"))
+// KeepLogs removes everything but the folder "logs" from a suite's folder. The logs of the Envoys are moved there first.
+func KeepLogs(dir string) {
+	envoys, _ := filepath.Glob(filepath.Join(dir, "*", "envoy", "envoy.log"))
 	for _, path := range envoys {
 		name := filepath.Base(filepath.Dir(filepath.Dir(path)))
 		_ = os.Rename(path, filepath.Join(dir, "logs", "envoy-"+name+".log"))

@@ -9,12 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 	"github.com/hanse-mesh/hanse/internal/recorded"
 	"github.com/hanse-mesh/hanse/trust/token"
@@ -26,10 +27,10 @@ func (w *world) reads() [][]string {
 		{"whoami"},
 		{"describe", "exportrule/shop-everywhere"},
 		{"explain", "eu/web-eu", "shop/cart"},
-		{"agent", "status", "--data-dir", w.data("agent-eu")},
-		{"gateway", "list", "--data-dir", w.data("agent-eu")},
-		{"trust", "list", "--data-dir", w.data("agent-eu")},
-		{"service", "vips", "--data-dir", w.data("agent-eu")},
+		{"agent", "status", "--data-dir", w.Data("agent-eu")},
+		{"gateway", "list", "--data-dir", w.Data("agent-eu")},
+		{"trust", "list", "--data-dir", w.Data("agent-eu")},
+		{"service", "vips", "--data-dir", w.Data("agent-eu")},
 	}
 	for _, kind := range []string{
 		"policies", "failoverpolicies", "exportrules", "importrules", "rolebindings", "identityproviders", "clusters", "nodes", "tokens",
@@ -46,11 +47,11 @@ func (w *world) compareClients(ctx context.Context) (compared int, err error) {
 	for _, args := range w.reads() {
 		args = append(args, "-o", "json")
 		err := fleet.Eventually(ctx, 5*time.Second, func() error {
-			before, err := w.decoded(ctx, w.hanse, args)
+			before, err := w.decoded(ctx, w.released, args)
 			if err != nil {
 				return fmt.Errorf("the released command line: %w", err)
 			}
-			after, err := w.decoded(ctx, w.present, args)
+			after, err := w.decoded(ctx, w.Hanse, args)
 			if err != nil {
 				return err
 			}
@@ -68,7 +69,7 @@ func (w *world) compareClients(ctx context.Context) (compared int, err error) {
 }
 
 func (w *world) decoded(ctx context.Context, binary string, args []string) (any, error) {
-	text, err := w.cli(ctx, binary, args...)
+	text, err := w.Using(binary).Run(ctx, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (w *world) decoded(ctx context.Context, binary string, args []string) (any,
 
 // checkCodes has both command lines fail in every way that has an exit code of its own.
 func (w *world) checkCodes(ctx context.Context) error {
-	changed := w.data("changed.yaml")
+	changed := w.Data("changed.yaml")
 	if err := os.WriteFile(changed, []byte(shopVia("us")), 0o600); err != nil {
 		return err
 	}
@@ -93,30 +94,18 @@ func (w *world) checkCodes(ctx context.Context) error {
 		{6, []string{"apply", "-f", changed, "--operator-token-file", w.tokenFile("viewer")}},
 		{7, []string{"diff", "-f", changed, "--set", "shop"}},
 	} {
-		for _, binary := range []string{w.hanse, w.present} {
-			if _, err := w.cli(ctx, binary, c.args...); exitCode(err) != c.code {
-				out = append(out, fmt.Errorf("%s %s: exit code %d, want %d: %v", filepath.Base(binary), strings.Join(c.args, " "), exitCode(err), c.code, err))
+		for _, binary := range []string{w.released, w.Hanse} {
+			if _, err := w.Using(binary).Run(ctx, c.args...); suite.ExitCode(err) != c.code {
+				out = append(out, fmt.Errorf("%s %s: exit code %d, want %d: %v", filepath.Base(binary), strings.Join(c.args, " "), suite.ExitCode(err), c.code, err))
 			}
 		}
 	}
 	return errors.Join(out...)
 }
 
-// exitCode is how a command ended; -1 when it has not run.
-func exitCode(err error) int {
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &exit):
-		return exit.ExitCode()
-	}
-	return -1
-}
-
 // checkCredentials has everybody who had one before say who they are.
 func (w *world) checkCredentials(ctx context.Context) error {
-	text, err := os.ReadFile(w.operatorFile())
+	text, err := os.ReadFile(w.OperatorTokenFile())
 	if err != nil {
 		return err
 	}
@@ -130,10 +119,10 @@ func (w *world) checkCredentials(ctx context.Context) error {
 		"wall":    {"--operator-token-file", w.tokenFile("viewer")},
 		"shop-ci": {"--operator-token-file", w.tokenFile("shop-ci")},
 		"deputy":  {"--operator-token-file", w.tokenFile("deputy")},
-		"ann":     append(slices.Clone(there), "--certificate", w.data("ann.pem"), "--key", w.data("ann.key")),
+		"ann":     append(slices.Clone(there), "--certificate", w.Data("ann.pem"), "--key", w.Data("ann.key")),
 		ben:       append(slices.Clone(there), "--token-file", w.tokenFile("ben")),
 	} {
-		said, err := w.cli(ctx, w.hanse, append([]string{"whoami", "-o", "json"}, args...)...)
+		said, err := w.Using(w.released).Run(ctx, append([]string{"whoami", "-o", "json"}, args...)...)
 		if err != nil {
 			return err
 		}
@@ -146,18 +135,16 @@ func (w *world) checkCredentials(ctx context.Context) error {
 
 // spendTokens lets in whom the release has promised it.
 func (w *world) spendTokens(ctx context.Context) error {
-	node := &member{name: "node-late", role: "server", site: "eu", host: 3}
-	node.args = append(node.serverArgs(), "--replica", "--join-file", w.tokenFile("node"))
-	agent := &member{name: "agent-edge-1", role: "agent", site: "ap", host: 3}
-	agent.args = []string{"--cluster", "edge-1", "--region", "ap", "--listen", agent.at(7710), "--health-listen", agent.health(), "--token-file", w.tokenFile("edge")}
+	node := newNode("node-late", "eu", 3, "", "--replica", "--join-file", w.tokenFile("node"))
+	agent := newAgent("edge-1", "ap", 3, "--token-file", w.tokenFile("edge"))
 	spare, err := os.ReadFile(w.tokenFile("spare"))
 	if err != nil {
 		return err
 	}
-	proxy := &member{name: "spare-ap", role: "proxy", site: "ap", host: firstProxy - 1}
-	proxy.args = append(w.proxyArgs(proxy, string(spare)), "--service", "spare", "--port", "name=http,number=8080,protocol=http,target="+proxy.at(appHTTP))
+	target := local.Host{Address: address("ap", firstProxy-1)}.At(appHTTP)
+	proxy := newProxy("spare-ap", "ap", firstProxy-1, string(spare), "--service", "spare", "--port", "name=http,number=8080,protocol=http,target="+target)
 	for _, m := range []*member{node, agent, proxy} {
-		if err := w.run(ctx, w.present, m); err != nil {
+		if err := w.run(ctx, w.Hanse, m); err != nil {
 			return err
 		}
 	}

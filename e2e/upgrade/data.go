@@ -99,14 +99,14 @@ func shopVia(regions string) string {
 // writeData writes what the federation holds beside its members: documents of every kind, in a set and in none, tokens of every kind that
 // nobody has used, and a workload without a proxy.
 func (w *world) writeData(ctx context.Context) error {
-	if err := w.apply(ctx, w.hanse, shop, "--set", "shop"); err != nil {
+	if err := w.Using(w.released).Apply(ctx, shop, "--set", "shop"); err != nil {
 		return err
 	}
-	if err := w.apply(ctx, w.hanse, strings.Replace(corp, "KEYS", w.provider.keys(), 1)); err != nil {
+	if err := w.Using(w.released).Apply(ctx, strings.Replace(corp, "KEYS", w.provider.keys(), 1)); err != nil {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(w.tree, "api/policy/authorization.go")); err == nil {
-		if err := w.apply(ctx, w.hanse, strings.Replace(meshPolicies, "KEYS", w.provider.keys(), 1)); err != nil {
+		if err := w.Using(w.released).Apply(ctx, strings.Replace(meshPolicies, "KEYS", w.provider.keys(), 1)); err != nil {
 			return err
 		}
 	}
@@ -116,9 +116,9 @@ func (w *world) writeData(ctx context.Context) error {
 		"viewer":  {"operator", "--role", "viewer", "--label", "wall"},
 		"shop-ci": {"operator", "--role", "operator", "--namespace", "shop", "--label", "shop-ci"},
 		"deputy":  {"operator", "--label", "deputy"},
-		"spare":   {"workload", "--data-dir", w.data("agent-ap"), "--namespace", "shop", "--service-account", "spare", "--service", "*", "--uses", "3"},
+		"spare":   {"workload", "--data-dir", w.Data("agent-ap"), "--namespace", "shop", "--service-account", "spare", "--service", "*", "--uses", "3"},
 	} {
-		text, err := w.cli(ctx, w.hanse, append([]string{"token", "create"}, args...)...)
+		text, err := w.Using(w.released).Run(ctx, append([]string{"token", "create"}, args...)...)
 		if err != nil {
 			return err
 		}
@@ -129,13 +129,13 @@ func (w *world) writeData(ctx context.Context) error {
 	if err := os.WriteFile(w.tokenFile("ben"), []byte(w.provider.vouch(ben)), 0o600); err != nil {
 		return err
 	}
-	if _, err := w.cli(ctx, w.hanse, "token", "create", "certificate", "ann", "--dir", w.dir); err != nil {
+	if _, err := w.Using(w.released).Run(ctx, "token", "create", "certificate", "ann", "--dir", w.Dir); err != nil {
 		return err
 	}
-	_, err := w.cli(ctx, w.hanse, "workload", "register", "eu/ledger-1", "--namespace", "shop", "--service", "ledger", "--address", address("eu", 9), "--export",
+	_, err := w.Using(w.released).Run(ctx, "workload", "register", "eu/ledger-1", "--namespace", "shop", "--service", "ledger", "--address", address("eu", 9), "--export",
 		"--port", fmt.Sprintf("name=http,number=8080,protocol=http,target=%s:80", address("eu", 9)))
 	return err
 }
 
 // tokenFile holds a token that the release has made, and that is used only when the release is gone.
-func (w *world) tokenFile(name string) string { return w.data(name + ".token") }
+func (w *world) tokenFile(name string) string { return w.Data(name + ".token") }

@@ -41,7 +41,7 @@ func (w *world) begin(ctx context.Context) (*during, error) {
 	}); err != nil {
 		return nil, err
 	}
-	operator, err := os.ReadFile(w.operatorFile())
+	operator, err := os.ReadFile(w.OperatorTokenFile())
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (w *world) begin(ctx context.Context) (*during, error) {
 	for _, n := range w.of("server") {
 		nodes = append(nodes, n.at(7701))
 	}
-	if err := w.start("writer", nil, w.writer, "-nodes", strings.Join(nodes, ","), "-token", strings.TrimSpace(string(operator))); err != nil {
+	if err := w.Start("writer", w.writer, "-nodes", strings.Join(nodes, ","), "-token", strings.TrimSpace(string(operator))); err != nil {
 		return nil, err
 	}
 	ctx, d.stop = context.WithCancel(ctx)
@@ -59,11 +59,11 @@ func (w *world) begin(ctx context.Context) (*during, error) {
 
 // endWriter has the writer read back what it wrote, and returns how much that was.
 func (d *during) endWriter() (int, error) {
-	if err := d.w.fleet.Signal("writer", syscall.SIGTERM); err != nil {
+	if err := d.w.Processes.Signal("writer", syscall.SIGTERM); err != nil {
 		return 0, err
 	}
-	<-d.w.fleet.Done("writer")
-	said, err := os.ReadFile(d.w.log("writer"))
+	<-d.w.Processes.Done("writer")
+	said, err := os.ReadFile(d.w.Log("writer"))
 	if err != nil {
 		return 0, err
 	}

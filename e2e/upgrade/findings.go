@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
@@ -28,8 +29,8 @@ func (f finding) String() string { return f.Code + " " + f.Subject }
 
 // faults are the findings that are errors or warnings, and the Envoys that wait for a restart.
 func (w *world) faults(ctx context.Context, binary string) ([]finding, error) {
-	text, err := w.cli(ctx, binary, "check", "-o", "json")
-	if code := exitCode(err); code != 0 && code != 7 {
+	text, err := w.Using(binary).Run(ctx, "check", "-o", "json")
+	if code := suite.ExitCode(err); code != 0 && code != 7 {
 		return nil, err
 	}
 	var found struct{ Findings []finding }
@@ -43,7 +44,7 @@ func (w *world) faults(ctx context.Context, binary string) ([]finding, error) {
 func (w *world) outdated() ([]string, error) {
 	var out []string
 	for _, m := range w.of("proxy") {
-		text, err := os.ReadFile(filepath.Join(w.data(m.name), "envoy", "bootstrap.json"))
+		text, err := os.ReadFile(filepath.Join(w.Data(m.name), "envoy", "bootstrap.json"))
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +58,7 @@ func (w *world) outdated() ([]string, error) {
 // finds waits until 'hanse check' finds what it found before, and the outdated Envoys.
 func (w *world) finds(ctx context.Context, before []finding, outdated []string) error {
 	return fleet.Eventually(ctx, 20*time.Second, func() error {
-		now, err := w.faults(ctx, w.present)
+		now, err := w.faults(ctx, w.Hanse)
 		if err != nil {
 			return err
 		}

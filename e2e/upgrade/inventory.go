@@ -55,7 +55,7 @@ func (w *world) take(ctx context.Context) (inventory, error) {
 		out[m.name+" metrics"] = metrics(string(text))
 	}
 	for _, agent := range w.of("agent") {
-		client := overSocket(filepath.Join(w.data(agent.name), "admin.sock"))
+		client := overSocket(filepath.Join(w.Data(agent.name), "admin.sock"))
 		for _, path := range agentPaths {
 			if out[agent.name+path], err = read(ctx, client, "http://agent"+path); err != nil {
 				return nil, err
@@ -119,7 +119,7 @@ func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (w *world) operator() (*http.Client, error) {
-	text, err := os.ReadFile(w.operatorFile())
+	text, err := os.ReadFile(w.OperatorTokenFile())
 	if err != nil {
 		return nil, err
 	}

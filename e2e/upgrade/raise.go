@@ -4,9 +4,11 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"path/filepath"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
 // The machines of a site. Proxies have those from firstProxy on.
@@ -48,16 +50,12 @@ func (w *world) raise(ctx context.Context, nodes []string, nodeFlags ...string) 
 		return fmt.Errorf("raise the nodes: %w", err)
 	}
 	for _, site := range sites {
-		token, err := w.cli(ctx, w.hanse, "token", "create", "cluster", site, "--export", "shop")
+		token, err := w.Using(w.released).JoinToken(ctx, site, "shop")
 		if err != nil {
 			return err
 		}
-		m := &member{name: "agent-" + site, role: "agent", site: site, host: agentHost}
-		m.args = []string{
-			"--cluster", site, "--region", site, "--listen", m.at(7710), "--health-listen", m.health(), "--api-workloads", "shop", "--token", token,
-			// A restarted proxy renews within a thirtieth of its certificate's life. So every build renews with every other, and the release must accept the new keys.
-			"--svid-ttl", "5m",
-		}
+		// A restarted proxy renews within a thirtieth of its certificate's life. So every build renews with every other, and the release must accept the new keys.
+		m := newAgent(site, site, agentHost, "--token", token, "--api-workloads", "shop", "--svid-ttl", "5m")
 		if err := w.add(ctx, m); err != nil {
 			return err
 		}
@@ -70,104 +68,84 @@ func (w *world) raise(ctx context.Context, nodes []string, nodeFlags ...string) 
 			return err
 		}
 	}
-	if _, err := w.cli(ctx, w.hanse, "proxy", "drain", "--data-dir", w.data("parts-eu")); err != nil {
+	if _, err := w.Using(w.released).Run(ctx, "proxy", "drain", "--data-dir", w.Data("parts-eu")); err != nil {
 		return err
 	}
-	_, err := w.cli(ctx, w.hanse, "wait", "--timeout", "30s")
+	_, err := w.Using(w.released).Run(ctx, "wait", "--timeout", "30s")
 	return err
 }
 
 // add starts a new member with the released binary.
 func (w *world) add(ctx context.Context, m *member) error {
 	w.members = append(w.members, m)
-	return w.run(ctx, w.hanse, m)
+	return w.run(ctx, w.released, m)
 }
 
 func (w *world) raiseNodes(ctx context.Context, in, flags []string) error {
-	var tokens []string
-	for _, site := range in {
-		m := &member{name: "node-" + site, role: "server", site: site, host: nodeHost}
-		m.args = append(m.serverArgs(), flags...)
-		if tokens == nil {
-			text, err := w.cli(ctx, w.hanse, append([]string{
-				"server", "init", "--data-dir", w.data(m.name), "--federation", federationName, "-o", "json",
-				"--operator-token-file", w.operatorFile(), "--root-key-file", filepath.Join(w.dir, "root.key"),
-			}, m.args...)...)
-			if err != nil {
-				return err
-			}
-			var made struct {
-				NodeTokens []string `json:"nodeTokens"`
-			}
-			if err := json.Unmarshal([]byte(text), &made); err != nil {
-				return fmt.Errorf("output of server init: %w", err)
-			}
-			tokens = made.NodeTokens
-		} else {
-			m.args = append(m.args, "--join", tokens[0])
-			tokens = tokens[1:]
-		}
-		if err := w.add(ctx, m); err != nil {
+	tokens, err := w.Using(w.released).Found(ctx, local.Host{Address: address(in[0], nodeHost)}.Node("node-"+in[0], in[0]))
+	if err != nil {
+		return err
+	}
+	tokens = append([]string{""}, tokens...)
+	for i, site := range in {
+		if err := w.add(ctx, newNode("node-"+site, site, nodeHost, tokens[i], flags...)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// serverArgs are the flags of a node.
-func (m *member) serverArgs() []string {
-	return []string{
-		"--name", m.name, "--region", m.site, "--listen", m.at(7700), "--rest-listen", m.at(7701), "--raft-listen", m.at(7702), "--gossip-listen", m.at(7703),
-		"--health-listen", m.health(),
-	}
+// newNode, newAgent and newProxy return members that have not started.
+func newNode(name, site string, host int, token string, flags ...string) *member {
+	m := &member{name: name, role: "server", site: site, host: host}
+	m.start = func(f *local.Federation) error { return f.StartNode(m.machine().Node(name, site), token, flags...) }
+	return m
 }
 
-// proxyArgs are the flags that every proxy has.
-func (w *world) proxyArgs(m *member, token string) []string {
-	return []string{
-		"--name", m.name, "--token", token, "--envoy", w.envoy, "--concurrency", "1", "--drain-time", "2s",
-		"--health-listen", m.health(), "--address", address(m.site, m.host), "--locality", m.site + "/" + m.site + "-a",
-	}
+func newAgent(cluster, site string, host int, flags ...string) *member {
+	m := &member{name: "agent-" + cluster, role: "agent", site: site, host: host}
+	s := m.machine().Site(cluster)
+	s.Region = site
+	m.start = func(f *local.Federation) error { return f.StartAgent(s, "", flags...) }
+	return m
+}
+
+func newProxy(name, site string, host int, token string, flags ...string) *member {
+	m := &member{name: name, role: "proxy", site: site, host: host, gateway: slices.Contains(flags, "--gateway")}
+	flags = append(flags, "--drain-time", "2s", "--locality", site+"/"+site+"-a")
+	m.start = func(f *local.Federation) error { return f.StartProxy(name, m.health(), token, flags...) }
+	return m
 }
 
 // introduce gets a proxy its token, and starts it with its application.
 func (w *world) introduce(ctx context.Context, p workload, host int) error {
-	args := []string{"token", "create", "workload", "--data-dir", w.data("agent-" + p.site)}
-	switch {
-	case p.gateway:
-		args = append(args, "--gateway")
-	case p.service == "":
-		args = append(args, "--namespace", "shop", "--service-account", "web")
-	default:
-		args = append(args, "--namespace", "shop", "--service-account", p.service, "--service", p.service)
-	}
-	token, err := w.cli(ctx, w.hanse, args...)
+	token, err := suite.ProxyToken(ctx, w.Using(w.released), p.site, p.service, p.gateway)
 	if err != nil {
 		return err
 	}
-	m := &member{name: p.name, role: "proxy", site: p.site, host: host}
-	m.args = w.proxyArgs(m, token)
+	m := local.Host{Address: address(p.site, host)}
+	var flags []string
 	switch {
 	case p.gateway:
-		m.args = append(m.args, "--gateway", "--gateway-listen", m.at(7722))
+		flags = append(flags, "--gateway", "--gateway-listen", m.At(7722))
 	case p.service == "":
-		m.args = append(m.args, "--vips", "--open-http", m.at(byHostPort),
-			"--upstream", "service=cart,port=http,bind="+m.at(upstreamPort),
-			"--upstream", "service=cart,port=lines,bind="+m.at(linesPort),
-			"--upstream", "service=cart,port=feed,bind="+m.at(feedPort))
+		flags = append(flags, "--vips", "--open-http", m.At(byHostPort),
+			"--upstream", "service=cart,port=http,bind="+m.At(upstreamPort),
+			"--upstream", "service=cart,port=lines,bind="+m.At(linesPort),
+			"--upstream", "service=cart,port=feed,bind="+m.At(feedPort))
 	default:
 		if err := w.startApp(p, m); err != nil {
 			return err
 		}
-		m.args = append(m.args, "--service", p.service, "--export", "--check", "kind=http,target="+m.at(appHTTP)+",path=/healthz,interval=250ms,timeout=1s",
-			"--port", "name=http,number=8080,protocol=http,target="+m.at(appHTTP),
-			"--port", "name=lines,number=9000,protocol=tcp,target="+m.at(appLines),
-			"--port", "name=feed,number=8081,protocol=http,target="+m.at(appFeed))
+		flags = append(flags, "--service", p.service, "--export", "--check", "kind=http,target="+m.At(appHTTP)+",path=/healthz,interval=250ms,timeout=1s",
+			"--port", "name=http,number=8080,protocol=http,target="+m.At(appHTTP),
+			"--port", "name=lines,number=9000,protocol=tcp,target="+m.At(appLines),
+			"--port", "name=feed,number=8081,protocol=http,target="+m.At(appFeed))
 	}
-	return w.add(ctx, m)
+	return w.add(ctx, newProxy(p.name, p.site, host, token, flags...))
 }
 
-func (w *world) startApp(p workload, m *member) error {
-	return w.start("app-"+p.name, []string{roleVariable + "=app", feedVariable + "=" + m.at(appFeed)}, w.self,
-		"-service", p.service, "-instance", p.name, "-region", p.site, "-http", m.at(appHTTP), "-tcp", m.at(appLines))
+func (w *world) startApp(p workload, m local.Host) error {
+	m.Env = []string{feedVariable + "=" + m.At(appFeed)}
+	return w.On(m).StartApp("app-"+p.name, "-service", p.service, "-instance", p.name, "-region", p.site, "-http", m.At(appHTTP), "-tcp", m.At(appLines))
 }

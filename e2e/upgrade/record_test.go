@@ -39,8 +39,8 @@ func TestRecord(t *testing.T) {
 	must(t, w.raise(ctx, []string{"eu"}, "--snapshot-entries", "100"))
 	must(t, w.writeUntilSnapshot(ctx))
 	// These entries are in the log only.
-	must(t, w.apply(ctx, w.hanse, lateRule))
-	_, err := w.cli(ctx, w.hanse, "token", "create", "cluster", "late")
+	must(t, w.Using(w.released).Apply(ctx, lateRule))
+	_, err := w.Using(w.released).Run(ctx, "token", "create", "cluster", "late")
 	must(t, err)
 
 	recording, err := w.answers(ctx)
@@ -51,11 +51,11 @@ func TestRecord(t *testing.T) {
 	for role, name := range recordedMembers {
 		m := w.members[slices.IndexFunc(w.members, func(m *member) bool { return m.name == name })]
 		if role == recorded.Proxy {
-			w.fleet.Kill(name) // One that is asked to end leaves the federation.
+			w.Processes.Kill(name) // One that is asked to end leaves the federation.
 		} else {
-			must(t, w.stop(m))
+			must(t, w.Stop(m.name))
 		}
-		must(t, pack(ctx, w.data(name), filepath.Join(to, recorded.Archive(role))))
+		must(t, pack(ctx, w.Data(name), filepath.Join(to, recorded.Archive(role))))
 	}
 	must(t, recording.Save(to))
 }
@@ -69,11 +69,11 @@ spec: {from: [eu], namespaces: [late], to: [us]}
 // writeUntilSnapshot changes a policy until Raft has replaced a part of its log by a snapshot.
 func (w *world) writeUntilSnapshot(ctx context.Context) error {
 	for i := range 1000 {
-		found, err := filepath.Glob(filepath.Join(w.data(recordedMembers[recorded.Node]), "raft", "snapshots", "*", "state.bin"))
+		found, err := filepath.Glob(filepath.Join(w.Data(recordedMembers[recorded.Node]), "raft", "snapshots", "*", "state.bin"))
 		if err != nil || len(found) > 0 {
 			return err
 		}
-		if err := w.apply(ctx, w.hanse, shopVia([]string{"us, ap", "ap, us"}[i%2]), "--set", "shop"); err != nil {
+		if err := w.Using(w.released).Apply(ctx, shopVia([]string{"us, ap", "ap, us"}[i%2]), "--set", "shop"); err != nil {
 			return err
 		}
 	}
@@ -85,7 +85,7 @@ var inMemory = map[string]bool{"/v1/gateways": true, "/v1/services": true, "/v1/
 
 // answers asks the processes whose folders are kept for everything that they should still know after a restart.
 func (w *world) answers(ctx context.Context) (recorded.Recording, error) {
-	operator, err := os.ReadFile(w.operatorFile())
+	operator, err := os.ReadFile(w.OperatorTokenFile())
 	if err != nil {
 		return recorded.Recording{}, err
 	}
@@ -108,7 +108,7 @@ func (w *world) answers(ctx context.Context) (recorded.Recording, error) {
 
 // configured returns the names of the listeners and clusters that a proxy's Envoy has been given, by type.
 func (w *world) configured(ctx context.Context, proxy string) (map[string][]string, error) {
-	client := overSocket(filepath.Join(w.data(proxy), "envoy", "admin.sock"))
+	client := overSocket(filepath.Join(w.Data(proxy), "envoy", "admin.sock"))
 	text, err := readText(ctx, client, "http://envoy/config_dump")
 	if err != nil {
 		return nil, err

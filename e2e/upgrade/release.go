@@ -18,19 +18,19 @@ import (
 type release struct {
 	// tree is its source.
 	tree string
-	// hanse is its binary, writer the program in the folder of that name with the release's Go client.
-	hanse, writer string
+	// released is its binary, writer the program in the folder of that name with the release's Go client.
+	released, writer string
 }
 
 // releaseIn is the release that was built into a folder.
 func releaseIn(dir string) release {
-	return release{tree: filepath.Join(dir, "released"), hanse: filepath.Join(dir, "hanse-released"), writer: filepath.Join(dir, "released-writer")}
+	return release{tree: filepath.Join(dir, "released"), released: filepath.Join(dir, "hanse-released"), writer: filepath.Join(dir, "released-writer")}
 }
 
 // buildRelease builds the release from the repository's history.
 func buildRelease(ctx context.Context, dir string) error {
 	r := releaseIn(dir)
-	tree, err := suite.BuildRelease(ctx, r.hanse)
+	tree, err := suite.BuildRelease(ctx, r.released)
 	if err != nil {
 		return err
 	}

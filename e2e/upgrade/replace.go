@@ -22,7 +22,7 @@ import (
 // order is the order in which an operator replaces what runs: the nodes, the leader last, then the agents, then the proxies of gateways, then
 // those of workloads. ORDER=reverse in the environment has new proxies meet old agents, and new agents old nodes.
 func (w *world) order(ctx context.Context) ([]*member, error) {
-	text, err := w.cli(ctx, w.hanse, "status", "-o", "json")
+	text, err := w.Using(w.released).Run(ctx, "status", "-o", "json")
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (w *world) order(ctx context.Context) ([]*member, error) {
 			return 1
 		case m.role == "agent":
 			return 2
-		case slices.Contains(m.args, "--gateway"):
+		case m.gateway:
 			return 3
 		}
 		return 4
@@ -55,7 +55,7 @@ func (w *world) order(ctx context.Context) ([]*member, error) {
 // and stops it.
 func (w *world) replace(ctx context.Context, binary string, m *member) error {
 	if m.role != "proxy" {
-		if err := w.stop(m); err != nil {
+		if err := w.Stop(m.name); err != nil {
 			return err
 		}
 		return w.run(ctx, binary, m)
@@ -64,7 +64,7 @@ func (w *world) replace(ctx context.Context, binary string, m *member) error {
 	if err != nil {
 		return err
 	}
-	w.fleet.KillOnly(m.name)
+	w.Processes.KillOnly(m.name)
 	if err := w.run(ctx, binary, m); err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (w *world) replace(ctx context.Context, binary string, m *member) error {
 }
 
 func (w *world) envoyPid(m *member) (string, error) {
-	pid, err := os.ReadFile(filepath.Join(w.data(m.name), "envoy", "envoy.pid"))
+	pid, err := os.ReadFile(filepath.Join(w.Data(m.name), "envoy", "envoy.pid"))
 	return strings.TrimSpace(string(pid)), err
 }
 
@@ -85,7 +85,7 @@ func (w *world) commit(ctx context.Context) error {
 	for _, step := range []struct{ command, says string }{
 		{"status", "roll back to the previous release until 'hanse upgrade commit'"}, {"commit", "is committed"}, {"status", "nothing to commit"},
 	} {
-		said, err := w.cli(ctx, w.present, "upgrade", step.command)
+		said, err := w.Run(ctx, "upgrade", step.command)
 		if err != nil {
 			return err
 		}
@@ -102,10 +102,10 @@ func (w *world) restartAll(ctx context.Context, names ...string) error {
 	for _, m := range w.members {
 		if slices.Contains(names, m.name) {
 			restarts.Go(func() error {
-				if err := w.stop(m); err != nil {
+				if err := w.Stop(m.name); err != nil {
 					return err
 				}
-				return w.run(ctx, w.present, m)
+				return w.run(ctx, w.Hanse, m)
 			})
 		}
 	}
@@ -121,12 +121,12 @@ const (
 
 // follow waits until every Envoy has taken all changes, and checks that it has counted nothing of what matches the pattern.
 func (w *world) follow(ctx context.Context, pattern string) error {
-	if _, err := w.cli(ctx, w.hanse, "wait", "--timeout", "20s"); err != nil {
+	if _, err := w.Using(w.released).Run(ctx, "wait", "--timeout", "20s"); err != nil {
 		return err
 	}
 	var out []error
 	for _, m := range w.of("proxy") {
-		text, err := readText(ctx, overSocket(filepath.Join(w.data(m.name), "envoy", "admin.sock")), "http://envoy/stats?filter="+url.QueryEscape(pattern))
+		text, err := readText(ctx, overSocket(filepath.Join(w.Data(m.name), "envoy", "admin.sock")), "http://envoy/stats?filter="+url.QueryEscape(pattern))
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ type place struct{ url, host string }
 
 // places are the three ways: a declared upstream, the Host header, the virtual address.
 func (w *world) places(ctx context.Context, web *member) ([]place, error) {
-	text, err := w.cli(ctx, w.hanse, "service", "vips", "--data-dir", w.data("agent-"+web.site), "-o", "json")
+	text, err := w.Using(w.released).Run(ctx, "service", "vips", "--data-dir", w.Data("agent-"+web.site), "-o", "json")
 	if err != nil {
 		return nil, err
 	}

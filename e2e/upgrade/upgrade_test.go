@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/wan"
 )
 
@@ -33,8 +34,8 @@ func TestMain(m *testing.M) {
 	var err error
 	code := 0
 	switch {
-	case os.Getenv(roleVariable) == "app":
-		err = runApp(os.Args[1:])
+	case suite.IsApp():
+		err = runApp(os.Args[2:])
 	case wan.Inside():
 		code = m.Run()
 		for _, text := range failed {
@@ -95,20 +96,20 @@ func TestUpgrade(t *testing.T) {
 	w := raised(t, ctx)
 	before, err := w.settled(ctx)
 	must(t, err)
-	faults, err := w.faults(ctx, w.hanse)
+	faults, err := w.faults(ctx, w.released)
 	must(t, err)
 	d, err := w.begin(ctx)
 	must(t, err)
 	sum := summary{compared: before.size(), sessions: d.sessions.open}
 
-	callerKey := filepath.Join(w.data(w.caller().name), "key.pem")
+	callerKey := filepath.Join(w.Data(w.caller().name), "key.pem")
 	firstKey, err := os.ReadFile(callerKey)
 	must(t, err)
 	outdated, err := w.outdated()
 	must(t, err)
 	members, err := w.order(ctx)
 	must(t, err)
-	sum.replaced += replaceAll(t, ctx, w, w.present, members)
+	sum.replaced += replaceAll(t, ctx, w, w.Hanse, members)
 	time.Sleep(after)
 	check(t, "what was there before the upgrade", w.awaitAll(ctx, before))
 	if renewed, err := os.ReadFile(callerKey); err != nil || bytes.Equal(renewed, firstKey) {
@@ -116,11 +117,11 @@ func TestUpgrade(t *testing.T) {
 	}
 	// Who was upgraded last goes back first.
 	slices.Reverse(members)
-	sum.replaced += replaceAll(t, ctx, w, w.hanse, members)
+	sum.replaced += replaceAll(t, ctx, w, w.released, members)
 	time.Sleep(after)
 	check(t, "what the release finds again", w.awaitAll(ctx, before))
 	slices.Reverse(members)
-	sum.replaced += replaceAll(t, ctx, w, w.present, members)
+	sum.replaced += replaceAll(t, ctx, w, w.Hanse, members)
 	check(t, "the commit", w.commit(ctx))
 	time.Sleep(after)
 	sum.written, err = d.endWriter()
@@ -162,9 +163,9 @@ func useClients(t *testing.T, ctx context.Context, w *world, d *during) (compare
 	check(t, "exit codes", w.checkCodes(ctx))
 	check(t, "credentials", w.checkCredentials(ctx))
 	check(t, "tokens of the release", w.spendTokens(ctx))
-	check(t, "a policy by the released command line", w.apply(ctx, w.hanse, shopVia("ap, us"), "--set", "shop"))
+	check(t, "a policy by the released command line", w.Using(w.released).Apply(ctx, shopVia("ap, us"), "--set", "shop"))
 	check(t, "its effect", d.awaitRegion(ctx, "ap"))
-	check(t, "the policy as it was", w.apply(ctx, w.hanse, shop, "--set", "shop"))
+	check(t, "the policy as it was", w.Using(w.released).Apply(ctx, shop, "--set", "shop"))
 	check(t, "its effect", d.awaitRegion(ctx, "us"))
 	return compared
 }
@@ -208,9 +209,9 @@ func prepared(t *testing.T) *world {
 	must(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
-			w.showLogs(t)
+			t.Log(w.LastOutput())
 		}
-		w.fleet.Close()
+		w.Processes.Close()
 	})
 	return w
 }

@@ -5,30 +5,22 @@
 package upgrade
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
-	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/wan"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
 const (
 	federationName = "upgrade.test"
-	// roleVariable makes the suite's program an application; feedVariable is where that serves its feed.
-	roleVariable, feedVariable = "HANSE_UPGRADE_ROLE", "HANSE_UPGRADE_FEED"
+	// feedVariable is where an application serves its feed.
+	feedVariable = "HANSE_UPGRADE_FEED"
 	// dirVariable is the folder of a run, which holds the release already.
 	dirVariable = "HANSE_UPGRADE_DIR"
 )
@@ -38,11 +30,10 @@ var sites = []string{"eu", "us", "ap"}
 
 // world is a federation in a network of its own, which is one loopback: each of its machines is an address of it, with the ports that Hanse has by default.
 type world struct {
+	// The federation's binary is the one under test.
+	*local.Federation
 	release
-	// present is the binary under test.
-	present, self, envoy, dir string
-	fleet                     *fleet.Fleet
-	provider                  provider
+	provider provider
 	// members are all nodes, agents and proxies, in the order in which they started.
 	members []*member
 }
@@ -51,27 +42,22 @@ type world struct {
 type member struct {
 	name, role, site string
 	// host is the last number of its machine's address.
-	host int
-	args []string
+	host    int
+	gateway bool
+	// start starts it with the federation's binary.
+	start func(*local.Federation) error
 }
 
-func newWorld() (*world, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
+func newWorld() (w *world, err error) {
 	dir := os.Getenv(dirVariable)
-	w := &world{release: releaseIn(dir), self: self, present: os.Getenv("HANSE_BINARY"), envoy: os.Getenv("HANSE_ENVOY"), dir: dir}
-	if w.present == "" || w.envoy == "" {
-		return nil, errors.New("HANSE_BINARY and HANSE_ENVOY name the binary and an Envoy: run this by `make e2e-upgrade`")
+	w = &world{release: releaseIn(dir)}
+	if w.Federation, err = suite.NewFederation(federationName, dir); err != nil {
+		return nil, err
 	}
 	if err := wan.Alone(); err != nil {
 		return nil, err
 	}
-	if w.provider, err = newProvider(); err != nil {
-		return nil, err
-	}
-	w.fleet, err = fleet.New()
+	w.provider, err = newProvider()
 	return w, err
 }
 
@@ -80,91 +66,29 @@ func address(site string, host int) string {
 	return fmt.Sprintf("127.%d.0.%d", 1+slices.Index(sites, site), host)
 }
 
-func (m *member) at(port int) string {
-	return net.JoinHostPort(address(m.site, m.host), strconv.Itoa(port))
-}
+func (m *member) machine() local.Host { return local.Host{Address: address(m.site, m.host)} }
+func (m *member) at(port int) string  { return m.machine().At(port) }
 
 // health is where each role says whether it can do its work.
 func (m *member) health() string {
 	return m.at(map[string]int{"server": 7704, "agent": 7711, "proxy": 7720}[m.role])
 }
 
-func (w *world) data(name string) string { return filepath.Join(w.dir, name) }
-func (w *world) log(name string) string  { return filepath.Join(w.dir, name+".log") }
-func (w *world) operatorFile() string    { return filepath.Join(w.dir, "operator.token") }
-
-// start runs a program in the background.
-func (w *world) start(name string, env []string, argv ...string) error {
-	return w.fleet.Start(fleet.Program{Name: name, Argv: argv, Env: append(env, "HOME="+w.dir), Log: w.log(name)})
-}
-
 // run starts a member and waits until it is ready.
 func (w *world) run(ctx context.Context, binary string, m *member) error {
-	if err := w.start(m.name, nil, append([]string{binary, m.role, "--data-dir", w.data(m.name)}, m.args...)...); err != nil {
+	if err := m.start(w.Using(binary).On(m.machine())); err != nil {
 		return err
 	}
-	return w.ready(ctx, m)
-}
-
-func (w *world) ready(ctx context.Context, m *member) error {
-	err := fleet.Eventually(ctx, 30*time.Second, func() error {
-		if !w.fleet.Running(m.name) {
-			return errors.New("it has ended")
+	return fleet.Eventually(ctx, 30*time.Second, func() error {
+		if !w.Processes.Running(m.name) {
+			return fmt.Errorf("%s has exited", m.name)
 		}
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.health()+"/readyz", nil)
-		if err != nil {
-			return err
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = resp.Body.Close() }()
-		var body bytes.Buffer
-		_, _ = body.ReadFrom(resp.Body)
 		// A drained proxy lacks nothing else.
-		if said := strings.TrimSpace(body.String()); resp.StatusCode != http.StatusOK && said != "not ready: draining" {
-			return fmt.Errorf("status %d: %s", resp.StatusCode, said)
+		if err := local.Ready(ctx, m.health()); err != nil && err.Error() != "not ready: draining" {
+			return fmt.Errorf("%s is not ready: %w", m.name, err)
 		}
 		return nil
 	})
-	if err != nil {
-		return fmt.Errorf("%s is not ready: %w", m.name, err)
-	}
-	return nil
-}
-
-// stop asks a member to end, as a service manager does, and waits until it has.
-func (w *world) stop(m *member) error {
-	if err := w.fleet.Signal(m.name, syscall.SIGTERM); err != nil {
-		return err
-	}
-	select {
-	case <-w.fleet.Done(m.name):
-		return nil
-	case <-time.After(20 * time.Second):
-		return fmt.Errorf("%s did not end within 20 s of SIGTERM", m.name)
-	}
-}
-
-// cli runs an operator's command, which must succeed, and returns its standard output.
-func (w *world) cli(ctx context.Context, binary string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Env = append(os.Environ(), "HANSE_OPERATOR_TOKEN_FILE="+w.operatorFile(), "HOME="+w.dir)
-	out, err := output(cmd)
-	return strings.TrimSpace(out), err
-}
-
-// apply writes documents.
-func (w *world) apply(ctx context.Context, binary, documents string, flags ...string) error {
-	path := filepath.Join(w.dir, "apply.yaml")
-	if err := os.WriteFile(path, []byte(documents), 0o600); err != nil {
-		return err
-	}
-	_, err := w.cli(ctx, binary, append([]string{"apply", "-f", path}, flags...)...)
-	return err
 }
 
 // of are the members of a role.
@@ -175,15 +99,4 @@ func (w *world) of(role string) []*member {
 // caller is the proxy beside which calls are made.
 func (w *world) caller() *member {
 	return w.members[slices.IndexFunc(w.members, func(m *member) bool { return m.name == "web-eu" })]
-}
-
-// showLogs shows the ends of the logs of a failed test.
-func (w *world) showLogs(t *testing.T) {
-	logs, _ := filepath.Glob(w.log("*"))
-	for _, path := range logs {
-		if data, err := os.ReadFile(path); err == nil {
-			lines := bytes.Split(bytes.TrimSpace(data), []byte("\n"))
-			t.Logf("--- %s\n%s", filepath.Base(path), bytes.Join(lines[max(0, len(lines)-8):], []byte("\n")))
-		}
-	}
 }
