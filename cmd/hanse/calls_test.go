@@ -20,8 +20,16 @@ import (
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
-// asHanse is a variable with which this test's binary is the program hanse.
-const asHanse = "RUN_AS_HANSE"
+// withRealProcesses begins a test that starts a federation, and returns the path of Envoy. These tests mostly wait, so they run in parallel.
+func withRealProcesses(t *testing.T) string {
+	t.Helper()
+	envoy := os.Getenv("HANSE_ENVOY")
+	if testing.Short() || envoy == "" {
+		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
+	}
+	t.Parallel()
+	return envoy
+}
 
 // truth is what a caller saw of its calls.
 type truth struct {
@@ -79,10 +87,7 @@ func (t *truth) follow(ctx context.Context, every time.Duration, call func(conte
 // TestCallsAreCountedAsTheyHappen compares what the federation says of calls with what their caller saw, while one region's service dies and then the
 // other's. It takes the time that HANSE_CALLS_TIME says.
 func TestCallsAreCountedAsTheyHappen(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	lasts, err := time.ParseDuration(cmp.Or(os.Getenv("HANSE_CALLS_TIME"), "12s"))
 	if err != nil {
 		t.Fatal(err)
@@ -157,14 +162,13 @@ func raiseSmall(ctx context.Context, t *testing.T, envoy string, collector ...st
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = folder.Remove() })
-	t.Setenv(asHanse, "1")
 	f, err := local.New(local.Config{
 		Name: "calls.test", Hanse: self, Envoy: envoy, App: []string{self, "demo", "app"}, Dir: folder.Path, Traces: strings.Join(collector, ""),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { f.Processes.KillLeft() })
+	t.Cleanup(f.Processes.KillStarted)
 	s, err := local.RaiseSmall(ctx, f, func(step string) { t.Log(step) })
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -65,10 +64,7 @@ func ownAddress(t *testing.T) string {
 
 // TestServicesOutsideTheFederation has operators name a server outside the federation, and a workload call it.
 func TestServicesOutsideTheFederation(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	l, err := net.Listen("tcp", net.JoinHostPort(ownAddress(t), "0"))

@@ -13,6 +13,9 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	if err := os.Setenv("RUN_AS_HANSE", "1"); err != nil {
+		panic(err)
+	}
 	// The threads that start processes last as long as this one.
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hanse-mesh/hanse/internal/fleet.OnLastingThread.func1.1"))
 }

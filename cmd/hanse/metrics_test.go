@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -33,10 +32,7 @@ var circumstantial = map[string]string{
 
 // TestMetricsAreInTheTable compares the metrics that real processes serve with the table in the documentation, from which rules and dashboards take their names.
 func TestMetricsAreInTheTable(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	s, till := raiseTill(ctx, t, envoy)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -65,10 +64,7 @@ func (s *served) enough(ctx context.Context, calls int) error {
 
 // TestAFailingWorkloadGetsNoCalls has one of three workloads fail all its calls, which come from its own cluster and from another one, and then all three.
 func TestAFailingWorkloadGetsNoCalls(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	s, till := raiseTill(ctx, t, envoy, stockHTTP)

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -16,10 +15,7 @@ import (
 
 // TestABadVersionLosesItsCalls gives a version that fails half of its calls a share, as an operator does, and waits until the federation takes it back.
 func TestABadVersionLosesItsCalls(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	s, till := raiseTill(ctx, t, envoy)

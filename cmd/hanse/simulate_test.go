@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -20,10 +19,7 @@ import (
 // TestASimulatedFailureComesTrue simulates the failure of a region, then kills the region, and compares who serves the calls from elsewhere. Then it does the
 // same with the last region that serves them.
 func TestASimulatedFailureComesTrue(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	s := raiseSmall(ctx, t, envoy)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -77,10 +76,7 @@ spec:
 
 // The trace of 'hanse apply' tells when the last Envoy of each cluster followed.
 func TestAChangeIsOneTrace(t *testing.T) {
-	envoy := os.Getenv("HANSE_ENVOY")
-	if testing.Short() || envoy == "" {
-		t.Skip("starts a federation of real processes, and needs an Envoy in HANSE_ENVOY")
-	}
+	envoy := withRealProcesses(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	got, address := collect(t)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -148,6 +149,14 @@ func (f *Fleet) Kill(names ...string) {
 	f.Await(pids)
 }
 
+// KillStarted kills all processes of this fleet. Unlike KillLeft, it spares those of other fleets in this program.
+func (f *Fleet) KillStarted() {
+	f.mu.Lock()
+	names := slices.Collect(maps.Keys(f.live))
+	f.mu.Unlock()
+	f.Kill(names...)
+}
+
 // KillAll sends SIGKILL to each process.
 func KillAll(pids []int) { signalAll(pids, syscall.SIGKILL) }
 
@@ -161,7 +170,7 @@ func signalAll(pids []int, signal syscall.Signal) {
 // reaped here.
 func (f *Fleet) Await(pids []int) {
 	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		f.reap()
+		f.reap(pids)
 		if !slices.ContainsFunc(pids, exists) {
 			return
 		}
@@ -200,7 +209,7 @@ func (f *Fleet) Close() int {
 	signalAll(left, syscall.SIGTERM)
 	deadline := time.Now().Add(3 * time.Second)
 	for len(Descendants(os.Getpid())) > 0 && time.Now().Before(deadline) {
-		f.reap()
+		f.reap(Descendants(os.Getpid()))
 		time.Sleep(50 * time.Millisecond)
 	}
 	return f.KillLeft()
@@ -211,21 +220,21 @@ func (f *Fleet) KillLeft() int {
 	first := Descendants(os.Getpid())
 	for left := first; len(left) > 0; left = Descendants(os.Getpid()) {
 		KillAll(left)
-		f.reap()
+		f.reap(left)
 		time.Sleep(20 * time.Millisecond)
 	}
 	return len(first)
 }
 
-// reap collects orphans that have ended. Children of exec.Cmd are waited for by their own goroutines.
-func (f *Fleet) reap() {
+// reap collects the orphans among pids that have ended. Children of exec.Cmd are waited for by their own goroutines.
+func (f *Fleet) reap(pids []int) {
 	f.mu.Lock()
 	own := map[int]bool{}
 	for _, p := range f.live {
 		own[p.cmd.Process.Pid] = true
 	}
 	f.mu.Unlock()
-	for _, pid := range Descendants(os.Getpid()) {
+	for _, pid := range pids {
 		if !own[pid] {
 			var status syscall.WaitStatus
 			_, _ = syscall.Wait4(pid, &status, syscall.WNOHANG, nil)
