@@ -36,6 +36,10 @@ linters:
     rules:
       - path: (^api/gen/|\.gen\.go$)
         linters: [staticcheck, unused, errcheck, errorlint, bodyclose, sloglint, importas, exhaustive]
+      # Receiving from a channel of errors is how code waits for a goroutine, and Staticcheck rejects "_ = <-done".
+      - text: Error return value is not checked
+        source: <-
+        linters: [errcheck]
 
 issues:
   new-from-rev: 1029841c7087a8ac0791d6ebb810671b383e7b0c # ui/eslint.config.js reads it, too.

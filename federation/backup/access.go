@@ -70,8 +70,10 @@ func roleIn(role model.Role, namespaces []string) string {
 }
 
 func describeToken(t model.Token) string {
-	text := "unused join token for a node"
+	var text string
 	switch t.Kind {
+	case model.TokenNode:
+		text = "unused join token for a node"
 	case model.TokenOperator:
 		text = "operator token with " + roleIn(t.Role, t.Namespaces)
 	case model.TokenCluster:

@@ -154,7 +154,7 @@ func (d *distrustingEnvoy) expectRejected(c enrolled) {
 func answers(c heldOpen, want int) func() error {
 	return func() error {
 		if got, err := c.status(); err != nil || got != want {
-			return fmt.Errorf("status %d, want %d: %v", got, want, err)
+			return fmt.Errorf("status %d, want %d: %w", got, want, err)
 		}
 		return nil
 	}
