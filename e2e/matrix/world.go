@@ -48,7 +48,7 @@ type site struct {
 // proxy is a workload or a gateway: the proxy, its Envoy, and the application behind it.
 type proxy struct {
 	name, region  string
-	service, sa   string
+	service       string
 	gateway       bool
 	index         int
 	token, health string
