@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,7 +107,13 @@ func (g *guarded) enforce(t *testing.T, policies ...policy.AuthorizationPolicy) 
 	if g.in.Policies != nil {
 		all = *g.in.Policies
 	}
-	all.Authorization = policies
+	all.Authorization = slices.Clone(policies)
+	for i, p := range policies {
+		// A set holds one policy of each name.
+		if slices.ContainsFunc(policies[:i], func(o policy.AuthorizationPolicy) bool { return o.Name == p.Name }) {
+			all.Authorization[i].Name += fmt.Sprint("-", i)
+		}
+	}
 	g.in.Policies = &all
 	g.push(t)
 }

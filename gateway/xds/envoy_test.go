@@ -52,7 +52,7 @@ func startFederationOf(t *testing.T, bootstrap uint32, changes ...func(*federati
 		apps:    [2]*webApp{httpApp(t, "first"), httpApp(t, "second")},
 		inbound: [2]uint16{freePort(t), freePort(t)},
 		gate:    freePort(t), http: freePort(t), tcp: freePort(t), open: freePort(t),
-		vip:    netip.AddrPortFrom(netip.MustParseAddr("127.77.1.2"), 8080),
+		vip:    netip.AddrPortFrom(freeVIP(t), 8080),
 		envoys: map[string]*process{}, ports: map[string]*OwnListeners{},
 	}
 	f.describe(tcpApp(t))

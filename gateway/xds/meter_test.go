@@ -49,7 +49,7 @@ func TestRefusalsAreCountedByPolicy(t *testing.T) {
 		want     map[string]model.Refusals
 	}{
 		{[]policy.AuthorizationPolicy{noPosts}, map[string]model.Refusals{"no-posts": {Refused: 8}}},
-		{[]policy.AuthorizationPolicy{noPosts, noBank}, map[string]model.Refusals{"no-posts": {Refused: 8, WouldRefuse: 8}, "no-bank": {WouldRefuse: 4}}},
+		{[]policy.AuthorizationPolicy{noBank, noPosts}, map[string]model.Refusals{"no-posts": {Refused: 8, WouldRefuse: 4}, "no-bank": {WouldRefuse: 8}}},
 	} {
 		g.enforce(t, c.policies...)
 		for id := range g.callers {

@@ -6,11 +6,13 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,10 +30,16 @@ type process struct {
 	refuses bool
 }
 
+// parallel holds the tests that have asked for an Envoy. They run in parallel, because they mostly wait.
+var parallel sync.Map
+
 func findEnvoy(t *testing.T) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts an Envoy")
+	}
+	if _, asked := parallel.LoadOrStore(t, true); !asked && !strings.Contains(t.Name(), "/") {
+		t.Parallel()
 	}
 	if path := os.Getenv("HANSE_ENVOY"); path != "" {
 		return path
@@ -116,13 +124,19 @@ func startEnvoyWithin(t *testing.T, binary, name string, set Resources, memory u
 	return p
 }
 
-// minorOf returns the minor version of an Envoy binary.
+// releases remembers the minor version of each binary: asking takes as long as a start.
+var releases sync.Map
+
 func minorOf(t *testing.T, binary string) int {
 	t.Helper()
+	if minor, known := releases.Load(binary); known {
+		return minor.(int)
+	}
 	release, err := envoy.CheckRelease(t.Context(), binary)
 	if err != nil {
 		t.Fatal(err)
 	}
+	releases.Store(binary, envoy.Minor(release))
 	return envoy.Minor(release)
 }
 
@@ -183,6 +197,12 @@ func freePort(t *testing.T) uint16 {
 		_ = udp.Close()
 		return port
 	}
+}
+
+// freeVIP returns a virtual address that no other test has.
+func freeVIP(t *testing.T) netip.Addr {
+	n := freePort(t)
+	return netip.AddrFrom4([4]byte{127, 77, byte(n >> 8), byte(n)})
 }
 
 func loopback(port uint16) string { return fmt.Sprint("127.0.0.1:", port) }

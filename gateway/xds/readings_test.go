@@ -132,7 +132,9 @@ func testReadings(t *testing.T, g *guarded) {
 func (g *guarded) enforceSeen(t *testing.T, policies []policy.AuthorizationPolicy, others ...*http.Client) {
 	t.Helper()
 	mark := policy.RequestMatch{Methods: []string{"PATCH"}, Paths: []string{fmt.Sprint("/change-", portsGiven.Add(1))}}
-	g.enforce(t, append([]policy.AuthorizationPolicy{requestPolicy(policy.ActionDeny, mark)}, policies...)...)
+	first := requestPolicy(policy.ActionDeny, mark)
+	first.Name = "a-mark"
+	g.enforce(t, append([]policy.AuthorizationPolicy{first}, policies...)...)
 	for _, c := range append(others, g.callers[anyCaller].http) {
 		if g.envoy.minor < envoyCurrent {
 			c.CloseIdleConnections()

@@ -41,7 +41,7 @@ func startSteering(t *testing.T) *steering {
 	s := &steering{
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}, tally: &tally{tries: map[string]int{}},
 		calls: loopback(freePort(t)), others: loopback(freePort(t)), sessions: loopback(freePort(t)),
-		open: loopback(freePort(t)), vip: "127.77.9.1",
+		open: loopback(freePort(t)), vip: freeVIP(t).String(),
 	}
 	t.Cleanup(s.client.CloseIdleConnections)
 	s.in = snapshot.Inputs{

@@ -24,7 +24,7 @@ func TestCostOfLogsAndTraces(t *testing.T) {
 	plain, traced := startFederation(t), startFederationOf(t, model.BootstrapVersion, func(f *federation) {
 		f.traced = true
 		// The other federation has the usual address.
-		service(f.site, payments, 8080).VIP = f.vip.Addr().Next()
+		service(f.site, payments, 8080).VIP = freeVIP(t)
 		seal(f.site)
 	})
 	for _, f := range []*federation{plain, traced} {
