@@ -39,7 +39,10 @@ func (e Errors) Unwrap() []error { return e }
 
 // Split returns the single errors in an error of this package.
 func Split(err error) []error {
-	if list := Errors(nil); err == nil || errors.As(err, &list) {
+	if err == nil {
+		return nil
+	}
+	if list, ok := errors.AsType[Errors](err); ok {
 		return list
 	}
 	return []error{err}
@@ -47,10 +50,14 @@ func Split(err error) []error {
 
 // all returns the errors that are not nil as Errors; nil if there are none.
 func all(errs ...error) error {
-	if list := Errors(slices.Concat(mapped(errs, Split)...)); len(list) > 0 {
-		return list
+	var list Errors
+	for _, err := range errs {
+		list = append(list, Split(err)...)
 	}
-	return nil
+	if len(list) == 0 {
+		return nil
+	}
+	return list
 }
 
 // maxCollected bounds the errors that are collected for one document.
@@ -65,6 +72,8 @@ type checker struct {
 	failed []string
 	// skip is set if the current struct's fields need no errors of their own.
 	skip bool
+	// oversized is set if some list has too many entries. A check method may compare all pairs of entries, so none runs then.
+	oversized bool
 	// refers is set if references are wanted.
 	refers bool
 }
@@ -90,7 +99,8 @@ func inspect(p Policy, refers bool) *checker {
 	c, d := &checker{refers: refers, path: make([]step, 0, 8)}, Document{Policy: p}
 	c.add(model.ValidateLabel("name", d.Name()))
 	c.path = append(c.path, step{name: "spec"})
-	c.value(d.field(specField), &rules{})
+	c.oversized = oversized(d.field(specField), noRules)
+	c.value(d.field(specField), noRules)
 	c.path = nil
 	return c
 }
@@ -184,20 +194,31 @@ func (c *checker) value(v reflect.Value, r *rules) {
 }
 
 func (c *checker) object(v reflect.Value) {
-	fields, bounded := shapeOf(v.Type()).rules, true
-	for i, r := range fields {
-		bounded = bounded && (v.Field(i).Kind() != reflect.Slice || v.Field(i).Len() <= r.maxItems)
-	}
-	// A check may compare all pairs of a list's entries, so it never sees an oversized list.
-	if own, ok := v.Addr().Interface().(checked); ok && bounded {
+	if own, ok := v.Addr().Interface().(checked); ok && !c.oversized {
 		if own.check(c); c.skip {
 			c.skip = false
 			return
 		}
 	}
-	for i, r := range fields {
+	for i, r := range shapeOf(v.Type()).rules {
 		if f := v.Field(i); !r.optional || !f.IsZero() {
 			c.enter(step{name: r.name}, f, r)
 		}
 	}
+}
+
+// oversized reports whether a value has a list with more entries than its tag allows.
+func oversized(v reflect.Value, r *rules) bool {
+	found := false
+	if v = reflect.Indirect(v); v.Kind() == reflect.Struct {
+		for i, r := range shapeOf(v.Type()).rules {
+			found = found || oversized(v.Field(i), r)
+		}
+	} else if v.Kind() == reflect.Slice {
+		found = v.Len() > r.maxItems
+		for i := range v.Len() {
+			found = found || oversized(v.Index(i), r)
+		}
+	}
+	return found
 }

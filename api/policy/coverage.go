@@ -26,13 +26,15 @@ func NewCoverage(s Set) *Coverage {
 	return &Coverage{set: s, escapes: map[model.Ref][]string{}, noted: map[*Entry]bool{}}
 }
 
-// ReadCoverage returns the coverage of stored documents, with the given ones in place of those of the same names. It decodes all of them.
-func ReadCoverage(stored iter.Seq2[model.Ref, json.RawMessage], given ...Document) *Coverage {
+// ReadCoverage returns the coverage of stored documents. It decodes all that are Coverable.
+func ReadCoverage(stored iter.Seq2[model.Ref, json.RawMessage]) *Coverage {
 	var s Set
 	for ref, text := range stored {
-		s = s.Store(ref, text)
+		if Kind(ref.Kind).Coverable() {
+			s = s.Store(ref, text)
+		}
 	}
-	return NewCoverage(s.With(given...))
+	return NewCoverage(s)
 }
 
 // guard is an enforced policy that protects its target.

@@ -31,6 +31,9 @@ type rules struct {
 	label, wildcard bool
 }
 
+// noRules are those of a spec, which has no tags.
+var noRules = &rules{}
+
 // nameForm is the pattern of a name. A field may also allow Any, or the empty string.
 const nameForm = `[a-z0-9]([-a-z0-9]*[a-z0-9])?`
 

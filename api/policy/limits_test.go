@@ -100,3 +100,15 @@ func TestRetryOfARedirectionIsPointedOut(t *testing.T) {
 		t.Errorf("got %q, %v", warnings, err)
 	}
 }
+
+// Check methods compare all pairs of a list's entries, which an unbounded list would make slow.
+func TestAnOversizedListIsNotExamined(t *testing.T) {
+	names := make([]string, 10_000)
+	filter := HTTPRouteFilter{Type: FilterRequestHeaders, RequestHeaderModifier: &HTTPHeaderFilter{Remove: names}}
+	_, err := HTTPRoute{Name: "r", Spec: HTTPRouteSpec{
+		ParentRefs: []ParentReference{{Kind: RefService, Namespace: "shop", Name: "cart"}}, Rules: []HTTPRouteRule{{Filters: []HTTPRouteFilter{filter, filter}}},
+	}}.Validate(nil)
+	if errs := Split(err); len(errs) != 2 || !strings.HasSuffix(errs[1].Error(), "remove: has 10000 entries: at most 16 are allowed") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -155,7 +155,7 @@ func parseContent(content any) (Document, []fault) {
 		return Document{}, faults
 	}
 	if given, ok := fields["spec"]; ok && !d.Kind.Descriptor().Original() {
-		faults = below("spec", valueless(given, d.field(specField).Type(), &rules{}))
+		faults = below("spec", valueless(given, d.field(specField).Type(), noRules))
 	}
 	_, err := d.Validate(nil)
 	for _, err := range Split(err) {

@@ -148,7 +148,7 @@ func (s RolloutSpec) check(c *checker) {
 		}
 	}
 	for i, step := range s.Steps {
-		c.failIf(i > 0 && step.Weight < s.Steps[i-1].Weight,
+		c.failIf(i > 0 && step.Weight > 0 && step.Weight < s.Steps[i-1].Weight,
 			".steps[%d].weight: %d%% is lower than in the previous step: weights must not decrease. To roll back, use 'hanse rollout abort'", i, step.Weight)
 		c.failIf(byCluster && len(step.Clusters) > 0,
 			".steps[%d].clusters: the two versions are distinguished by cluster, so a step cannot change the clusters: remove it", i)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"github.com/hanse-mesh/hanse/internal/treap"
 	"iter"
 	"slices"
 
@@ -14,8 +15,7 @@ import (
 // costs the same in a set of any size, up to a logarithm.
 type Set struct {
 	// byName has each entry under KIND NAME; byService has it under KIND NAMESPACE SERVICE NAME for the services that it is about.
-	byName, byService *tree
-	size              int
+	byName, byService treap.Map[*Entry]
 }
 
 // Entry is a document in a Set. It must not be modified: the same pointer means the same document.
@@ -74,7 +74,7 @@ func (s Set) Sync(stored map[model.Ref]json.RawMessage) Set {
 		}
 	}
 	for ref, text := range stored {
-		if s.size == len(stored) {
+		if s.Len() == len(stored) {
 			break
 		}
 		s = s.Store(ref, text)
@@ -83,20 +83,19 @@ func (s Set) Sync(stored map[model.Ref]json.RawMessage) Set {
 }
 
 func (s Set) put(ref model.Ref, e *Entry) Set {
-	if held := s.Get(ref); held != nil {
-		s.size--
-		for _, key := range held.serviceKeys() {
-			s.byService = s.byService.set(key, nil)
+	name, keys := ref.Kind+sep+ref.Name, e.serviceKeys()
+	for _, key := range s.byName.At(name).serviceKeys() {
+		if _, stays := slices.BinarySearch(keys, key); !stays {
+			s.byService = s.byService.Without(key)
 		}
 	}
-	if e != nil {
-		s.size++
-		for _, key := range e.serviceKeys() {
-			s.byService = s.byService.set(key, e)
-		}
+	if e == nil {
+		return Set{s.byName.Without(name), s.byService}
 	}
-	s.byName = s.byName.set(ref.Kind+sep+ref.Name, e)
-	return s
+	for _, key := range keys {
+		s.byService = s.byService.With(key, e)
+	}
+	return Set{s.byName.With(name, e), s.byService}
 }
 
 // sep joins the parts of keys. It sorts before all characters of names.
@@ -128,7 +127,11 @@ func WithWildcards(k model.ServiceKey) [4]model.ServiceKey {
 	return [...]model.ServiceKey{k, {Namespace: k.Namespace, Name: Any}, {Namespace: Any, Name: k.Name}, {Namespace: Any, Name: Any}}
 }
 
+// serviceKeys returns the keys of an entry in byService, sorted; none for nil.
 func (e *Entry) serviceKeys() []string {
+	if e == nil {
+		return nil
+	}
 	var out []string
 	backends := mapped(diverted(e.Document), func(m diversion) Target { return TargetOf(m.to.Service()) })
 	for _, t := range append(backends, e.Targets()...) {
@@ -141,6 +144,9 @@ func (e *Entry) serviceKeys() []string {
 
 // About returns the entries of a kind that may select a service of the target or send requests to one, by name. It can return more than those.
 func (s Set) About(kind Kind, t Target) []*Entry {
+	if !s.has(kind) {
+		return nil
+	}
 	var prefixes []string
 	for _, k := range t.Keys() {
 		if k.Namespace == Any {
@@ -156,27 +162,36 @@ func (s Set) About(kind Kind, t Target) []*Entry {
 	}
 	var out []*Entry
 	for _, prefix := range distinct(prefixes) {
-		s.byService.scan(prefix, func(e *Entry) bool { out = append(out, e); return true })
+		for _, e := range s.byService.Prefixed(prefix) {
+			out = append(out, e)
+		}
 	}
 	slices.SortFunc(out, func(a, b *Entry) int { return a.Ref.Compare(b.Ref) })
 	return slices.Compact(out)
 }
 
+func (s Set) has(kind Kind) bool {
+	for range s.OfKind(kind) {
+		return true
+	}
+	return false
+}
+
 // Len returns the number of entries.
-func (s Set) Len() int { return s.size }
+func (s Set) Len() int { return s.byName.Len() }
 
 // Get returns the entry of a document; nil if there is none.
-func (s Set) Get(ref model.Ref) *Entry { return s.byName.get(ref.Kind + sep + ref.Name) }
+func (s Set) Get(ref model.Ref) *Entry { return s.byName.At(ref.Kind + sep + ref.Name) }
 
 // All yields all entries by kind and name, including those that cannot be decoded.
 func (s Set) All() iter.Seq[*Entry] {
-	return func(yield func(*Entry) bool) { s.byName.scan("", yield) }
+	return func(yield func(*Entry) bool) { s.byName.All()(func(_ string, e *Entry) bool { return yield(e) }) }
 }
 
 // OfKind yields the entries of a kind that have a Policy, by name.
 func (s Set) OfKind(kind Kind) iter.Seq[*Entry] {
 	return func(yield func(*Entry) bool) {
-		s.byName.scan(string(kind)+sep, func(e *Entry) bool { return e.Policy == nil || yield(e) })
+		s.byName.Prefixed(string(kind) + sep)(func(_ string, e *Entry) bool { return e.Policy == nil || yield(e) })
 	}
 }
 
@@ -186,7 +201,15 @@ func (s Set) Names(kind Kind) []string {
 }
 
 // Changes returns the entries that differ from those of an earlier set, by kind and name. For a successor, the cost depends on their number.
-func (s Set) Changes(before Set) []Change { return s.byName.diff(before.byName, nil) }
+func (s Set) Changes(before Set) []Change {
+	var out []Change
+	for name := range s.byName.Changed(before.byName) {
+		if c := (Change{before.byName.At(name), s.byName.At(name)}); c.Before != c.After {
+			out = append(out, c)
+		}
+	}
+	return out
+}
 
 // Of returns the policies of one kind by name, for example Of[RateLimit](set).
 func Of[P Policy](s Set) []P { return Values[P](slices.Collect(s.OfKind(KindOf[P]()))) }

@@ -19,7 +19,7 @@ var rules = []rule{
 	{path: "api/gen/..."},
 	{path: "api/client"},
 	{path: "api/model", pure: true},
-	{path: "api/policy", pure: true, ours: []string{"api/model", "internal/textfile"}},
+	{path: "api/policy", pure: true, ours: []string{"api/model", "internal/treap", "internal/textfile"}},
 	{path: "api/policy/lint", pure: true, ours: []string{"api/model", "api/policy"}},
 	{path: "api/codec", pure: true, ours: []string{"api/model", "api/policy", "api/gen/..."}},
 
@@ -54,7 +54,7 @@ var rules = []rule{
 	{path: "federation/rollout/driver", ours: []string{"api/model", "api/policy", "federation/rollout", "federation/state", "internal/..."}},
 	{path: "federation/tracing", pure: true, ours: []string{"api/model", "internal/otlp"}},
 	{path: "federation/tracing/follow", ours: []string{"api/model", "federation/tracing", "internal/..."}},
-	{path: "federation/state", pure: true, ours: []string{"api/...", "trust/bundle", "trust/authz"}},
+	{path: "federation/state", pure: true, ours: []string{"api/...", "trust/bundle", "trust/authz", "internal/treap"}},
 	{path: "federation/backup", pure: true, ours: []string{"api/model", "api/policy", "federation/state"}},
 	{path: "federation/backup/keep", ours: []string{"federation/backup", "federation/state", "internal/..."}},
 	{path: "federation/gossip", ours: []string{"api/...", "federation/catalog", "federation/overlay", "federation/spread", "internal/..."}},
@@ -114,6 +114,7 @@ var rules = []rule{
 	{path: "ui", ours: []string{"internal/accept"}},
 
 	// internal is leaf code without domain words.
+	{path: "internal/treap", pure: true},
 	{path: "internal/textfile", pure: true},
 	{path: "internal/chance", pure: true},
 	{path: "internal/milestones", pure: true},
