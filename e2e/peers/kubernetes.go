@@ -50,7 +50,7 @@ func (b *bench) startSource(ctx context.Context, i int) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{Plane: p, load: plane.Load{Prefix: "s", Services: b.services, Endpoints: endpoints}}
+	s := &source{Plane: p, load: plane.Load{Prefix: "s", Services: b.services, Endpoints: endpoints, Anonymous: true}}
 	return s, p.Fill(ctx, s.load)
 }
 

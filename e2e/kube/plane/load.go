@@ -32,6 +32,8 @@ type Load struct {
 	Prefix    string
 	Services  int
 	Endpoints int
+	// Anonymous endpoints name no pod. No pods exist, and istiod ignores endpoints whose pod is missing.
+	Anonymous bool
 }
 
 // Key names the i-th service.
@@ -53,6 +55,9 @@ func (l Load) slice(i, ready int) *discoveryv1.EndpointSlice {
 			Conditions: discoveryv1.EndpointConditions{Ready: &yes, Serving: &yes, Terminating: &no}, NodeName: &node, Zone: &zone,
 			TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: k.Namespace, Name: fmt.Sprintf("%s-6d4cf56db6-%05d", k.Name, j)},
 		})
+		if l.Anonymous {
+			s.Endpoints[j].TargetRef = nil
+		}
 	}
 	return s
 }
