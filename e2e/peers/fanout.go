@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/e2e/kube/plane"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
@@ -162,14 +163,18 @@ func (m *mesh) policyChange() (*expectation, func(context.Context) error) {
 func (m *mesh) applyPolicies(ctx context.Context, n, services int) error {
 	var text strings.Builder
 	for i := range n {
-		k := m.service(i % services)
+		k, kind := m.service(i%services), i%services%4
+		if i%services < plane.Measured {
+			// These get only policies that clients enforce. Under the others, pods without a sidecar are not endpoints of the clients.
+			kind = 3 - kind%2*2
+		}
 		target := fmt.Sprintf("target: {namespaces: [%s], services: [%s]}", k.Namespace, k.Name)
 		p := [][2]string{
 			{"AuthorizationPolicy", target + ", action: Allow, rules: [{from: [{namespaces: [shop]}]}]"},
 			{"TrafficPolicy", target + ", timeouts: {request: 10s}, retry: {attempts: 2}"},
 			{"RateLimit", target + ", limits: [{per: Caller, requests: 100, every: 1s}]"},
 			{"HTTPRoute", fmt.Sprintf("parentRefs: [{kind: Service, namespace: %s, name: %s}], rules: [{backendRefs: [{name: %[2]s}]}]", k.Namespace, k.Name)},
-		}[i%services%4]
+		}[kind]
 		fmt.Fprintf(&text, "---\nkind: %s\nname: p-%d\nspec: {%s}\n", p[0], i, p[1])
 		if i%1000 == 999 || i == n-1 {
 			if err := m.nodes.Apply(ctx, text.String()); err != nil {

@@ -140,12 +140,11 @@ func (p *Plane) Churn(ctx context.Context, l Load, rate int, do func() error) (i
 			n := p.churned
 			writes.Go(func() error {
 				spare := l.Services - Measured
-				err := p.Set(ctx, l, Measured+n%spare, l.Endpoints-1-n/spare%2)
-				if ctx.Err() != nil {
-					return nil
-				}
+				// A write that has begun is finished, so that the next one to its service is a change.
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+				defer cancel()
 				made.Add(1)
-				return err
+				return p.Set(ctx, l, Measured+n%spare, l.Endpoints-1-n/spare%2)
 			})
 		}
 	})
