@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -123,7 +123,7 @@ func (b *bench) measureIstiod(ctx context.Context, s *source, system string, set
 	}
 	for i := range b.clients {
 		id := fmt.Sprintf("sidecar~10.1.%d.%d~w-%d.team-0~team-0.svc.cluster.local", i/250, 1+i%250, i)
-		m.clients = append(m.clients, client{node: &core.Node{Id: id, Metadata: metadata}, connect: connect, byName: true})
+		m.clients = append(m.clients, client{node: &corev3.Node{Id: id, Metadata: metadata}, connect: connect, byName: true})
 	}
 	return b.measureMesh(ctx, m)
 }

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -80,7 +80,7 @@ func (b *bench) startSites(ctx context.Context, nodes *store) (m *mesh, far *loc
 func clientsOf(members []*member) []client {
 	out := make([]client, len(members))
 	for i, m := range members {
-		out[i] = client{node: &core.Node{Id: m.workload.ID}, connect: m.connect}
+		out[i] = client{node: &corev3.Node{Id: m.workload.ID}, connect: m.connect}
 	}
 	return out
 }

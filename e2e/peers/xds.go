@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -21,7 +21,7 @@ import (
 
 // client is a delta xDS client with its own TLS connection. It acknowledges every response, and decodes only the resource that it is waiting for.
 type client struct {
-	node    *core.Node
+	node    *corev3.Node
 	connect func(context.Context) (*grpc.ClientConn, error)
 	// byName subscribes to endpoints and routes by name, as Envoy does. Otherwise all types are wildcards, as for gateway/relay.
 	byName bool
@@ -46,11 +46,11 @@ type expectation struct {
 // readyEndpoints expects a cluster to have n healthy endpoints.
 func readyEndpoints(name string, n int) *expectation {
 	return &expectation{xds.EndpointType, name, func(body *anypb.Any) (bool, error) {
-		var list endpoint.ClusterLoadAssignment
+		var list endpointv3.ClusterLoadAssignment
 		err, ready := body.UnmarshalTo(&list), 0
 		for _, l := range list.GetEndpoints() {
 			for _, e := range l.GetLbEndpoints() {
-				if e.GetHealthStatus() == core.HealthStatus_HEALTHY || e.GetHealthStatus() == core.HealthStatus_UNKNOWN {
+				if e.GetHealthStatus() == corev3.HealthStatus_HEALTHY || e.GetHealthStatus() == corev3.HealthStatus_UNKNOWN {
 					ready++
 				}
 			}
@@ -62,9 +62,9 @@ func readyEndpoints(name string, n int) *expectation {
 // maxRequests expects a cluster to have a circuit breaker.
 func maxRequests(name string, requests uint32) *expectation {
 	return &expectation{xds.ClusterType, name, func(body *anypb.Any) (bool, error) {
-		var c cluster.Cluster
+		var c clusterv3.Cluster
 		err := body.UnmarshalTo(&c)
-		return slices.ContainsFunc(c.GetCircuitBreakers().GetThresholds(), func(t *cluster.CircuitBreakers_Thresholds) bool { return t.GetMaxRequests().GetValue() == requests }), err
+		return slices.ContainsFunc(c.GetCircuitBreakers().GetThresholds(), func(t *clusterv3.CircuitBreakers_Thresholds) bool { return t.GetMaxRequests().GetValue() == requests }), err
 	}}
 }
 

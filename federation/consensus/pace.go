@@ -21,7 +21,9 @@ func (n *Node) WatchPaced() (*state.View, <-chan struct{}) {
 // pace passes changes on to the callers of WatchPaced until ctx ends.
 func (n *Node) pace(ctx context.Context) {
 	_, changed := n.Watch()
-	for n.paced.notify(); ; {
+	// A watcher may have read an older view before Run began.
+	n.paced.notify()
+	for {
 		select {
 		case <-ctx.Done():
 			return
