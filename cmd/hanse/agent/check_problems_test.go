@@ -52,7 +52,7 @@ func TestCheckUnderstandsProblemsWithoutTheirTexts(t *testing.T) {
 		"a closed door": {exportProblems(nil, model.Workload{Namespace: "hr", Service: model.ServiceKey{Namespace: "hr", Name: "pay"}}), "namespace-closed service/hr/pay/eu"},
 		"unfit":         {exportProblems(nil, model.Workload{Namespace: "other"}), "workload-not-exported proxy/eu/cart-1"},
 		"bad gateway":   {exportProblems(nil, model.Workload{Gateway: &model.WorkloadGateway{}}), "gateway-not-published gateway/eu/cart-1"},
-		"upstream":      {snapshotProblems(model.Upstream{ServiceKey: model.ServiceKey{Namespace: "shop", Name: "moon"}, Bind: "127.0.0.1:1"}), "upstream-unknown proxy/eu/cart-1"},
+		"upstream":      {snapshotProblems(model.Upstream{Service: model.ServiceKey{Namespace: "shop", Name: "moon"}, Bind: "127.0.0.1:1"}), "upstream-unknown proxy/eu/cart-1"},
 		"wrong port":    {snapshotProblems(model.Upstream{Service: cartKey, Port: "x", Bind: "127.0.0.1:1"}), "upstream-wrong proxy/eu/cart-1"},
 		"protocols":     {snapshotProblems(model.Upstream{Service: cartKey, Bind: "127.0.0.1:1"}), "port-conflict service/shop/cart"},
 		"unreachable":   {[]model.SiteProblem{site.UnreachableProblem(point, verdict.Voices{})}, "gateway-unreachable gateway/us/gw-1"},
