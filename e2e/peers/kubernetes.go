@@ -14,6 +14,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/kube/plane"
+	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
 // tunedIstiod has a debounce of 10 ms (at most 100), and throttles that do not bind.
@@ -119,7 +120,7 @@ func (b *bench) measureIstiod(ctx context.Context, s *source, system string, set
 	metadata := &structpb.Struct{Fields: map[string]*structpb.Value{"NAMESPACE": structpb.NewStringValue("team-0"), "CLUSTER_ID": structpb.NewStringValue("Kubernetes")}}
 	connect := func(context.Context) (*grpc.ClientConn, error) {
 		// The server is on loopback and has made its own certificate.
-		return grpc.NewClient(xds, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
+		return grpc.NewClient(xds, append(rpc.WithinSite(), grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))...)
 	}
 	for i := range b.clients {
 		id := fmt.Sprintf("sidecar~10.1.%d.%d~w-%d.team-0~team-0.svc.cluster.local", i/250, 1+i%250, i)

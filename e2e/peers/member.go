@@ -75,7 +75,7 @@ func (m *member) register(ctx context.Context) error {
 }
 
 func (m *member) connect(context.Context) (*grpc.ClientConn, error) {
-	return rpc.Dial(m.agent, m.identity.ClientTLS(nil))
+	return rpc.Dial(m.agent, m.identity.ClientTLS(nil), rpc.WithinSite()...)
 }
 
 // memory keeps a certificate for as long as this process lives.

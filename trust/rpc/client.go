@@ -37,13 +37,22 @@ const (
 )
 
 // Dial returns a gRPC client with the given TLS configuration. It connects when the first call needs it.
-func Dial(address string, config *tls.Config) (*grpc.ClientConn, error) {
-	return dialWatched(address, config, environmentDialer, &peerGuard{ask: silentTime, patience: keepaliveTimeout})
+func Dial(address string, config *tls.Config, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return dialWatched(address, config, environmentDialer, &peerGuard{ask: silentTime, patience: keepaliveTimeout}, options...)
+}
+
+// siteWindow is the HTTP/2 flow-control window between a proxy and its agent. gRPC would adapt it by sending a ping after each message that follows a pause,
+// which doubles the system calls for a small xDS response.
+const siteWindow = 1 << 20
+
+// WithinSite returns the options for a connection to the agent of the same site.
+func WithinSite() []grpc.DialOption {
+	return []grpc.DialOption{grpc.WithStaticStreamWindowSize(siteWindow), grpc.WithStaticConnWindowSize(siteWindow)}
 }
 
 // dialWatched is Dial with a given dialer, and given time limits for a silent server.
-func dialWatched(address string, config *tls.Config, way proxyDialer, guard *peerGuard) (*grpc.ClientConn, error) {
-	client, err := grpc.NewClient("passthrough:///"+address,
+func dialWatched(address string, config *tls.Config, way proxyDialer, guard *peerGuard, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+	client, err := grpc.NewClient("passthrough:///"+address, append(options,
 		grpc.WithTransportCredentials(credentials.NewTLS(config)),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := way.dial(ctx, address)
@@ -53,7 +62,7 @@ func dialWatched(address string, config *tls.Config, way proxyDialer, guard *pee
 			return guard.watch(conn), nil
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxGRPCMessage), grpc.MaxCallSendMsgSize(MaxGRPCMessage)),
-	)
+	)...)
 	guard.client.Store(client)
 	return client, err
 }

@@ -22,6 +22,8 @@ type Limits struct {
 	// message is the largest message in bytes, calls the number of calls at a time on one connection, connections the number of connections of one
 	// identity; 0 means any number.
 	message, calls, connections int
+	// options are further ones of the server.
+	options []grpc.ServerOption
 }
 
 var (
@@ -29,7 +31,7 @@ var (
 	Members = Limits{message: MaxGRPCMessage, calls: 256}
 	// Workloads are the limits of proxies, some of which run beside applications that nobody vouches for. A proxy has two connections with one long call
 	// each, and lists in one message the resources that it has: some 100 bytes for each.
-	Workloads = Limits{message: 8 << 20, calls: 4, connections: 4}
+	Workloads = Limits{message: 8 << 20, calls: 4, connections: 4, options: []grpc.ServerOption{grpc.StaticStreamWindowSize(siteWindow), grpc.StaticConnWindowSize(siteWindow)}}
 )
 
 // The limits of callers without a certificate, which redeem a token with one small call.
@@ -57,7 +59,7 @@ func NewServer(config *tls.Config, known Limits, register ...func(grpc.ServiceRe
 	config.NextProtos = []string{"h2"}
 	b := &Server{
 		config: config, each: known.connections,
-		members: newGRPCServer(0, grpc.MaxRecvMsgSize(known.message), grpc.MaxConcurrentStreams(uint32(known.calls))),
+		members: newGRPCServer(0, append([]grpc.ServerOption{grpc.MaxRecvMsgSize(known.message), grpc.MaxConcurrentStreams(uint32(known.calls))}, known.options...)...),
 		strangers: newGRPCServer(maxStrangerTime,
 			grpc.MaxRecvMsgSize(maxStrangerMessage), grpc.MaxConcurrentStreams(maxStrangerCalls), grpc.MaxHeaderListSize(8<<10)),
 	}
