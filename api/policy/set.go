@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"github.com/hanse-mesh/hanse/internal/treap"
 	"iter"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/treap"
 )
 
 // Set is an immutable collection of documents of all kinds; the zero value is empty. A successor shares the entries that did not change, so a change
