@@ -96,7 +96,7 @@ func (w *world) checkCodes(ctx context.Context) error {
 	} {
 		for _, binary := range []string{w.released, w.Hanse} {
 			if _, err := w.Using(binary).Run(ctx, c.args...); suite.ExitCode(err) != c.code {
-				out = append(out, fmt.Errorf("%s %s: exit code %d, want %d: %v", filepath.Base(binary), strings.Join(c.args, " "), suite.ExitCode(err), c.code, err))
+				out = append(out, fmt.Errorf("%s %s: exit code %d, want %d: %w", filepath.Base(binary), strings.Join(c.args, " "), suite.ExitCode(err), c.code, err))
 			}
 		}
 	}
