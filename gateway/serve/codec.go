@@ -3,7 +3,7 @@ package serve
 import (
 	"slices"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
@@ -38,7 +38,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		head.SystemVersionInfo = xds.Partial
 	}
 	if r.identifier != "" {
-		head.ControlPlane = &core.ControlPlane{Identifier: r.identifier}
+		head.ControlPlane = &corev3.ControlPlane{Identifier: r.identifier}
 	}
 	out, err := c.CodecV2.Marshal(head)
 	out = slices.Grow(out, len(r.resources))
