@@ -117,7 +117,7 @@ func (s *store) attach(ctx context.Context, site *local.Site, prefix string, wor
 	all.SetLimit(16)
 	for i, w := range workloads {
 		w.ID, w.ServiceAccount, w.Address, w.Health.Ready = fmt.Sprint(prefix, "-", i), model.DefaultServiceAccount, "127.0.0.1", true
-		w.Locality = model.Locality{Region: site.Region, Zone: "a"}
+		w.Locality, w.Bootstrap = model.Locality{Region: site.Region, Zone: "a"}, model.BootstrapVersion
 		all.Go(func() (err error) {
 			if members[i], err = newMember(t, w); err != nil {
 				return err
