@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unique"
@@ -64,12 +65,11 @@ func (b *builder) derive() {
 func (b *builder) addAffected(changed map[*derived]bool) {
 	m := b.memory
 	if b.retargeted.any() {
+		// Not only the present workloads of those services: one that has just left may be back before the next Build.
+		maps.DeleteFunc(m.workloads, func(_ string, w *Workload) bool { return b.retargeted.covers(w.Service) })
 		for k, d := range m.services {
 			if b.retargeted.covers(k) {
 				changed[d] = true
-				for _, w := range d.raw.own {
-					delete(m.workloads, w.ID)
-				}
 			}
 		}
 	}

@@ -208,6 +208,21 @@ func TestAChangedPolicyDerivesOnlyItsServices(t *testing.T) {
 	}
 }
 
+func TestAWorkloadThatReturnsGetsThePolicyThatItMissed(t *testing.T) {
+	in := base()
+	var m Memory
+	m.Build(in)
+	in.Policies = &policy.Enforced{Authorization: []policy.AuthorizationPolicy{{Name: "p", Spec: policy.AuthorizationPolicySpec{
+		Target: policy.Target{Namespaces: []string{pay.Namespace}, Services: []string{pay.Name}}, Action: policy.ActionAllow,
+	}}}}
+	away := in
+	away.Workloads = nil
+	m.Observe(away)
+	if w := m.Build(in).Workloads[0]; !w.AccessTo(0).Closed {
+		t.Errorf("%s has no policy", w.ID)
+	}
+}
+
 // Others still hold the parts of the previous build: parts that are derived anew with equal content must not use memory twice.
 func TestWhatIsDerivedAnewAndTheSameIsShared(t *testing.T) {
 	in := many(10)
