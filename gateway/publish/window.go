@@ -2,7 +2,7 @@ package publish
 
 import "time"
 
-// A pass that follows another one begins pause later at the earliest and limit later at the latest, however steadily changes come. In
+// A pass that follows one with responses begins pause later at the earliest and limit later at the latest, however steadily changes come. In
 // between, the rest is three times what the last pass cost, its responses included: then publishing takes at most a quarter of the time, and what is cheap is
 // not held back. To wait for quiet instead would make a change that meets steady churn wait for the whole limit.
 const (

@@ -20,42 +20,34 @@ type rejections map[rejected]*model.Nack
 
 // answer handles the client's answer to a response; nack is nil when the response was accepted. It returns the response, and whether an answer with this nonce
 // was expected. Acceptance ends the rejections of the resources that the response carried or removed.
-func (s *session) answer(typeURL, nonce string, nack *model.Nack) (response, bool) {
+func (s *session) answer(typeURL, nonce string, nack *model.Nack) (receipt, bool) {
 	u := s.subscription(typeURL)
 	if u == nil {
-		return response{}, false
+		return receipt{}, false
 	}
-	i := slices.IndexFunc(u.unanswered, func(r response) bool { return r.nonce == nonce })
+	i := slices.IndexFunc(u.unanswered, func(r receipt) bool { return r.nonce == nonce })
 	if i < 0 {
-		return response{}, false
+		return receipt{}, false
 	}
 	r := u.unanswered[i]
-	u.unanswered = slices.Delete(u.unanswered, i, i+1)
+	u.unanswered, u.owed = slices.Delete(u.unanswered, i, i+1), u.owed-r.size()
 	if nack == nil {
-		s.nacks.accept(r)
+		for _, name := range slices.Concat([]string{""}, r.names, r.removed) {
+			delete(s.nacks, rejected{typeURL, name})
+		}
 		return r, true
 	}
 	if s.nacks == nil {
 		s.nacks = rejections{}
 	}
-	if len(r.resources) == 0 {
+	if len(r.names) == 0 {
 		s.nacks[rejected{typeURL, ""}] = nack
 	}
-	for _, one := range r.resources {
-		s.nacks[rejected{typeURL, one.Name}] = nack
+	for _, name := range r.names {
+		s.nacks[rejected{typeURL, name}] = nack
 	}
 	u.rejected(r)
 	return r, true
-}
-
-func (n rejections) accept(r response) {
-	delete(n, rejected{r.typeURL, ""})
-	for _, one := range r.resources {
-		delete(n, rejected{r.typeURL, one.Name})
-	}
-	for _, name := range r.removed {
-		delete(n, rejected{r.typeURL, name})
-	}
 }
 
 // Resend sends the resources of a type that clients of the class reject once more, for when the cause may be gone: a port that was in use, for example.

@@ -78,14 +78,6 @@ func (c *Cache) Drop(name string) {
 	}
 }
 
-// Has reports whether the class has been set and not dropped. A set may be empty.
-func (c *Cache) Has(name string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	cl, ok := c.classes[name]
-	return ok && cl.served
-}
-
 // open registers a stream of a class.
 func (c *Cache) open(name string) *session {
 	c.mu.Lock()

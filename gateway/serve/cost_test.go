@@ -8,7 +8,9 @@ import (
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
 
@@ -58,6 +60,22 @@ func TestUnrelatedChangeWakesNobody(t *testing.T) {
 	equal(t, "signals to who asked for another name", len(b.wake), 0)
 	equal(t, "signals to who asked for all of another type", len(all.wake), 0)
 	equal(t, "signals to another class", len(other.wake), 0)
+}
+
+func TestAClientThatNeverAnswersLosesItsStream(t *testing.T) {
+	c := NewCache()
+	s, sent := tap(t, c, "w", cds), 0
+	for version := 0; sent <= maxOwed; version++ {
+		var words []string
+		for i := range 20000 {
+			words = append(words, fmt.Sprint(i, "=", version))
+		}
+		c.Set("w", xds.Resources{cds: set(cds, words...)})
+		sent += 1 + len(words)
+		if _, _, err := s.due(time.Time{}); (status.Code(err) == codes.ResourceExhausted) != (sent > maxOwed) {
+			t.Fatalf("with %d unanswered resources the error is %v", sent, err)
+		}
+	}
 }
 
 func TestNothingIsLeftOfClosedStreamsAndDroppedSets(t *testing.T) {

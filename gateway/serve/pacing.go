@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
-// patience bounds each wait for an Envoy. A new cluster warms until it has its endpoints and secrets, and for one DNS lookup or health check of a second.
+// patience bounds the time for which a resource or its removal waits for others. A new cluster warms until it has its endpoints and secrets, and for one DNS lookup or health check of a second.
 // Longer waits have another cause, and must not keep a policy from taking effect.
 const patience = 5 * time.Second
 
@@ -35,6 +36,15 @@ func (p *pacer) until(began time.Time) bool {
 	return end.After(p.now)
 }
 
+// delays reports whether a resource, or its removal, may be held back further. Clusters can keep coming that it would have to wait for.
+func (p *pacer) delays(u *subscription, name string) bool {
+	if u.waiting == nil {
+		u.waiting = map[string]time.Time{}
+	}
+	u.waiting[name] = cmp.Or(u.waiting[name], p.now)
+	return p.until(u.waiting[name])
+}
+
 // collects reports whether changes of listeners are merged until the last response is answered. A gateway's listener has a filter chain for each service, and
 // for any change Envoy goes through them all: with a thousand that takes its main thread a second. Routes overtake them, as the present listeners need these.
 func (p *pacer) collects(u *subscription) bool {
@@ -45,7 +55,7 @@ func (p *pacer) collects(u *subscription) bool {
 
 // waits returns a function that reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
 // would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
-// route's, a mirror's, an authorizer's or a TCP proxy's. Other resources do not wait, so a slow cluster delays no unrelated policy.
+// route's, a mirror's, an authorizer's or a TCP proxy's. Other resources, such as the routes with a port's policies, do not wait.
 func (p *pacer) waits(u *subscription) func(*xds.Resource) bool {
 	var warming []string
 	if clusters := p.subscription(xds.ClusterType); p.paced && clusters != nil && refersToClusters(u) {
@@ -57,6 +67,7 @@ func (p *pacer) waits(u *subscription) func(*xds.Resource) bool {
 	}
 	return func(r *xds.Resource) bool {
 		waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
+		waits = waits && p.delays(u, r.Name)
 		p.held = p.held || waits
 		return waits
 	}
@@ -78,7 +89,7 @@ func (p *pacer) keeps(u *subscription) bool {
 			if slices.ContainsFunc(p.class.set, func(l xds.Resources) bool { return len(l[t]) > 0 }) && p.until(p.began) {
 				return true
 			}
-		case len(referring.unanswered) > 0 && p.until(referring.unanswered[0].sent):
+		case len(referring.unanswered) > 0:
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"testing"
+	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
@@ -49,6 +50,19 @@ func TestAClusterThatStaysColdDelaysARouteOnly(t *testing.T) {
 	// The request makes the server look at the time, also if it had not set its timer yet.
 	c.subscribe(cds)
 	c.expect("RouteConfiguration to=new", "Cluster -old")
+}
+
+func TestClustersThatKeepComingDelayARouteOnlyOnce(t *testing.T) {
+	r, c := switching(t)
+	c.expect("RouteConfiguration own=2")
+	c.silent()
+	r.clock.Advance(patience - time.Second)
+	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1", "newer=1"), rds: set(rds, "own=2", "to=newer")})
+	c.expectNoAck("Cluster newer=1")
+	c.silent()
+	r.clock.Advance(time.Second)
+	c.subscribe(cds)
+	c.expect("RouteConfiguration to=newer", "Cluster -old")
 }
 
 func TestAClusterStaysUntilAnEnvoyThatReconnectsHasItsRoutes(t *testing.T) {

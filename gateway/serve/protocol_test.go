@@ -68,9 +68,7 @@ func TestUnknownClassIsNotAnsweredUntilItIsSet(t *testing.T) {
 	c.subscribe(eds, "a")
 	r.events.wait(t, "opened w", 1)
 	r.cache.Set("other", xds.Resources{cds: set(cds, "a=1")})
-	if r.cache.Has("w") {
-		t.Fatal("a class with a stream but no set is said to be known")
-	}
+	equal(t, "being settled without a set", r.cache.Settled("w"), false)
 	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1"), eds: set(eds, "a=1")})
 	c.expect("Cluster a=1", "ClusterLoadAssignment a=1")
 	r.cache.Drop("w")

@@ -151,11 +151,11 @@ func (s *Server) handle(session *session, req *discovery.DeltaDiscoveryRequest) 
 	switch {
 	case !answered:
 	case nack == nil:
-		s.cfg.Events.Acked(session.name, r.typeURL)
+		s.cfg.Events.Acked(session.name, req.GetTypeUrl())
 	default:
 		s.cfg.Logger.Warn("Envoy rejected a configuration", "class", session.name, "type", nack.TypeURL, "reason", nack.Reason)
-		if len(r.resources) == 1 && s.cfg.Rejected != nil {
-			s.cfg.Rejected(r.resources[0].Name, r.resources[0].Version, *nack)
+		if r.version != "" && s.cfg.Rejected != nil {
+			s.cfg.Rejected(r.names[0], r.version, *nack)
 		}
 		s.cfg.Events.Nacked(session.name, *nack)
 	}

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -16,9 +17,10 @@ import (
 
 // The limits of one stream. A client's mistake must not use up the server's memory.
 const (
-	maxTypes      = 16
-	maxNames      = 65536
-	maxUnanswered = 65536
+	maxTypes = 16
+	maxNames = 65536
+	// maxOwed bounds the responses of a type that are not answered, together with their names.
+	maxOwed = 1 << 18
 )
 
 // session is one open stream. The cache's lock guards it.
@@ -91,10 +93,11 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 	}
 	send := func(u *subscription, r response) {
 		s.nonces++
-		if r.nonce, r.sent = strconv.FormatUint(s.nonces, 10), now; len(u.unanswered) == maxUnanswered {
-			err = status.Errorf(codes.ResourceExhausted, "more than %d responses of %s are not acknowledged", maxUnanswered, u.typeURL)
+		r.nonce = strconv.FormatUint(s.nonces, 10)
+		if u.expect(r, now); u.owed > maxOwed {
+			err = status.Errorf(codes.ResourceExhausted, "more than %d resources of %s are not acknowledged", maxOwed, u.typeURL)
 		}
-		out, u.unanswered = append(out, r), append(u.unanswered, r)
+		out = append(out, r)
 	}
 	p := pacer{session: s, now: now}
 	for _, u := range s.ordered {
@@ -111,9 +114,13 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 		}
 	}
 	for _, u := range slices.Backward(s.ordered) {
-		if len(u.stale) > 0 && !p.keeps(u) {
-			send(u, u.removals())
+		if len(u.stale) > 0 {
+			keeps := p.keeps(u)
+			if r := u.removals(s.class.set, func(name string) bool { return keeps && p.delays(u, name) }); len(r.removed) > 0 {
+				send(u, r)
+			}
 		}
+		maps.DeleteFunc(u.waiting, func(name string, _ time.Time) bool { _, stale := u.stale[name]; return !stale })
 	}
 	return out, p.again, err
 }

@@ -35,8 +35,11 @@ type subscription struct {
 	fresh bool
 	// retry are groups of names, most of them out of rejected responses, each to be sent in a response of its own.
 	retry [][]string
-	// unanswered are the responses that the client has neither acknowledged nor rejected, oldest first.
-	unanswered []response
+	// unanswered are the responses that the client has neither acknowledged nor rejected, oldest first. owed counts them and their names.
+	unanswered []receipt
+	owed       int
+	// waiting has the time since which each name in stale has been held back.
+	waiting map[string]time.Time
 }
 
 // response is the content of a DeltaDiscoveryResponse.
@@ -44,9 +47,31 @@ type response struct {
 	typeURL, nonce string
 	resources      []*xds.Resource
 	removed        []string
-	// warming are the names of the clusters among resources that are new to an Envoy, and sent is when it was sent them.
+	// warming are the names of the clusters among resources that are new to the client.
 	warming []string
+}
+
+// receipt is what is kept of a response until the client answers. It has no resource, so that a client that never does keeps no old version in memory.
+type receipt struct {
+	nonce                   string
+	names, removed, warming []string
+	// version is that of the only resource of a response; empty for other responses.
+	version string
 	sent    time.Time
+}
+
+func (r receipt) size() int { return 1 + len(r.names) + len(r.removed) }
+
+// expect notes a response that awaits its answer.
+func (u *subscription) expect(r response, now time.Time) {
+	kept := receipt{nonce: r.nonce, names: make([]string, len(r.resources)), removed: r.removed, warming: r.warming, sent: now}
+	for i, one := range r.resources {
+		kept.names[i] = one.Name
+	}
+	if len(r.resources) == 1 {
+		kept.version = r.resources[0].Version
+	}
+	u.unanswered, u.owed = append(u.unanswered, kept), u.owed+kept.size()
 }
 
 // newSubscription handles the first request of a type on a stream: resources that the client has already are not sent again if their version is still right,
@@ -170,24 +195,27 @@ func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) 
 	return out, due || len(out.resources)+len(out.removed) > 0
 }
 
-// removals returns the names that are left in stale after additions, and clears it.
-func (u *subscription) removals() response {
-	names := slices.Sorted(maps.Keys(u.stale))
-	u.stale = nil
-	return response{typeURL: u.typeURL, removed: names}
+// removals takes the names out of stale that the set does not have, unless they are held back by wait.
+func (u *subscription) removals(set xds.Layers, wait func(name string) bool) response {
+	out := response{typeURL: u.typeURL}
+	for _, n := range slices.Sorted(maps.Keys(u.stale)) {
+		if set.Find(u.typeURL, n) == nil && !wait(n) {
+			out.removed = append(out.removed, n)
+			delete(u.stale, n)
+		}
+	}
+	if len(u.stale) == 0 {
+		u.stale = nil
+	}
+	return out
 }
 
 // rejected queues the resources of a rejected response to be sent once more in two halves, until each rejected resource is alone: a client may drop a
 // whole response for one bad resource in it.
-func (u *subscription) rejected(r response) {
-	if len(r.resources) < 2 {
-		return
+func (u *subscription) rejected(r receipt) {
+	if half := len(r.names) / 2; half > 0 {
+		u.retry = append(u.retry, r.names[:half], r.names[half:])
 	}
-	names := make([]string, len(r.resources))
-	for i, one := range r.resources {
-		names[i] = one.Name
-	}
-	u.retry = append(u.retry, names[:len(names)/2], names[len(names)/2:])
 }
 
 // retries returns the groups to send again, without the resources that have vanished since, or that are about to be sent anyway.
