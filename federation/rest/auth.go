@@ -31,16 +31,20 @@ func (s *service) authenticate(description, api http.Handler) http.Handler {
 			writeUnavailable(w, "this node has not received the federation's state yet: a majority of the nodes must be up, and this node's clock ("+s.Clock.Now().UTC().Format(time.DateOnly)+
 				") must be correct; try again")
 		default:
-			source := s.sourceOf(r)
-			who, refused := s.recognise(r, source)
-			if refused != nil {
-				s.refusals.noteCredential(source, refused)
-				refused.write(w)
-				return
-			}
-			api.ServeHTTP(w, r.WithContext(withCaller(r.Context(), who)))
+			s.serveAuthenticated(w, r, s.sourceOf(r), api)
 		}
 	})
+}
+
+// serveAuthenticated passes a request on with its caller, as the node's present state knows it, or refuses it.
+func (s *service) serveAuthenticated(w http.ResponseWriter, r *http.Request, source string, next http.Handler) {
+	who, refused := s.recognise(r, source)
+	if refused != nil {
+		s.refusals.noteCredential(source, refused)
+		refused.write(w)
+		return
+	}
+	next.ServeHTTP(w, r.WithContext(withCaller(r.Context(), who)))
 }
 
 // refusal is the answer to a request whose caller was not authenticated.

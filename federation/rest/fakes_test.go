@@ -56,8 +56,10 @@ type group struct {
 	forwarded                          []*http.Request
 	// onForward, when set, is called before a request is sent on.
 	onForward func()
-	operator  token.Token
-	people    *people
+	// awaitLeader is given to the nodes by serve.
+	awaitLeader func(context.Context) (name, address string, ok bool)
+	operator    token.Token
+	people      *people
 	// logs holds the logs of both nodes.
 	logs   bytes.Buffer
 	logger *slog.Logger
@@ -120,6 +122,7 @@ func (g *group) serve(limits rest.Limits) {
 				return state.NewGossipKey{Present: make([]byte, state.GossipKeySize), Next: bytes.Repeat([]byte{1}, state.GossipKeySize)}, nil
 			},
 			PathEnd:      g.pathEnd,
+			AwaitLeader:  g.awaitLeader,
 			MayTakeRole:  func(context.Context, string, bool) error { return g.roleRefusal },
 			Certificates: g.people, Providers: oidc.New(oidc.Config{Clock: g.clock, Logger: g.logger}),
 			Limits: limits, BundleRule: bundle.Accept, Clock: g.clock, Logger: g.logger,

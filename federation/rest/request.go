@@ -83,8 +83,8 @@ func (s *service) account(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begun := s.Clock.Now()
 		a := &answer{ResponseWriter: w, begin: func(h http.Header) {
-			// A consistent answer has its index already.
-			if h.Get(indexHeader) == "" {
+			// A consistent answer has its index already, and a caller whose credential is rejected is told nothing.
+			if h.Get(indexHeader) == "" && h.Get("WWW-Authenticate") == "" {
 				s.describe(h)
 			}
 		}}

@@ -10,6 +10,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -115,6 +116,8 @@ type service struct {
 	refusals *refusals
 	homes    homes
 	targets  targets
+	// awaiting counts the requests that wait for an election.
+	awaiting atomic.Int64
 }
 
 const schemaPrefix = "#/components/schemas/"

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -51,8 +52,8 @@ func (s *service) route(next http.Handler) http.Handler {
 
 func (s *service) haveLeaderServe(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	leader, _, ok := s.Consensus.Leader()
-	if !ok && s.AwaitLeader != nil {
-		leader, _, ok = s.AwaitLeader(r.Context())
+	if !ok {
+		leader, ok = s.awaitLeader(r.Context())
 	}
 	switch {
 	case !ok:
@@ -79,6 +80,16 @@ func (s *service) haveLeaderServe(w http.ResponseWriter, r *http.Request, next h
 	}
 }
 
+// awaitLeader waits for an election. At most a quarter of the concurrent requests wait, so that reads, which need no leader, are still served.
+func (s *service) awaitLeader(ctx context.Context) (leader string, ok bool) {
+	waiting := s.awaiting.Add(1)
+	defer s.awaiting.Add(-1)
+	if s.AwaitLeader != nil && waiting <= int64(s.Limits.Concurrent/4) {
+		leader, _, ok = s.AwaitLeader(ctx)
+	}
+	return leader, ok
+}
+
 // wantsConsistent reads the parameter consistent. It refuses other values than true and false: a typing error must not give a weaker read
 // than was meant.
 func wantsConsistent(r *http.Request) (bool, error) {
@@ -92,24 +103,23 @@ func wantsConsistent(r *http.Request) (bool, error) {
 	return text == "true", nil
 }
 
+// serveAsLeader authenticates the caller again once the state is current: a node that has just been elected may have missed a revocation.
 func (s *service) serveAsLeader(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	if !reads(r) {
-		// What a new leader lacks, it would take for missing.
-		if err := s.Consensus.Settle(r.Context()); err != nil {
-			writeUnavailable(w, "leadership is changing; try again: "+err.Error())
-			return
+	// What a new leader lacks, it would take for missing.
+	await, failure := s.Consensus.Settle, "leadership is changing; try again: "
+	if reads(r) {
+		await, failure = s.Consensus.Barrier, "consistent read: "
+	}
+	if err := await(r.Context()); err != nil {
+		writeUnavailable(w, failure+err.Error())
+		return
+	}
+	s.serveAuthenticated(w, r, callerOf(r.Context()).Actor.Address, s.admit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if reads(r) {
+			s.describe(w.Header())
 		}
-		// A pipeline may never do anything but write.
-		nameServers(w.Header(), s.Consensus.View())
 		next.ServeHTTP(w, r)
-		return
-	}
-	if err := s.Consensus.Barrier(r.Context()); err != nil {
-		writeUnavailable(w, "consistent read: "+err.Error())
-		return
-	}
-	s.describe(w.Header())
-	next.ServeHTTP(w, r)
+	})))
 }
 
 func (s *service) sendOn(w http.ResponseWriter, r *http.Request, leader model.Node) {

@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -54,6 +57,34 @@ func TestANewLeaderTakesNothingForMissing(t *testing.T) {
 	g.lag(old)
 	g.leader = "follow"
 	g.do("follow", http.MethodDelete, "/v1/failover-policies/p", "").ok(http.StatusOK, nil)
+}
+
+func TestANewLeaderRejectsATokenThatTheLastOneRevoked(t *testing.T) {
+	g := newGroup(t)
+	revoked := g.token(model.TokenOperator, 2)
+	g.apply(state.CreateToken{Token: kept(revoked)})
+	old := g.state.View()
+	g.apply(state.RevokeToken{ID: revoked.ID})
+	g.lag(old)
+	g.leader = "follow"
+	g.do("follow", http.MethodPut, "/v1/failover-policies/p", euToUSDoc, authorization("Bearer "+revoked.String())).problem(http.StatusUnauthorized, "revoked")
+}
+
+func TestWritesThatAwaitAnElectionLeaveRoomForReads(t *testing.T) {
+	g := newGroup(t)
+	waiting, release, done := make(chan struct{}), make(chan struct{}), make(chan answer)
+	g.leader, g.awaitLeader = "", func(context.Context) (string, string, bool) {
+		close(waiting)
+		<-release
+		return "", "", false
+	}
+	g.serve(rest.Limits{Concurrent: 4})
+	go func() { done <- g.do("follow", http.MethodPut, "/v1/failover-policies/p", euToUSDoc) }()
+	<-waiting
+	g.do("follow", http.MethodPut, "/v1/failover-policies/q", euToUSDoc).problem(http.StatusServiceUnavailable, "no leader")
+	g.do("follow", http.MethodGet, "/v1/nodes", "").ok(http.StatusOK, nil)
+	close(release)
+	(<-done).problem(http.StatusServiceUnavailable, "no leader")
 }
 
 func TestAFollowerSendsWritesOnWithTheCallersCredential(t *testing.T) {
