@@ -49,6 +49,8 @@ func (a *analysis) lint(l *lint.Linter, d policy.Document) {
 		severity := diagnose.Severity(f.Severity)
 		if f.Severity == lint.Hint {
 			severity = diagnose.Info
+		} else if f.Code == lint.Stricter {
+			severity = diagnose.Warning // Errors decide the exit code, and this policy lets nothing through that it should deny.
 		}
 		if k, shown := linted[f.Code]; shown {
 			a.addAs(severity, k, d.Ref(), f.Text, f.Evidence...)
