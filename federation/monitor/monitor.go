@@ -1,7 +1,7 @@
 // Package monitor owns what a node works out in the background: the diagnosis of the federation, its overview, the events, and the indexes by which
 // policies are linted.
 //
-// All of it runs on timers or on demand. A write starts none of it.
+// The diagnosis and the events run on timers. The overview and the indexes are built when a request needs them, and kept until their inputs change.
 package monitor
 
 import (
