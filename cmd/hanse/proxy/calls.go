@@ -18,6 +18,8 @@ const (
 	// countShare bounds the part of the time that an Envoy's main thread spends on them: with thousands of services, one reading takes it a tenth of a
 	// second.
 	countShare = 50
+	// countMaxPause bounds the pause all the same: on a busy machine, one slow reading would leave requests unreported for minutes.
+	countMaxPause = 10 * time.Second
 	// countPatience is the time that the Envoy has to answer.
 	countPatience = 10 * time.Second
 )
@@ -52,7 +54,7 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 		case <-now:
 			// Clusters may change all the time: the next pause is a whole one.
 			now = nil
-		case <-p.clock.After(max(model.CountPause, countShare*p.clock.Now().Sub(began))):
+		case <-p.clock.After(min(max(model.CountPause, countShare*p.clock.Now().Sub(began)), countMaxPause)):
 			now = p.countNow
 		}
 	}
