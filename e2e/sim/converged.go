@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -90,6 +91,9 @@ func (o *oracle) serves(a *agent, truth map[model.ClusterName]*uplink) {
 		if other != a {
 			o.expect(a, other, truth[other.cluster], &in)
 		}
+	}
+	if maps.Equal(in.Withdrawn, got.Withdrawn) {
+		in.Withdrawn = got.Withdrawn // DeepEqual tells nil from empty.
 	}
 	want := snapshot.Build(in)
 	if !reflect.DeepEqual(want, got) {
