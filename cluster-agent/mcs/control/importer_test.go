@@ -352,10 +352,9 @@ func TestServicesOutsideTheFederationAreImported(t *testing.T) {
 	own, us := sitetest.NewPeer(t, "eu", 1), sitetest.NewPeer(t, "us", 2)
 	k := newKubeSite(t, t.TempDir(), own)
 	v := sitetest.Open(sitetest.View(t, own, us))
-	v.Documents = map[model.Ref]json.RawMessage{}
 	for name, from := range map[string]string{"db": `{"clusters":["eu"]}`, "cart": `{"namespaces":["*"]}`, "pay": `{"namespaces":["*"]}`, "kept": `{"namespaces":["shop"]}`} {
-		v.Documents[model.Ref{Kind: string(policy.KindExternalService), Name: name}] = json.RawMessage(`{"name":"` + name + `","spec":{"namespace":"shop","service":"` + name +
-			`","ports":[{"number":5432,"protocol":"tcp"}],"steps":[{"addresses":["db.example.com"]}],"from":[` + from + `]}}`)
+		v.Documents = v.Documents.With(model.Ref{Kind: string(policy.KindExternalService), Name: name}, json.RawMessage(`{"name":"`+name+`","spec":{"namespace":"shop","service":"`+name+
+			`","ports":[{"number":5432,"protocol":"tcp"}],"steps":[{"addresses":["db.example.com"]}],"from":[`+from+`]}}`))
 	}
 	k.State(v.Proto(false))
 	k.Import(us.Offers(t, 1, "pay"))
@@ -441,8 +440,8 @@ func TestServicesWithRoutesAreNotRefused(t *testing.T) {
 	own, us := sitetest.NewPeer(t, "eu", 1), sitetest.NewPeer(t, "us", 2)
 	k := newKubeSite(t, t.TempDir(), own)
 	v := sitetest.Open(sitetest.View(t, own, us))
-	v.Documents = map[model.Ref]json.RawMessage{{Kind: string(policy.KindHTTPRoute), Name: "pay"}: json.RawMessage(
-		`{"name":"pay","spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"pay"}],"rules":[{"backendRefs":[{"kind":"Service","namespace":"shop","name":"cart","port":8080,"weight":1}]}]}}`)}
+	v.Documents = v.Documents.With(model.Ref{Kind: string(policy.KindHTTPRoute), Name: "pay"}, json.RawMessage(
+		`{"name":"pay","spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"pay"}],"rules":[{"backendRefs":[{"kind":"Service","namespace":"shop","name":"cart","port":8080,"weight":1}]}]}}`))
 	k.State(v.Proto(false))
 	k.Connected("n1", true)
 	k.Import(us.Offers(t, 1, "pay", "ship"))
