@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -68,13 +69,16 @@ func (w *world) compareClients(ctx context.Context) (compared int, err error) {
 	return compared, nil
 }
 
+// age matches the age of a catalog in the text of "hanse explain", which differs between two commands that take a second.
+var age = regexp.MustCompile(`confirmed \w+ ago`)
+
 func (w *world) decoded(ctx context.Context, binary string, args []string) (any, error) {
 	text, err := w.Using(binary).Run(ctx, args...)
 	if err != nil {
 		return nil, err
 	}
 	var out any
-	return out, json.Unmarshal([]byte(text), &out)
+	return out, json.Unmarshal(age.ReplaceAll([]byte(text), nil), &out)
 }
 
 // checkCodes has both command lines fail in every way that has an exit code of its own.
