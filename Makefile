@@ -40,11 +40,11 @@ quick: ## Run the tests that take no time: no Envoy, 30 seeds of the simulation 
 golden: ## Write all golden files and the generated parts of docs/ anew: read the difference before you commit it
 	$(GO) test -short $$(grep -rlE --exclude-dir=.cache --include='*_test.go' 'flag.Bool."update"|processtest.(Update|Golden)' . | xargs -n 1 dirname | sort -u) -update
 
-race: ## Run all tests with the race detector (needs a C compiler; SHORT=1 for those of make quick)
-	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" CGO_ENABLED=1 $(GO_TEST) -race -timeout 60m $(if $(SHORT),-short) $(ALL)
+race: ## Run all tests with the race detector (needs a C compiler; SHORT=1 for those of make quick; PACKAGES=./gateway/... for some)
+	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" CGO_ENABLED=1 $(GO_TEST) -race -timeout 60m $(if $(SHORT),-short) $(or $(PACKAGES),$(ALL))
 
 race-build: ## Compile for make race, without linking or running anything
-	@CGO_ENABLED=1 $(GO) list -race -export -test ./... >/dev/null
+	@CGO_ENABLED=1 $(GO) list -race -export -test $(or $(PACKAGES),./...) >/dev/null
 
 lint: ## Run go vet and Staticcheck on all Go code, and further linters on new code (PACKAGES=./gateway/xds for some)
 	@deploy/scripts/lint.sh $(PACKAGES)
