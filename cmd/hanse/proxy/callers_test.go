@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,14 +18,14 @@ type egressProxy struct {
 	t         *testing.T
 	at        time.Time
 	connected bool
-	doubted   bool
+	doubted   atomic.Bool
 }
 
 func startEgress(t *testing.T, path string, cached bool) *egressProxy {
 	p := &egressProxy{t: t, connected: true}
 	p.callersWatch = callersWatch{
 		clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), path: path, wake: make(chan struct{}, 1),
-		confirmed: func() time.Time { return p.at }, following: func() bool { return p.connected }, doubt: func(on bool) { p.doubted = on },
+		confirmed: func() time.Time { return p.at }, following: func() bool { return p.connected }, doubt: p.doubted.Store,
 	}
 	p.recall(cached)
 	return p
@@ -40,8 +41,8 @@ func (p *egressProxy) confirm() {
 func (p *egressProxy) want(what string, doubted bool) {
 	p.t.Helper()
 	synctest.Wait()
-	if p.doubted != doubted {
-		p.t.Errorf("%s: pods are taken for their namespaces: %v", what, !p.doubted)
+	if p.doubted.Load() != doubted {
+		p.t.Errorf("%s: pods are taken for their namespaces: %v", what, doubted)
 	}
 }
 
