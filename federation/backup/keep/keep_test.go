@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,10 +94,10 @@ func TestBackupsAreWrittenAndTheOldestGo(t *testing.T) {
 func TestAFailureLosesNothing(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		cfg, broken := config(dir), false
+		cfg, broken := config(dir), new(atomic.Bool)
 		cfg.Most = 1
 		cfg.Newest = func() (*state.View, bool, error) {
-			if broken {
+			if broken.Load() {
 				return state.New(nil).View(), true, nil
 			}
 			return newest()
@@ -106,7 +107,7 @@ func TestAFailureLosesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := names(t, dir)
-		broken = true
+		broken.Store(true)
 		ctx, cancel := context.WithCancel(t.Context())
 		go func() { _ = k.Run(ctx) }()
 		time.Sleep(time.Hour + 150*time.Second)
@@ -116,7 +117,7 @@ func TestAFailureLosesNothing(t *testing.T) {
 		if now := names(t, dir); !slices.Equal(now, before) {
 			t.Errorf("%v became %v", before, now)
 		}
-		broken = false
+		broken.Store(false)
 		time.Sleep(time.Minute)
 		cancel()
 		synctest.Wait()
