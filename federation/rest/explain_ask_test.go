@@ -25,11 +25,11 @@ func (a *agents) Ask(_ context.Context, cluster model.ClusterName, kind model.Qu
 	key := string(cluster) + " " + string(kind)
 	a.mu.Lock()
 	a.asked = append(a.asked, key+" "+string(request))
+	text, ok := a.answers[key]
 	a.mu.Unlock()
 	if a.site != nil && cluster == "eu" && (kind == model.QueryRegister || kind == model.QueryWorkload) {
 		return a.site.ask(kind, request)
 	}
-	text, ok := a.answers[key]
 	if !ok {
 		return nil, &model.QueryError{Code: model.QueryDisconnected, Message: "not here"}
 	}
@@ -37,6 +37,13 @@ func (a *agents) Ask(_ context.Context, cluster model.ClusterName, kind model.Qu
 		return nil, &model.QueryError{Code: model.QueryCode(code), Message: message}
 	}
 	return []byte(text), nil
+}
+
+// set changes an answer while a node may be asking.
+func (a *agents) set(key, text string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.answers[key] = text
 }
 
 var clockAnswer = `{"now":"2026-03-01T12:00:01Z","version":"v7","instance":"i1","index":9,"certificates":[]}`

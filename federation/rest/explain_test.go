@@ -87,7 +87,7 @@ func TestExplainNamesSilentAuthorizers(t *testing.T) {
 	if got := problems(); len(got) != 1 || !strings.Contains(got[0], "ExternalAuthorizer opa did not respond to checks for 2 requests in cluster us") {
 		t.Errorf("the problems are %q", got)
 	}
-	g.agents["lead"].answers["eu explain"] = refusals(`"web-only"`)
+	g.agents["lead"].set("eu explain", refusals(`"web-only"`))
 	if got := problems(); len(got) != 0 {
 		t.Errorf("of a service about which nobody is asked: %q", got)
 	}
@@ -139,13 +139,13 @@ func TestExplainNamesWhatACheckFinds(t *testing.T) {
 	if got.Recent != nil {
 		t.Errorf("nobody has counted calls: %+v", got.Recent)
 	}
-	g.agents["lead"].answers["eu calls"] = `{"calls":[{"service":"shop/payments","callerCluster":"eu","requests":7,"serverErrors":5},{"service":"shop/cart","callerCluster":"eu","requests":1}]}`
+	g.agents["lead"].set("eu calls", `{"calls":[{"service":"shop/payments","callerCluster":"eu","requests":7,"serverErrors":5},{"service":"shop/cart","callerCluster":"eu","requests":1}]}`)
 	g.do("lead", http.MethodGet, "/v1/explain?cluster=eu&service=shop/payments", "").ok(http.StatusOK, &got)
 	if want := (rest.RecentCalls{Calls: 7, Failed: 5}); got.Recent == nil || *got.Recent != want {
 		t.Errorf("of recent calls it says %+v", got.Recent)
 	}
 	// A misspelt name is not known to the callers' agent, and to the nodes it is.
-	g.agents["lead"].answers["eu explain"] = `{"cluster":"eu","service":{"namespace":"shop","name":"paymnets"},"problems":["nobody offers it"],"permissions":[],"policy":{"reason":"none"}}`
+	g.agents["lead"].set("eu explain", `{"cluster":"eu","service":{"namespace":"shop","name":"paymnets"},"problems":["nobody offers it"],"permissions":[],"policy":{"reason":"none"}}`)
 	g.do("lead", http.MethodGet, "/v1/explain?cluster=eu&service=shop/paymnets", "").ok(http.StatusOK, &got)
 	if got.DidYouMean == nil || got.DidYouMean.Name != "payments" || !strings.Contains(got.Summary, "did you mean shop/payments?") {
 		t.Errorf("of a misspelt service: %s", got.Summary)

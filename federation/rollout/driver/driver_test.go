@@ -75,9 +75,9 @@ func (g *group) put(kind policy.Kind, name, spec string) {
 
 // CallsTo tells of 100 calls a second.
 func (g *group) CallsTo(_ context.Context, service model.ServiceKey) []model.PairCalls {
+	weight := g.weight()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	weight := g.weight()
 	made := uint64(g.clock.Now().Sub(g.passed)/time.Second) * 100
 	g.passed = g.clock.Now()
 	canary := model.Calls{Requests: made * weight / 100, ServerErrors: made * weight / 100 * uint64(g.failing.Load()) / 100}
@@ -90,7 +90,8 @@ func (g *group) CallsTo(_ context.Context, service model.ServiceKey) []model.Pai
 // weight returns the canary's share by the route.
 func (g *group) weight() uint64 {
 	var route policy.HTTPRoute
-	text := g.state.View().Object(model.Ref{Kind: string(policy.KindHTTPRoute), Name: "cart"})
+	v, _ := g.Watch()
+	text := v.Object(model.Ref{Kind: string(policy.KindHTTPRoute), Name: "cart"})
 	if json.Unmarshal(text, &route) != nil || len(route.Spec.Rules) == 0 {
 		return 0
 	}
@@ -98,9 +99,8 @@ func (g *group) weight() uint64 {
 }
 
 func (g *group) status() rollout.Status {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	s, err := rollout.Read(g.state.View().Object(rollout.Ref("cart")))
+	v, _ := g.Watch()
+	s, err := rollout.Read(v.Object(rollout.Ref("cart")))
 	if err != nil {
 		g.t.Error(err)
 	}
