@@ -177,10 +177,6 @@ func (s *service) describe(h http.Header) {
 	if v.CommandVersion() >= state.KeyedRequests {
 		h.Set(KeysHeader, KeysKept)
 	}
-	nameServers(h, v)
-}
-
-func nameServers(h http.Header, v *state.View) {
 	servers := make([]string, 0, len(v.Nodes))
 	for _, n := range v.NodeList() {
 		servers = append(servers, n.RESTAddress)
