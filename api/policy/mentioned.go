@@ -119,7 +119,7 @@ func (r *resolver) reference(ref Reference) {
 	}
 }
 
-// without says what an authorization policy does while a document that it names is missing.
+// without describes an authorization policy's behavior while a referenced document is missing.
 func (r *resolver) without(ref Reference) string {
 	p, ok := r.doc.Policy.(*AuthorizationPolicy)
 	switch {
@@ -137,7 +137,7 @@ func (r *resolver) without(ref Reference) string {
 	return ", so no token is accepted"
 }
 
-// Known is what the federation knows of names that policies mention.
+// Known is the federation's inventory of names, against which policies' references are resolved.
 type Known struct {
 	// Services are those that clusters offer to each other. Services that only their own cluster calls are not among them.
 	Services []model.ServiceKey

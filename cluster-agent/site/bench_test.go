@@ -12,7 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 )
 
-// BenchmarkSite is what one change costs the agent's core, from its arrival to the snapshot, at a site with n workloads of its own, n imported services and n
+// BenchmarkSite measures the cost of one change in the agent's core, from its arrival to the snapshot, at a site with n workloads of its own, n imported services and n
 // policies.
 func BenchmarkSite(b *testing.B) {
 	for _, n := range []int{1000, 10000} {

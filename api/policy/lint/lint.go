@@ -45,7 +45,7 @@ const (
 	Disconnected Code = "disconnected"
 )
 
-// Severity is how bad a finding is.
+// Severity is the level of a finding.
 type Severity string
 
 // The severities. A Hint is about a name that may well be right, so it is shown only on request, by 'hanse policy analyze'.
@@ -76,7 +76,7 @@ type Cluster struct {
 	Disconnected bool
 }
 
-// Catalog is what the clusters publish, indexed. It is immutable.
+// Catalog is an immutable index of the clusters' published services.
 type Catalog struct {
 	// Services is nil if they are not known.
 	Services *policy.ServiceIndex
@@ -85,7 +85,7 @@ type Catalog struct {
 	Regions, NodeRegions []string
 }
 
-// Federation is what policies are judged against. What is not known is not judged.
+// Federation is the context in which policies are linted. Rules skip the parts that are unknown.
 type Federation struct {
 	// Clusters are sorted by name.
 	Clusters []Cluster

@@ -232,7 +232,7 @@ func (p *serverParts) measure() {
 	})
 }
 
-// progress is what this node tells others about itself.
+// progress returns this node's status report for other nodes.
 func (p *serverParts) progress() server.Progress {
 	s := p.consensus.Status()
 	return server.Progress{Term: s.Term, LastIndex: s.LastIndex, AppliedIndex: p.consensus.View().Index, Successors: p.issuing.Authority().Successors()}

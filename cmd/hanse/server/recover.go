@@ -116,7 +116,7 @@ func printSurvivor(w io.Writer, s *recovery.Survivor) {
 	}
 }
 
-// afterRecovery says what the operator does now.
+// afterRecovery returns the operator's next steps.
 func afterRecovery(s *recovery.Survivor) string {
 	switch s.Report.Action {
 	case recovery.Unchanged:
