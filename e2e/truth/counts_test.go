@@ -162,8 +162,7 @@ func (s *shop) compareCounts(at *service, why reason) error {
 		counted := minus(figuresCounted(now.counted, at.subject(), why), figuresCounted(unexpired(before.counted, now.counted), at.subject(), why))
 		var wrong []string
 		for f := range minus(maps.Clone(seen), counted) {
-			// Cancellations are an estimate from other counters, which is a little too high while requests are retried.
-			if s.compares(f, at, why) && (f.name != "cancelled" || retries(now.counted, f.service) == retries(before.counted, f.service)) {
+			if s.compares(f, at, why) {
 				wrong = append(wrong, fmt.Sprintf("%s, %s: %d seen, %d counted", f.service, f.name, seen[f], counted[f]))
 			}
 		}
@@ -196,15 +195,6 @@ func unexpired(before, now rest.Calls) rest.Calls {
 		return !slices.ContainsFunc(now.Outcomes, func(n model.OutcomeCount) bool { return n.Outcome == o.Outcome })
 	})
 	return before
-}
-
-func retries(calls rest.Calls, service string) (n model.Count) {
-	for _, o := range calls.Outcomes {
-		if o.Service == service && o.Reason == model.OutcomeRetried {
-			n += o.Count
-		}
-	}
-	return n
 }
 
 func outcomesOf(calls rest.Calls) map[string]int {

@@ -72,6 +72,8 @@ type Counter struct {
 	model.Outcome
 	// Local is what each request adds to its client's Calls. It is zero if the request reached an Envoy cluster, which has counted it.
 	Local model.Calls
+	// CancelledIn is the Envoy cluster of requests that their client cancelled before a response; empty for all others.
+	CancelledIn string
 }
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
@@ -105,6 +107,9 @@ func ParseCounter(name string) (Counter, bool) {
 	}
 	if !c.Inbound {
 		c.Local = localResponse(s)
+	}
+	if !c.Inbound && s[status] == "0" {
+		c.CancelledIn = s.text(cluster)
 	}
 	return c, true
 }

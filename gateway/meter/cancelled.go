@@ -7,12 +7,13 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// Envoy has no counter of the calls that callers cancel before an answer begins. They are what is missing in the balance of attempts: each one was answered,
-// tried elsewhere, is under way or was cancelled.
+// The counters of outcomes have the requests that clients cancel before a response, and the endpoints' counters tell which clusters got them. An outdated
+// Envoy has no such counter. Its cancellations are what is missing in the balance of attempts: each one was answered, tried elsewhere, is under way or was
+// cancelled.
 //
 // An attempt under way may have its answer already, as a stream or a long download has. Envoy does not tell how many do, and each hides one cancelled call
-// until it ends. So calls may be reported late. Too many are reported only if connections fail under calls while streams are open: then the end of a stream
-// can be taken for a cancelled call, once for each call that was lost.
+// until it ends. So calls may be reported late. A request that waits for its retry can be taken for a cancelled one, and so can the end of a stream, once for
+// each call that a failed connection has lost meanwhile.
 
 // connectionFailed is the counter of attempts whose connection failed. Those that had one before are counted twice, as upstream_rq_total has them, too.
 const connectionFailed = "upstream_rq_pending_failure_eject"
@@ -86,8 +87,10 @@ func (m *Meter) countCancelled(d differences, before, now Counters, hosts hosts)
 			}
 			m.cancelled[stat] = s
 		}
-		name := "cluster." + stat + "." + connectionFailed
-		n := s.grown(now.balance(stat), int64(now.open[stat]), aborted, now.numbers[name] != before.numbers[name])
+		n := m.abandoned[stat]
+		if name := "cluster." + stat + "." + connectionFailed; m.Outdated {
+			n = s.grown(now.balance(stat), int64(now.open[stat]), aborted, now.numbers[name] != before.numbers[name])
+		}
 		s.learn(unanswered[stat])
 		for to, part := range s.divide(n) {
 			if to == "" {

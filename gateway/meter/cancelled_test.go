@@ -72,11 +72,11 @@ func (e *leaving) read(m *Meter) map[model.ClusterName]int {
 	return out
 }
 
-// Laws: no more calls are reported as cancelled than callers have left before an answer began, whatever else happens to calls. Once all answers have ended,
+// Laws of the estimate: no more calls are reported as cancelled than callers have left before an answer began, whatever else happens to calls. Once all answers have ended,
 // none is missing, unless connections have failed or another Meter has taken over. Where one cluster serves, they are its calls.
 func TestLawCancelledCalls(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var m Meter
+		m := Meter{Outdated: true}
 		e, gone, told := newLeaving(), 0, 0
 		clusters := rapid.SampledFrom([][]string{{"eu"}, {"eu", "us"}}).Draw(t, "clusters")
 		troubled := rapid.Bool().Draw(t, "troubled")
@@ -97,7 +97,7 @@ func TestLawCancelledCalls(t *testing.T) {
 			case what == "read":
 				read()
 			case what == "take over" && troubled:
-				m, gone, told = Meter{}, 0, 0
+				m, gone, told = Meter{Outdated: true}, 0, 0
 				m.Skip(e.answers())
 			case what == "call":
 				e.begin(at)

@@ -51,6 +51,9 @@ func Name(sni string) string {
 
 // Meter turns readings of one proxy's Envoys into calls. The zero value is ready. It is not safe for concurrent use.
 type Meter struct {
+	// Outdated is set for an Envoy that an older release has started. It has no counters of outcomes, so its cancellations are estimated.
+	Outdated bool
+
 	last     Counters
 	hosts    hosts
 	services map[string]*counted[model.Calls]
@@ -60,6 +63,8 @@ type Meter struct {
 	// cancelled knows all clusters that were ever among them.
 	aborted   map[string]uint64
 	cancelled map[string]*cancellations
+	// abandoned counts the requests that clients have cancelled since the last reading, by Envoy cluster, as the counters of outcomes say.
+	abandoned map[string]uint64
 	// failed has the errors that Envoy had counted of the application beside it, by port, as far as its endpoints were read.
 	failed map[uint16]uint64
 }
@@ -118,10 +123,10 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 	if m.cancelled == nil {
 		m.cancelled = map[string]*cancellations{}
 	}
-	m.failures, m.aborted = map[string]*failures{}, map[string]uint64{}
+	m.failures, m.aborted, m.abandoned = map[string]*failures{}, map[string]uint64{}, map[string]uint64{}
 	d := differences{calls: map[callKey]model.Calls{}, refusals: map[model.CallRule]model.Refusals{}, outcomes: map[model.Outcome]model.Count{}}
 	for name, n := range now.numbers {
-		if n = grown(m.last.numbers[name], n); n > 0 && !d.addOutcome(name, n) {
+		if n = grown(m.last.numbers[name], n); n > 0 && !m.addOutcome(d, name, n) {
 			m.count(d, now.sessions, name, n)
 		}
 	}

@@ -23,11 +23,15 @@ const (
 )
 
 // addOutcome files a counter that has grown by n, and reports whether it is one of Outcomes or Received.
-func (d differences) addOutcome(name string, n uint64) bool {
+func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 	if rest, ok := strings.CutPrefix(name, outcomePrefix); ok {
 		c, ok := accesslog.ParseCounter(rest)
 		if ok && c.Reason != "" {
 			d.outcomes[c.Outcome] += model.Count(n)
+		}
+		if c.CancelledIn != "" {
+			m.abandoned[Name(c.CancelledIn)] += n
+			m.aborted[Name(c.CancelledIn)] += 0
 		}
 		if c.Local.Requests > 0 {
 			k := callKey{service: c.Service}

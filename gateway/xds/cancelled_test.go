@@ -20,6 +20,12 @@ import (
 
 // Of calls whose callers leave, those count as cancelled that no answer had begun for, and each call counts once.
 func TestCancelledCallsAreCounted(t *testing.T) {
+	t.Run("exactly", func(t *testing.T) { testCancelledCalls(t, meter.Meter{}) })
+	t.Run("by the estimate", func(t *testing.T) { testCancelledCalls(t, meter.Meter{Outdated: true}) })
+}
+
+func testCancelledCalls(t *testing.T, m meter.Meter) {
+	t.Helper()
 	f := startFederation(t)
 	eventually(t, "a call", expect(http.DefaultClient, "GET", f.url(), 200, ""))
 	var overHTTP2 http.Protocols
@@ -27,7 +33,6 @@ func TestCancelledCallsAreCounted(t *testing.T) {
 	older, newer := &http.Client{Transport: &http.Transport{}}, &http.Client{Transport: &http.Transport{Protocols: &overHTTP2}}
 	defer older.CloseIdleConnections()
 	defer newer.CloseIdleConnections()
-	var m meter.Meter
 	// Calls while the Envoys were starting may have failed. What no cluster accounts for is told by the second reading.
 	for range 2 {
 		if _, err := f.envoys["web"].read(&m); err != nil {
@@ -66,6 +71,9 @@ func TestCancelledCallsAreCounted(t *testing.T) {
 					t.Errorf("%s: counted for %+v", c.what, p.CallPair)
 				}
 				got = got.Plus(p.Calls)
+			}
+			if c.want.Failed() == 0 && len(d.Outcomes) > 0 {
+				t.Errorf("%s: counted as %+v", c.what, d.Outcomes)
 			}
 			if err == nil && (got.Uses() < 3 || len(d.Open) > 0) {
 				err = fmt.Errorf("counted %+v, open %+v", got, d.Open)
