@@ -2,6 +2,7 @@ package graph
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -93,7 +94,14 @@ type RolloutProgress struct {
 
 // Facts returns what a graph needs of the sources.
 func (s Sources) Facts() Facts {
-	f := Facts{Seconds: s.Calls.Seconds, Sites: s.sites(), Calls: s.Calls.Calls, Outcomes: s.Calls.Outcomes, Backends: s.Calls.Backends}
+	f := Facts{Seconds: s.Calls.Seconds, Sites: s.sites(), Calls: slices.Clone(s.Calls.Calls), Outcomes: slices.Clone(s.Calls.Outcomes), Backends: s.Calls.Backends}
+	// The history stores a client's name, and not its identity.
+	for i, c := range f.Calls {
+		f.Calls[i].Caller = c.Client()
+	}
+	for i, o := range f.Outcomes {
+		f.Outcomes[i].Caller = o.Client()
+	}
 	for _, service := range s.Services {
 		for _, o := range service.Offers {
 			ready, total := o.Ready()

@@ -266,3 +266,9 @@ func BenchmarkOf1000Services(b *testing.B) {
 		of(f, graph.Query{By: graph.Auto, Limit: 80, MaxEdges: 160})
 	}
 }
+
+func TestAClientWithoutAServiceIsNamedByItsServiceAccount(t *testing.T) {
+	job, pods := calls("kube/shop", "eu/shop/cart", 10, 0), calls("kube/shop", "eu/shop/cart", 10, 0)
+	job.CallerIdentity, pods.CallerIdentity = "spiffe://kube.test/ns/shop/sa/report", "spiffe://kube.test/ns/shop/sa/"+model.EgressServiceAccount
+	expect(t, of(facts(job, pods), everything).Edges, func(e graph.Edge) string { return e.From + " " + string(e.Encryption) }, "kube/shop partial", "kube/shop/sa/report mtls")
+}
