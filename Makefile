@@ -143,8 +143,8 @@ e2e-ui: ui/node_modules build ## Test the operators' page in Chromium, against m
 
 TRUTH = $(call E2E,) ./e2e/truth -seed $(or $(SEED),1) -prometheus "$(PROMETHEUS)"
 
-e2e-truth: build ## Plant incidents in a random graph of services, and check that status names each origin and that the counts are the applications' (SEED=2 for another graph, PROMETHEUS=/usr/bin/prometheus for the alerts)
-	@$(TRUTH) -run Origins -all
+e2e-truth: build $(if $(UI),ui/node_modules) ## Plant incidents in a random graph of services, and check that status names each origin and that the counts are the applications' (SEED=2 for another graph, PROMETHEUS=/usr/bin/prometheus for the alerts, UI=1 for the web UI in Chromium)
+	@$(TRUTH) -run Origins -all $(if $(UI),-browser)
 
 e2e-healthy: build ## Check that an hour of healthy traffic with rolling deployments gives no finding (LASTS=5m for less; SEED and PROMETHEUS as for e2e-truth)
 	@$(TRUTH) -run Health -timeout 0 -healthy $(or $(LASTS),1h)

@@ -221,6 +221,6 @@ func ofInfrastructure() []incident {
 			says: "; SERVICE: .*certificate is not valid", reason: reason{is: model.OutcomeTLS, result: 503}, alert: failingAlert},
 		{name: "the sidecars are killed", plant: scene.killSidecars, says: "; SERVICE: ", alert: "HanseProxyDown"},
 		{name: "a gateway is killed", at: remote, plant: scene.killGateway, says: "; cluster/SITE: .*has no gateway", alert: "HanseProblem gateway-missing"},
-		{name: "a site stops reporting", at: remote, plant: scene.silenceSite, says: ": 1 warning", shows: "(?s)no data from SITE.*cluster/SITE: has been silent", alert: "HanseFeedSilent", uncounted: true},
+		{name: "a site stops reporting", at: remote, plant: scene.silenceSite, says: "; cluster/SITE: has been silent", shows: "no data from SITE", alert: "HanseFeedSilent", uncounted: true},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ var (
 	seed           = flag.Uint64("seed", 1, "seed of the graph, and of the services at which incidents are planted")
 	all            = flag.Bool("all", false, "plant all kinds of incidents, and not only the first two")
 	healthy        = flag.Duration("healthy", 0, "length of the healthy run with rolling deployments")
+	browser        = flag.Bool("browser", false, "look at each incident in the web UI too; needs ui/node_modules and Chromium")
 	prometheusPath = flag.String("prometheus", "", "a Prometheus server, to run the alert rules in")
 )
 
@@ -118,7 +120,22 @@ func (s *shop) try(t *testing.T, in incident, at *service) time.Duration {
 	took := time.Since(began)
 	t.Logf("named after %.0f s", took.Seconds())
 	s.awaitAlert(t, in.alert)
+	if *browser {
+		s.lookAtPage(t, fill.Replace(in.says))
+	}
 	return took
+}
+
+// lookAtPage fails unless the first screen of the web UI names the origin.
+func (s *shop) lookAtPage(t *testing.T, pattern string) {
+	t.Helper()
+	out, err := s.Run(s.ctx, "ui")
+	must(t, err)
+	cmd := exec.CommandContext(s.ctx, "node_modules/.bin/playwright", "test", "incident.spec.ts")
+	cmd.Dir, cmd.Env = "../../ui", append(os.Environ(), "HANSE_PAGE="+regexp.MustCompile(`https://\S+`).FindString(out), "HANSE_ORIGIN="+pattern)
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "1 passed") {
+		t.Errorf("the web UI: %v\n%s", err, out)
+	}
 }
 
 var numbers = regexp.MustCompile(`\d+`)
@@ -174,7 +191,7 @@ func (s *shop) failover(t *testing.T) {
 	s.cart.workloads = s.cart.workloads[1:]
 	s.listTargets(t)
 	defer s.load(interval())()
-	s.awaitLine(t, `: 1 warning$`)
+	s.awaitLine(t, `: 1 warning; .*`+lost.name)
 	must(t, s.poll(func() error {
 		_, err := s.Run(s.ctx, "workload", "deregister", lost.site+"/"+lost.name)
 		return err

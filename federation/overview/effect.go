@@ -112,8 +112,11 @@ func (c costs) of(faults []diagnose.Finding) (failing float64, effect string) {
 		n += c.failed[about]
 	}
 	services := c.onlyAt(away)
-	if len(lost) > 0 {
+	switch {
+	case len(lost) > 0:
 		n += c.failedFor(lost, services)
+	case !onlyAgents:
+		n += c.unservedOf(services)
 	}
 	failing = perSecond(n, c.seconds)
 	var parts []string
@@ -135,6 +138,16 @@ func (c costs) failedFor(lost map[model.ClusterName]bool, services []string) uin
 	var n uint64
 	for _, call := range c.calls {
 		if lost[call.ServingCluster] || slices.Contains(services, call.Service) {
+			n += call.Failed()
+		}
+	}
+	return n
+}
+
+// unservedOf counts the failed calls of some services that had nowhere to go. Clients forget the endpoints of a cluster that has no gateway.
+func (c costs) unservedOf(services []string) (n uint64) {
+	for _, call := range c.calls {
+		if call.ServingCluster == "" && slices.Contains(services, call.Service) {
 			n += call.Failed()
 		}
 	}

@@ -351,6 +351,7 @@ func TestRefusedCallsDoNotFail(t *testing.T) {
 func TestAClusterWithoutAGatewayIsNotReached(t *testing.T) {
 	o := Of(Facts{
 		Findings: []diagnose.Finding{{Severity: diagnose.Error, Code: noGateway, Subject: "cluster/us"}},
+		Seconds:  10, Calls: []model.PairCalls{{CallPair: model.CallPair{Service: "shop/one", CallerCluster: "eu"}, Calls: model.Calls{Requests: 30, ServerErrors: 30}}},
 		Report: diagnose.Report{
 			Clusters: diagnose.Have([]diagnose.Cluster{{Cluster: view.Cluster{Cluster: model.Cluster{Name: "us"}}}}),
 			Services: diagnose.Have([]view.Service{{
@@ -358,7 +359,7 @@ func TestAClusterWithoutAGatewayIsNotReached(t *testing.T) {
 			}}),
 		},
 	})
-	if o.Clusters[0].State != ClusterUnreached || o.Problems[0].Effect != "no other cluster exports shop/one" {
+	if o.Clusters[0].State != ClusterUnreached || o.Problems[0].Effect != "3.0 requests/s fail; no other cluster exports shop/one" {
 		t.Errorf("cluster %s, effect %q", o.Clusters[0].State, o.Problems[0].Effect)
 	}
 }

@@ -52,9 +52,9 @@ func printOverview(w io.Writer, o rest.Overview) {
 	}
 }
 
-// originText completes the first line with the worst problem, if that fails requests or is about them.
+// originText completes the first line with the worst problem.
 func originText(o rest.Overview) string {
-	if len(o.Kinds) == 0 || o.Kinds[0].Failing == 0 && !slices.Contains(diagnose.Codes(diagnose.Traffic), o.Kinds[0].Code) {
+	if len(o.Kinds) == 0 {
 		return ""
 	}
 	return oneLine("; " + strings.TrimPrefix(kindText(o.Kinds[0]), "service/"))

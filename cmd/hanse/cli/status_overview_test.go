@@ -49,7 +49,7 @@ func TestStatusOfAnIncident(t *testing.T) {
 	}, {Severity: diagnose.Warning, Code: "path-degraded", Count: 1, Subjects: []string{"path/eu/us"}, Message: "loses\npackets", Next: "hanse check --only path-degraded"}}
 	text := printed(o)
 	for _, want := range []string{
-		"federation acme: 41 errors, 1 warning\n", "NO LEADER: traffic continues, but policies, members and tokens cannot be changed\n", "7.1/s failing\n",
+		"federation acme: 41 errors, 1 warning; cluster/c1: has been silent for 6m0s; also cluster/c2, cluster/c3 and 38 more\n", "NO LEADER: traffic continues, but policies, members and tokens cannot be changed\n", "7.1/s failing\n",
 		"7.1/s to pay/ledger, mostly from eu: hanse explain eu pay/ledger\n",
 		"✗ cluster/c1: has been silent for 6m0s; also cluster/c2, cluster/c3 and 38 more\n    for 6m, since 02:49:00 UTC: 7.1 calls/s fail\n    next: hanse check --only feed-stale\n",
 		"! path/eu/us: loses packets  (hanse check --only path-degraded)\n",

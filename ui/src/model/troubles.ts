@@ -28,3 +28,12 @@ export function ofKind(k: TroubleKind, problems: Trouble[]): Told {
   const only = k.count === 1 ? problems.find(p => p.code === k.code && p.subject === k.subjects[0]) : undefined
   return { ...k, key: `${k.severity} ${k.code}`, evidence: only?.evidence ?? [] }
 }
+
+/** originOf returns the worst problem in the words of the first line of 'hanse status'. */
+export function originOf(k: TroubleKind): { name: string; isService: boolean; message: string } {
+  const [first = '', ...rest] = k.subjects
+  const others = rest.slice(0, 2)
+  const more = k.count - 1 - others.length
+  const also = others.length > 0 ? `; also ${others.join(', ')}${more > 0 ? ` and ${more} more` : ''}` : ''
+  return { name: first.replace(/^service\//, ''), isService: /^service\/[^/]+\/[^/]+$/.test(first), message: k.message + also }
+}

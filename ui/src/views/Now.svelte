@@ -5,7 +5,7 @@
   import { serviceAddress } from '../model/addresses'
   import { since, verdict } from '../model/state'
   import { counted, whyMissing } from '../model/traffic'
-  import { ofKind } from '../model/troubles'
+  import { ofKind, originOf } from '../model/troubles'
   import { many, moment, rate, share, span } from '../model/words'
   import Incidents from '../parts/Incidents.svelte'
   import Mark from '../parts/Mark.svelte'
@@ -21,10 +21,7 @@
   const known = $derived(counted(o))
   const troubled = $derived(o.clusters.filter(c => c.state !== 'ok' || c.worst !== 'ok').length)
   const began = $derived(since(o))
-  const origin = $derived.by(() => {
-    const worst = o.problems.find(p => p.group === 'traffic' && !p.cause)
-    return worst && { service: worst.subject.replace(/^service\//, ''), message: worst.message }
-  })
+  const origin = $derived(o.kinds[0] && originOf(o.kinds[0]))
   const history = historyOf({})
   $effect(() => history.start())
   const earlier = $derived(history.value?.incidents.filter(past => !o.problems.some(p => p.subject === past.problem.subject)) ?? [])
@@ -34,7 +31,9 @@
   <Mark of={judged.state} size={34} />
   <div>
     <h1 tabindex="-1">{judged.text}</h1>
-    {#if origin}<p><a href={serviceAddress(origin.service)}>{origin.service}</a>: {origin.message}</p>{/if}
+    {#if origin}
+      <p id="origin">{#if origin.isService}<a href={serviceAddress(origin.name)}>{origin.name}</a>{:else}{origin.name}{/if}: {origin.message}</p>
+    {/if}
     <p class="quiet">
       {#if o.state !== 'ok'}
         {#if began === undefined}since before node {o.node} started, or soon after{:else}since {moment(began, live.now)} ({span((live.now - began) / 1000)}){/if}
@@ -139,6 +138,9 @@
     display: flex;
     gap: 0.75rem;
     align-items: flex-start;
+  }
+  #origin {
+    overflow-wrap: anywhere;
   }
   .figures {
     display: grid;
