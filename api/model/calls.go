@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// CountPause is the shortest time between two reports of a proxy's calls.
+// CountPause is the usual time between two reports of a proxy's calls.
 const CountPause = 2 * time.Second
 
 // Latency counts answers by the time that they took: one number for each of LatencyBounds, up to which its answers took, and a last one for those that

@@ -4,25 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/ledger"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/xds"
-	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 const (
-	// countShare bounds the part of the time that an Envoy's main thread spends on them: with thousands of services, one reading takes it a tenth of a
-	// second.
-	countShare = 50
-	// countMaxPause bounds the pause all the same: on a busy machine, one slow reading would leave requests unreported for minutes.
-	countMaxPause = 10 * time.Second
+	// countShare bounds the part of the time that an Envoy's main thread spends on readings: with thousands of services, one takes it a tenth of a second.
+	countShare = 25
+	// countLead is the least time by which a reading precedes the end of an agent's window, and countJitter spreads the proxies' readings.
+	countLead, countJitter = 500 * time.Millisecond, 500 * time.Millisecond
+	// countSoon is the pause before a reading that others are compared with: the first, and the one after a cluster was replaced.
+	countSoon = 200 * time.Millisecond
 	// countPatience is the time that the Envoy has to answer.
 	countPatience = 10 * time.Second
+	// countBeforePatience is the longest time for which a reading delays a configuration.
+	countBeforePatience = 100 * time.Millisecond
 )
 
 // counting reads the counters of the Envoys that run one after the other.
@@ -41,7 +45,8 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 		filter = meter.Refusals + "|" + meter.Outcomes
 	}
 	c := counting{path: fmt.Sprintf(meter.Path, url.QueryEscape(filter))}
-	now := p.countNow
+	lead := countLead + rand.N(countJitter) //nolint:gosec // It only spreads the load.
+	var cost time.Duration
 	var awaited chan struct{}
 	for {
 		began := p.clock.Now()
@@ -50,6 +55,13 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 				p.logger.Debug("the Envoy does not answer what it has counted", "error", err)
 			}
 		}
+		ended := p.clock.Now()
+		cost = costAfter(cost, ended.Sub(began))
+		pause := untilReading(ended.Add(lead), cost)
+		// A replaced cluster counts errors from zero, which shows only until they have reached their old number.
+		if awaited != nil || c.pid == 0 {
+			pause = countSoon
+		}
 		if awaited != nil {
 			close(awaited)
 			awaited = nil
@@ -57,21 +69,17 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case awaited = <-p.lastCount:
-		case <-now:
-			// Clusters may change all the time: the next pause is a whole one.
-			now = nil
-		case <-p.clock.After(countPause(p.clock.Now().Sub(began))):
-			now = p.countNow
+		case awaited = <-p.readings:
+		case <-p.clock.After(pause):
 		}
 	}
 }
 
-// countLast reads the counters once more, because a Job may end before its requests are counted.
-func (p *proxyParts) countLast(ctx context.Context) {
+// countNow waits for a reading of the counters, which are about to be lost.
+func (p *proxyParts) countNow(ctx context.Context) {
 	read := make(chan struct{})
 	select {
-	case p.lastCount <- read:
+	case p.readings <- read:
 	case <-ctx.Done():
 	}
 	select {
@@ -80,18 +88,37 @@ func (p *proxyParts) countLast(ctx context.Context) {
 	}
 }
 
-// countPause returns the pause after a reading of some duration.
-func countPause(took time.Duration) time.Duration {
-	return min(max(model.CountPause, countShare*took), countMaxPause)
+// untilReading returns the time until the next multiple of the interval that readings of some cost get. So the windows of all proxies have the same requests,
+// and an origin's failures are known as early as those of its victims.
+func untilReading(from time.Time, cost time.Duration) time.Duration {
+	every := model.CountPause
+	if cost*countShare > every {
+		every = ledger.Span
+	}
+	return from.Truncate(every).Add(every).Sub(from)
 }
 
-// countBefore has the counters read at once if a new configuration has other clusters: with a cluster, Envoy forgets what it has counted of its calls.
+// costAfter returns the cost of a reading after another one. It follows a rise only slowly: on a busy machine, most of a reading's time is spent waiting.
+func costAfter(cost, took time.Duration) time.Duration {
+	return min(took, cost+cost/4+time.Millisecond)
+}
+
+// countBefore reads the counters before Envoy gets a configuration that replaces or removes a cluster, whose counters of responses are lost with it.
 func (p *proxyParts) countBefore(set xds.Resources) {
-	same := func(a, b *xds.Resource) bool { return a == b || a.Name == b.Name && a.Version == b.Version }
-	if clusters := set[xds.ClusterType]; !slices.EqualFunc(p.clusters, clusters, same) {
-		p.clusters = clusters
-		run.Signal(p.countNow)
+	before, now := p.clusters, p.clock.Now()
+	p.clusters = set[xds.ClusterType]
+	replaced := func(old *xds.Resource) bool {
+		at, found := slices.BinarySearchFunc(p.clusters, old.Name, func(r *xds.Resource, name string) int { return strings.Compare(r.Name, name) })
+		return !found || p.clusters[at].Version != old.Version
 	}
+	// Clusters may change all the time, and most changes must not wait.
+	if now.Sub(p.countedBefore) < model.CountPause/2 || !slices.ContainsFunc(before, replaced) || p.process.Pid() == 0 {
+		return
+	}
+	p.countedBefore = now
+	ctx, cancel := context.WithTimeout(context.Background(), countBeforePatience)
+	defer cancel()
+	p.countNow(ctx)
 }
 
 // count reads the counters of the Envoy with a process id once. What it fails to read is in the next reading.
@@ -104,6 +131,7 @@ func (p *proxyParts) count(ctx context.Context, c *counting, pid int) error {
 	}
 	if pid != c.pid {
 		c.meter.Anew()
+		c.meter.Outdated = p.core.Outdated()
 	}
 	now := meter.Parse(answer)
 	var hosts []byte

@@ -3,14 +3,31 @@ package proxy
 import (
 	"testing"
 	"time"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
-func TestSlowReadingsLengthenThePauseUpToTenSeconds(t *testing.T) {
-	for took, want := range map[time.Duration]time.Duration{0: model.CountPause, 150 * time.Millisecond: 7500 * time.Millisecond, countPatience: 10 * time.Second} {
-		if got := countPause(took); got != want {
-			t.Errorf("after a reading of %s the pause is %s, want %s", took, got, want)
+func TestReadingsAreAlignedWithTheClock(t *testing.T) {
+	window := time.Date(2026, time.March, 1, 12, 0, 10, 0, time.UTC)
+	for _, c := range []struct{ past, cost, want time.Duration }{
+		{0, 0, 2 * time.Second},
+		{30 * time.Millisecond, 30 * time.Millisecond, 1970 * time.Millisecond},
+		{3900 * time.Millisecond, time.Millisecond, 100 * time.Millisecond},
+		{2 * time.Second, 150 * time.Millisecond, 8 * time.Second},
+		{0, countPatience, 10 * time.Second},
+	} {
+		if got := untilReading(window.Add(c.past), c.cost); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
+	}
+}
+
+func TestOnlyLastingSlownessRaisesTheCostOfReadings(t *testing.T) {
+	cost := 2 * time.Millisecond
+	for readings := 1; readings <= 30; readings++ {
+		if cost = costAfter(cost, time.Second); readings <= 5 && cost > 20*time.Millisecond {
+			t.Errorf("after %d slow readings the cost is %s", readings, cost)
+		}
+	}
+	if after := costAfter(cost, time.Millisecond); cost != time.Second || after != time.Millisecond {
+		t.Errorf("the cost is %s, and %s after a fast reading", cost, after)
 	}
 }

@@ -107,11 +107,11 @@ type proxyParts struct {
 	// taps select single requests for operators, from the filters in logSources.
 	taps       tap.Taps
 	logSources logSources
-	// clusters are those of the Envoy's last configuration; countNow has room for one signal that its counters are to be read at once.
-	clusters []*xds.Resource
-	countNow chan struct{}
-	// lastCount takes a channel that is closed after the next reading.
-	lastCount chan chan struct{}
+	// clusters are those of the Envoy's last configuration, and countedBefore is the time of the last reading before they changed.
+	clusters      []*xds.Resource
+	countedBefore time.Time
+	// readings takes a channel that is closed after the next reading of the counters.
+	readings chan chan struct{}
 
 	// telling is locked while the workload's health is reported to the Envoy; untold is true if that has failed.
 	telling sync.Mutex
@@ -190,8 +190,7 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) error {
 func newParts(o proxyOptions, now clock.Clock, logger *slog.Logger) *proxyParts {
 	p := &proxyParts{
 		opts: o, clock: now, logger: logger, registry: process.NewRegistry(),
-		countNow: make(chan struct{}, 1), callersTold: make(chan struct{}, 1), portsChanged: make(chan struct{}, 1),
-		lastCount: make(chan chan struct{}),
+		readings: make(chan chan struct{}), callersTold: make(chan struct{}, 1), portsChanged: make(chan struct{}, 1),
 	}
 	cfg := proxy.Config{
 		Dir: o.dataDir, Agent: o.agent, Workload: o.name, Service: o.service, Gateway: o.gateway, MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),

@@ -161,7 +161,8 @@ func (p *proxyParts) leavePod() bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTime)
 	defer cancel()
-	p.countLast(ctx)
+	// A Job may end before its requests are counted.
+	p.countNow(ctx)
 	return p.core.Client.Withdraw(ctx) == nil
 }
 
