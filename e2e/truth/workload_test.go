@@ -25,6 +25,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/sample"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
@@ -49,10 +50,10 @@ type workload struct {
 // behavior is the way in which an application responds, once its upstreams have. The zero value is a healthy one.
 type behavior struct {
 	// status is that of every nth response; of each if nth is 0.
-	status                  int
-	nth                     uint64
-	delay                   time.Duration
-	resets, hangs, notReady bool
+	status                             int
+	nth                                uint64
+	delay                              time.Duration
+	resets, breaksOff, hangs, notReady bool
 }
 
 // asking is the way in which clients send requests to a service.
@@ -138,7 +139,13 @@ func (w *workload) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		return
 	case <-due:
 	}
-	if b.resets {
+	if b.breaksOff {
+		_, _ = io.WriteString(rw, "the beginning")
+		_ = http.NewResponseController(rw).Flush()
+		// Each Envoy on the way must have passed the headers on.
+		suite.Sleep(r.Context(), 300*time.Millisecond)
+	}
+	if b.resets || b.breaksOff {
 		w.seen.add(w.service, serverResets)
 		panic(http.ErrAbortHandler)
 	}

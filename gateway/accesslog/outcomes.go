@@ -7,8 +7,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// An Envoy counts the requests that did not succeed under names that it makes of some operators. That costs less than a log line for each, loses nothing in
-// an outage, and goes on while the proxy restarts. No operator is one whose values a client can choose.
+// An Envoy counts the requests that did not succeed under names that it makes of some operators. That costs less than a log line for each, and loses nothing in
+// an outage. No operator is one whose values a client can choose.
 
 // Listener is what a counter's name says of the listener that has counted.
 type Listener struct {
@@ -70,7 +70,7 @@ func formatOf(name string) string {
 type Counter struct {
 	// Outcome has no reason if the requests succeeded, as redirects do, or if their clients cancelled them.
 	model.Outcome
-	// Local is what each request adds to its client's Calls. It is zero if the request reached an Envoy cluster, which has counted it.
+	// Local is what each request adds to its client's Calls, beyond what an Envoy cluster has counted of it.
 	Local model.Calls
 	// CancelledIn is the Envoy cluster of requests that their client cancelled before a response; empty for all others.
 	CancelledIn string
@@ -108,10 +108,20 @@ func ParseCounter(name string) (Counter, bool) {
 	if !c.Inbound {
 		c.Local = localResponse(s)
 	}
+	if !c.Inbound && breaksOff(s, c.Reason) {
+		c.Local.ServerErrors = 1
+	}
 	if !c.Inbound && s[status] == "0" {
 		c.CancelledIn = s.text(cluster)
 	}
 	return c, true
+}
+
+// breaksOff reports whether a response has failed after its headers, at which an Envoy cluster has counted it as a success. Endpoints count such gRPC
+// responses themselves, and an idle timeout is the usual end of a stream that nobody uses.
+func breaksOff(s Said, reason model.OutcomeReason) bool {
+	code := number(s, status)
+	return code >= 200 && code < 400 && s.text(grpc) == "" && s.text(details) != "stream_idle_timeout" && (reason == model.OutcomeReset || reason == model.OutcomeTimeout)
 }
 
 // beforeCluster are the details of responses that an Envoy makes before it hands the request to a cluster.

@@ -10,6 +10,15 @@ import (
 
 // reasonOf says why a call or an attempt failed, as a code and in plain words. Both are empty for one that did not, and the code is for one that was cancelled.
 func reasonOf(s Said) (model.OutcomeReason, string) {
+	code, text := reasonByEnvoy(s)
+	if s.text(status) == "101" && (code == model.OutcomeReset || code == "") {
+		// To Envoy, each end of an upgraded connection is a reset.
+		return "", ""
+	}
+	return code, text
+}
+
+func reasonByEnvoy(s Said) (model.OutcomeReason, string) {
 	for _, r := range byDetails {
 		if rest, ok := strings.CutPrefix(s.text(details), r.prefix); ok {
 			code, text := r.more(s, strings.TrimRight(rest, "]}"))
@@ -150,11 +159,17 @@ func byStatus(s Said) (model.OutcomeReason, string) {
 	if name, failed := grpcFailures[s.text(grpc)]; failed {
 		return model.OutcomeError, "responded with gRPC status " + name
 	}
+	if number(s, grpc) > lastGRPCStatus {
+		return model.OutcomeError, "responded with a gRPC status that is not defined"
+	}
 	if name, rejected := grpcRejections[s.text(grpc)]; rejected {
 		return model.OutcomeRejected, "rejected with gRPC status " + name
 	}
 	return "", ""
 }
+
+// lastGRPCStatus is the highest status that gRPC defines. Envoy counts higher ones as errors.
+const lastGRPCStatus = 16
 
 // grpcRejections are the gRPC statuses that stand for 403, 429 and 401, by number.
 var grpcRejections = map[string]string{"7": "PERMISSION_DENIED", "8": "RESOURCE_EXHAUSTED", "16": "UNAUTHENTICATED"}

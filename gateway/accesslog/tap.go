@@ -35,7 +35,8 @@ func Tapped(own string, s Said, began time.Time, sources []Source, at ClusterAt)
 		}
 	}
 	if r.Reason, r.Detail = reasonOf(s); r.Reason == "" && r.Detail != "" {
-		r.Reason = model.OutcomeCancelled
+		// Envoy makes up the gRPC status UNKNOWN for a response that has none.
+		r.Reason, r.GRPCStatus = model.OutcomeCancelled, nil
 	}
 	if r.Inbound {
 		r.Client, r.Server = tapPeer(s.text(caller), e.Address), tapPeer(own, s.text(host))

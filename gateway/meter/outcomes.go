@@ -33,8 +33,8 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 			m.abandoned[Name(c.CancelledIn)] += n
 			m.aborted[Name(c.CancelledIn)] += 0
 		}
-		if c.Local.Requests > 0 {
-			k := callKey{service: c.Service}
+		if c.Local != (model.Calls{}) {
+			k := callKey{c.Service, c.ServingCluster}
 			d.calls[k] = d.calls[k].Plus(c.Local.Combined(model.Calls{}, func(one, _ uint64) uint64 { return one * n }))
 		}
 		return true
