@@ -62,6 +62,8 @@ type traffic struct {
 	offeredBy []model.ClusterName
 	ports     []model.Port
 	external  bool
+	// mirroredBy is an HTTPRoute that mirrors requests to the service, if any.
+	mirroredBy string
 }
 
 // symptomsOf returns the symptoms of all services, sorted by service.
@@ -92,12 +94,34 @@ func symptomsOf(r Report, calls view.Calls, usual Usual) (out []*symptom) {
 			t.external = true
 		}
 	}
+	for service, route := range mirrorsOf(r) {
+		if t := services[service]; t != nil {
+			t.mirroredBy = route
+		}
+	}
 	faults := slices.DeleteFunc(slices.Clone(policy.Of[policy.TrafficPolicy](r.Policies.Value())), func(p policy.TrafficPolicy) bool { return p.Spec.Fault == nil })
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		t := services[name]
 		out = append(out, cmp.Or(t.failing(), t.retried()), t.rejected(), cmp.Or(t.cancelled(), longer(t.delayed(faults, r.At), t.slow(usual))))
 	}
 	return slices.DeleteFunc(out, func(s *symptom) bool { return s == nil })
+}
+
+// mirrorsOf returns the services to which requests are mirrored, each with one of the HTTPRoutes that do so.
+func mirrorsOf(r Report) map[string]string {
+	out := map[string]string{}
+	for _, route := range policy.Of[policy.HTTPRoute](r.Policies.Value()) {
+		for _, rule := range route.Spec.Rules {
+			for _, f := range rule.Filters {
+				for _, parent := range route.Spec.ParentRefs {
+					if m := f.RequestMirror; m != nil {
+						out[cmp.Or(m.BackendRef.Namespace, parent.Namespace)+"/"+m.BackendRef.Name] = route.Name
+					}
+				}
+			}
+		}
+	}
+	return out
 }
 
 // client is the workloads of one name in one cluster.
@@ -202,9 +226,9 @@ func (t *traffic) failing() *symptom {
 		return o.Inbound && o.Reason.Fails() && (o.TCP || o.CallerIdentity == "")
 	}
 	shares := t.shares(model.Calls.Failed, unseen)
-	// What the client's own Envoy responds in the place of the service is a failure whatever its status.
+	// What the client's own Envoy responds in the place of the service is a failure whatever its status. Its outcome is also reported earlier than its count.
 	local := func(o model.Outcome) bool {
-		return !o.Inbound && (o.Reason == model.OutcomeNoRoute || o.Reason == model.OutcomeInjected)
+		return !o.Inbound && slices.Contains([]model.OutcomeReason{model.OutcomeNoRoute, model.OutcomeInjected, model.OutcomeNoUpstream, model.OutcomeCircuitOpen}, o.Reason)
 	}
 	for c, of := range t.shares(noPart, local) {
 		shares[c] = share{max(shares[c].part, of.part), of.all}
@@ -221,6 +245,11 @@ func (t *traffic) failing() *symptom {
 	s.message = t.explain(s, func(o model.Outcome) bool {
 		return o.Reason.Fails() && (o.Inbound || !served || o.Reason != model.OutcomeError)
 	}) + s.message + " fail"
+	// Envoy counts a mirrored request like any other, but it has no outcome at a client.
+	if t.mirroredBy != "" && !slices.ContainsFunc(t.outcomes, func(o model.OutcomeCount) bool { return !o.Inbound && o.Reason.Fails() }) {
+		s.severity, s.clients = Warning, nil
+		s.message += "; these are mirrored by HTTPRoute " + t.mirroredBy + ", and no client gets their responses"
+	}
 	return s
 }
 
@@ -228,7 +257,11 @@ func (t *traffic) failing() *symptom {
 func (t *traffic) retried() *symptom {
 	failed := func(o model.Outcome) bool { return o.Inbound && o.Reason.Fails() && o.Reason != model.OutcomeNotReady }
 	s, _ := t.symptom(failuresRetried, t.shares(noPart, failed), ErrorPercent)
-	if s == nil || !slices.ContainsFunc(t.outcomes, func(o model.OutcomeCount) bool { return o.Reason == model.OutcomeRetried }) {
+	var retries uint64
+	for _, of := range t.shares(noPart, func(o model.Outcome) bool { return o.Reason == model.OutcomeRetried }) {
+		retries += of.part
+	}
+	if s == nil || retries*2 < s.affected() {
 		return nil
 	}
 	s.message = t.explain(s, failed) + s.message + " succeed only when retried"

@@ -78,7 +78,9 @@ func (s *symptom) blamed(names []string, called map[string][]*symptom) *symptom 
 func (s *symptom) mayFollow(other *symptom) bool {
 	switch {
 	case s.kind == serviceSlow:
-		return s.reason.Reason != model.OutcomeInjected && other.kind == serviceSlow && s.waitsFor(other)*2 >= float64(s.delay)
+		// A service that has a fallback responds when its own request has timed out.
+		timesOut := other.kind == requestsCancelled || other.reason.Reason == model.OutcomeTimeout
+		return s.reason.Reason != model.OutcomeInjected && (timesOut || other.kind == serviceSlow && s.waitsFor(other)*2 >= float64(s.delay))
 	case s.kind == requestsCancelled:
 		return other.kind == requestsCancelled || other.kind == serviceSlow
 	case s.kind == requestsRejected || other.kind == failuresRetried:
@@ -97,13 +99,13 @@ func (s *symptom) waitsFor(other *symptom) float64 {
 	return float64(other.delay) * max(1, float64(other.affected())/float64(s.affected()))
 }
 
-// origin follows the blame to its end. In a cycle that is the service with the most affected requests.
+// origin follows the blame to its end. In a cycle that is the service with the most affected requests, and a slow one only if all are.
 func (s *symptom) origin() *symptom {
 	var path []*symptom
 	for ; s.upstream != nil; s = s.upstream {
 		if at := slices.Index(path, s); at >= 0 {
 			return slices.MaxFunc(path[at:], func(a, b *symptom) int {
-				return cmp.Or(cmp.Compare(a.affected(), b.affected()), strings.Compare(b.service, a.service), cmp.Compare(a.kind.code, b.kind.code))
+				return cmp.Or(cmp.Compare(min(b.delay, 1), min(a.delay, 1)), cmp.Compare(a.affected(), b.affected()), strings.Compare(b.service, a.service), cmp.Compare(a.kind.code, b.kind.code))
 			})
 		}
 		path = append(path, s)

@@ -80,6 +80,7 @@ func TestOrigins(t *testing.T) {
 			w.sent("web", "cart", 0, 1).seen("web", "cart", "cart-2", model.OutcomeConnectionRefused, 50).seen("web", "cart", "", model.OutcomeRetried, 50),
 			[]string{"warning cart: cart-2 in us: connection-refused; 50% of requests from shop/web succeed only when retried"},
 		},
+		"retries of other requests": {w.sent("web", "cart", 0, 1).seen("web", "cart", "cart-2", model.OutcomeReset, 50).seen("web", "cart", "", model.OutcomeRetried, 3), nil},
 		"TCP behind the server's Envoy": {
 			w.sent("web", "db", 0, 1).seen("web", "db", "db-1", model.OutcomeConnectionRefused, 100).with(func(c *view.Calls) { c.Outcomes[0].TCP, c.Calls[0].Calls = true, model.Calls{Connections: 200} }),
 			[]string{"error db: db-1 in us: connection-refused; 50% of requests from TCP clients fail"},
@@ -99,6 +100,10 @@ func TestOrigins(t *testing.T) {
 		"a chain": {
 			chain.sent("cart", "db", 100, 1).seen("cart", "db", "db-1", model.OutcomeConnectionRefused, 300),
 			[]string{"error db: db-1 in us: connection-refused; 100% of requests from shop/cart fail; this affects shop/cart, shop/web", "cart < db", "web < db"},
+		},
+		"outcomes before their counts": {
+			w.broken("user", "web", 10).sent("web", "cart", 0, 1).seen("web", "cart", "", model.OutcomeNoUpstream, 10),
+			[]string{"error cart: in us: no-healthy-upstream; 10% of requests from shop/web fail; this affects shop/web", "web < cart"},
 		},
 		"some denials": {w.sent("web", "cart", 0, 1).seen("web", "cart", "cart-1", model.OutcomeDenied, 10), nil},
 		"some denials with a victim": {
@@ -128,6 +133,14 @@ func TestOrigins(t *testing.T) {
 		"a timeout of the application": {
 			w.broken("user", "web", 100).hung("web", "cart").hung("cart", "db"),
 			[]string{"error db: 100% of requests from shop/cart are cancelled before it responds; this affects shop/cart, shop/web", "web < db", "cart < db"},
+		},
+		"a fallback after a timeout": {
+			w.sent("user", "web", 0, 1200).hung("web", "cart"),
+			[]string{"warning cart: 100% of requests from shop/web are cancelled before it responds; this affects shop/web", "web < cart"},
+		},
+		"a fallback in a cycle": {
+			w.sent("user", "web", 0, 1200).sent("cart", "web", 0, 1200).hung("web", "cart"),
+			[]string{"warning cart: 100% of requests from shop/web are cancelled before it responds; this affects shop/web", "web < cart"},
 		},
 		"a farther region": {w.sent("web", "cart", 0, 150), nil},
 	} {
@@ -180,6 +193,24 @@ func TestAnOriginIsUncertainWithoutItsClustersData(t *testing.T) {
 	w.Clusters = []view.CallsOfCluster{{Cluster: "us", Problem: "its agent is not connected"}}
 	if got := OfTraffic(healthy(), w.Calls, Usual{}, nil); len(got) != 1 || !strings.HasSuffix(got[0].Message, "no traffic data from us") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestMirroredRequestsFailNoClient(t *testing.T) {
+	r := healthy()
+	documents, err := policy.ParseDocuments("route", []byte(`{kind: HTTPRoute, name: shadow, spec: {parentRefs: [{kind: Service, namespace: shop, name: db}],
+  rules: [{filters: [{type: RequestMirror, requestMirror: {backendRef: {name: cart}}}], backendRefs: [{name: db}]}]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Policies = Have(policy.NewSet(documents...))
+	mirrored := window{}.sent("web", "cart", 100, 1).seen("web", "cart", "cart-1", model.OutcomeError, 100)
+	got := OfTraffic(r, mirrored.broken("user", "web", 100).Calls, Usual{}, nil)
+	if len(got) != 2 || got[0].Cause != "" || got[1].Severity != Warning || !strings.Contains(got[1].Message, "mirrored by HTTPRoute shadow") {
+		t.Errorf("mirrored requests: got %+v", got)
+	}
+	if got := OfTraffic(r, window{}.broken("web", "cart", 100).Calls, Usual{}, nil); len(got) != 1 || got[0].Severity != Error {
+		t.Errorf("a client's own requests: got %+v", got)
 	}
 }
 

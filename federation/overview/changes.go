@@ -31,7 +31,8 @@ func addChanges(problems []Trouble, audit []model.AuditEntry) {
 			if budget == 0 || p.Since.Sub(e.At) > justBefore {
 				break
 			}
-			if e.At.After(p.Since) {
+			// A new ExportRule only allows requests, and usually selects all services.
+			if e.At.After(p.Since) || e.Kind == string(policy.KindExportRule) && len(e.Before) == 0 {
 				continue
 			}
 			if budget--; selects(e, model.ServiceKey{Namespace: namespace, Name: name}) {

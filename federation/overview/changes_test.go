@@ -19,6 +19,7 @@ func TestTheChangeBeforeAProblem(t *testing.T) {
 	}
 	audit := []model.AuditEntry{
 		deleted("long-ago", "db", time.Hour), deleted("earlier", "cart", time.Minute), deleted("last", "cart", 20*time.Second), deleted("other", "web", time.Second),
+		{At: began, Ref: model.Ref{Kind: "ExportRule", Name: "all"}, After: []byte(`{"name":"all","spec":{"from":["*"],"namespaces":["shop"],"to":["*"]}}`)},
 		{At: began, Ref: model.Ref{Kind: model.KindNode, Name: "n1"}}, deleted("afterwards", "cart", -time.Second),
 	}
 	problems := []Trouble{
@@ -28,5 +29,17 @@ func TestTheChangeBeforeAProblem(t *testing.T) {
 	addChanges(problems, audit)
 	if !slices.Equal(problems[0].Evidence, []string{"TrafficPolicy/last was changed just before, at 11:59:40 UTC"}) || problems[1].Evidence != nil {
 		t.Errorf("got %+v", problems)
+	}
+}
+
+func TestAVictimThatBecomesAnOriginHasANewBeginning(t *testing.T) {
+	first := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	failing := func(service, cause string) diagnose.Finding {
+		return diagnose.Finding{Code: "requests-failing", Group: diagnose.Traffic, Subject: service, Cause: cause}
+	}
+	since := Since{}.Seen(first, []diagnose.Finding{failing("db", ""), failing("cart", "db"), failing("web", "db")})
+	later := first.Add(time.Minute)
+	if got := since.Seen(later, []diagnose.Finding{failing("cart", ""), failing("web", "cart")}).Of(failing("cart", "")); !got.Equal(later) {
+		t.Errorf("it began at %s", got)
 	}
 }

@@ -70,7 +70,7 @@ func genFacts(t *rapid.T) Facts {
 			Clusters: []model.ClusterName{cluster.Draw(t, "about")},
 		}
 		x.Subject = fmt.Sprintf(x.Subject, x.Clusters[0])
-		if at := (fault{x.Code, x.Subject}); !seen[at] {
+		if at := (faultOf(x)); !seen[at] {
 			seen[at] = true
 			f.Findings = append(f.Findings, x)
 		}

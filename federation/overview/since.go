@@ -14,17 +14,26 @@ type Since map[fault]time.Time
 type fault struct {
 	code    diagnose.Code
 	subject string
+	// origin is the cause of a finding about traffic. A victim that begins to fail by itself has a new problem.
+	origin string
+}
+
+func faultOf(x diagnose.Finding) fault {
+	if x.Group == diagnose.Traffic {
+		return fault{x.Code, x.Subject, x.Cause}
+	}
+	return fault{code: x.Code, subject: x.Subject}
 }
 
 // Of returns when a finding was first seen; the zero time if nobody knows how old it is.
-func (s Since) Of(x diagnose.Finding) time.Time { return s[fault{x.Code, x.Subject}] }
+func (s Since) Of(x diagnose.Finding) time.Time { return s[faultOf(x)] }
 
 // Seen returns what is remembered after another look. Faults that are gone are forgotten. at is the zero time if nobody knows how old new ones are.
 func (s Since) Seen(at time.Time, findings []diagnose.Finding) Since {
 	out := make(Since, len(findings))
 	grown, explained := s.grown(), s.explained(findings)
 	for _, x := range findings {
-		f := fault{x.Code, x.Subject}
+		f := faultOf(x)
 		first, known := s[f]
 		if !known {
 			first, known = grown[stage{x.Code, clusterOf(x.Subject)}]
@@ -44,7 +53,7 @@ func (s Since) Seen(at time.Time, findings []diagnose.Finding) Since {
 func (s Since) explained(findings []diagnose.Finding) map[string]time.Time {
 	out := map[string]time.Time{}
 	for _, x := range findings {
-		first, seen := s[fault{x.Code, x.Subject}]
+		first, seen := s[faultOf(x)]
 		if last, known := out[x.Cause]; x.Cause != "" && seen && (!known || first.Before(last)) {
 			out[x.Cause] = first
 		}
