@@ -72,18 +72,19 @@ func (s *Shop) SendRequests(ctx context.Context) {
 type Incident struct {
 	Name, Description string
 
-	workload   func(*Shop) *Workload
-	change     func(*Workload)
-	kind, spec string
+	workload func(*Shop) *Workload
+	// setting is the path at which the workload's application takes a value, and 0 after the incident.
+	setting, value string
+	kind, spec     string
 }
 
 // Incidents returns what Shop.Begin knows.
 func Incidents() []Incident {
 	ledger := func(s *Shop) *Workload { return s.ledger }
 	return []Incident{
-		{Name: "errors", Description: "ledger responds with 500", workload: ledger, change: func(w *Workload) { w.Failing = 100 }},
-		{Name: "slow", Description: "ledger takes 1.2 s", workload: ledger, change: func(w *Workload) { w.Delay = 1200 * time.Millisecond }},
-		{Name: "bad-workload", Description: "one of the two workloads of payments responds with 500", workload: func(s *Shop) *Workload { return s.payments[0] }, change: func(w *Workload) { w.Failing = 100 }},
+		{Name: "errors", Description: "ledger responds with 500", workload: ledger, setting: "failing", value: "100"},
+		{Name: "slow", Description: "ledger takes 1.2 s", workload: ledger, setting: "delay", value: "1200ms"},
+		{Name: "bad-workload", Description: "one of the two workloads of payments responds with 500", workload: func(s *Shop) *Workload { return s.payments[0] }, setting: "failing", value: "100"},
 		{Name: "denied", Description: "a policy for ledger forgets report", kind: "AuthorizationPolicy",
 			spec: "{target: {namespaces: [shop], services: [ledger]}, action: Allow, rules: [{from: [{clusters: [us]}]}]}"},
 		{Name: "rate-limit", Description: "a rate limit for payments is too low", kind: "RateLimit",
@@ -103,7 +104,7 @@ func (s *Shop) Begin(ctx context.Context, name string) error {
 	var ended error
 	switch {
 	case s.now.workload != nil:
-		ended = s.RestartApp(s.now.workload(s), func(*Workload) {})
+		ended = s.set(ctx, "0")
 	case s.now.kind != "":
 		_, ended = s.Run(ctx, "delete", "--ignore-not-found", strings.ToLower(s.now.kind)+"/incident")
 	}
@@ -112,9 +113,15 @@ func (s *Shop) Begin(ctx context.Context, name string) error {
 	}
 	switch s.now = Incidents()[at]; {
 	case s.now.workload != nil:
-		return s.RestartApp(s.now.workload(s), s.now.change)
+		return s.set(ctx, s.now.value)
 	case s.now.kind != "":
 		return s.Apply(ctx, fmt.Sprintf("kind: %s\nname: incident\nspec: %s\n", s.now.kind, s.now.spec))
 	}
 	return nil
+}
+
+// set changes the setting of the present incident's application. The lock must be held.
+func (s *Shop) set(ctx context.Context, value string) error {
+	_, err := Request(ctx, http.DefaultClient, http.MethodPost, "http://"+s.now.workload(s).HTTP+"/"+s.now.setting+"/"+value)
+	return err
 }

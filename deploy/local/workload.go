@@ -89,14 +89,6 @@ func (f *Federation) StartWorkloadProxy(w *Workload) error {
 // AppName is the name of a workload's application among the processes.
 func (w *Workload) AppName() string { return "app-" + w.Name }
 
-// RestartApp replaces a workload's application by one with other settings. The workload keeps its own.
-func (f *Federation) RestartApp(w *Workload, change func(*Workload)) error {
-	f.Processes.Kill(w.AppName())
-	changed := *w
-	change(&changed)
-	return f.startApp(&changed)
-}
-
 func (f *Federation) startApp(w *Workload) error {
 	if w.Service == "" {
 		return nil

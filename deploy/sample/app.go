@@ -42,7 +42,7 @@ type app struct {
 	// failing is the percentage of HTTP calls that end with status 500.
 	failing atomic.Int32
 	// delay is how late HTTP calls are answered.
-	delay     time.Duration
+	delay     atomic.Int64
 	unhealthy atomic.Bool
 	// next is the URL that is requested for each HTTP request.
 	next       string
@@ -59,7 +59,7 @@ func Run(args []string) error {
 	flags.StringVar(&a.Instance, "instance", "", "name of this instance")
 	flags.StringVar(&a.Region, "region", "", "region")
 	failing := flags.Int("failing", 0, "percentage of HTTP calls that end with status 500; POST /failing/PERCENT changes it")
-	flags.DurationVar(&a.delay, "delay", 0, "how late HTTP calls are answered")
+	delay := flags.Duration("delay", 0, "how late HTTP calls are answered; POST /delay/DURATION changes it")
 	flags.StringVar(&a.next, "next", "", "URL of another instance to request for each HTTP request; if that fails, the status is 502")
 	flags.BoolVar(&a.showClient, "show-client", false, "report the client's IP address")
 	drain := flags.Duration("drain", 0, "how long to keep serving after SIGTERM, closing each HTTP connection after its response")
@@ -70,6 +70,7 @@ func Run(args []string) error {
 		return err
 	}
 	a.failing.Store(int32(*failing))
+	a.delay.Store(int64(*delay))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	go a.watchHealth()
@@ -130,6 +131,14 @@ func (a *app) handler() http.Handler {
 		}
 		a.failing.Store(int32(percent))
 	})
+	mux.HandleFunc("POST /delay/{duration}", func(w http.ResponseWriter, r *http.Request) {
+		delay, err := time.ParseDuration(r.PathValue("duration"))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		a.delay.Store(int64(delay))
+	})
 	mux.HandleFunc("/", a.respond)
 	return mux
 }
@@ -138,7 +147,7 @@ func (a *app) respond(w http.ResponseWriter, r *http.Request) {
 	select {
 	case <-r.Context().Done():
 		return
-	case <-time.After(a.delay):
+	case <-time.After(time.Duration(a.delay.Load())):
 	}
 	if a.draining.Load() {
 		w.Header().Set("Connection", "close")
