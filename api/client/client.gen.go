@@ -4301,6 +4301,9 @@ type RecentCalls struct {
 
 	// Failed Those that failed with a server error or found no endpoint
 	Failed int64 `json:"failed"`
+
+	// Rejected Those that got 401, 403 or 429, or their gRPC equivalents
+	Rejected int64 `json:"rejected,omitempty"`
 }
 
 // Ref defines model for Ref.

@@ -50,7 +50,7 @@ type Calls struct {
 	// ClientErrors and ServerErrors are the answers with status 4xx and 5xx; the latter also count gRPC calls that failed by the server's fault. Unavailable
 	// and Timeouts are those with 503 and 504.
 	ClientErrors uint64 `json:"clientErrors,omitempty" doc:"Requests with a 4xx response"`
-	ServerErrors uint64 `json:"serverErrors,omitempty" doc:"Requests with a 5xx response, and gRPC requests that failed with a server error"`
+	ServerErrors uint64 `json:"serverErrors,omitempty" doc:"Requests with a 5xx response or one that broke off, and gRPC requests that failed with a server error"`
 	Unavailable  uint64 `json:"unavailable,omitempty" doc:"Requests with a 503 response. Included in serverErrors"`
 	Timeouts     uint64 `json:"timeouts,omitempty" doc:"Requests with a 504 response. Included in serverErrors"`
 	// Cancelled are the HTTP and gRPC calls that callers gave up before the answer began: by a time limit of their own, or because they went away. They are no

@@ -138,6 +138,21 @@ func TestTwoIncidentsInOneMinute(t *testing.T) {
 	expect(t, seriesOf(t, s, 4, graph.Query{Service: "shop/pay"}).Incidents, incident, ledger...)
 }
 
+func TestIncidentsOfOneServiceAreToldApartByTheirReasons(t *testing.T) {
+	s := open(t.TempDir())
+	for i, message := range []string{
+		"ledger-1 in us: responded with status 500; 20% of requests from shop/pay fail",
+		"ledger-1, ledger-2 in us: responded with status 500; 90% of requests from shop/cart, shop/pay fail",
+		"ledger-1 in us: nothing listens on 127.0.0.1:80; 90% of requests from shop/pay fail",
+	} {
+		f := shop(0)
+		f.Findings = []graph.Finding{failing("bank/ledger", "", 10)}
+		f.Findings[0].Message = message
+		record(s, minutes(i), slices.Repeat([]graph.Facts{f}, 6)...)
+	}
+	expect(t, seriesOf(t, s, 3, graph.Query{}).Incidents, func(in Incident) string { return in.Until.Sub(in.From).String() }, "2m0s", "1m0s")
+}
+
 func TestASelectionCountsItsInboundRequestsOrElseItsOutbound(t *testing.T) {
 	s := open(t.TempDir())
 	record(s, noon, shop(50))

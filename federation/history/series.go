@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,7 @@ type Rates struct {
 	PeakRejected float64 `json:"peakRejected" doc:"Share of denied or rate limited requests in the worst ten seconds, from 0 to 1"`
 }
 
-// Incident is a run of minutes in which one service was the origin of findings about traffic.
+// Incident is a run of minutes in which one service was the origin of findings about traffic, for one reason.
 type Incident struct {
 	From    time.Time     `json:"from" doc:"Start of the first minute"`
 	Until   time.Time     `json:"until" doc:"End of the last minute"`
@@ -149,9 +150,17 @@ func (m *minute) origins(q graph.Query) (out []graph.Finding) {
 	return out
 }
 
+// varying matches the parts of a message that change while an incident lasts: the workloads before the reason, the clients after it, and measured figures.
+var varying = regexp.MustCompile(`^[^;]*: |;.*|\d+(%| ms| requests).*`)
+
+// alike reports whether two problems have one service and one reason.
+func alike(a, b graph.Problem) bool {
+	return a.Subject == b.Subject && a.Code == b.Code && varying.ReplaceAllString(a.Message, "") == varying.ReplaceAllString(b.Message, "")
+}
+
 // note extends the incident of an origin to a minute, or begins one.
 func (s *Series) note(start time.Time, origin graph.Finding) {
-	at := slices.IndexFunc(s.Incidents, func(in Incident) bool { return in.Until.Equal(start) && in.Problem.Subject == origin.Subject })
+	at := slices.IndexFunc(s.Incidents, func(in Incident) bool { return in.Until.Equal(start) && alike(in.Problem, origin.Problem) })
 	if at < 0 {
 		s.Incidents = append(s.Incidents[max(0, len(s.Incidents)+1-maxIncidents):], Incident{start, start, start, origin.Problem, origin})
 		at = len(s.Incidents) - 1

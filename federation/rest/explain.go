@@ -38,6 +38,7 @@ type RecentCalls struct {
 	Calls     uint64 `json:"calls" doc:"Requests and new TCP connections"`
 	Failed    uint64 `json:"failed" doc:"Those that failed with a server error or found no endpoint"`
 	Cancelled uint64 `json:"cancelled" doc:"Those that the client cancelled before the response started"`
+	Rejected  uint64 `json:"rejected,omitempty" doc:"Those that got 401, 403 or 429, or their gRPC equivalents"`
 }
 
 // recentPatience is the time that the callers' agent has to count: it has answered already.
@@ -50,6 +51,11 @@ func (s *service) recent(ctx context.Context, in *explainInput) *RecentCalls {
 	for _, c := range calls.Calls {
 		if c.Service == in.Service {
 			out.Calls, out.Failed, out.Cancelled = out.Calls+c.Uses(), out.Failed+c.Failed(), out.Cancelled+c.Cancelled
+		}
+	}
+	for _, o := range calls.Outcomes {
+		if o.Service == in.Service && !o.Inbound && o.Reason.TurnsAway() {
+			out.Rejected += uint64(o.Count)
 		}
 	}
 	if out.Calls == 0 {

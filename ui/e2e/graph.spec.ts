@@ -31,6 +31,10 @@ test('graph: the first view shows it, and the keyboard reaches the details of no
   await expect(details(page)).toContainText(/Encryption\s*unknown/)
   await press(page, details(page).getByRole('link', { name: 'Close details' }))
   await expect(details(page)).toHaveCount(0)
+  await picture(page).getByText('TCP 42 KiB/s').click()
+  await expect(details(page)).toBeFocused()
+  await page.keyboard.press('Escape')
+  await expect(details(page)).toHaveCount(0)
 })
 
 test('graph: a focus is part of the address and of the request', async ({ page, site }) => {
@@ -105,3 +109,16 @@ for (const [name, colorScheme, width] of [['light', 'light', 1280], ['dark', 'da
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(width)
   })
 }
+
+test('graph: first paint of the most that is drawn', async ({ page, site }) => {
+  test.skip(!process.env.MEASURE, 'a measurement: make e2e-ui TEST=paint MEASURE=1')
+  const graph = { ...generated(80, 160), omittedNodes: 920, omittedEdges: 4840 }
+  await answer(page, { '/v1/graph': graph })
+  const times: number[] = []
+  for (let i = 0; i < 5; i++) {
+    await page.goto(`${site}graph`)
+    const painted = await page.waitForFunction(nodes => document.querySelectorAll('[aria-label="Service graph"] li').length === nodes && performance.now(), graph.nodes.length)
+    times.push(Math.round(Number(await painted.jsonValue())))
+  }
+  console.log(`first paint, in ms: ${times.join(', ')}`)
+})

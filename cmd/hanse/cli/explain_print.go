@@ -19,6 +19,9 @@ func recentLine(e rest.Explanation) string {
 	}
 	r := e.Recent
 	text := fmt.Sprintf("within the last minute: %s from cluster %s, of which %d failed", count(int(r.Calls), "request"), e.Cluster, r.Failed)
+	if r.Rejected > 0 {
+		text += fmt.Sprintf(" and %d were rejected", r.Rejected)
+	}
 	if r.Cancelled > 0 {
 		text += fmt.Sprintf(" and %d were cancelled by the client", r.Cancelled)
 	}
@@ -66,6 +69,9 @@ func printExplanation(w io.Writer, e explain.Explanation, recent string, found .
 func findingLines(found []diagnose.Finding) []string {
 	var out []string
 	for _, f := range found {
+		if f.Cause != "" {
+			f.Message += "; caused by " + f.Cause
+		}
 		out = append(out, fmt.Sprintf("%s %s: %s  [%s]", markOf(f), f.Subject, f.Message, f.Code))
 	}
 	return out

@@ -46,11 +46,14 @@ Each node keeps 24 hours. --at shows a past minute, with each edge in its worst 
 			if err := c.Call(cmd.Context(), http.MethodGet, "/v1/graph?"+query.Encode(), nil, &g); err != nil {
 				return err
 			}
+			if len(g.Nodes) == 0 {
+				noteUnknownService(cmd, c, args)
+			}
 			return printGraph(cmd.OutOrStdout(), g, formats[format])
 		}),
 	}
 	cmd.Flags().StringVarP(&format, "output", "o", "tree", "output format: tree, dot, mermaid or json")
-	cmd.Flags().StringVar(&namespace, "namespace", "", "only this namespace and its direct neighbors")
+	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace and its direct neighbors")
 	cmd.Flags().StringVar(&by, "by", string(graph.ByCluster), "one node per service and cluster (cluster), per service, or per namespace")
 	cmd.Flags().StringVar(&at, "at", "", "show a past minute: a duration before now, such as 10m, or an RFC 3339 time")
 	cmd.Flags().IntVar(&limit, "limit", 2000, "maximum number of nodes; those with problems and the busiest are kept")

@@ -44,11 +44,14 @@ Below the table are the changes of policies and rollouts, and the origins of fai
 			if err := c.Call(cmd.Context(), http.MethodGet, "/v1/graph/history?"+query.Encode(), nil, &series); err != nil {
 				return err
 			}
+			if !slices.ContainsFunc(series.Points, func(p graphhistory.Point) bool { return p.Rates != nil && p.Rates.Requests > 0 }) {
+				noteUnknownService(cmd, c, args)
+			}
 			return out.Print(cmd, series, func(w io.Writer) { printSeries(w, series) })
 		}),
 	}
 	out.Bind(cmd)
-	cmd.Flags().StringVar(&namespace, "namespace", "", "only requests to this namespace")
+	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "only requests to this namespace")
 	cmd.Flags().DurationVar(&since, "since", 15*time.Minute, "how far to look back, up to 24h")
 	return cmd
 }
@@ -76,7 +79,7 @@ func printSeries(w io.Writer, s graphhistory.Series) {
 			output.Row(w, stamp(c.At)+" "+c.Message)
 		}
 	}
-	for _, in := range s.Incidents {
+	for _, in := range slices.SortedStableFunc(slices.Values(s.Incidents), func(a, b graphhistory.Incident) int { return a.Worst.Compare(b.Worst) }) {
 		output.Row(w, fmt.Sprintf("%s %s in %s: %s", stamp(in.Worst), in.Problem.Severity, in.Problem.Service(), in.Problem.Message))
 	}
 }

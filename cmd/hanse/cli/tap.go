@@ -41,6 +41,9 @@ limit skips. A tap requires the operator role in the namespace, and is recorded 
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p.spec.Seconds, p.spec.Status = int(duration/time.Second), strings.ToLower(p.spec.Status)
+			if cluster, client := tapClient(p.spec.Client); cluster == "" || p.spec.Cluster == "" {
+				p.spec.Cluster, p.spec.Client = cmp.Or(cluster, p.spec.Cluster), client
+			}
 			return p.run(cmd, opts)
 		},
 	}
@@ -50,13 +53,25 @@ limit skips. A tap requires the operator role in the namespace, and is recorded 
 	f.BoolVar(&p.spec.Failures, "failures", false, "only requests that failed, or were rejected or cancelled")
 	f.StringVar(&p.spec.Method, "method", "", "only this HTTP method")
 	f.StringVar(&p.spec.Path, "path", "", "only paths with this prefix")
-	f.StringVar(&p.spec.Client, "client", "", "only clients with this identity, as NAMESPACE or NAMESPACE/SERVICE-ACCOUNT")
+	f.StringVar(&p.spec.Client, "client", "", "only clients with this identity, as NAMESPACE or [CLUSTER/]NAMESPACE/SERVICE-ACCOUNT")
 	f.StringVar(&p.spec.Cluster, "cluster", "", "only requests from this cluster")
 	f.StringVar(&p.spec.ServedBy, "served-by", "", "only requests that this cluster serves")
 	f.IntVar(&p.spec.Rate, "rate", model.DefaultTapRate, fmt.Sprintf("maximum number of requests shown per second, up to %d", model.MaxTapRate))
 	f.DurationVar(&duration, "duration", model.DefaultTapDuration, "end the tap after this time, up to "+output.ShortDuration(model.MaxTapDuration))
 	f.StringVarP(&p.format, "output", "o", "text", "output format: text, or json for one object per line")
 	return cmd
+}
+
+// tapClient reads a client as 'hanse top' and 'hanse tap' print it: NAMESPACE/sa/SERVICE-ACCOUNT and CLUSTER/NAMESPACE/SERVICE-ACCOUNT.
+func tapClient(text string) (cluster, account string) {
+	switch parts := strings.Split(text, "/"); {
+	case len(parts) != 3:
+		return "", text
+	case parts[1] == "sa":
+		return "", parts[0] + "/" + parts[2]
+	default:
+		return parts[0], parts[1] + "/" + parts[2]
+	}
 }
 
 // tapPrinter prints the events of a tap.
@@ -85,12 +100,12 @@ func (p *tapPrinter) run(cmd *cobra.Command, opts *client.Options) error {
 	if err := c.Lines(cmd.Context(), rest.TapPath, p.spec, p.print); err != nil {
 		return err
 	}
+	if !p.status.Ended && p.status.Error == "" && cmd.Context().Err() == nil {
+		return process.WithCode(process.ExitUnavailable, fmt.Errorf("the tap was cut off after %s: the node is gone, or the output was not read in time", count(p.shown, "request")))
+	}
 	p.note(fmt.Sprintf("tap ended: %d shown, %d skipped", p.shown, p.status.Skipped))
-	switch {
-	case p.status.Error != "":
+	if p.status.Error != "" {
 		return errors.New("the tap ended early: " + p.status.Error)
-	case !p.status.Ended && cmd.Context().Err() == nil:
-		return process.WithCode(process.ExitUnavailable, errors.New("the tap was cut off: the node is gone, or the output was not read in time"))
 	}
 	return nil
 }

@@ -68,6 +68,9 @@ workload where a server's Envoy has counted them, and the requests that policies
 			if err := c.Call(cmd.Context(), http.MethodGet, "/v1/calls?"+query.Encode(), nil, &calls); err != nil {
 				return err
 			}
+			if len(calls.Calls)+len(calls.Outcomes) == 0 {
+				noteUnknownService(cmd, c, args)
+			}
 			slices.SortStableFunc(calls.Calls, func(a, b model.PairCalls) int { return cmp.Compare(b.Uses(), a.Uses()) })
 			return out.Print(cmd, calls, func(w io.Writer) {
 				printCalls(w, calls, out.Wide())

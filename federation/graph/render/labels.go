@@ -99,6 +99,9 @@ func gaps(g graph.Graph) []string {
 			out = append(out, fmt.Sprintf("traffic data from cluster %s is missing: %s", c.Name, c.Missing))
 		}
 	}
+	if g.By == graph.ByNamespace {
+		out = append(out, "requests inside a namespace are not shown")
+	}
 	if g.OmittedNodes+g.OmittedEdges > 0 {
 		out = append(out, fmt.Sprintf("%d nodes and %d edges are not shown: select a service or a namespace", g.OmittedNodes, g.OmittedEdges))
 	}

@@ -1318,6 +1318,7 @@ export interface RecentCalls {
   "calls": number
   "cancelled": number
   "failed": number
+  "rejected"?: number
 }
 
 export interface Ref {

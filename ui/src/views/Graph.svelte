@@ -109,7 +109,7 @@
 {#if graph}
   <section class="card" class:old={resource.failure}>
     <h2>Edges</h2>
-    <Table name="Edges" items={worstFirst(graph.edges)} first={25} none="No traffic was recorded.">
+    <Table name="Edges" items={worstFirst(graph.edges)} first={25} none={graph.by === 'namespace' ? 'No traffic between namespaces was recorded.' : 'No traffic was recorded.'}>
       {#snippet head()}
         <th>From and to</th><th>State</th><th class="number">Requests/s</th><th class="number">Errors</th><th class="number">p99 latency</th><th>Encryption</th>
       {/snippet}

@@ -6,7 +6,7 @@
   import { count, rate } from '../model/words'
   import Said from '../parts/Said.svelte'
   import Word from '../parts/Word.svelte'
-  import { at } from '../router.svelte'
+  import { at, go } from '../router.svelte'
 
   interface Props {
     graph: Graph
@@ -78,6 +78,8 @@
   {@render neighbors('Inbound', graph.edges.filter(e => e.to === n.id), 'from')}
   {@render neighbors('Outbound', graph.edges.filter(e => e.from === n.id), 'to')}
 {/snippet}
+
+<svelte:window onkeydown={(event: KeyboardEvent) => event.key === 'Escape' && go(address(''))} />
 
 <section class="card" aria-label="Details" tabindex="-1" bind:this={panel}>
   <a class="close" href={address('')} aria-label="Close details">✕</a>
