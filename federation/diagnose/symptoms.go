@@ -146,6 +146,9 @@ func (t *traffic) clientOf(p model.CallPair) client {
 	if strings.Contains(p.Caller, "/") {
 		return client{p.Caller, p.CallerCluster}
 	}
+	if strings.HasSuffix(p.CallerIdentity, "/sa/"+model.EgressServiceAccount) {
+		return client{strings.TrimSuffix("pods without a sidecar in "+p.Caller, " in "), p.CallerCluster}
+	}
 	if _, account, ok := strings.Cut(p.CallerIdentity, "/ns/"); ok {
 		return client{"service account " + strings.Replace(account, "/sa/", "/", 1), p.CallerCluster}
 	}
@@ -226,10 +229,9 @@ func (t *traffic) failing() *symptom {
 		return o.Inbound && o.Reason.Fails() && (o.TCP || o.CallerIdentity == "")
 	}
 	shares := t.shares(model.Calls.Failed, unseen)
-	// What the client's own Envoy responds in the place of the service is a failure whatever its status. Its outcome is also reported earlier than its count.
-	local := func(o model.Outcome) bool {
-		return !o.Inbound && slices.Contains([]model.OutcomeReason{model.OutcomeNoRoute, model.OutcomeInjected, model.OutcomeNoUpstream, model.OutcomeCircuitOpen}, o.Reason)
-	}
+	// What the client's own Envoy responds in the place of the service is a failure whatever its status, and the outcome of a request that reached no
+	// cluster is reported earlier than its count. Timeouts include the ends of idle streams.
+	local := func(o model.Outcome) bool { return !o.Inbound && o.Reason.Fails() && o.Reason != model.OutcomeTimeout }
 	for c, of := range t.shares(noPart, local) {
 		shares[c] = share{max(shares[c].part, of.part), of.all}
 	}
@@ -298,27 +300,37 @@ func ManyCancelled(cancelled, calls uint64) bool {
 	return cancelled >= 10 && cancelled*5 >= calls || cancelled >= 3 && cancelled == calls
 }
 
-// slow finds a service that responds much later than it usually does.
+// slow finds a service that responds much later than it usually does. That it does so for only some clients may be usual for their requests, so it counts
+// only as the explanation of another slow service.
 func (t *traffic) slow(usual Usual) *symptom {
-	var sum model.Calls
+	before, clients := usual.services[t.service].millis, map[client]model.Calls{}
+	var all, slowed model.Calls
 	for _, c := range t.pairs {
-		sum = sum.Plus(c.Calls)
+		k := t.clientOf(c.CallPair)
+		all, clients[k] = all.Plus(c.Calls), clients[k].Plus(c.Calls)
 	}
-	median, before := medianOf(sum), usual.services[t.service].millis
-	if !muchSlower(median, before) {
+	partly, shares := !muchSlower(medianOf(all), before), map[client]share{}
+	for k, c := range clients {
+		if !partly || muchSlower(medianOf(c), before) {
+			slowed, shares[k] = slowed.Plus(c), share{c.Requests, c.Uses()}
+		}
+	}
+	s, _ := t.symptom(serviceSlow, shares, 0)
+	if s == nil {
 		return nil
 	}
-	s, _ := t.symptom(serviceSlow, t.shares(func(c model.Calls) uint64 { return c.Requests }, noOutcome), 0)
-	if s != nil {
-		s.delay, s.message = median-int(before), fmt.Sprintf("the median response takes %d ms, and usually %.0f ms", median, before)
+	median, whose := medianOf(slowed), ""
+	if s.harmless = partly; partly {
+		whose = " to " + model.Few(slices.Sorted(maps.Keys(s.clients)), mostNamed)
 	}
+	s.delay, s.message = median-int(before), fmt.Sprintf("the median response%s takes %d ms, and usually %.0f ms", whose, median, before)
 	return s
 }
 
 // longer returns the one of two delays of a service that explains more. Either may be nil.
 func longer(injected, measured *symptom) *symptom {
 	// In a cycle, a service is measured to be slow because of the delay of its own requests.
-	if injected == nil || measured != nil && (injected.harmless || measured.delay > 2*injected.delay) {
+	if injected == nil || measured != nil && !measured.harmless && (injected.harmless || measured.delay > 2*injected.delay) {
 		return measured
 	}
 	return injected

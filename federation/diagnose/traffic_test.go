@@ -130,6 +130,17 @@ func TestOrigins(t *testing.T) {
 			w.sent("web", "cart", 0, 1200).sent("cart", "db", 0, 1200),
 			[]string{"warning db: the median response takes 1292 ms, and usually 10 ms; this affects shop/cart", "cart < db"},
 		},
+		"slow for one client of three": {w.sent("web", "cart", 0, 1200).sent("a", "cart", 0, 10).sent("b", "cart", 0, 10), nil},
+		"a chain through such a service": {
+			w.sent("user", "web", 0, 1200).sent("web", "cart", 0, 1200).sent("a", "cart", 0, 10).sent("b", "cart", 0, 10).sent("cart", "db", 0, 1200),
+			[]string{"warning db: the median response takes 1292 ms, and usually 10 ms; this affects shop/cart, shop/web", "web < db"},
+		},
+		"an egress gateway": {
+			w.sent("", "cart", 50, 1).with(func(c *view.Calls) {
+				c.Calls[0].Caller, c.Calls[0].CallerIdentity = "", "spiffe://eu.test/ns/hanse-system/sa/"+model.EgressServiceAccount
+			}),
+			[]string{"error cart: 50% of requests from pods without a sidecar fail"},
+		},
 		"a timeout of the application": {
 			w.broken("user", "web", 100).hung("web", "cart").hung("cart", "db"),
 			[]string{"error db: 100% of requests from shop/cart are cancelled before it responds; this affects shop/cart, shop/web", "web < db", "cart < db"},
