@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -150,6 +151,23 @@ func (f *Federation) CLI(ctx context.Context, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, f.hanse, args...)
 	cmd.Env = f.Environment()
 	return output(cmd)
+}
+
+// Follow runs a command like CLI, and passes on each line of its output as it comes.
+func (f *Federation) Follow(ctx context.Context, see func(line []byte) error, args ...string) error {
+	cmd := exec.CommandContext(ctx, f.hanse, args...)
+	cmd.Env, cmd.Stderr = f.Environment(), os.Stderr
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		err = errors.Join(err, see(lines.Bytes()))
+	}
+	return errors.Join(err, cmd.Wait())
 }
 
 // API returns a client for a node's REST API with the operator's token.
