@@ -72,8 +72,11 @@ type Counter struct {
 	model.Outcome
 	// Local is what each request adds to its client's Calls, beyond what an Envoy cluster has counted of it.
 	Local model.Calls
-	// CancelledIn is the Envoy cluster of requests that their client cancelled before a response; empty for all others.
-	CancelledIn string
+	// Cluster is the Envoy cluster that a client's request has reached, if any. Errors is what that has counted of each request's status, and Cancelled is
+	// set if the client left before a response.
+	Cluster   string
+	Errors    model.Calls
+	Cancelled bool
 }
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
@@ -105,14 +108,17 @@ func ParseCounter(name string) (Counter, bool) {
 	if c.Reason == model.OutcomeConnectionRefused && s.text(host) != "" {
 		c.Detail = "nothing listens on " + s.text(host)
 	}
-	if !c.Inbound {
-		c.Local = localResponse(s)
-	}
-	if !c.Inbound && breaksOff(s, c.Reason) {
+	switch {
+	case c.Inbound:
+	case isLocal(s):
+		c.Local = errorsOf(s)
+		if c.Local.Requests = 1; grpcFailures[s.text(grpc)] != "" && c.Local.ClientErrors == 0 {
+			c.Local.ServerErrors = 1
+		}
+	case breaksOff(s, c.Reason):
 		c.Local.ServerErrors = 1
-	}
-	if !c.Inbound && s[status] == "0" {
-		c.CancelledIn = s.text(cluster)
+	default:
+		c.Cluster, c.Errors, c.Cancelled = s.text(cluster), errorsOf(s), s[status] == "0"
 	}
 	return c, true
 }
@@ -121,28 +127,34 @@ func ParseCounter(name string) (Counter, bool) {
 // responses themselves, and an idle timeout is the usual end of a stream that nobody uses.
 func breaksOff(s Said, reason model.OutcomeReason) bool {
 	code := number(s, status)
-	return code >= 200 && code < 400 && s.text(grpc) == "" && s.text(details) != "stream_idle_timeout" && (reason == model.OutcomeReset || reason == model.OutcomeTimeout)
+	return code >= 200 && code < 400 && s.text(grpc) == "" && s.text(details) != idleTimeout && (reason == model.OutcomeReset || reason == model.OutcomeTimeout)
 }
 
 // beforeCluster are the details of responses that an Envoy makes before it hands the request to a cluster.
 var beforeCluster = []string{
 	"direct_response", "fault_filter_abort", "route_not_found", "route_configuration_not_found", "cluster_not_found", "local_rate_limited",
+	"request_payload_too_large",
 }
 
-func localResponse(s Said) (c model.Calls) {
-	if !slices.Contains(beforeCluster, s.text(details)) {
-		return c
-	}
-	c.Requests = 1
+// idleTimeout is the detail of a request on which nothing has moved for too long.
+const idleTimeout = "stream_idle_timeout"
+
+// isLocal reports whether a response is Envoy's own, and unknown to its clusters. An idle timeout may also end one that has begun.
+func isLocal(s Said) bool {
+	return slices.Contains(beforeCluster, s.text(details)) || s.text(details) == idleTimeout && number(s, status) >= 400
+}
+
+// errorsOf returns a response's part in the counts of errors, by its HTTP status.
+func errorsOf(s Said) (c model.Calls) {
 	switch code := number(s, status); {
 	case code == 503:
 		c.ServerErrors, c.Unavailable = 1, 1
 	case code == 504:
 		c.ServerErrors, c.Timeouts = 1, 1
-	case code >= 400 && code < 500:
-		c.ClientErrors = 1
-	case code >= 500 || grpcFailures[s.text(grpc)] != "":
+	case code >= 500:
 		c.ServerErrors = 1
+	case code >= 400:
+		c.ClientErrors = 1
 	}
 	return c
 }

@@ -24,6 +24,7 @@ var counters = map[string]struct {
 	"in;http;" + cartPort + ";in|80;429;;RL;;;;local_rate_limited":                                    {"shop/cart", "rejected: RateLimit exceeded", model.Calls{}},
 	"in;tcp;" + cartPort + ";in|80;;;UF,URX;;;127.0.0.1:81;delayed_connect_error:_Connection_refused": {"shop/cart", "nothing listens on 127.0.0.1:81", model.Calls{}},
 	"in;tcp;" + cartPort + ";in|80;;;-;;;127.0.0.1:81;handshake_denied-":                              {"shop/cart", "denied: an AuthorizationPolicy does not allow this TCP client", model.Calls{}},
+	"out;http;" + cartPort + ";" + cartPort + ";504;;SI;;;;stream_idle_timeout":                       {"shop/cart", "idle timeout (timeouts.idle)", model.Calls{Requests: 1, ServerErrors: 1, Timeouts: 1}},
 	// Responses that end early, and a status that gRPC does not define.
 	"out;http;" + cartPort + ";" + cartPort + ";200;;UC;;;;upstream_reset_after_response_started{connection_termination}": {"shop/cart", "the connection was reset during the response", model.Calls{ServerErrors: 1}},
 	"out;http;" + cartPort + ";" + cartPort + ";200;;UT;;;;response_timeout":                                              {"shop/cart", "request timed out (timeouts.request)", model.Calls{ServerErrors: 1}},

@@ -70,7 +70,7 @@ var byDetails = []struct {
 	{"upstream_response_timeout", "request timed out (timeouts.request)", model.OutcomeTimeout, nothing},
 	{"response_timeout", "request timed out (timeouts.request)", model.OutcomeTimeout, nothing},
 	{"upstream_per_try_timeout", "attempt timed out (retry.perTry)", model.OutcomeTimeout, nothing},
-	{"stream_idle_timeout", "idle timeout (timeouts.idle)", model.OutcomeTimeout, nothing},
+	{idleTimeout, "idle timeout (timeouts.idle)", model.OutcomeTimeout, nothing},
 	{"downstream_remote_disconnect", "the client disconnected before the response was complete", "", nothing},
 	{"http2.remote_re", "the client cancelled the request before the response was complete", "", nothing}, // RST_STREAM: remote_reset or remote_refuse.
 	{"downstream_local_disconnect", "the connection to the client was closed", "", nothing},

@@ -57,6 +57,9 @@ type Meter struct {
 	last     Counters
 	hosts    hosts
 	services map[string]*counted[model.Calls]
+	// statuses has the errors that the counters of outcomes know, and as their shared part those that each Envoy cluster has counted. The rest was lost when
+	// Envoy replaced the cluster, which keeps only the number of responses.
+	statuses map[string]*counted[model.Calls]
 	failures map[string]*failures
 	rules    map[string]*counted[model.Refusals]
 	// aborted counts the attempts that Envoy has ended itself since the last reading, by Envoy cluster, with 0 for those of which only connections have failed.
@@ -118,7 +121,7 @@ func (m *Meter) Anew() { m.last, m.hosts, m.failed, m.cancelled = Counters{}, ni
 // may be nil if that is empty.
 func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 	if m.services == nil {
-		m.services, m.rules = map[string]*counted[model.Calls]{}, map[string]*counted[model.Refusals]{}
+		m.services, m.statuses, m.rules = map[string]*counted[model.Calls]{}, map[string]*counted[model.Calls]{}, map[string]*counted[model.Refusals]{}
 	}
 	if m.cancelled == nil {
 		m.cancelled = map[string]*cancellations{}
@@ -143,13 +146,15 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 		m.countFailures(d, now, before, hosts)
 		m.shareSessions(d, now.sessions, hosts)
 	}
-	for stat, s := range m.services {
-		d.addCalls(stat, onlyCluster(stat), s.rest(model.Calls.Combined))
+	for _, held := range []map[string]*counted[model.Calls]{m.services, m.statuses} {
+		for stat, s := range held {
+			d.addCalls(stat, onlyCluster(stat), s.rest(model.Calls.Combined))
+		}
+		maps.DeleteFunc(held, func(_ string, s *counted[model.Calls]) bool { return s.settled() })
 	}
 	for stat, r := range m.rules {
 		d.addRefusals(stat, "", r.rest(model.Refusals.Combined))
 	}
-	maps.DeleteFunc(m.services, func(_ string, s *counted[model.Calls]) bool { return s.settled() })
 	maps.DeleteFunc(m.rules, func(_ string, r *counted[model.Refusals]) bool { return r.settled() })
 	out := d.sorted()
 	out.Answers = m.answers(before.applications, now.applications, hostsAnswer)
@@ -220,6 +225,9 @@ func (m *Meter) count(d differences, sessions map[string]bool, name string, n ui
 			m.aborted[stat] += 0
 		}
 		of(m.services, stat).all = of(m.services, stat).all.Plus(c)
+		if c.ClientErrors+c.ServerErrors+c.Unavailable+c.Timeouts > 0 {
+			of(m.statuses, stat).shared = of(m.statuses, stat).shared.Plus(c)
+		}
 	case "http":
 		stat = strings.TrimPrefix(stat, inbound)
 		r, rule, single := refusal(strings.TrimPrefix(what, "rbac."), n)

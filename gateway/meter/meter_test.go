@@ -200,6 +200,38 @@ func TestLawEachCallIsReportedOnce(t *testing.T) {
 	})
 }
 
+// Envoy forgets a cluster's errors when it replaces the cluster: those since the last reading, and as many of the later ones as it had before.
+func TestErrorsOutlastTheirCluster(t *testing.T) {
+	const stat, sni = "p_80_cart_shop", "p.80.cart.shop.svc.clusterset.local"
+	var m Meter
+	var sum model.Calls
+	e := newEnvoy()
+	fail := func(times int) {
+		for range times {
+			e.call(stat, "cluster/us", 503, 0)
+			e.numbers[outcomePrefix+"out;http;"+sni+";"+sni+";503;;-;;;;via_upstream"]++
+		}
+	}
+	read := func() {
+		for _, c := range e.read(&m).Calls {
+			sum = sum.Plus(c.Calls)
+		}
+	}
+	fail(2)
+	read()
+	fail(3)
+	maps.DeleteFunc(e.numbers, func(name string, _ uint64) bool {
+		return strings.Contains(name, "_rq_5") || strings.Contains(name, ".zone.")
+	})
+	fail(4)
+	for range 3 {
+		read()
+	}
+	if sum.Requests != 9 || sum.ServerErrors != 9 || sum.Unavailable != 9 {
+		t.Errorf("got %+v, want 9 errors", sum)
+	}
+}
+
 // A route sends sessions to services that have no listener of their own, or none that was used.
 func TestSessionsThatARouteSendsElsewhere(t *testing.T) {
 	var m Meter

@@ -29,13 +29,20 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 		if ok && c.Reason != "" {
 			d.outcomes[c.Outcome] += model.Count(n)
 		}
-		if c.CancelledIn != "" {
-			m.abandoned[Name(c.CancelledIn)] += n
-			m.aborted[Name(c.CancelledIn)] += 0
+		times := func(one model.Calls) model.Calls {
+			return one.Combined(model.Calls{}, func(a, _ uint64) uint64 { return a * n })
+		}
+		switch stat := Name(c.Cluster); {
+		case stat == "":
+		case c.Cancelled:
+			m.abandoned[stat] += n
+			m.aborted[stat] += 0
+		default:
+			of(m.statuses, stat).all = of(m.statuses, stat).all.Plus(times(c.Errors))
 		}
 		if c.Local != (model.Calls{}) {
 			k := callKey{c.Service, c.ServingCluster}
-			d.calls[k] = d.calls[k].Plus(c.Local.Combined(model.Calls{}, func(one, _ uint64) uint64 { return one * n }))
+			d.calls[k] = d.calls[k].Plus(times(c.Local))
 		}
 		return true
 	}

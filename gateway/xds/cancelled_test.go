@@ -93,7 +93,8 @@ func testCancelledCopies(t *testing.T, s *split) {
 	rule := sharedBy(to("payments", 1))
 	rule.Filters = []policy.HTTPRouteFilter{{Type: policy.FilterMirror, RequestMirror: &policy.HTTPRequestMirrorFilter{BackendRef: policy.BackendReference{Name: "log"}, Percent: &all}}}
 	s.follow(t, rule)
-	var m meter.Meter
+	// This Envoy has the agent's listeners, without counters of outcomes.
+	m := meter.Meter{Outdated: true}
 	for range 2 {
 		if _, err := s.envoy.read(&m); err != nil {
 			t.Fatal(err)

@@ -58,7 +58,7 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 		ended := p.clock.Now()
 		cost = costAfter(cost, ended.Sub(began))
 		pause := untilReading(ended.Add(lead), cost)
-		// A replaced cluster counts errors from zero, which shows only until they have reached their old number.
+		// A replaced cluster's zones count from zero, which shows only until they have reached their old numbers.
 		if awaited != nil || c.pid == 0 {
 			pause = countSoon
 		}
@@ -103,7 +103,8 @@ func costAfter(cost, took time.Duration) time.Duration {
 	return min(took, cost+cost/4+time.Millisecond)
 }
 
-// countBefore reads the counters before Envoy gets a configuration that replaces or removes a cluster, whose counters of responses are lost with it.
+// countBefore reads the counters before Envoy gets a configuration that replaces or removes a cluster, which forgets the latencies of its responses, and
+// which clusters have served them.
 func (p *proxyParts) countBefore(set xds.Resources) {
 	before, now := p.clusters, p.clock.Now()
 	p.clusters = set[xds.ClusterType]
