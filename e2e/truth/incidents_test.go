@@ -224,7 +224,7 @@ func ofInfrastructure() []incident {
 			says: "; SERVICE: .*can be resolved", reason: reason{is: model.OutcomeNoUpstream, result: 503}, alert: failingAlert},
 		{name: "an external certificate has another name", at: partner, plant: func(c scene) { c.movePartner(c.outside.Listener.Addr().String(), "partner.invalid") },
 			says: "; SERVICE: .*certificate is not valid", reason: reason{is: model.OutcomeTLS, result: 503}, alert: failingAlert},
-		{name: "the sidecars are killed", plant: scene.killSidecars, says: "; SERVICE: ", alert: "HanseProxyDown"},
+		{name: "the sidecars are killed", plant: scene.killSidecars, says: "; SERVICE: its last workload is lost", alert: "HanseProxyDown"},
 		{name: "a gateway is killed", at: remote, plant: scene.killGateway, says: "; cluster/SITE: .*has no gateway", alert: "HanseProblem gateway-missing"},
 		{name: "a site stops reporting", at: remote, plant: scene.silenceSite, says: "; cluster/SITE: has been silent", shows: "no data from SITE", alert: "HanseFeedSilent", uncounted: true},
 	}

@@ -148,6 +148,9 @@ func (d *diagnosis) unknownUpstream(c Cluster, proxy string, service model.Servi
 	case offered:
 	case d.lessened[model.RecordKey(service)]:
 		d.addAs(Error, upstreamUnknown, proxy, model.Text("depends on %s, whose last workload is lost", service), about(c))
+		// The proxy no longer listens for these requests, so nothing counts them.
+		d.addAs(Error, nothingReady, serviceSubject(service), "its last workload is lost: requests to it fail", nil, "an upstream of "+proxy)
+		d.found[[2]string{string(upstreamUnknown.code), proxy}].Cause = serviceSubject(service)
 	default:
 		d.add(upstreamUnknown, proxy, model.Text("depends on %s, which no cluster exports to its cluster", service), about(c))
 		d.fails(upstreamUnknown, proxy, service, c.Name)

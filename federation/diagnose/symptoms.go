@@ -34,6 +34,8 @@ type symptom struct {
 	clients        map[string]uint64
 	from, clusters map[model.ClusterName]bool
 	offeredBy      []model.ClusterName
+	// workloads are those in which the fault lies, if their Envoys have reported it.
+	workloads map[string]bool
 	// suspects has, for each client that may be among anyTCP, the largest number of its connections that can be affected.
 	suspects map[string]uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
@@ -343,7 +345,7 @@ func (t *traffic) explain(s *symptom, match func(model.Outcome) bool) string {
 		return ""
 	}
 	if s.reason = causes[0].Outcome; s.reason.Inbound {
-		s.clusters = causes[0].clusters
+		s.clusters, s.workloads = causes[0].clusters, causes[0].workloads
 	}
 	for _, c := range causes[:min(len(causes), mostEvidence)] {
 		s.evidence = append(s.evidence, fmt.Sprintf("%d in ten seconds: %s", c.count, c))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -101,14 +102,14 @@ func (s *symptom) waitsFor(other *symptom) float64 {
 
 // origin follows the blame to its end. In a cycle that is the service with the most affected requests, and a slow one only if all are.
 func (s *symptom) origin() *symptom {
-	var path []*symptom
+	var passed []*symptom
 	for ; s.upstream != nil; s = s.upstream {
-		if at := slices.Index(path, s); at >= 0 {
-			return slices.MaxFunc(path[at:], func(a, b *symptom) int {
+		if at := slices.Index(passed, s); at >= 0 {
+			return slices.MaxFunc(passed[at:], func(a, b *symptom) int {
 				return cmp.Or(cmp.Compare(min(b.delay, 1), min(a.delay, 1)), cmp.Compare(a.affected(), b.affected()), strings.Compare(b.service, a.service), cmp.Compare(a.kind.code, b.kind.code))
 			})
 		}
-		path = append(path, s)
+		passed = append(passed, s)
 	}
 	return s
 }
@@ -138,9 +139,18 @@ func (s *symptom) finding(losses []Finding, queried []view.CallsOfCluster) Findi
 	return f
 }
 
-// explainedBy returns the subject of a finding that says already why the requests reach no application; empty if there is none.
+// explainedBy returns the subject of a finding that says already why the requests reach no application, or why that reaches no upstream; empty if there is
+// none.
 func (s *symptom) explainedBy(losses []Finding) string {
-	if s.kind != requestsFailing || s.reason.Reason == model.OutcomeInjected || s.reason.Inbound && s.reason.Reason == model.OutcomeError {
+	if s.kind != requestsFailing || s.reason.Reason == model.OutcomeInjected {
+		return ""
+	}
+	if s.reason.Inbound && s.reason.Reason == model.OutcomeError {
+		for _, f := range losses {
+			if f.Code == upstreamUnknown.code && s.clusters[clusterOf(f.Subject)] && s.workloads[path.Base(f.Subject)] {
+				return f.Cause
+			}
+		}
 		return ""
 	}
 	namespace, name, _ := strings.Cut(s.service, "/")

@@ -199,6 +199,25 @@ func TestALossExplainsFailures(t *testing.T) {
 	}
 }
 
+func TestALostUpstreamExplainsErrorsOfItsClients(t *testing.T) {
+	r := healthy()
+	clusters := slices.Clone(r.Clusters.Value())
+	us := &clusters[slices.IndexFunc(clusters, func(c Cluster) bool { return c.Name == "us" })]
+	db := model.RecordKey(model.ServiceKey{Namespace: "shop", Name: "db"})
+	us.Status = &model.SiteStatus{Problems: []model.SiteProblem{
+		{Code: model.ProblemWorkloadLost, Subject: "proxy/us/db-1", Related: db}, {Code: model.ProblemUpstreamUnknown, Subject: "proxy/us/cart-1", Related: db},
+	}}
+	r.Clusters = Have(clusters)
+	known := Diagnose(r)
+	if lost, ok := find(known, nothingReady.code, "service/shop/db"); !ok || lost.Severity != Error {
+		t.Errorf("the service is not named in %+v", known)
+	}
+	got := OfTraffic(r, window{}.broken("web", "cart", 100).broken("user", "search", 100).Calls, Usual{}, known)
+	if len(got) != 2 || got[0].Cause != "service/shop/db" || got[1].Cause != "" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestAnOriginIsUncertainWithoutItsClustersData(t *testing.T) {
 	w := window{}.sent("web", "cart", 100, 1).seen("web", "cart", "", model.OutcomeError, 100)
 	w.Clusters = []view.CallsOfCluster{{Cluster: "us", Problem: "its agent is not connected"}}
