@@ -66,7 +66,7 @@ type TrafficRetry struct {
 	When   string   `json:"when,omitempty" enum:"Reset,GatewayError,ServerError" doc:"When GET and HEAD requests are retried; each value includes the previous ones. Reset (the default): the connection broke or the attempt exceeded perTry. GatewayError: 502, 503 and 504 responses. ServerError: all 5xx responses. Requests that did not reach the application are retried for all methods"`
 	PerTry Duration `json:"perTry,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"3s" between:"1ms,24h" doc:"Per-attempt timeout, after which a GET or HEAD request is retried. Default: none"`
 	// Unsafe needs a condition: the Envoy of the workload answers 503 when the application breaks a connection under a POST.
-	Unsafe bool           `json:"unsafe,omitempty" doc:"Retry all methods like GET and HEAD, so the application may receive a POST twice. Requires when to be GatewayError or ServerError"`
+	Unsafe bool           `json:"unsafe,omitempty" doc:"Retry all methods like GET and HEAD, so the application may receive a POST twice. gRPC requests are then retried after UNAVAILABLE, and with ServerError also after INTERNAL. Requires when to be GatewayError or ServerError"`
 	Budget *TrafficBudget `json:"budget,omitempty" doc:"Retry budget, which limits concurrent retries. Default: 1000 concurrent retries"`
 }
 

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -19,12 +20,12 @@ const nowhere = "nowhere"
 // routesTo returns the routes for calls to a service port: those of HTTPRoutes, or without any, those to its own cluster.
 func routesTo(sp *snapshot.ServicePort) []*routev3.Route {
 	if len(sp.Rules) == 0 {
-		return steerRoutes(callRoutes(sp.SNI), sp, false)
+		return steerRoutes(callRoutes(sp.SNI), sp, policy.HTTPRouteRule{})
 	}
 	var out []*routev3.Route
 	for i := range sp.Rules {
 		r := &sp.Rules[i]
-		out = append(out, steerRoutes(ruleRoutes(sp, r), sp, r.Rule.Retry != nil)...)
+		out = append(out, steerRoutes(ruleRoutes(sp, r), sp, r.Rule)...)
 	}
 	return append(out, answered(anyPath(), 404, "hanse: no rule of a route to "+sp.Service.String()+" covers this call\n"))
 }
@@ -116,8 +117,8 @@ func forward(r *snapshot.CallRule, path pathCase, shares []*routev3.WeightedClus
 			a.RegexRewrite = wholePath(p.ReplaceFullPath)
 		}
 	}
-	limitTime(a, r.Rule)
 	retryAs(a, r.Rule.Retry)
+	limitTime(a, r.Rule)
 	requests, responses := headerChanges(r.Rule.Filters)
 	to.RequestHeadersToAdd, to.RequestHeadersToRemove = requests.add, requests.remove
 	to.ResponseHeadersToAdd, to.ResponseHeadersToRemove = responses.add, append(to.ResponseHeadersToRemove, responses.remove...)
@@ -128,12 +129,11 @@ func retryAs(a *routev3.RouteAction, r *policy.HTTPRouteRetry) {
 	if r == nil {
 		return
 	}
-	attempt, safe := a.GetRetryPolicy().GetPerTryTimeout(), a.GetRetryPolicy().GetRetryOn() == retrySafeOn
+	safe := a.GetRetryPolicy().GetRetryOn() == retrySafeOn
 	p := retries(&policy.TrafficRetry{Attempts: r.Attempts}, safe)
 	if a.RetryPolicy = p; p == nil {
 		return
 	}
-	p.PerTryTimeout = attempt
 	if r.Backoff != "" {
 		first := policy.Duration(r.Backoff).Length()
 		p.RetryBackOff = &routev3.RetryPolicy_RetryBackOff{BaseInterval: duration(first), MaxInterval: duration(10 * first)}
@@ -146,7 +146,7 @@ func retryAs(a *routev3.RouteAction, r *policy.HTTPRouteRetry) {
 	}
 }
 
-// limitTime sets the time limits that a rule has.
+// limitTime sets the timeouts that a rule has, of which 0s turns one off. It must follow every change of the retry policy.
 func limitTime(a *routev3.RouteAction, r policy.HTTPRouteRule) {
 	if r.Timeouts == nil {
 		return
@@ -155,9 +155,9 @@ func limitTime(a *routev3.RouteAction, r policy.HTTPRouteRule) {
 	if r.Timeouts.Request != "" {
 		a.Timeout = duration(request)
 	}
-	if attempt > 0 {
-		// The policy is shared by all routes.
-		a.RetryPolicy = proto.CloneOf(a.GetRetryPolicy())
+	if attempt > 0 || r.Timeouts.BackendRequest != "" && a.GetRetryPolicy().GetPerTryTimeout() != nil {
+		// The policy is shared by all routes. One without conditions retries nothing.
+		a.RetryPolicy = proto.CloneOf(cmp.Or(a.GetRetryPolicy(), &routev3.RetryPolicy{}))
 		a.RetryPolicy.PerTryTimeout = duration(attempt)
 	}
 }

@@ -489,9 +489,9 @@ func (s *split) lateOnes(method string) int64 {
 
 // testTimeLimits calls a service that never answers. A limit for each attempt repeats only what may be repeated.
 func testTimeLimits(t *testing.T, s *split) {
-	attempts := func(method string, limits policy.HTTPRouteTimeouts, want int64) {
+	attempts := func(method string, limits policy.HTTPRouteTimeouts, retry *policy.HTTPRouteRetry, want int64) {
 		rule := sharedBy(to("payments", 1))
-		rule.Timeouts = &limits
+		rule.Timeouts, rule.Retry = &limits, retry
 		s.follow(t, rule)
 		// On a busy machine an attempt may time out before the application has seen it.
 		eventually(t, fmt.Sprintf("%s with %+v", method, limits), func() error {
@@ -506,8 +506,9 @@ func testTimeLimits(t *testing.T, s *split) {
 		})
 	}
 	for method, most := range map[string]int64{"GET": 5, "POST": 1} {
-		attempts(method, policy.HTTPRouteTimeouts{Request: "300ms"}, 1)
-		attempts(method, policy.HTTPRouteTimeouts{BackendRequest: "100ms"}, most)
+		attempts(method, policy.HTTPRouteTimeouts{Request: "300ms"}, nil, 1)
+		attempts(method, policy.HTTPRouteTimeouts{BackendRequest: "100ms"}, nil, most)
+		attempts(method, policy.HTTPRouteTimeouts{BackendRequest: "100ms"}, &policy.HTTPRouteRetry{Attempts: new(int32)}, 1)
 	}
 }
 

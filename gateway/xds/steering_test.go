@@ -174,6 +174,10 @@ func (c *tally) serve(t *testing.T, name string) string {
 			case "/hangs":
 				<-r.Context().Done()
 				return
+			case "/unavailable":
+				w.Header().Set("Grpc-Status", "14")
+				w.WriteHeader(http.StatusOK)
+				return
 			case "/breaks":
 				panic(http.ErrAbortHandler)
 			default:

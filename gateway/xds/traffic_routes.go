@@ -81,9 +81,9 @@ func withSteering(m *hcmv3.HttpConnectionManager) *hcmv3.HttpConnectionManager {
 // ownRoutes reports whether a service port has other routes than all others.
 func ownRoutes(sp *snapshot.ServicePort) bool { return len(sp.Rules) > 0 || routed(sp) }
 
-// steerRoutes gives routes to a service port the settings of traffic policies. It changes the routes, but nothing that they share with others. ownRetry
-// tells that the routes' rule says itself how calls are tried again.
-func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, ownRetry bool) []*routev3.Route {
+// steerRoutes gives routes to a service port the settings of traffic policies. It changes the routes, but nothing that they share with others. What the
+// routes' rule says itself takes precedence.
+func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.HTTPRouteRule) []*routev3.Route {
 	if !routed(sp) {
 		return routes
 	}
@@ -91,22 +91,16 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, ownRetry boo
 	var out []*routev3.Route
 	for _, r := range routes {
 		if to := r.GetRoute(); to != nil {
-			// What a rule of an HTTPRoute says itself counts for its calls.
 			if t.Timeouts != nil {
-				if to.GetTimeout().AsDuration() == 0 {
-					to.Timeout = duration(t.Timeouts.Request.Length())
-				}
+				to.Timeout = duration(t.Timeouts.Request.Length())
 				if t.Timeouts.Idle != "" {
 					to.IdleTimeout = duration(t.Timeouts.Idle.Length())
 				}
 			}
-			if t.Retry != nil && !ownRetry {
-				own := to.GetRetryPolicy()
-				to.RetryPolicy = retries(t.Retry, own.GetRetryOn() == retrySafeOn)
-				if to.RetryPolicy != nil && own.GetPerTryTimeout() != nil {
-					to.RetryPolicy.PerTryTimeout = own.GetPerTryTimeout()
-				}
+			if t.Retry != nil && rule.Retry == nil {
+				to.RetryPolicy = retries(t.Retry, to.GetRetryPolicy().GetRetryOn() == retrySafeOn)
 			}
+			limitTime(to, rule)
 			if t.Fault != nil && t.Fault.Until != "" {
 				inject(r, t.Fault)
 			}
@@ -118,6 +112,9 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, ownRetry boo
 	}
 	return out
 }
+
+// grpcRetryOn has Envoy's conditions for the gRPC statuses that each value of retry.when includes. gRPC requests are POSTs, so they need retry.unsafe.
+var grpcRetryOn = map[string]string{policy.RetryGatewayError: ",unavailable", policy.RetryServerError: ",unavailable,internal"}
 
 // retries returns the retry policy of a route. safe tells that its calls may reach an application twice.
 func retries(r *policy.TrafficRetry, safe bool) *routev3.RetryPolicy {
@@ -132,6 +129,9 @@ func retries(r *policy.TrafficRetry, safe bool) *routev3.RetryPolicy {
 			on += ",gateway-error"
 		case policy.RetryServerError:
 			on += ",5xx"
+		}
+		if r.Unsafe {
+			on += grpcRetryOn[r.When]
 		}
 	}
 	p := retryPolicy(on)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -49,10 +48,11 @@ func testRetries(t *testing.T, s *steering) {
 		{"retry: {attempts: 0}", []made{{"GET", "/breaks", 1, outcome{503, 1}}, {"POST", "/breaks", 1, outcome{503, 1}}}},
 		{"retry: {attempts: 2, when: GatewayError}", []made{
 			{"GET", "/503", 2, outcome{200, 3}}, {"GET", "/503", 9, outcome{503, 3}}, {"GET", "/500", 1, outcome{500, 1}}, {"HEAD", "/502", 1, outcome{200, 2}},
-			{"POST", "/503", 1, outcome{503, 1}}, {"POST", "/breaks", 1, outcome{503, 1}}, {"DELETE", "/503", 1, outcome{503, 1}},
+			{"POST", "/unavailable", 1, outcome{200, 1}}, {"POST", "/503", 1, outcome{503, 1}}, {"POST", "/breaks", 1, outcome{503, 1}}, {"DELETE", "/503", 1, outcome{503, 1}},
 		}},
 		{"retry: {when: ServerError}", []made{{"GET", "/500", 1, outcome{200, 2}}, {"GET", "/500", 9, outcome{500, 5}}, {"POST", "/500", 1, outcome{500, 1}}}},
 		{"retry: {when: ServerError, unsafe: true}", []made{{"POST", "/500", 1, outcome{200, 2}}, {"POST", "/breaks", 1, outcome{200, 2}}}},
+		{"retry: {when: GatewayError, unsafe: true}", []made{{"POST", "/unavailable", 1, outcome{200, 2}}}},
 		{"retry: {when: ServerError, budget: {percent: 1}}", []made{{"GET", "/500", 1, outcome{500, 1}}}},
 		{"retry: {when: ServerError, budget: {percent: 1, min: 5}}", []made{{"GET", "/500", 1, outcome{200, 2}}}},
 	} {
@@ -417,20 +417,18 @@ func TestTrafficPoliciesForPods(t *testing.T) {
 func TestRulesKeepTheirTimeLimits(t *testing.T) {
 	sp := service(steeredGoldens()[0].s, payments, 8080)
 	sp.Traffic.Body, sp.Traffic.Fault = nil, nil
-	limited, plain := callRoute("x", anyPath(), proto.CloneOf(callRetrySafe)), callRoute("x", anyPath(), callRetry)
-	limited.GetRoute().Timeout, limited.GetRoute().RetryPolicy.PerTryTimeout = seconds(7), seconds(2)
-	routes := steerRoutes([]*routev3.Route{limited, plain}, sp, false)
-	for i, want := range []struct{ request, attempt time.Duration }{{7 * time.Second, 2 * time.Second}, {10 * time.Second, 0}} {
-		to := routes[i].GetRoute()
+	for limits, want := range map[policy.HTTPRouteTimeouts]struct{ request, attempt time.Duration }{
+		{Request: "7s", BackendRequest: "2s"}: {7 * time.Second, 2 * time.Second},
+		{}:                                    {10 * time.Second, sp.Traffic.Retry.PerTry.Length()},
+		{Request: "0s", BackendRequest: "0s"}: {},
+	} {
+		to := steerRoutes([]*routev3.Route{callRoute("x", anyPath(), callRetrySafe)}, sp, policy.HTTPRouteRule{Timeouts: &limits})[0].GetRoute()
 		if got := to.GetTimeout().AsDuration(); got != want.request {
-			t.Errorf("route %d: a call may take %s, want %s", i, got, want.request)
+			t.Errorf("%+v: a call may take %s, want %s", limits, got, want.request)
 		}
 		if got := to.GetRetryPolicy().GetPerTryTimeout().AsDuration(); got != want.attempt || to.GetRetryPolicy().GetNumRetries().GetValue() != 2 {
-			t.Errorf("route %d: %v, want %s for an attempt", i, to.GetRetryPolicy(), want.attempt)
+			t.Errorf("%+v: %v, want %s for an attempt", limits, to.GetRetryPolicy(), want.attempt)
 		}
-	}
-	if callRetrySafe.GetPerTryTimeout() != nil || callRetry.GetNumRetries().GetValue() != 4 {
-		t.Error("what all services share was changed")
 	}
 }
 

@@ -262,8 +262,9 @@ spec:
                     type: string
                   unsafe:
                     description: Retry all methods like GET and HEAD, so the application
-                      may receive a POST twice. Requires when to be GatewayError or
-                      ServerError
+                      may receive a POST twice. gRPC requests are then retried after
+                      UNAVAILABLE, and with ServerError also after INTERNAL. Requires
+                      when to be GatewayError or ServerError
                     type: boolean
                   when:
                     description: 'When GET and HEAD requests are retried; each value
