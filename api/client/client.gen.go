@@ -2148,8 +2148,17 @@ type Counts struct {
 	// Calls Requests that received a response
 	Calls int64 `json:"calls"`
 
+	// Cancelled Requests that their client cancelled before the response. Not included in calls
+	Cancelled int64 `json:"cancelled,omitempty"`
+
 	// Failed Requests that failed or were slower than the guard allows
 	Failed int64 `json:"failed"`
+
+	// Rejected Requests that got a 4xx response, or a gRPC status for 401, 403 or 429
+	Rejected int64 `json:"rejected,omitempty"`
+
+	// Retried Attempts that failed at a ready workload and were retried
+	Retried int64 `json:"retried,omitempty"`
 }
 
 // CreatedToken defines model for CreatedToken.
@@ -4107,7 +4116,7 @@ type PairCalls struct {
 	// Sent Bytes that clients sent over TCP connections
 	Sent int64 `json:"sent,omitempty"`
 
-	// ServerErrors Requests with a 5xx response, and gRPC requests that failed with a server error
+	// ServerErrors Requests with a 5xx response or one that broke off, and gRPC requests that failed with a server error
 	ServerErrors int64 `json:"serverErrors,omitempty"`
 
 	// Service The destination service as NAMESPACE/NAME. _other is the sum of all services that are not listed
@@ -4590,6 +4599,9 @@ type RolloutProgress struct {
 	// Reason Why the rollout is in this phase
 	Reason string `json:"reason,omitempty"`
 
+	// Silent Clusters whose agents did not respond. Their requests are missing, and they may not follow the rollout's weights
+	Silent []string `json:"silent,omitempty"`
+
 	// Since When the step started or the rollout ended
 	Since  time.Time `json:"since"`
 	Stable Counts    `json:"stable"`
@@ -4599,6 +4611,9 @@ type RolloutProgress struct {
 
 	// Steps The number of steps
 	Steps int64 `json:"steps"`
+
+	// Unserved Clusters that sent requests in the last minute, of which none succeeded at the canary. Absent unless the rollout is running
+	Unserved []string `json:"unserved,omitempty"`
 
 	// Until The earliest time at which the current step can end. Absent unless the rollout is running
 	Until time.Time `json:"until,omitempty"`
@@ -5342,7 +5357,7 @@ type TrafficRetry struct {
 	// Example: 3s
 	PerTry string `json:"perTry,omitempty"`
 
-	// Unsafe Retry all methods like GET and HEAD, so the application may receive a POST twice. Requires when to be GatewayError or ServerError
+	// Unsafe Retry all methods like GET and HEAD, so the application may receive a POST twice. gRPC requests are then retried after UNAVAILABLE, and with ServerError also after INTERNAL. Requires when to be GatewayError or ServerError
 	Unsafe bool `json:"unsafe,omitempty"`
 
 	// When When GET and HEAD requests are retried; each value includes the previous ones. Reset (the default): the connection broke or the attempt exceeded perTry. GatewayError: 502, 503 and 504 responses. ServerError: all 5xx responses. Requests that did not reach the application are retried for all methods

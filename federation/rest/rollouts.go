@@ -3,7 +3,9 @@ package rest
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -25,6 +27,9 @@ type RolloutProgress struct {
 
 	Canary rollout.Counts `json:"canary" doc:"Requests to the canary in the last minute, from all clusters"`
 	Stable rollout.Counts `json:"stable" doc:"Requests to the stable version in the last minute, from all clusters"`
+
+	Unserved []model.ClusterName `json:"unserved,omitempty" doc:"Clusters that sent requests in the last minute, of which none succeeded at the canary. Absent unless the rollout is running"`
+	Silent   []model.ClusterName `json:"silent,omitempty" doc:"Clusters whose agents did not respond. Their requests are missing, and they may not follow the rollout's weights"`
 }
 
 type actionInput struct {
@@ -81,30 +86,37 @@ func (s *service) rolloutProgress(ctx context.Context, name string) (RolloutProg
 	if out.Phase == rollout.Running {
 		out.Until = out.Since.Add(now.Hold())
 	}
-	var calls []model.PairCalls
+	var traffic rollout.Traffic
 	for _, service := range now.Rollout.Services() {
-		calls = append(calls, s.callsTo(ctx, service, model.LastMinute)...)
+		traffic = traffic.Plus(s.callsTo(ctx, service, model.LastMinute))
 	}
-	seen := rollout.LookAt(now.Rollout, calls)
-	out.Canary, out.Stable = seen.Canary, seen.Stable
+	looks := rollout.LookAt(now.Rollout, traffic)
+	out.Canary, out.Stable, out.Silent = looks.Sum().Canary, looks.Sum().Stable, slices.Compact(slices.Sorted(slices.Values(traffic.Silent)))
+	for _, cluster := range slices.Sorted(maps.Keys(looks)) {
+		if out.Phase == rollout.Running && !looks[cluster].Canary.Succeeded() {
+			out.Unserved = append(out.Unserved, cluster)
+		}
+	}
 	return out, ctx.Err()
 }
 
-// callsTo returns the calls to a service from all clusters whose agents answer.
-func (s *service) callsTo(ctx context.Context, service model.ServiceKey, window model.CallWindow) []model.PairCalls {
+// callsTo returns the traffic to a service.
+func (s *service) callsTo(ctx context.Context, service model.ServiceKey, window model.CallWindow) (out rollout.Traffic) {
 	var clusters []CallsOfCluster
 	for _, c := range s.Consensus.View().ClusterList() {
 		clusters = append(clusters, CallsOfCluster{Cluster: c.Name})
 	}
-	var out []model.PairCalls
-	for _, site := range s.askCalls(ctx, model.CallsRequest{Service: service.Namespace + "/" + service.Name, Window: window}, callsPatience, clusters) {
-		out = append(out, site.Calls...)
+	for i, site := range s.askCalls(ctx, model.CallsRequest{Service: service.Namespace + "/" + service.Name, Window: window}, callsPatience, clusters) {
+		out.Calls, out.Outcomes = append(out.Calls, site.Calls...), append(out.Outcomes, site.Outcomes...)
+		if clusters[i].Problem != "" {
+			out.Silent = append(out.Silent, clusters[i].Cluster)
+		}
 	}
 	return out
 }
 
-// CallsTo returns the calls to a service since the agents have begun to count. Those of agents that do not answer before ctx ends are missing.
-func (a *API) CallsTo(ctx context.Context, service model.ServiceKey) []model.PairCalls {
+// CallsTo returns the traffic to a service since the agents have begun to count. Agents that do not respond before ctx ends are silent.
+func (a *API) CallsTo(ctx context.Context, service model.ServiceKey) rollout.Traffic {
 	return a.service.callsTo(ctx, service, model.AllCalls)
 }
 

@@ -2,12 +2,14 @@ package rollout
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -31,6 +33,29 @@ type world struct {
 	// canary and stable are the shares of calls that fail at a time.
 	canary, stable func(passed time.Duration) float64
 	began          time.Time
+	// clusters send the requests in turn. planted, if set, changes what becomes of a request to the canary.
+	clusters []model.ClusterName
+	planted  func(request) request
+	silent   []model.ClusterName
+}
+
+// request is the fate of a request from the cluster with an index. denied stands for a gRPC request, which gets the HTTP status 200.
+type request struct {
+	from                                                               int
+	canary, failed, invalid, denied, slow, cancelled, retried, drained bool
+}
+
+// counted returns what Envoys count of n such requests.
+func (r request) counted(from model.ClusterName, n uint64) Traffic {
+	times := func(is bool) uint64 { return map[bool]uint64{true: n}[is] }
+	pair := model.CallPair{Service: map[bool]string{false: "shop/cart", true: "shop/cart-next"}[r.canary], CallerCluster: from}
+	c := model.Calls{Requests: times(!r.cancelled), Cancelled: times(r.cancelled), ServerErrors: times(r.failed), ClientErrors: times(r.invalid)}
+	c.Latency[len(c.Latency)-1] = times(r.slow)
+	return Traffic{Calls: []model.PairCalls{{CallPair: pair, Calls: c}}, Outcomes: []model.OutcomeCount{
+		{Outcome: model.Outcome{CallPair: pair, Reason: model.OutcomeRejected}, Count: model.Count(times(r.denied))},
+		{Outcome: model.Outcome{CallPair: pair, Reason: model.OutcomeRetried}, Count: model.Count(times(r.retried || r.drained))},
+		{Outcome: model.Outcome{CallPair: pair, Reason: model.OutcomeNotReady, Inbound: true}, Count: model.Count(times(r.drained))},
+	}}
 }
 
 const lookEvery = 5 * time.Second
@@ -40,6 +65,7 @@ func newWorld(p policy.Rollout, seed uint64) *world {
 	never := func(time.Duration) float64 { return 0 }
 	return &world{
 		Situation: Situation{Rollout: p, Now: began, Ahead: func() string { return "" }, Differences: func() []string { return nil }}, random: rand.New(rand.NewPCG(seed, 0)), calls: 100, canary: never, stable: never, began: began,
+		clusters: []model.ClusterName{"eu"},
 	}
 }
 
@@ -52,29 +78,38 @@ func (w *world) decide() {
 
 func (w *world) do(d Decision) {
 	if w.Status == nil || d.Status.Since != w.Status.Since {
-		w.Seen, w.Watched = Seen{}, 0
+		w.Seen, w.Watched = w.Seen.NextStep(), 0
 	}
 	w.Status, w.Route = &d.Status, d.Route
 }
 
 // pass lets callers call for a time between two looks.
 func (w *world) pass() {
-	var l Look
+	// Requests that are alike are counted together, for speed.
+	alike, t := map[request]uint64{}, Traffic{Silent: w.silent}
 	for range int(lookEvery / time.Second) {
-		passed := w.Now.Sub(w.began)
-		for range w.calls {
-			to, fails := &l.Stable, w.stable(passed)
-			if w.random.Int32N(100) < w.Status.Weight {
-				to, fails = &l.Canary, w.canary(passed)
-			}
-			to.Calls++
-			if w.random.Float64() < fails {
-				to.Failed++
-			}
+		for i := range w.calls {
+			alike[w.send(i%len(w.clusters))]++
 		}
 		w.Now = w.Now.Add(time.Second)
 	}
-	w.Seen, w.Watched = w.Seen.Add(l, w.Rollout.Spec.Limits()), w.Watched+lookEvery
+	for r, n := range alike {
+		if from := w.clusters[r.from]; !slices.Contains(w.silent, from) {
+			t = t.Plus(r.counted(from, n))
+		}
+	}
+	w.Seen, w.Watched = w.Seen.Add(w.Rollout, w.Status.Weight, t), w.Watched+lookEvery
+}
+
+func (w *world) send(from int) request {
+	r, fails := request{from: from, canary: w.random.Int32N(100) < w.Status.Weight}, w.stable
+	if r.canary {
+		fails = w.canary
+	}
+	if r.failed = w.random.Float64() < fails(w.Now.Sub(w.began)); r.canary && w.planted != nil {
+		return w.planted(r)
+	}
+	return r
 }
 
 // run lets a rollout go on until it ends or waits, and returns the time that it took.
@@ -123,6 +158,8 @@ func TestCanariesAreJudgedByTheirErrors(t *testing.T) {
 		"as good while a region dies":      {[]int32{1, 10, 25, 50}, "1m", dying(90 * time.Second), dying(90 * time.Second), Complete, 0, 0},
 		"as good while all get worse":      {[]int32{10, 50}, "1m", dying(time.Second), dying(time.Second), Complete, 0, 0},
 		"bad after a good while":           {[]int32{10}, "1m", func(d time.Duration) float64 { return map[bool]float64{true: 0.5}[d > 50*time.Second] }, always(0), RolledBack, 10, 80 * time.Second},
+		"as bad as stable, up to 100 %":    {[]int32{50, 100}, "10s", always(0.05), always(0.05), Complete, 0, 0},
+		"bad only at 100 %":                {[]int32{50, 100}, "1m", func(d time.Duration) float64 { return map[bool]float64{true: 0.3}[d > time.Minute] }, always(0), RolledBack, 100, 0},
 		"better than stable":               {[]int32{10, 50}, "1m", always(0), always(0.1), Complete, 0, 0},
 		"all calls at once, and half fail": {[]int32{100}, "1m", always(0.5), always(0), RolledBack, 100, 30 * time.Second},
 	} {
@@ -229,7 +266,7 @@ func TestAStepWaitsForCalls(t *testing.T) {
 func TestACanaryThatCannotBeCalledLosesItsShare(t *testing.T) {
 	w := newWorld(cart(10), 1)
 	w.decide()
-	w.Seen = w.Seen.Add(Look{Stable: Counts{Calls: 2000}}, w.Rollout.Spec.Limits())
+	w.Seen = w.Seen.Add(w.Rollout, 10, Traffic{Calls: []model.PairCalls{{CallPair: model.CallPair{Service: "shop/cart"}, Calls: model.Calls{Requests: 2000}}}})
 	if w.decide(); w.Status.Phase != Running {
 		t.Errorf("before the callers can have heard of the share: %+v", w.Status)
 	}

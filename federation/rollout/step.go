@@ -63,9 +63,9 @@ const arrival = 30 * time.Second
 
 // breach returns why the canary is not good enough, if it is not.
 func (s Situation) breach() (reason string, found bool) {
-	switch all := s.Seen.All; {
-	case s.Seen.breach():
-		return fmt.Sprintf("%s of the canary's requests failed in this step, and %s of the stable version's", percent(all.Canary), percent(all.Stable)), true
+	switch all, worse := s.Seen.total.all, s.Seen.breach(s.Status.Weight); {
+	case worse != "":
+		return worse, true
 	case s.Watched >= arrival && all.nowhere(s.Status.Weight):
 		return fmt.Sprintf("the canary received %d requests in this step, and the stable version %d: check that %s is exported to its clients' clusters and that no "+
 			"other route takes precedence; see 'hanse check'",
@@ -82,14 +82,10 @@ func (s Situation) stop(reason string) (Decision, bool) {
 	return s.keep(Paused, reason), s.Status.Phase != Paused
 }
 
-// passed reports whether the step has been watched for long enough, and nothing looks wrong. A canary gets no larger share before it is known whether it
-// was chance that more of its calls failed.
+// passed reports whether the step has been watched for long enough, and the canary has proved itself.
 func (s Situation) passed() bool {
-	limits := s.Rollout.Spec.Limits()
-	return s.Watched >= s.Hold() && s.Seen.All.Canary.Calls >= uint64(*limits.MinCalls) && s.Seen.bad == 0 && !s.Seen.All.suspect(*limits.MaxErrors)
+	return s.Watched >= s.Hold() && s.Seen.proves(s.Status.Weight, s.Rollout.Spec.Limits())
 }
-
-func percent(c Counts) string { return fmt.Sprintf("%.1f %%", 100*c.rate()) }
 
 // Hold returns the time for which the present step is watched at least.
 func (s Situation) Hold() time.Duration { return s.step().Watched().Length() }

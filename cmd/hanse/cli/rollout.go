@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
@@ -59,9 +60,26 @@ func rolloutAction(opts *client.Options, use, short, example string, action func
 	return cmd
 }
 
+// rollbackPatience is the time for which abort and undo wait for the proxies.
+const rollbackPatience = 3 * time.Second
+
 func act(cmd *cobra.Command, c *client.Client, name string, a rollout.Action) error {
 	var done rest.Written
-	return c.Call(cmd.Context(), http.MethodPost, "/v1/rollouts/"+url.PathEscape(name)+"/actions/"+string(a), nil, &done)
+	err := c.Call(cmd.Context(), http.MethodPost, "/v1/rollouts/"+url.PathEscape(name)+"/actions/"+string(a), nil, &done)
+	if err != nil || a != rollout.Abort && a != rollout.Undo {
+		return err
+	}
+	// The action stands, whatever this wait finds.
+	switch acknowledged, err := (waitOptions{index: done.Index, limit: rollbackPatience}).wait(cmd.Context(), c); {
+	case err != nil:
+		cmd.PrintErrf("cannot tell whether all proxies have stopped sending requests to the canary: %v\n", err)
+	case !acknowledged.Acknowledged:
+		cmd.PrintErrln("some proxies may still send requests to the canary; 'hanse wait' waits for them")
+		w := output.NewTableWriter(cmd.ErrOrStderr(), false)
+		printAcknowledgement(w, acknowledged)
+		return w.Flush()
+	}
+	return nil
 }
 
 // printRollout shows how far one rollout is.
@@ -91,6 +109,15 @@ func printProgress(w io.Writer, list []rest.RolloutProgress) {
 		}
 		if p.Reason != "" {
 			fmt.Fprintf(w, "%s: %s%s\n", p.Name, p.Reason, by)
+		}
+		if c := p.Canary; c.Rejected+c.Cancelled+c.Retried > 0 {
+			fmt.Fprintf(w, "%s: of the canary's requests in the last minute, %d were rejected, %d cancelled and %d retried\n", p.Name, c.Rejected, c.Cancelled, c.Retried)
+		}
+		if len(p.Unserved) > 0 {
+			fmt.Fprintf(w, "%s: no request from %s has succeeded at the canary in the last minute\n", p.Name, model.FewNames(p.Unserved))
+		}
+		if len(p.Silent) > 0 {
+			fmt.Fprintf(w, "%s: no data from %s, where the weights may not be in force\n", p.Name, model.FewNames(p.Silent))
 		}
 		if !p.Until.IsZero() {
 			fmt.Fprintf(w, "%s: the rollout advances no earlier than %s, once the canary has served %d requests in this step with an acceptable error rate\n", p.Name, p.Until.Local().Format(time.TimeOnly), p.MinCalls)

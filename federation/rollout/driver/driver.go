@@ -2,6 +2,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -32,8 +33,8 @@ type Consensus interface {
 	Write(ctx context.Context, e state.Entry) (state.Result, error)
 }
 
-// Calls returns the calls to a service since the agents have begun to count. Those from clusters whose agent does not answer in time are missing.
-type Calls func(ctx context.Context, service model.ServiceKey) []model.PairCalls
+// Calls returns the traffic to a service since the agents have begun to count.
+type Calls func(ctx context.Context, service model.ServiceKey) rollout.Traffic
 
 // Config has what a driver needs.
 type Config struct {
@@ -58,8 +59,10 @@ type watched struct {
 	// leader's first look at it.
 	step, since time.Time
 	seen        rollout.Seen
+	// moves identifies the versions that are watched.
+	moves string
 	// totals is nil until the calls were read once: what was counted before is not this step's.
-	totals rollout.Totals
+	totals *rollout.Totals
 }
 
 // New returns a driver.
@@ -152,31 +155,31 @@ func (d *Driver) look(ctx context.Context, v *state.View) {
 			continue
 		}
 		w := d.watched[name]
-		if w == nil {
-			w = &watched{}
+		if w == nil || w.moves != s.Status.Moves {
+			w = &watched{moves: s.Status.Moves}
 			d.watched[name] = w
 		}
 		if !w.step.Equal(s.Status.Since) {
-			w.step, w.since, w.seen = s.Status.Since, s.Now, rollout.Seen{}
+			w.step, w.since, w.seen = s.Status.Since, s.Now, w.seen.NextStep()
 		}
 		looking.Go(func() {
 			seats <- struct{}{}
 			defer func() { <-seats }()
-			d.read(ctx, s.Rollout, w)
+			d.read(ctx, s, w)
 		})
 	}
 	looking.Wait()
 }
 
 // read adds the calls since the last look.
-func (d *Driver) read(ctx context.Context, p policy.Rollout, w *watched) {
-	var calls []model.PairCalls
-	for _, service := range p.Services() {
-		calls = append(calls, d.Calls(ctx, service)...)
+func (d *Driver) read(ctx context.Context, s rollout.Situation, w *watched) {
+	var counted rollout.Traffic
+	for _, service := range s.Rollout.Services() {
+		counted = counted.Plus(d.Calls(ctx, service))
 	}
-	now := w.totals.With(calls)
+	now, since := cmp.Or(w.totals, &rollout.Totals{}).With(counted)
 	if w.totals != nil {
-		w.seen = w.seen.Add(rollout.LookAt(p, now.Since(w.totals)), p.Spec.Limits())
+		w.seen = w.seen.Add(s.Rollout, s.Status.Weight, since)
 	}
-	w.totals = now
+	w.totals = &now
 }

@@ -75,7 +75,7 @@ func (g *group) put(kind policy.Kind, name, spec string) {
 }
 
 // CallsTo tells of 100 calls a second.
-func (g *group) CallsTo(_ context.Context, service model.ServiceKey) []model.PairCalls {
+func (g *group) CallsTo(_ context.Context, service model.ServiceKey) rollout.Traffic {
 	weight := g.weight()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -85,7 +85,7 @@ func (g *group) CallsTo(_ context.Context, service model.ServiceKey) []model.Pai
 	g.calls["shop/cart-next"] = g.calls["shop/cart-next"].Plus(canary)
 	g.calls["shop/cart"] = g.calls["shop/cart"].Plus(model.Calls{Requests: made - canary.Requests})
 	name := service.Namespace + "/" + service.Name
-	return []model.PairCalls{{CallPair: model.CallPair{Service: name, Caller: "shop/web"}, Calls: g.calls[name]}}
+	return rollout.Traffic{Calls: []model.PairCalls{{CallPair: model.CallPair{Service: name, Caller: "shop/web"}, Calls: g.calls[name]}}}
 }
 
 // weight returns the canary's share by the route.

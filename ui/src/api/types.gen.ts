@@ -250,7 +250,10 @@ export interface Counting {
 
 export interface Counts {
   "calls": number
+  "cancelled"?: number
   "failed": number
+  "rejected"?: number
+  "retried"?: number
 }
 
 export interface CreatedToken {
@@ -1426,10 +1429,12 @@ export interface RolloutProgress {
   "name": string
   "phase": "Pending" | "Running" | "Paused" | "Blocked" | "Complete" | "RolledBack"
   "reason"?: string
+  "silent"?: Array<string>
   "since": string
   "stable": Counts
   "step": number
   "steps": number
+  "unserved"?: Array<string>
   "until"?: string
   "weight": number
 }
