@@ -10,6 +10,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/kube/plane"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
@@ -30,6 +31,8 @@ type mesh struct {
 	endpointChange change
 	// churn, if set, makes other changes while do runs.
 	churn func(ctx context.Context, do func() error) error
+	// members are the workloads of the clients, if these are registered ones.
+	members []*suite.Member
 	// nodes and the agent's dataDir are set for Hanse only.
 	nodes   *store
 	dataDir string

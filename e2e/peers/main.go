@@ -35,7 +35,7 @@ type bench struct {
 	*local.Federation
 	table table
 
-	istiod, apiserver, profiles            string
+	istiod, apiserver, profiles, before    string
 	rounds, kills, agents                  int
 	clients, services, policies, workloads int
 	duration                               time.Duration
@@ -47,6 +47,7 @@ type trial func(context.Context) error
 // groups prepare the trials of a group of rows.
 var groups = map[string]func(*bench, context.Context) ([]trial, error){
 	"fanout": (*bench).fanout, "writes": (*bench).writes, "datapath": (*bench).dataPath, "proxies": (*bench).proxies, "clusters": (*bench).clusters,
+	"reports": (*bench).reports,
 }
 
 func main() {
@@ -56,7 +57,8 @@ func main() {
 	flag.StringVar(&config.Envoy, "envoy", "", "the Envoy binary")
 	flag.StringVar(&b.istiod, "istiod", "", "the pilot-discovery binary; without it, its cells are left out")
 	flag.StringVar(&b.apiserver, "apiserver", "", "the kube-apiserver binary")
-	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, proxies, clusters")
+	flag.StringVar(&b.before, "before", "", "reports: the hanse binary of an earlier version to compare with")
+	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, proxies, reports, clusters")
 	page := flag.String("page", "", "page whose table is replaced")
 	soak := flag.Duration("soak", 0, "run the soak test for this long instead")
 	flag.StringVar(&b.profiles, "profiles", "", "directory for CPU and allocation profiles of Hanse's processes")
@@ -118,7 +120,7 @@ func (b *bench) compare(ctx context.Context, rows []string, page string) error {
 	for _, name := range rows {
 		prepare, known := groups[name]
 		if !known {
-			return fmt.Errorf("-rows %q: use fanout, writes, datapath, proxies or clusters", name)
+			return fmt.Errorf("-rows %q: use fanout, writes, datapath, proxies, reports or clusters", name)
 		}
 		trials, err := prepare(b, ctx)
 		for i := 0; err == nil && i < b.rounds*len(trials); i++ {

@@ -64,7 +64,7 @@ func (b *bench) startSites(ctx context.Context, nodes *store) (m *mesh, far *loc
 	changes := 0
 	return &mesh{
 		system: hanse, prefix: fmt.Sprintf("%d workloads: ", workloads), pid: nodes.Processes.Pid(near.AgentName()), dataDir: nodes.Data(near.AgentName()),
-		nodes: nodes, clients: clientsOf(members[:b.clients]), service: service, cluster: hanseCluster,
+		nodes: nodes, members: members[:b.clients], clients: clientsOf(members[:b.clients]), service: service, cluster: hanseCluster,
 		endpointChange: func() (*expectation, func(context.Context) error) {
 			w, back := members[changes/2%workloads], changes%2
 			changes++
