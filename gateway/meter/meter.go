@@ -57,8 +57,7 @@ type Meter struct {
 	last     Counters
 	hosts    hosts
 	services map[string]*counted[model.Calls]
-	// statuses has the errors that the counters of outcomes know, and as their shared part those that each Envoy cluster has counted. The rest was lost when
-	// Envoy replaced the cluster, which keeps only the number of responses.
+	// statuses has the errors that the counters of outcomes know, and as their shared part those that each Envoy cluster has counted.
 	statuses map[string]*counted[model.Calls]
 	failures map[string]*failures
 	rules    map[string]*counted[model.Refusals]
@@ -146,15 +145,14 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 		m.countFailures(d, now, before, hosts)
 		m.shareSessions(d, now.sessions, hosts)
 	}
-	for _, held := range []map[string]*counted[model.Calls]{m.services, m.statuses} {
-		for stat, s := range held {
-			d.addCalls(stat, onlyCluster(stat), s.rest(model.Calls.Combined))
-		}
-		maps.DeleteFunc(held, func(_ string, s *counted[model.Calls]) bool { return s.settled() })
+	for stat, s := range m.services {
+		d.addCalls(stat, onlyCluster(stat), s.rest(model.Calls.Combined))
 	}
+	m.recoverErrors(d, now)
 	for stat, r := range m.rules {
 		d.addRefusals(stat, "", r.rest(model.Refusals.Combined))
 	}
+	maps.DeleteFunc(m.services, func(_ string, s *counted[model.Calls]) bool { return s.settled() })
 	maps.DeleteFunc(m.rules, func(_ string, r *counted[model.Refusals]) bool { return r.settled() })
 	out := d.sorted()
 	out.Answers = m.answers(before.applications, now.applications, hostsAnswer)

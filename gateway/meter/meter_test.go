@@ -224,12 +224,19 @@ func TestErrorsOutlastTheirCluster(t *testing.T) {
 		return strings.Contains(name, "_rq_5") || strings.Contains(name, ".zone.")
 	})
 	fail(4)
-	for range 3 {
-		read()
+	expect := func(n uint64) {
+		for range 3 {
+			read()
+		}
+		if sum.Requests != n || sum.ServerErrors != n || sum.Unavailable != n {
+			t.Errorf("got %+v, want %d errors", sum, n)
+		}
 	}
-	if sum.Requests != 9 || sum.ServerErrors != 9 || sum.Unavailable != 9 {
-		t.Errorf("got %+v, want 9 errors", sum)
-	}
+	expect(9)
+	// This time the cluster is removed.
+	fail(1)
+	e.replace(stat)
+	expect(10)
 }
 
 // A route sends sessions to services that have no listener of their own, or none that was used.

@@ -56,6 +56,20 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 	return true
 }
 
+// recoverErrors reports the errors that only the counters of outcomes know. Envoy keeps the number of responses of a cluster that it replaces, and nothing of
+// one that it removes.
+func (m *Meter) recoverErrors(d differences, now Counters) {
+	for stat, s := range m.statuses {
+		lost := s.rest(model.Calls.Combined)
+		if now.numbers["cluster."+stat+".upstream_rq_completed"] == 0 {
+			lost.Requests = lost.ServerErrors + lost.ClientErrors
+		}
+		if d.addCalls(stat, onlyCluster(stat), lost); s.settled() {
+			delete(m.statuses, stat)
+		}
+	}
+}
+
 // addReason adds to an outcome of a service port.
 func (d differences) addReason(stat string, o model.Outcome, n uint64) {
 	var ok bool

@@ -60,8 +60,8 @@ func rolloutAction(opts *client.Options, use, short, example string, action func
 	return cmd
 }
 
-// rollbackPatience is the time for which abort and undo wait for the proxies.
-const rollbackPatience = 3 * time.Second
+// rollbackPatience is the time for which abort and undo wait for the proxies. A node waits 5 s for a silent agent before it names it.
+const rollbackPatience = 8 * time.Second
 
 func act(cmd *cobra.Command, c *client.Client, name string, a rollout.Action) error {
 	var done rest.Written
