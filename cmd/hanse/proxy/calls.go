@@ -25,8 +25,8 @@ const (
 	countSoon = 200 * time.Millisecond
 	// countPatience is the time that the Envoy has to answer.
 	countPatience = 10 * time.Second
-	// countBeforePatience is the longest time for which a reading delays a configuration.
-	countBeforePatience = 100 * time.Millisecond
+	// countBeforePatience and countLastPatience are the longest times for which a reading delays a configuration, and the proxy's end.
+	countBeforePatience, countLastPatience = 100 * time.Millisecond, 300 * time.Millisecond
 )
 
 // counting reads the counters of the Envoys that run one after the other.
@@ -75,8 +75,19 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 	}
 }
 
+// countLast reports what has not been reported yet, before the proxy leaves its agent.
+func (p *proxyParts) countLast() {
+	p.leaving.Store(true)
+	p.countNow(countLastPatience)
+}
+
 // countNow waits for a reading of the counters, which are about to be lost.
-func (p *proxyParts) countNow(ctx context.Context) {
+func (p *proxyParts) countNow(patience time.Duration) {
+	if p.process.Pid() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
 	read := make(chan struct{})
 	select {
 	case p.readings <- read:
@@ -113,13 +124,11 @@ func (p *proxyParts) countBefore(set xds.Resources) {
 		return !found || p.clusters[at].Version != old.Version
 	}
 	// Clusters may change all the time, and most changes must not wait.
-	if now.Sub(p.countedBefore) < model.CountPause/2 || !slices.ContainsFunc(before, replaced) || p.process.Pid() == 0 {
+	if now.Sub(p.countedBefore) < model.CountPause/2 || !slices.ContainsFunc(before, replaced) {
 		return
 	}
 	p.countedBefore = now
-	ctx, cancel := context.WithTimeout(context.Background(), countBeforePatience)
-	defer cancel()
-	p.countNow(ctx)
+	p.countNow(countBeforePatience)
 }
 
 // count reads the counters of the Envoy with a process id once. What it fails to read is in the next reading.
@@ -149,6 +158,10 @@ func (p *proxyParts) count(ctx context.Context, c *counting, pid int) error {
 		c.meter.Skip(now, hosts)
 	} else {
 		d := c.meter.Read(now, hosts)
+		if p.leaving.Load() {
+			// Requests that no cluster has served, such as external ones, are reported by the reading after theirs.
+			d.Calls = append(d.Calls, c.meter.Read(now, nil).Calls...)
+		}
 		report = model.CallReport{Calls: d.Calls, Refusals: d.Refusals, Outcomes: d.Outcomes, Answers: d.Answers, Open: d.Open, TellsOpen: true}
 	}
 	c.pid = pid

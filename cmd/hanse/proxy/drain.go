@@ -113,6 +113,7 @@ func (p *proxyParts) leave() bool {
 	if !p.opts.egress && !p.core.Client.Attached() {
 		return false
 	}
+	p.countLast()
 	err := p.core.Client.Withdraw(ctx)
 	if err != nil {
 		p.logger.Warn("the agent did not confirm that the workload is withdrawn; it withdraws the workload itself after its --withdraw-ttl", "error", err)

@@ -110,8 +110,9 @@ type proxyParts struct {
 	// clusters are those of the Envoy's last configuration, and countedBefore is the time of the last reading before they changed.
 	clusters      []*xds.Resource
 	countedBefore time.Time
-	// readings takes a channel that is closed after the next reading of the counters.
+	// readings takes a channel that is closed after the next reading of the counters. leaving is set when that is the last one to be reported.
 	readings chan chan struct{}
+	leaving  atomic.Bool
 
 	// telling is locked while the workload's health is reported to the Envoy; untold is true if that has failed.
 	telling sync.Mutex

@@ -159,10 +159,9 @@ func (p *proxyParts) leavePod() bool {
 	if !p.core.Client.Attached() {
 		return false
 	}
+	p.countLast()
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTime)
 	defer cancel()
-	// A Job may end before its requests are counted.
-	p.countNow(ctx)
 	return p.core.Client.Withdraw(ctx) == nil
 }
 
