@@ -162,7 +162,7 @@ func (s *shop) compareCounts(at *service, why reason) error {
 		counted := minus(figuresCounted(now.counted, at.subject(), why), figuresCounted(unexpired(before.counted, now.counted), at.subject(), why))
 		var wrong []string
 		for f := range minus(maps.Clone(seen), counted) {
-			if s.compares(f, at, why) {
+			if missing := seen[f] - counted[f]; s.compares(f, at, why) && (missing < 0 || float64(missing) > s.mayMiss*float64(seen[f])) {
 				wrong = append(wrong, fmt.Sprintf("%s, %s: %d seen, %d counted", f.service, f.name, seen[f], counted[f]))
 			}
 		}

@@ -52,6 +52,8 @@ func TestHealthGivesNoFinding(t *testing.T) {
 		t.Errorf("%d requests failed", n)
 	}
 	s.checkSilence(t, began)
+	// A proxy that stops reports nothing after it has withdrawn its workload.
+	s.mayMiss = 0.005
 	must(t, s.compareCounts(s.till, reason{}))
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
 // incident is something that goes wrong at one service.
@@ -84,9 +85,13 @@ func (c scene) wrongPort() {
 	}
 }
 
+// killSidecars also kills Envoys that their proxies have taken over, which are not their children.
 func (c scene) killSidecars() {
 	for _, w := range c.at.workloads {
+		envoy, err := c.EnvoyPID(w.name)
+		must(c.t, err)
 		c.Processes.Kill(w.name)
+		fleet.KillAll([]int{envoy})
 		c.t.Cleanup(func() { must(c.t, c.startSidecar(w, w.address)) })
 	}
 }

@@ -40,10 +40,12 @@ type shop struct {
 	// external. looped is one of web, and gets requests from one of its own upstreams.
 	cart, stock, db, fraud, partner, looped *service
 	// services are all that have workloads, the upstreams after their clients.
-	services   []*service
-	outside    *httptest.Server
-	seen       tally
-	compared   comparison
+	services []*service
+	outside  *httptest.Server
+	seen     tally
+	compared comparison
+	// mayMiss is the share of requests that need not be counted.
+	mayMiss    float64
 	prometheus *prometheus
 }
 
