@@ -408,7 +408,8 @@ func TestCallersCanWriteAnyBytesIntoHeaders(t *testing.T) {
 
 // Of lines that fit on a disk in part only, a file keeps nothing, and a stream, of which nothing can be taken back, no line that two have become.
 func TestLinesStayWholeOnAFullDisk(t *testing.T) {
-	e := accesslog.Entry{Path: strings.Repeat("x", 700)}
+	// The limit is the whole process's, so it must be far above the size of the log that "go test" keeps of opened files.
+	e := accesslog.Entry{Path: strings.Repeat("x", 7<<20)}
 	for _, stream := range []bool{false, true} {
 		path := filepath.Join(t.TempDir(), "log")
 		file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -419,7 +420,7 @@ func TestLinesStayWholeOnAFullDisk(t *testing.T) {
 		if stream {
 			to = Text{&logfile.Stream{To: file}}
 		}
-		limited(t, 1000, func() {
+		limited(t, 10<<20, func() {
 			if err := to.Write(t.Context(), []accesslog.Record{&e, &e}); err == nil {
 				t.Error("what does not fit is written")
 			}
@@ -432,7 +433,7 @@ func TestLinesStayWholeOnAFullDisk(t *testing.T) {
 			if l == string(e.Line()) {
 				whole++
 			} else if !stream || !strings.HasPrefix(string(e.Line()), strings.TrimSuffix(l, "\n")) {
-				t.Errorf("there is the line %q", l)
+				t.Errorf("there is the line %.80q", l)
 			}
 		}
 		if want := map[bool]int{false: 1, true: 2}[stream]; whole != want {
