@@ -4588,6 +4588,9 @@ type RolloutProgress struct {
 	By     string `json:"by,omitempty"`
 	Canary Counts `json:"canary"`
 
+	// Gaps Names the clusters for which no request has succeeded at the canary in the last minute, and those whose agents did not respond
+	Gaps string `json:"gaps,omitempty"`
+
 	// MinCalls Minimum number of requests that the canary must receive before a step completes
 	MinCalls int32 `json:"minCalls"`
 
@@ -4599,9 +4602,6 @@ type RolloutProgress struct {
 	// Reason Why the rollout is in this phase
 	Reason string `json:"reason,omitempty"`
 
-	// Silent Clusters whose agents did not respond. Their requests are missing, and they may not follow the rollout's weights
-	Silent []string `json:"silent,omitempty"`
-
 	// Since When the step started or the rollout ended
 	Since  time.Time `json:"since"`
 	Stable Counts    `json:"stable"`
@@ -4611,9 +4611,6 @@ type RolloutProgress struct {
 
 	// Steps The number of steps
 	Steps int64 `json:"steps"`
-
-	// Unserved Clusters that sent requests in the last minute, of which none succeeded at the canary. Absent unless the rollout is running
-	Unserved []string `json:"unserved,omitempty"`
 
 	// Until The earliest time at which the current step can end. Absent unless the rollout is running
 	Until time.Time `json:"until,omitempty"`

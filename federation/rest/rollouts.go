@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -28,8 +29,8 @@ type RolloutProgress struct {
 	Canary rollout.Counts `json:"canary" doc:"Requests to the canary in the last minute, from all clusters"`
 	Stable rollout.Counts `json:"stable" doc:"Requests to the stable version in the last minute, from all clusters"`
 
-	Unserved []model.ClusterName `json:"unserved,omitempty" doc:"Clusters that sent requests in the last minute, of which none succeeded at the canary. Absent unless the rollout is running"`
-	Silent   []model.ClusterName `json:"silent,omitempty" doc:"Clusters whose agents did not respond. Their requests are missing, and they may not follow the rollout's weights"`
+	// Gaps is a text and no list, so that the released Go client's type stays comparable.
+	Gaps string `json:"gaps,omitempty" doc:"Names the clusters for which no request has succeeded at the canary in the last minute, and those whose agents did not respond"`
 }
 
 type actionInput struct {
@@ -91,13 +92,22 @@ func (s *service) rolloutProgress(ctx context.Context, name string) (RolloutProg
 		traffic = traffic.Plus(s.callsTo(ctx, service, model.LastMinute))
 	}
 	looks := rollout.LookAt(now.Rollout, traffic)
-	out.Canary, out.Stable, out.Silent = looks.Sum().Canary, looks.Sum().Stable, slices.Compact(slices.Sorted(slices.Values(traffic.Silent)))
-	for _, cluster := range slices.Sorted(maps.Keys(looks)) {
-		if out.Phase == rollout.Running && !looks[cluster].Canary.Succeeded() {
-			out.Unserved = append(out.Unserved, cluster)
-		}
-	}
+	out.Canary, out.Stable = looks.Sum().Canary, looks.Sum().Stable
+	out.Gaps = gapsOf(out.Phase, looks, traffic.Silent)
 	return out, ctx.Err()
+}
+
+// gapsOf names the clusters that a step may be waiting for.
+func gapsOf(phase rollout.Phase, looks rollout.Looks, silent []model.ClusterName) string {
+	var gaps []string
+	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(looks)), func(c model.ClusterName) bool { return looks[c].Canary.Succeeded() })
+	if phase == rollout.Running && len(unserved) > 0 {
+		gaps = append(gaps, "no request from "+model.FewNames(unserved)+" has succeeded at the canary in the last minute")
+	}
+	if len(silent) > 0 {
+		gaps = append(gaps, "no data from "+model.FewNames(slices.Compact(slices.Sorted(slices.Values(silent))))+", where the weights may not be in force")
+	}
+	return strings.Join(gaps, "; ")
 }
 
 // callsTo returns the traffic to a service.

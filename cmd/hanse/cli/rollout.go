@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
@@ -113,11 +112,8 @@ func printProgress(w io.Writer, list []rest.RolloutProgress) {
 		if c := p.Canary; c.Rejected+c.Cancelled+c.Retried > 0 {
 			fmt.Fprintf(w, "%s: of the canary's requests in the last minute, %d were rejected, %d cancelled and %d retried\n", p.Name, c.Rejected, c.Cancelled, c.Retried)
 		}
-		if len(p.Unserved) > 0 {
-			fmt.Fprintf(w, "%s: no request from %s has succeeded at the canary in the last minute\n", p.Name, model.FewNames(p.Unserved))
-		}
-		if len(p.Silent) > 0 {
-			fmt.Fprintf(w, "%s: no data from %s, where the weights may not be in force\n", p.Name, model.FewNames(p.Silent))
+		if p.Gaps != "" {
+			fmt.Fprintf(w, "%s: %s\n", p.Name, p.Gaps)
 		}
 		if !p.Until.IsZero() {
 			fmt.Fprintf(w, "%s: the rollout advances no earlier than %s, once the canary has served %d requests in this step with an acceptable error rate\n", p.Name, p.Until.Local().Format(time.TimeOnly), p.MinCalls)

@@ -1424,17 +1424,16 @@ export interface RolloutGuard {
 export interface RolloutProgress {
   "by"?: string
   "canary": Counts
+  "gaps"?: string
   "minCalls": number
   "moves": string
   "name": string
   "phase": "Pending" | "Running" | "Paused" | "Blocked" | "Complete" | "RolledBack"
   "reason"?: string
-  "silent"?: Array<string>
   "since": string
   "stable": Counts
   "step": number
   "steps": number
-  "unserved"?: Array<string>
   "until"?: string
   "weight": number
 }
