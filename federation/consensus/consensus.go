@@ -42,8 +42,9 @@ type Node struct {
 	// leaders is how often this node has learnt of a leader.
 	leaders   atomic.Uint64
 	unreached unreached
-	// forgot corrects Raft's time of last contact after forgetLeader.
-	forgot atomic.Pointer[contact]
+	// forgot corrects Raft's time of last contact after forgetLeader, whose calls forgetting serializes.
+	forgot     atomic.Pointer[contact]
+	forgetting sync.Mutex
 	// elected is notified of each new leader, paced of new views.
 	elected, paced broadcast
 }

@@ -38,12 +38,16 @@ func (n *Node) watchLeader(ctx context.Context) {
 	}
 }
 
-// contact is a pair of times: the one that Raft recorded for the heartbeat of forgetLeader, and that of the last real heartbeat.
+// contact is a pair of times: the one that Raft recorded for the heartbeat of forgetLeader, and that of the last real heartbeat. The first is zero
+// while the heartbeat is being delivered.
 type contact struct{ recorded, real time.Time }
 
 // forgetLeader delivers a heartbeat without a sender, so that Raft grants pre-votes. If the leader is alive, its next heartbeat undoes that.
 func (n *Node) forgetLeader(term uint64) {
+	n.forgetting.Lock()
+	defer n.forgetting.Unlock()
 	heard, _ := n.LeaderContact()
+	n.forgot.Store(&contact{real: heard})
 	n.trans.deliver(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term})
 	n.forgot.Store(&contact{n.raft.LastContact(), heard})
 }

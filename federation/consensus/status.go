@@ -48,7 +48,7 @@ func (n *Node) LeaderContact() (time.Time, bool) {
 		return n.cfg.Clock.Now(), true
 	}
 	at := n.raft.LastContact()
-	if c := n.forgot.Load(); c != nil && c.recorded.Equal(at) {
+	if c := n.forgot.Load(); c != nil && (c.recorded.IsZero() || !at.After(c.recorded)) {
 		at = c.real
 	}
 	return at, !at.IsZero()
