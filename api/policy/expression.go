@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxExpressionSteps is the size up to which Envoy takes a regular expression. It refuses a longer one, and with it all routes that it stands beside.
-const maxExpressionSteps = 100
+// maxExpressionSteps is the largest program size of a regular expression. Envoy's bootstrap allows more, because the size is an estimate.
+const maxExpressionSteps = 1000
 
 // checkExpression refuses regular expressions that RE2 cannot read, that Envoy would find too long, or that mean something else there: it compares
 // single bytes.
@@ -27,7 +27,7 @@ func checkExpression(at, pattern string) error {
 		return fmt.Errorf("%s: %q refers to a character above 255, but Envoy compares single bytes: use . for each byte or, in a path, percent-encoding such as %%E4", at, pattern)
 	}
 	if steps := 6 + stepsOf(parsed.Simplify()); steps > maxExpressionSteps {
-		return fmt.Errorf("%s: the regular expression has a program size of %d, and Envoy rejects more than %d: use several matches, a prefix, or fewer classes and repetitions", at, steps, maxExpressionSteps)
+		return fmt.Errorf("%s: the regular expression has a program size of %d, and at most %d is allowed: use several matches, a prefix, or fewer classes and repetitions", at, steps, maxExpressionSteps)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (s GRPCRouteSpec) check(c *checker) { GRPCRoute{Spec: s}.HTTP().Spec.check(
 
 func (r GRPCRouteRule) check(c *checker) {
 	for i, f := range r.Filters {
-		c.skip = c.failIf(f.Type == FilterRedirect || f.Type == FilterRewrite, ".filters[%d]: filter %s is not supported for gRPC: remove it", i, f.Type) || c.skip
+		c.skip = c.failIf(f.Type == FilterRedirect || f.Type == FilterRewrite || f.Type == FilterCORS, ".filters[%d]: filter %s is not supported for gRPC: remove it", i, f.Type) || c.skip
 	}
 	if !c.skip {
 		HTTPRouteRule{Filters: r.Filters, BackendRefs: r.BackendRefs}.check(c)

@@ -30,7 +30,7 @@ const (
 
 // ParentReference names the ports of a service whose calls a route is about.
 type ParentReference struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(core|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string `json:"kind" enum:"Service,ServiceImport" invalid:": {value} is not supported: the supported kinds are Service and ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The service's name"`
@@ -48,6 +48,9 @@ type HTTPRouteRule struct {
 	BackendRefs []HTTPBackendRef   `json:"backendRefs,omitempty" maxItems:"16" doc:"Backend services. Requests are split between them by weight. A backend's share fails with 500 if it is unknown or not accessible to the client, and with 503 if it has no endpoints"`
 	Timeouts    *HTTPRouteTimeouts `json:"timeouts,omitempty" doc:"Request timeouts. Default: none"`
 	Retry       *HTTPRouteRetry    `json:"retry,omitempty" doc:"Retries of failed requests. Defaults to the settings of traffic policies"`
+	// Fault is an extension of Gateway API.
+	Fault              *TrafficFault       `json:"fault,omitempty" doc:"Fault injection for matching requests. It replaces the fault of traffic policies; an empty one turns that off"`
+	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty" doc:"Keeps each client with one of the backends. When weights change, only as many clients move as necessary"`
 }
 
 // HTTPRouteRetry sets the further attempts of a rule's calls. Only GET and HEAD calls that have reached an application are tried again.
@@ -55,7 +58,7 @@ type HTTPRouteRetry struct {
 	Codes []int32 `json:"codes,omitempty" maxItems:"16" minimum:"400" maximum:"599" example:"[503]" unit:"status codes" invalid:": {value} is not an error status: specify {min} to {max}" doc:"Status codes on which GET and HEAD requests are retried. Requests that did not reach the application are retried for all methods"`
 	// Attempts is Hanse's default if it is nil.
 	Attempts *int32 `json:"attempts,omitempty" minimum:"0" maximum:"10" nullable:"false" invalid:": {value} is not from {min} to {max}" doc:"Maximum number of retries. Default 4; 0 disables them"`
-	Backoff  string `json:"backoff,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"100ms" between:"1ms,1m" doc:"Delay before the first retry; it grows with each retry. Default 10ms"`
+	Backoff  string `json:"backoff,omitempty" pattern:"^([0-9]{1,5}(h|m|s|ms)){1,4}$" example:"100ms" between:"1ms,1m" doc:"Base interval of the exponential backoff. The first retry waits for a random time up to this value, later ones up to ten times as long. Default 10ms"`
 }
 
 // The types of a match.
@@ -72,7 +75,7 @@ type HTTPRouteMatch struct {
 	Path        *HTTPPathMatch   `json:"path,omitempty" doc:"The path to match. Default: all paths"`
 	Headers     []HTTPValueMatch `json:"headers,omitempty" maxItems:"16" doc:"Headers, all of which must match"`
 	QueryParams []HTTPValueMatch `json:"queryParams,omitempty" maxItems:"16" doc:"Query parameters, all of which must match. Values are compared as they appear in the URL, without decoding"`
-	Method      string           `json:"method,omitempty" enum:"GET,HEAD,POST,PUT,DELETE,OPTIONS,TRACE,PATCH" doc:"The gRPC method. Default: all methods"`
+	Method      string           `json:"method,omitempty" enum:"GET,HEAD,POST,PUT,DELETE,OPTIONS,TRACE,PATCH" doc:"The HTTP method. Default: all methods"`
 }
 
 // HTTPPathMatch matches the path of a call, without its query.
@@ -95,16 +98,18 @@ const (
 	FilterMirror          = "RequestMirror"
 	FilterRedirect        = "RequestRedirect"
 	FilterRewrite         = "URLRewrite"
+	FilterCORS            = "CORS"
 )
 
 // HTTPRouteFilter changes calls or answers. Type says which one of the other fields it has.
 type HTTPRouteFilter struct {
-	Type                   string                     `json:"type" enum:"RequestHeaderModifier,ResponseHeaderModifier,RequestMirror,RequestRedirect,URLRewrite" doc:"Filter type, which selects the field to set. Backends support only the two header modifiers"`
+	Type                   string                     `json:"type" enum:"RequestHeaderModifier,ResponseHeaderModifier,RequestMirror,RequestRedirect,URLRewrite,CORS" doc:"Filter type, which selects the field to set. Backends support only the two header modifiers"`
 	RequestHeaderModifier  *HTTPHeaderFilter          `json:"requestHeaderModifier,omitempty" doc:"Modifies request headers"`
 	ResponseHeaderModifier *HTTPHeaderFilter          `json:"responseHeaderModifier,omitempty" doc:"Modifies response headers"`
 	RequestMirror          *HTTPRequestMirrorFilter   `json:"requestMirror,omitempty" doc:"Mirrors the request to another service and ignores its response"`
 	RequestRedirect        *HTTPRequestRedirectFilter `json:"requestRedirect,omitempty" doc:"Responds with a redirect"`
 	URLRewrite             *HTTPURLRewriteFilter      `json:"urlRewrite,omitempty" doc:"Rewrites the request's host or path"`
+	CORS                   *HTTPCORSFilter            `json:"cors,omitempty" doc:"Responds to preflight requests, and adds CORS headers to responses"`
 }
 
 // HTTPHeaderFilter changes headers. Each name may stand in it once.
@@ -163,7 +168,7 @@ type HTTPURLRewriteFilter struct {
 
 // HTTPBackendRef names a service that gets a share of a rule's calls.
 type HTTPBackendRef struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(core|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string `json:"kind,omitempty" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string `json:"namespace,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The service's namespace. Defaults to the parent service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments-v2" doc:"The service's name"`
@@ -177,7 +182,7 @@ type HTTPBackendRef struct {
 
 // BackendReference names a service that gets copies of calls.
 type BackendReference struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(core|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string `json:"kind,omitempty" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string `json:"namespace,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The service's namespace. Defaults to the parent service's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments-v2" doc:"The service's name"`

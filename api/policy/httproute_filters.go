@@ -52,7 +52,7 @@ func onceEach(c *checker, list []HTTPRouteFilter) {
 func (f HTTPRouteFilter) check(c *checker) {
 	given := map[string]bool{
 		FilterRequestHeaders: f.RequestHeaderModifier != nil, FilterResponseHeaders: f.ResponseHeaderModifier != nil, FilterMirror: f.RequestMirror != nil,
-		FilterRedirect: f.RequestRedirect != nil, FilterRewrite: f.URLRewrite != nil,
+		FilterRedirect: f.RequestRedirect != nil, FilterRewrite: f.URLRewrite != nil, FilterCORS: f.CORS != nil,
 	}
 	types := slices.Sorted(maps.Keys(given))
 	if c.failIf(!slices.Contains(types, f.Type), ".type: %q is not supported: specify %s", f.Type, oneOf(types)) {
@@ -66,8 +66,11 @@ func (f HTTPRouteFilter) check(c *checker) {
 
 // filterField returns the name of the field that belongs to a type of filter.
 func filterField(of string) string {
-	if of == FilterRewrite {
+	switch of {
+	case FilterRewrite:
 		return "urlRewrite"
+	case FilterCORS:
+		return "cors"
 	}
 	return strings.ToLower(of[:1]) + of[1:]
 }
@@ -180,7 +183,7 @@ func (m HTTPPathModifier) check(c *checker) {
 }
 
 func (f HTTPRequestRedirectFilter) check(c *checker) {
-	c.failIf(f == HTTPRequestRedirectFilter{StatusCode: f.StatusCode}, " changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path")
+	c.warnIf(f == HTTPRequestRedirectFilter{StatusCode: f.StatusCode}, " changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path")
 	c.failIf(!slices.Contains([]int32{0, 301, 302, 303, 307, 308}, f.StatusCode), ".statusCode: %d is not supported: specify 301, 302, 303, 307 or 308", f.StatusCode)
 	checkHost(c, f.Hostname)
 }

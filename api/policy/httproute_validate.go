@@ -37,6 +37,7 @@ func (r HTTPRouteRule) check(c *checker) {
 	c.warnIf(!redirects && !slices.ContainsFunc(r.BackendRefs, func(b HTTPBackendRef) bool { return b.Share() > 0 }),
 		" has no backend with a weight above 0: its requests get status 500")
 	c.warnIf(redirects && r.Retry != nil, ".retry has no effect: the client's proxy sends the redirect itself")
+	c.warnIf(redirects && r.Fault != nil, ".fault has no effect on redirected requests")
 	for i, b := range r.BackendRefs {
 		for j, f := range b.Filters {
 			// Envoy would apply the rule's changes after the backend's, which is not what the reader expects.

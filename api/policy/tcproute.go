@@ -24,7 +24,7 @@ type TCPRouteRule struct {
 
 // TCPBackendRef names a service that gets a share of the sessions.
 type TCPBackendRef struct {
-	Group     string   `json:"group,omitempty" maxLength:"253" pattern:"^(multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Group     string   `json:"group,omitempty" maxLength:"253" pattern:"^(core|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
 	Kind      string   `json:"kind,omitempty" enum:"Service,ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
 	Namespace string   `json:"namespace,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"The service's namespace. Defaults to the parent service's namespace"`
 	Name      string   `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"db-v2" doc:"The service's name"`

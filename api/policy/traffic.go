@@ -24,7 +24,7 @@ type TrafficPolicySpec struct {
 	Retry    *TrafficRetry    `json:"retry,omitempty" doc:"Retries of failed HTTP requests"`
 	Circuit  *TrafficCircuit  `json:"circuit,omitempty" doc:"Circuit breaker, per client proxy. Requests over a limit fail at once with 503"`
 	Balance  *TrafficBalance  `json:"balance,omitempty" doc:"Load balancing across endpoints of the same priority"`
-	Session  *TrafficSession  `json:"session,omitempty" doc:"Session affinity: sends the HTTP requests of a session to the same endpoint while the set of endpoints is unchanged. For a remote cluster, the endpoint is its gateway, which balances the requests"`
+	Session  *TrafficSession  `json:"session,omitempty" doc:"Session affinity: sends the HTTP requests of a session to the same endpoint while the set of endpoints is unchanged. In remote clusters, that holds only for services that target.services names; otherwise only the cluster is the same"`
 	Body     *TrafficBody     `json:"body,omitempty" doc:"Request body limits. They apply to HTTP, but not to gRPC"`
 	TCP      *TrafficTCP      `json:"tcp,omitempty" doc:"TCP connection settings"`
 	Fault    *TrafficFault    `json:"fault,omitempty" doc:"Fault injection for HTTP requests, to test how clients handle failures"`
@@ -95,6 +95,7 @@ type TrafficBalance struct {
 	// Algorithm is LeastRequest if it is empty.
 	Algorithm             string `json:"algorithm,omitempty" enum:"LeastRequest,RoundRobin,Random" doc:"Load balancing algorithm. Default LeastRequest"`
 	RequestsPerConnection int32  `json:"requestsPerConnection,omitempty" minimum:"0" maximum:"1000000" doc:"Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers. 0 means the default"`
+	PerRequest            bool   `json:"perRequest,omitempty" doc:"Balances each request over the sidecars behind gateways, at the cost of a connection to each. Requires target.services. Session affinity and rate limits imply it for the services that they name"`
 }
 
 // TrafficSession tells which calls belong together: those with the same value of a cookie, or of a header.
@@ -125,6 +126,15 @@ type TrafficFault struct {
 	Until string        `json:"until,omitempty" format:"date-time" example:"2030-01-02T15:00:00Z" doc:"When fault injection stops, even if the control plane is down. Required with abort or delay"`
 	Abort *TrafficAbort `json:"abort,omitempty" doc:"Fails requests with an error status without forwarding them"`
 	Delay *TrafficDelay `json:"delay,omitempty" doc:"Delays requests before forwarding them"`
+}
+
+// ActiveAt reports whether the fault, which may be nil, is injected at a time.
+func (f *TrafficFault) ActiveAt(now time.Time) bool {
+	if f == nil {
+		return false
+	}
+	until, err := time.Parse(time.RFC3339, f.Until)
+	return err == nil && now.Before(until)
 }
 
 // TrafficAbort answers a share of the calls.
@@ -175,8 +185,11 @@ func (s TrafficPolicySpec) check(c *checker) {
 	if len(s.Blocks()) == 0 {
 		c.add(fmt.Errorf(" sets nothing: specify %s", oneOf(trafficBlockNames())))
 	}
+	c.failIf(s.Balance != nil && s.Balance.PerRequest && (len(s.Target.Services) == 0 || slices.Contains(s.Target.Services, Any)),
+		".balance.perRequest applies only to named services: list them in spec.target.services")
 	someClients := len(s.From) > 0 && !slices.Contains(s.From, Any)
 	c.failIf(s.Outlier != nil && someClients, ".outlier: ejection applies to all clients: remove spec.from, or move outlier to a separate policy")
+	c.failIf(s.Balance != nil && s.Balance.PerRequest && someClients, ".balance.perRequest applies to all clients: remove spec.from")
 	c.failIf(s.Log != nil && someClients, ".log: requests from all clients are logged, at both ends: remove spec.from, or move log to a separate policy")
 	if s.Timeouts != nil && s.Retry != nil && s.Timeouts.Request != "" {
 		c.warnIf(s.Retry.PerTry.Length() >= s.Timeouts.Request.Length(),

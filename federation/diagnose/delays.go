@@ -11,12 +11,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// injectedDelay is a delay that a TrafficPolicy puts before the requests from one cluster to one service.
+// injectedDelay is a delay that a policy puts before the requests from one cluster to one service.
 type injectedDelay struct {
 	policy.TrafficDelay
 	policy string
-	// somePorts is set if it spares some of the service's ports. Requests are not counted by port, so none may be delayed.
-	somePorts bool
+	// partial is set if it may spare some ports or paths. Requests are not counted by those, so none may be delayed.
+	partial bool
 }
 
 // delayFrom returns the delay that is in force for a cluster's requests; the zero value if none is.
@@ -25,22 +25,36 @@ func (t *traffic) delayFrom(cluster model.ClusterName, policies []policy.Traffic
 	// Only policies for all ports select the zero port.
 	for i, port := range slices.Concat([]model.Port{{}}, t.ports) {
 		chosen := policy.TrafficFor(policies, cluster, model.ServiceKey{Namespace: namespace, Name: name}, port)
-		fault := chosen.Settings.Fault
-		if fault == nil || fault.Delay == nil {
-			continue
-		}
-		if until, err := time.Parse(time.RFC3339, fault.Until); err == nil && now.Before(until) {
+		if fault := chosen.Settings.Fault; fault.ActiveAt(now) && fault.Delay != nil {
 			at := slices.IndexFunc(chosen.Choices, func(c policy.TrafficChoice) bool { return c.Block == "fault" })
-			return injectedDelay{*fault.Delay, chosen.Choices[at].Policy, i > 0}
+			return injectedDelay{*fault.Delay, "TrafficPolicy " + chosen.Choices[at].Policy, i > 0}
 		}
 	}
-	return injectedDelay{}
+	return t.routeDelay
 }
 
-// delayed finds requests that a TrafficPolicy delays. The client's Envoy waits before it starts to measure, so the service looks fast and its clients slow:
+// routeDelays returns the longest delay that HTTPRoutes inject, by the backend for which the delayed requests are counted.
+func routeDelays(r Report) map[string]injectedDelay {
+	out := map[string]injectedDelay{}
+	for _, route := range policy.Of[policy.HTTPRoute](r.Policies.Value()) {
+		for _, rule := range route.Spec.Rules {
+			if !rule.Fault.ActiveAt(r.At) || rule.Fault.Delay == nil {
+				continue
+			}
+			for _, backend := range backendsOf(route.Spec, rule) {
+				if rule.Fault.Delay.Duration.Length() > out[backend.Path()].Duration.Length() {
+					out[backend.Path()] = injectedDelay{*rule.Fault.Delay, "HTTPRoute " + route.Name, true}
+				}
+			}
+		}
+	}
+	return out
+}
+
+// delayed finds requests that a policy delays. The client's Envoy waits before it starts to measure, so the service looks fast and its clients slow:
 // only the policy tells why. policies are those with a fault.
 func (t *traffic) delayed(policies []policy.TrafficPolicy, now time.Time) *symptom {
-	if len(policies) == 0 {
+	if len(policies) == 0 && t.routeDelay.policy == "" {
 		return nil
 	}
 	var longest injectedDelay
@@ -55,8 +69,11 @@ func (t *traffic) delayed(policies []policy.TrafficPolicy, now time.Time) *sympt
 	s, _ := t.symptom(serviceSlow, shares, 0)
 	if s != nil {
 		s.delay, s.reason.Reason = int(longest.Duration.Length().Milliseconds()), model.OutcomeInjected
-		s.harmless = s.delay < slowMargin || longest.somePorts
-		s.message = fmt.Sprintf("TrafficPolicy %s injects a delay of %s into %s", longest.policy, longest.Duration.Length(), s.message)
+		s.harmless = s.delay < slowMargin || longest.partial
+		if longest.partial {
+			s.message = "at most " + s.message
+		}
+		s.message = fmt.Sprintf("%s injects a delay of %s into %s", longest.policy, longest.Duration.Length(), s.message)
 	}
 	return s
 }

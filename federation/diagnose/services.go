@@ -26,7 +26,7 @@ func (d *diagnosis) services() {
 
 // unready finds services of which nothing is ready anywhere.
 func (d *diagnosis) unready(subject string, s view.Service) {
-	if d.lost.Serves(s) {
+	if d.lost.Serves(s) || routedAway(d.report.Policies.Value(), s) {
 		return
 	}
 	var clusters []model.ClusterName

@@ -66,6 +66,8 @@ type traffic struct {
 	external  bool
 	// mirroredBy is an HTTPRoute that mirrors requests to the service, if any.
 	mirroredBy string
+	// routeDelay is the delay that an HTTPRoute injects, if any.
+	routeDelay injectedDelay
 }
 
 // symptomsOf returns the symptoms of all services, sorted by service.
@@ -99,6 +101,11 @@ func symptomsOf(r Report, calls view.Calls, usual Usual) (out []*symptom) {
 	for service, route := range mirrorsOf(r) {
 		if t := services[service]; t != nil {
 			t.mirroredBy = route
+		}
+	}
+	for service, delay := range routeDelays(r) {
+		if t := services[service]; t != nil {
+			t.routeDelay = delay
 		}
 	}
 	faults := slices.DeleteFunc(slices.Clone(policy.Of[policy.TrafficPolicy](r.Policies.Value())), func(p policy.TrafficPolicy) bool { return p.Spec.Fault == nil })

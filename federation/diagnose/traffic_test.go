@@ -268,7 +268,7 @@ func TestAnInjectedDelayIsTheOrigin(t *testing.T) {
 		"of a slow client":       {slow, "eu", "*", "1200ms", time.Hour, origin + "; this affects shop/web"},
 		"met twice":              {fast.sent("web", "cart", 0, 10).sent("user", "web", 0, 2500), "eu", "*", "1200ms", time.Hour, origin + "; this affects shop/web"},
 		"without a victim":       {fast, "eu", "*", "1200ms", time.Hour, origin},
-		"of one port":            {slow, "eu", "80", "1200ms", time.Hour, origin + "; this affects shop/web"},
+		"of one port":            {slow, "eu", "80", "1200ms", time.Hour, strings.Replace(origin, "100%", "at most 100%", 1) + "; this affects shop/web"},
 		"of one port, unnoticed": {fast, "eu", "80", "1200ms", time.Hour, ""},
 		"not if it is short":     {slow, "eu", "*", "50ms", time.Hour, unexplained},
 		"not if it has ended":    {slow, "eu", "*", "1200ms", -time.Second, unexplained},

@@ -13,13 +13,19 @@ import (
 // idle warns of what a document says in vain, or against a rollout.
 func (e enforcement) idle(d policy.Document) []string {
 	var out []string
+	expired := func(at string, f *policy.TrafficFault) {
+		if f != nil && f.Until != "" && !f.ActiveAt(e.now) {
+			out = append(out, fmt.Sprintf("%s.fault.until: %s is in the past: no faults will be injected", at, f.Until))
+		}
+	}
+	if route, ok := d.Policy.(*policy.HTTPRoute); ok {
+		for i, rule := range route.Spec.Rules {
+			expired(fmt.Sprintf("spec.rules[%d]", i), rule.Fault)
+		}
+	}
 	switch p := d.Policy.(type) {
 	case *policy.TrafficPolicy:
-		if f := p.Spec.Fault; f != nil {
-			if until, err := time.Parse(time.RFC3339, f.Until); err == nil && !until.After(e.now) {
-				out = append(out, fmt.Sprintf("spec.fault.until: %s is in the past: no faults will be injected", f.Until))
-			}
-		}
+		expired("spec", p.Spec.Fault)
 	case *policy.HTTPRoute, *policy.GRPCRoute:
 		for _, name := range e.rolloutsOf(d) {
 			if r, found, err := rollout.Load(e.view, name, e.now, nil); found && err == nil && r.Status != nil && r.Disturbs(d) {

@@ -171,7 +171,7 @@ const mixedProtocols = "config.do_not_validate_alpn_support"
 // came before. It is turned off: an application that closes with unread data would seldom be heard.
 const passResets = "envoy.reloadable_features.propagate_upstream_rst_through_tunneled_tcp_proxy"
 
-// regexSize is the runtime key for the largest regular expression, in RE2's steps. Policies may have 100, Envoy's default, but Hanse can only estimate that
+// regexSize is the runtime key for the largest regular expression, in RE2's steps. Policies may have 1,000, but Hanse can only estimate that
 // number, and it differs between versions of Envoy. Without a margin, one route could have a table rejected that all namespaces share.
 const regexSize = "re2.max_program_size.error_level"
 
@@ -182,7 +182,7 @@ func runtimeLayers() *bootstrapv3.LayeredRuntime {
 		Name: "static",
 		LayerSpecifier: &bootstrapv3.RuntimeLayer_StaticLayer{StaticLayer: &structpb.Struct{Fields: map[string]*structpb.Value{
 			mixedProtocols: structpb.NewNumberValue(100),
-			regexSize:      structpb.NewNumberValue(1000),
+			regexSize:      structpb.NewNumberValue(10000),
 			passResets:     structpb.NewBoolValue(false),
 		}}},
 	}, {

@@ -44,7 +44,7 @@ func (x *explainer) goTo(r snapshot.CallRule) string {
 		parts = nil
 		for i, b := range r.Rule.BackendRefs {
 			text := policy.Percentage(b.Share(), total) + " " + x.named(b.Ref())
-			if r.Backends[i].SNI == "" {
+			if r.Backends[i].SNI == "" && b.Share() > 0 {
 				text += " (unavailable: its share of requests fails)"
 			}
 			parts = append(parts, text)
@@ -57,6 +57,15 @@ func (x *explainer) goTo(r snapshot.CallRule) string {
 	}
 	if r.Rule.Filter(policy.FilterRewrite) != nil {
 		parts = append(parts, "rewritten")
+	}
+	if r.Rule.Filter(policy.FilterCORS) != nil {
+		parts = append(parts, "CORS")
+	}
+	if r.Rule.SessionPersistence != nil {
+		parts = append(parts, "sticky")
+	}
+	if f := r.Rule.Fault; f.ActiveAt(x.in.Now) {
+		parts = append(parts, "faults injected until "+f.Until)
 	}
 	if request, attempt := r.Rule.Limits(); request+attempt > 0 {
 		parts = append(parts, fmt.Sprintf("timeout %s", max(request, attempt)))

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -76,11 +75,7 @@ func (x *explainer) traffic() []TrafficSetting {
 
 // trafficProblems warns of calls that fail or are late on purpose.
 func (x *explainer) trafficProblems() []string {
-	if x.fault == nil {
-		return nil
-	}
-	until, err := time.Parse(time.RFC3339, x.fault.Until)
-	if err != nil || !until.After(x.in.Now) {
+	if !x.fault.ActiveAt(x.in.Now) {
 		return nil
 	}
 	i := slices.IndexFunc(x.of.Traffic, func(s TrafficSetting) bool { return s.Block == "fault" })

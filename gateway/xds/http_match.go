@@ -123,3 +123,13 @@ func changeOf(f *policy.HTTPHeaderFilter) headerChange {
 	add(f.Add, corev3.HeaderValueOption_APPEND_IF_EXISTS_OR_ADD)
 	return c
 }
+
+// setHeader replaces a header. The value may have Envoy's variables; if it turns out empty, nothing is set.
+func setHeader(name, format string) *corev3.HeaderValueOption {
+	return &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: name, Value: format}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD}
+}
+
+// addHeader is like setHeader, but keeps present values.
+func addHeader(name, format string) *corev3.HeaderValueOption {
+	return &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: name, Value: format}}
+}

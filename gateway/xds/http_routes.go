@@ -9,12 +9,13 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// nowhere is the name of no cluster. Envoy answers calls that go there with status 500.
+// nowhere is the name of no cluster. Requests to it get 500, or UNAVAILABLE.
 const nowhere = "nowhere"
 
 // routesTo returns the routes for calls to a service port: those of HTTPRoutes, or without any, those to its own cluster.
@@ -71,9 +72,12 @@ func inClusters(a route.Assignment, clusters []string) route.Assignment {
 // ruleRoutes returns the routes of one rule.
 func ruleRoutes(sp *snapshot.ServicePort, r *snapshot.CallRule) []*routev3.Route {
 	var out []*routev3.Route
+	shares, grpc := sharesOf(r), r.Kind == policy.KindGRPCRoute || sp.Port.Protocol == model.ProtocolGRPC
+	if grpc && len(shares) == 0 {
+		shares = []*routev3.WeightedCluster_ClusterWeight{{Name: nowhere, Weight: u32(1)}}
+	}
 	for _, path := range pathCases(r.Match, r.Rule) {
 		match := func() *routev3.RouteMatch { return matchOf(path, r.Match) }
-		shares := sharesOf(r)
 		switch {
 		case r.Rule.Filter(policy.FilterRedirect) != nil:
 			out = append(out, redirect(sp, r, path, match()))
@@ -82,11 +86,15 @@ func ruleRoutes(sp *snapshot.ServicePort, r *snapshot.CallRule) []*routev3.Route
 		default:
 			for _, to := range methodRoutes(r.Match.Method, match) {
 				forward(r, path, shares, to)
-				out = append(out, to)
+				if grpc {
+					// Envoy translates 503 to UNAVAILABLE, but 500 to UNKNOWN.
+					to.GetRoute().ClusterNotFoundResponseCode = routev3.RouteAction_SERVICE_UNAVAILABLE
+				}
+				out = append(out, persistent(to, sp.Service, r.Rule.SessionPersistence)...)
 			}
 		}
 	}
-	return out
+	return withCORS(out, r)
 }
 
 // methodRoutes is callRoutes for the calls that a match covers: those with a safe method are repeated more readily.
@@ -207,10 +215,19 @@ func redirect(sp *snapshot.ServicePort, r *snapshot.CallRule, path pathCase, mat
 		a.PathRewriteSpecifier = &routev3.RedirectAction_PathRedirect{PathRedirect: f.Path.ReplaceFullPath}
 	}
 	_, responses := headerChanges(r.Rule.Filters)
+	if a.GetPortRedirect() == defaultPorts[f.Scheme] {
+		responses.add = slices.Insert(responses.add, 0, setHeader("location", locationWithoutPort))
+	}
 	return &routev3.Route{
 		Match: match, Action: &routev3.Route_Redirect{Redirect: a}, ResponseHeadersToAdd: responses.add, ResponseHeadersToRemove: responses.remove,
 	}
 }
+
+// defaultPorts are the ports that a URL omits, by a redirect's scheme.
+var defaultPorts = map[string]uint32{"": 80, "http": 80, "https": 443}
+
+// locationWithoutPort is a response's Location without its port. Envoy's redirects can replace the port of a request's host, but not remove it.
+const locationWithoutPort = `%CEL(re.extract(response.headers['location'], '^([a-z]+://[^/]*):[0-9]+(/.*)', '\\1\\2'))%`
 
 // redirectCodes are Envoy's names of status codes; 0 is Gateway API's default.
 var redirectCodes = map[int32]routev3.RedirectAction_RedirectResponseCode{
@@ -220,19 +237,14 @@ var redirectCodes = map[int32]routev3.RedirectAction_RedirectResponseCode{
 
 // redirectPort returns the port of a redirection; 0 leaves the host as it is, with its port if the caller named one.
 func redirectPort(sp *snapshot.ServicePort, f *policy.HTTPRequestRedirectFilter) uint32 {
-	usual := map[string]uint32{"http": 80, "https": 443}
 	port := uint32(f.Port)
 	switch {
 	case port == 0 && f.Scheme != "":
-		port = usual[f.Scheme]
+		port = defaultPorts[f.Scheme]
 	case port == 0 && f.Hostname != "":
 		port = uint32(sp.Port.Number)
 	}
-	scheme := f.Scheme
-	if scheme == "" {
-		scheme = "http"
-	}
-	if f.Hostname != "" && port == usual[scheme] {
+	if f.Hostname != "" && port == defaultPorts[f.Scheme] {
 		return 0
 	}
 	return port

@@ -180,7 +180,7 @@ func (s *split) call(t *testing.T, method, path string, headers ...string) (hear
 		t.Fatal(err)
 	}
 	h := heard{Body: string(body)}
-	if res.StatusCode == 200 {
+	if res.StatusCode == 200 && len(body) > 0 {
 		if err := json.Unmarshal(body, &h); err != nil {
 			t.Fatalf("%q: %v", body, err)
 		}
@@ -209,6 +209,10 @@ func TestRoutes(t *testing.T) {
 	t.Run("time limits", func(t *testing.T) { testTimeLimits(t, s) })
 	t.Run("further attempts", func(t *testing.T) { testRuleRetries(t, s) })
 	t.Run("open connections", func(t *testing.T) { testOpenConnections(t, s) })
+	t.Run("CORS", func(t *testing.T) { testCORS(t, s) })
+	t.Run("session persistence", func(t *testing.T) { testPersistence(t, s) })
+	t.Run("faults", func(t *testing.T) { testRuleFaults(t, s) })
+	t.Run("gRPC without a backend", func(t *testing.T) { testUnavailable(t, s) })
 	t.Run("gRPC", func(t *testing.T) { testMethods(t, s) })
 	t.Run("none any more", func(t *testing.T) {
 		s.in.Policies = nil
@@ -427,7 +431,9 @@ func testRedirects(t *testing.T, s *split) {
 		{policy.HTTPRequestRedirectFilter{Hostname: "new.example"}, "302 http://new.example:8080/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Hostname: "new.example", Port: 80, StatusCode: 301}, "301 http://new.example/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Scheme: "https", Hostname: "new.example", StatusCode: 303}, "303 https://new.example/foo/bar?a=1"},
-		{policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 307}, "307 https://old.example:443/foo/bar?a=1"},
+		{policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 307}, "307 https://old.example/foo/bar?a=1"},
+		{policy.HTTPRequestRedirectFilter{Port: 80}, "302 http://old.example/foo/bar?a=1"},
+		{policy.HTTPRequestRedirectFilter{StatusCode: 303}, "303 http://old.example:1/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Port: 9, StatusCode: 308}, "308 http://old.example:9/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Path: replacePrefix("/xyz")}, "302 http://old.example:1/xyz/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Path: replacePrefix("/")}, "302 http://old.example:1/bar?a=1"},

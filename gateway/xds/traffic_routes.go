@@ -1,8 +1,10 @@
 package xds
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -48,7 +50,7 @@ end`
 func routed(sp *snapshot.ServicePort) bool {
 	t := sp.Traffic
 	if t == nil || !sp.Port.Protocol.IsHTTP() {
-		return false
+		return filtered(sp)
 	}
 	return filtered(sp) || t.Timeouts != nil && (t.Timeouts.Request != "" || t.Timeouts.Idle != "") ||
 		t.Retry != nil && (t.Retry.Attempts != nil || t.Retry.When != "" || t.Retry.PerTry != "")
@@ -57,12 +59,15 @@ func routed(sp *snapshot.ServicePort) bool {
 // filtered reports whether routes of a service port need the filters of withSteering.
 func filtered(sp *snapshot.ServicePort) bool {
 	t := sp.Traffic
-	return t != nil && sp.Port.Protocol.IsHTTP() && (limitsBody(sp) || t.Fault != nil && t.Fault.Until != "")
+	return sp.Port.Protocol.IsHTTP() && (limitsBody(sp) || t != nil && injects(t.Fault) ||
+		slices.ContainsFunc(sp.Rules, func(r snapshot.CallRule) bool { return injects(r.Rule.Fault) }))
 }
+
+func injects(f *policy.TrafficFault) bool { return f != nil && f.Until != "" }
 
 // limitsBody reports whether bodies of requests are limited. Those of gRPC calls are not: they are streams, and could only be cut off.
 func limitsBody(sp *snapshot.ServicePort) bool {
-	return sp.Traffic.Body != nil && sp.Traffic.Body.MaxBytes > 0 && sp.Port.Protocol != model.ProtocolGRPC
+	return sp.Traffic != nil && sp.Traffic.Body != nil && sp.Traffic.Body.MaxBytes > 0 && sp.Port.Protocol != model.ProtocolGRPC
 }
 
 // withSteering adds the filters that routes need for faults and for limits of bodies.
@@ -87,7 +92,7 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 	if !routed(sp) {
 		return routes
 	}
-	t := sp.Traffic
+	t := cmp.Or(sp.Traffic, &policy.TrafficPolicySpec{})
 	var out []*routev3.Route
 	for _, r := range routes {
 		if to := r.GetRoute(); to != nil {
@@ -101,8 +106,8 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 				to.RetryPolicy = retries(t.Retry, to.GetRetryPolicy().GetRetryOn() == retrySafeOn)
 			}
 			limitTime(to, rule)
-			if t.Fault != nil && t.Fault.Until != "" {
-				inject(r, t.Fault)
+			if f := cmp.Or(rule.Fault, t.Fault); injects(f) {
+				inject(r, f)
 			}
 			if limitsBody(sp) {
 				out = append(out, tooLarge(r, t.Body.MaxBytes), heldBack(r, t.Body.MaxBytes))
