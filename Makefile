@@ -89,7 +89,7 @@ E2E = mkdir -p .run && envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$env
 bench-policy: build ## Measure how soon an authorization policy is in force at 50 Envoys (BENCH="-workloads 50 -policies 1000")
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/refusal -hanse $(BIN) -envoy "$$envoy" $(BENCH)
 
-bench-steering: build ## Measure what a slow service costs its callers' other calls, and how rollouts judge versions (BENCH="-good 20 -deaths 8"; 15 minutes)
+bench-steering: build ## Measure what a slow service costs its callers' other calls, and how rollouts judge versions (BENCH="-good 20 -deaths 8"; 15 minutes. BENCH="-faulty 27" plants random faults)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/steering -hanse $(BIN) -envoy "$$envoy" $(BENCH)
 
 bench-logs: ## Measure what access logs and traces cost a call

@@ -113,12 +113,16 @@ func (w *world) try(ctx context.Context, p plan, meanwhile func() error, service
 }
 
 func (w *world) rollOut(ctx context.Context, service string) (trial, error) {
-	t := trial{service: service}
-	began := time.Now()
 	text := fmt.Sprintf("{kind: Rollout, name: %s, spec: {service: {namespace: shop, name: %s}, canary: {name: %s-next}, steps: %s}}", service, service, service, steps)
 	if service == "half" {
 		text = `{kind: Rollout, name: half, spec: {service: {namespace: shop, name: half}, canary: {name: half-next}, steps: [{weight: 10}]}}`
 	}
+	return w.carryOut(ctx, service, text)
+}
+
+// carryOut applies a service's rollout, starts it, and waits for its end.
+func (w *world) carryOut(ctx context.Context, service, text string) (trial, error) {
+	t, began := trial{service: service}, time.Now()
 	if err := w.Apply(ctx, text); err != nil {
 		return t, err
 	}
