@@ -176,6 +176,7 @@ func (s *TrafficPolicySpec) Void(p model.Protocol, affinity bool) []VoidField {
 	if b := s.Balance; b != nil {
 		add("balance.algorithm", b.Algorithm != "", http || sessions)
 		add("balance.requestsPerConnection", b.RequestsPerConnection > 0, http)
+		add("balance.perRequest", b.PerRequest, http)
 		switch {
 		case b.Algorithm == "" || !http && !sessions:
 		case http && inSession:

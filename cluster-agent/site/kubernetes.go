@@ -72,6 +72,7 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 		}
 	}
 	out.Remotes = append(out.Remotes, c.external(out.Remotes, families)...)
+	out.Remotes = append(out.Remotes, c.routedNames(out.Remotes, families)...)
 	return out, true
 }
 

@@ -214,7 +214,7 @@ func (c *Core) allot() {
 	}
 }
 
-// eachService visits what the site, another cluster or a server outside the federation offers, some of it more than once. Pods of a Kubernetes cluster
+// eachService visits what the site, another cluster or a server outside the federation offers, and the parents of routes, some of it more than once. Pods of a Kubernetes cluster
 // are left out: their services are the exported ones. It is called with the lock held.
 func (c *Core) eachService(visit func(model.ServiceKey)) {
 	for k := range c.facts.exports {
@@ -235,6 +235,11 @@ func (c *Core) eachService(visit func(model.ServiceKey)) {
 	if c.policies != nil {
 		for i := range c.policies.External {
 			visit(c.policies.External[i].Spec.Key())
+		}
+	}
+	for _, route := range c.policies.Set().Routes() {
+		for _, parent := range route.Spec.ParentRefs {
+			visit(parent.Service())
 		}
 	}
 }

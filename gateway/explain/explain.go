@@ -162,6 +162,8 @@ type explainer struct {
 	settled []string
 	// fault is the block of that name that counts for the calls; nil without one.
 	fault *policy.TrafficFault
+	// ownShare is set if a route sends requests to the service itself.
+	ownShare bool
 }
 
 // ProxyNamed returns the ID of the proxy that a question names: its own, or for the sidecar of one of a Deployment's pods NAME or NAMESPACE--NAME. NAME
@@ -272,6 +274,9 @@ func (x *explainer) summary() string {
 // portSummary is summary for the port that is explained.
 func (x *explainer) portSummary() string {
 	if routes := x.routeNames(); routes != "" {
+		if !x.ownShare {
+			return routes + " routes the requests, and none of them to the service itself"
+		}
 		return routes + " routes the requests; for its share to the service itself, " + x.ownSummary()
 	}
 	return x.ownSummary()

@@ -43,6 +43,7 @@ func (x *explainer) goTo(r snapshot.CallRule) string {
 	if total > 0 {
 		parts = nil
 		for i, b := range r.Rule.BackendRefs {
+			x.ownShare = x.ownShare || b.Share() > 0 && b.Name == x.q.Service.Name
 			text := policy.Percentage(b.Share(), total) + " " + x.named(b.Ref())
 			if r.Backends[i].SNI == "" && b.Share() > 0 {
 				text += " (unavailable: its share of requests fails)"

@@ -23,6 +23,8 @@ type Group struct {
 	// Weight is the group's part of its priority, 1 to 10,000.
 	Weight    uint32     `json:"weight"`
 	Endpoints []Endpoint `json:"endpoints"`
+	// Sidecars is the number of ready sidecars behind the gateways, if requests are balanced over them: then at least 1. Assign leaves it 0.
+	Sidecars uint32 `json:"sidecars,omitempty"`
 }
 
 // Endpoint is a workload of this cluster, or a gateway.

@@ -18,12 +18,13 @@ func (b *builder) exported(s *service) (passed []*Passthrough, terminated []*Ter
 	self, member := b.in.Members[b.in.Cluster]
 	open := member && len(s.offers) > 0 && policy.Exported(b.in.Exports, self, s.key)
 	for _, o := range s.offers {
+		perRequest, session := b.perRequest(s.key, o.port)
 		if endpoints := exportedEndpoints(o.own, false); open && len(endpoints) > 0 {
-			p := &Passthrough{SNI: model.PassthroughSNI(s.key, o.port.Number), Protocol: o.port.Protocol, Endpoints: endpoints, Marked: marked(o.own)}
+			p := &Passthrough{SNI: model.PassthroughSNI(s.key, o.port.Number), Protocol: o.port.Protocol, Endpoints: endpoints, Marked: marked(o.own), PerRequest: perRequest}
 			passed = append(passed, p)
 		}
 		if o.plain && (open && !s.private() || s.guarded(o.port)) {
-			t := &Terminated{SNI: model.TerminatedSNI(s.key, o.port), Protocol: o.port.Protocol, Callers: b.callersOfPods(s), Access: b.access(s.key, o.port), Affinity: s.affinity}
+			t := &Terminated{SNI: model.TerminatedSNI(s.key, o.port), Protocol: o.port.Protocol, Callers: b.callersOfPods(s), Access: b.access(s.key, o.port), Affinity: s.affinity, Session: session}
 			t.Access.Limits = b.limits(s.key, o.port, servers.gateway)
 			t.Endpoints = exportedEndpoints(o.own, true)
 			terminated = append(terminated, t)

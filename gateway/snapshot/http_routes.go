@@ -103,7 +103,7 @@ func (m *Memory) reshape(was, is *serviceParts) {
 		after = is.ports
 	}
 	if !slices.EqualFunc(before, after, func(x, y *ServicePort) bool {
-		return x.Port == y.Port && x.Local == y.Local && (x.External == nil) == (y.External == nil)
+		return x.Port == y.Port && x.Local == y.Local && x.Vacant == y.Vacant && (x.External == nil) == (y.External == nil)
 	}) {
 		m.reshaped, m.touched = true, nil
 	}
@@ -276,7 +276,11 @@ func (r *router) selected(parent policy.ParentReference) []*ServicePort {
 func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
 	one := CallRule{Kind: r.kind, Route: r.name, Number: uint32(at + 1), Rule: rule}
 	for _, b := range rule.BackendRefs {
+		before := r.problems
 		one.Backends = append(one.Backends, r.backend(b.Ref(), sp, "its share of the traffic fails"))
+		if b.Share() == 0 && b.Name == sp.Service.Name {
+			r.problems = before // The old version may be stopped once it has no share.
+		}
 	}
 	r.renamed(rule, sp, one.Backends)
 	for _, f := range rule.Filters {
@@ -312,7 +316,7 @@ func (r *router) renamed(rule policy.HTTPRouteRule, parent *ServicePort, to []Ba
 func (r *router) backend(ref policy.BackendReference, parent *ServicePort, otherwise string) Backend {
 	service := model.ServiceKey{Namespace: cmp.Or(ref.Namespace, parent.Service.Namespace), Name: ref.Name}
 	number := uint16(cmp.Or(ref.Port, int32(parent.Port.Number)))
-	ports := PortsOfName(r.callable(service), parent.Local)
+	ports := PortsOfName(served(r.callable(service)), parent.Local)
 	for _, sp := range ports {
 		if sp.Port.Number == number && r.carries(sp.Port) {
 			if sp.External != nil && len(ref.Clusters) > 0 {
@@ -354,7 +358,7 @@ func Rules(in Inputs, service model.ServiceKey, port model.Port) ([]CallRule, []
 		var out []*ServicePort
 		s := b.settle(k, &d.next)
 		for _, c := range s.claims {
-			out = append(out, &ServicePort{Service: k, Port: c.port, SNI: c.sni(k), Local: c.local, External: s.external})
+			out = append(out, &ServicePort{Service: k, Port: c.port, SNI: c.sni(k), Local: c.local, Vacant: c.vacant, External: s.external})
 		}
 		return out
 	})

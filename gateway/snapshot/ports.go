@@ -40,7 +40,10 @@ func (b *builder) port(s *service) *serviceParts {
 			// Pods count before they are exported: Envoy gives new endpoints to the old cluster too, until its replacement is warm.
 			sp.ClusterIP, sp.Marked = s.raw.local.ClusterIP, slices.ContainsFunc(s.offers, func(o *claim) bool { return marked(o.own) })
 		}
-		sp.Assignments = b.assign(c, requests)
+		sp.Assignments, sp.Vacant = b.assign(c, requests), c.vacant
+		if perRequest, _ := b.perRequest(s.key, c.port); perRequest {
+			countSidecars(sp.Assignments, c.remote)
+		}
 		p.ports = append(p.ports, sp)
 	}
 	return p

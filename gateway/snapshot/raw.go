@@ -18,6 +18,8 @@ type raw struct {
 	local    *capture.Service
 	imports  []Import
 	external *policy.ExternalService
+	// routed are the ports of one of RoutedNames.
+	routed []model.Port
 }
 
 // gather groups the inputs by service.
@@ -47,6 +49,7 @@ func (b *builder) gather() {
 		}
 	}
 	b.gatherExternal()
+	b.gatherRouted()
 }
 
 // next returns the service's inputs of this pass, for gather to fill.
@@ -75,7 +78,7 @@ func (r *raw) workloads() []*model.Workload {
 
 func (r *raw) same(o *raw) bool {
 	return samePods(r.pods, o.pods) && slices.EqualFunc(r.own, o.own, sameWorkload) && slices.EqualFunc(r.imports, o.imports, sameImport) &&
-		r.export.Equal(o.export) && r.local == o.local && r.external == o.external
+		r.export.Equal(o.export) && r.local == o.local && r.external == o.external && slices.Equal(r.routed, o.routed)
 }
 
 func samePods(a, b []model.Workload) bool {

@@ -54,6 +54,7 @@ func (b *builder) settle(key model.ServiceKey, r *raw) *service {
 	b.oncePerCluster(s)
 	b.claim(s)
 	b.claimExternal(s)
+	b.claimRouted(s)
 	b.claimLocal(s)
 	b.guard(s)
 	b.uncounted(s)

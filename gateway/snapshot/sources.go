@@ -28,23 +28,24 @@ func (b *builder) amend(changed map[*derived]bool) bool {
 		is.external = b.in.Policies.External
 	}
 	b.memory.sources = is
-	if was.cluster != is.cluster || was.local != is.local || !sameList(was.exports, is.exports) || !sameList(was.external, is.external) {
+	if b.retargeted.routes || was.cluster != is.cluster || was.local != is.local || !sameList(was.exports, is.exports) || !sameList(was.external, is.external) {
 		return false
 	}
 	workloads, ok := changedEntries(was.workloads, is.workloads, sameWorkload, func(a, b *model.Workload) bool {
-		return a.ID == b.ID && a.Service == b.Service && a.Plain == b.Plain && serves(a) == serves(b)
+		return a.ID == b.ID && a.Service == b.Service && a.Plain == b.Plain && serves(a) == serves(b) && slices.Equal(a.Ports, b.Ports)
 	})
 	if !ok {
 		return false
 	}
 	pods, ok := changedEntries(was.pods, is.pods, samePodList, func(a, b *model.ServicePods) bool {
-		return a.Service == b.Service && len(a.Workloads) > 0 && len(b.Workloads) > 0
+		return a.Service == b.Service && len(a.Workloads) > 0 && len(b.Workloads) > 0 &&
+			slices.Equal((&raw{pods: a.Workloads}).ports(), (&raw{pods: b.Workloads}).ports())
 	})
 	if !ok {
 		return false
 	}
 	imports, ok := changedEntries(was.imports, is.imports, func(a, b *Import) bool { return *a == *b }, func(a, b *Import) bool {
-		return a.Cluster == b.Cluster && a.Record.Service == b.Record.Service
+		return a.Cluster == b.Cluster && a.Record.Service == b.Record.Service && slices.Equal(a.Record.Ports, b.Record.Ports)
 	})
 	if !ok {
 		return false

@@ -22,6 +22,8 @@ type retargeted struct {
 	named map[model.ServiceKey]bool
 	// broad are the targets with a wildcard or many names.
 	broad []policy.Target
+	// routes is set if a route has changed, and with it perhaps RoutedNames.
+	routes bool
 }
 
 // maxBroad bounds the work for a change of many policies: beyond it, deriving all services is cheaper than matching each of them against each target.
@@ -37,7 +39,7 @@ func (m *Memory) follow(policies *policy.Enforced) (out retargeted) {
 	for _, c := range m.set.Changes(before) {
 		kind := policy.Kind(c.Ref().Kind)
 		if slices.Contains([]policy.Kind{policy.KindHTTPRoute, policy.KindGRPCRoute, policy.KindTCPRoute}, kind) {
-			m.reshaped = true
+			m.reshaped, out.routes = true, true
 			continue
 		}
 		if kind == policy.KindAuthorizationPolicy {

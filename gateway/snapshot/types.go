@@ -149,6 +149,8 @@ type ServicePort struct {
 	// Rules are those of routes for calls to the port, in the order in which they are tried. Without any, all calls go to the port's own endpoints;
 	// otherwise those that no rule covers go nowhere.
 	Rules []CallRule
+	// Vacant is set for a port of RoutedNames, which has rules but no servers.
+	Vacant bool
 	// Routed is set when callers get the routes to the port as a resource of their own, because it has rules or had some.
 	Routed bool
 	// Traffic holds the settings that traffic policies give to calls from this cluster, without the policies' targets; nil are the defaults.
@@ -225,12 +227,16 @@ type Passthrough struct {
 	Endpoints []route.Endpoint
 	// Marked is ServicePort.Marked.
 	Marked bool
+	// PerRequest is set when clients may choose the endpoint.
+	PerRequest bool
 }
 
 // Terminated is a server name whose TLS connections the site's gateways terminate, and the workloads behind it, which get plain text.
 type Terminated struct {
 	SNI      string
 	Protocol model.Protocol
+	// Session is the session affinity of a traffic policy, or nil.
+	Session *policy.TrafficSession
 	// Callers are the trust domains whose workloads may call it, sorted; this cluster's own is always among them.
 	Callers []string
 	Access  Access

@@ -53,6 +53,9 @@ func (b *builder) passthroughCluster(p *snapshot.Passthrough, trust string) *Res
 		c.TransportSocketMatches = checkContext(b.site().envoySNI(), trust)
 		c.HealthChecks = []*corev3.HealthCheck{check(siteCheckTimeout)}
 	}
+	if p.PerRequest {
+		c.LbSubsetConfig = slotSubsets()
+	}
 	if p.Marked {
 		withTTL(c, capture.MarkTTL)
 	}

@@ -23,7 +23,7 @@ func assignmentResource(sni, clusterVersion string, a route.Assignment, name fun
 				Locality:            &corev3.Locality{Region: g.Locality.Region, Zone: meter.Zone(g.Cluster), SubZone: subZone(g)},
 				Priority:            uint32(i),
 				LoadBalancingWeight: u32(max(1, g.Weight)),
-				LbEndpoints:         withHostnames(lbEndpoints(g.Endpoints), g, name),
+				LbEndpoints:         slotEndpoints(withHostnames(lbEndpoints(g.Endpoints), g, name), g),
 			})
 		}
 	}
@@ -43,9 +43,13 @@ func subZone(g route.Group) string {
 
 // siteEndpoints returns the endpoints of a cluster whose hosts are all in this site.
 func siteEndpoints(cluster *Resource, list []route.Endpoint) *Resource {
+	return siteAssignment(cluster, lbEndpoints(list))
+}
+
+func siteAssignment(cluster *Resource, list []*endpointv3.LbEndpoint) *Resource {
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: cluster.Name}
 	if len(list) > 0 {
-		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: lbEndpoints(list)}}
+		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: list}}
 	}
 	return resource(cluster.Name, out, cluster.Version)
 }

@@ -47,8 +47,10 @@ func (l gatewayListener) build(b *builder) none {
 	}
 	exported, numbers := use(b, exportsInput{}), map[string]uint64{}
 	for _, sni := range exported.passthrough {
-		use(b, passthroughUpstream{sni, trust})
 		chains = append(chains, passthroughChain(sni))
+		if use(b, passthroughUpstream{sni, trust}) {
+			chains = append(chains, slotChains(sni)...)
+		}
 	}
 	for _, sni := range exported.terminated {
 		if t := use(b, terminatedUpstream{sni, l.client}); t.trust != "" {
@@ -61,15 +63,19 @@ func (l gatewayListener) build(b *builder) none {
 	return none{}
 }
 
-// passthroughUpstream is the cluster, with its endpoints, of one SNI whose connections a gateway forwards.
+// passthroughUpstream is the cluster, with its endpoints, of one SNI whose connections a gateway forwards. It returns whether they have slots.
 type passthroughUpstream struct{ sni, trust string }
 
-func (u passthroughUpstream) build(b *builder) none {
+func (u passthroughUpstream) build(b *builder) bool {
 	p := use(b, passthroughInput{u.sni})
 	cluster := b.passthroughCluster(p, u.trust)
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, siteEndpoints(cluster, p.Endpoints))
-	return none{}
+	workloads := lbEndpoints(p.Endpoints)
+	if p.PerRequest {
+		assignSlots(workloads)
+	}
+	b.add(EndpointType, siteAssignment(cluster, workloads))
+	return p.PerRequest
 }
 
 func passthroughChain(sni string) *listenerv3.FilterChain {

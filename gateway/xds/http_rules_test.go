@@ -10,7 +10,9 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"pgregory.net/rapid"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // respond sends a request, and returns the service that got it, the status and the response's headers.
@@ -134,5 +136,15 @@ func testUnavailable(t *testing.T, s *split) {
 			}
 			return nil
 		})
+	}
+}
+
+func TestANameOutlivesItsWorkloads(t *testing.T) {
+	s := startSplit(t)
+	s.in.Imports, s.in.Workloads = nil, slices.DeleteFunc(s.in.Workloads, func(w model.Workload) bool { return w.Service == payments })
+	s.follow(t, sharedBy(to("payments", 0), to("next", 1)))
+	eventually(t, "a response from the backend", expect(s.client, "POST", s.url, 200, `"By":"next"`))
+	if problems := snapshot.Build(s.in).Problems; len(problems) > 0 {
+		t.Error(problems)
 	}
 }

@@ -98,6 +98,7 @@ func only(a route.Assignment, match func(route.Endpoint) bool) route.Assignment 
 func (k kinds) sockets(c *clusterv3.Cluster, sp *snapshot.ServicePort, alpn ...string) {
 	if k.envoys != "" {
 		c.TransportSocket = clientTLS(sp.ServerName(), sp.Identities, k.envoys, alpn...)
+		c.TransportSocketMatches = append(c.TransportSocketMatches, slotSockets(sp, k.envoys)...)
 	}
 	if k.terminators != "" {
 		socket := clientTLS(model.TerminatedSNI(sp.Service, sp.Port), sp.Terminators, k.terminators, alpn...)
@@ -124,7 +125,7 @@ func picked(via route.Via, socket *corev3.TransportSocket) *clusterv3.Cluster_Tr
 }
 
 func viaMark(via route.Via) *structpb.Struct {
-	return &structpb.Struct{Fields: map[string]*structpb.Value{"hanse.via": structpb.NewStringValue(string(via))}}
+	return textField("hanse.via", string(via))
 }
 
 // spokenTo returns the metadata by which an endpoint picks its transport socket; nil for workloads' own Envoys.

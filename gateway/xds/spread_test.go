@@ -32,10 +32,10 @@ type remote struct {
 	// http and http2 are the addresses at which the caller's Envoy offers the service's two ports.
 	http, http2 uint16
 	// inbound are the addresses of the workloads' Envoys, which servers run; near and caller are those of the caller.
-	inbound []route.Endpoint
-	servers []*process
-	near    *snapshot.Snapshot
-	caller  *process
+	inbound           []route.Endpoint
+	servers, gateways []*process
+	near              *snapshot.Snapshot
+	caller            *process
 }
 
 func startRemote(t *testing.T, gateways int) *remote {
@@ -66,13 +66,15 @@ func startRemote(t *testing.T, gateways int) *remote {
 		sp := served(payments, port, []string{paymentsID}, one(group("beta", "us", gates...)))
 		r.near.Services = append(r.near.Services, sp)
 		caller.Calls = append(caller.Calls, snapshot.Call{Bind: loopback(bind), SNI: sp.SNI})
-		far.Passthrough = append(far.Passthrough, &snapshot.Passthrough{SNI: sp.SNI, Protocol: port.Protocol, Endpoints: r.inbound})
+		far.Passthrough = append(far.Passthrough, &snapshot.Passthrough{SNI: sp.SNI, Protocol: port.Protocol, Endpoints: r.inbound, PerRequest: true})
 	}
 	seal(far)
 	for _, w := range far.Workloads {
 		member := startMember(t, binary, far, w.ID, beta, paymentsID)
 		if w.Gateway == nil {
 			r.servers = append(r.servers, member)
+		} else {
+			r.gateways = append(r.gateways, member)
 		}
 	}
 	// A workload whose Envoy does not listen yet would be ejected by the first call, and the others would get its share.

@@ -66,8 +66,15 @@ func terminatedCluster(t *snapshot.Terminated) *Resource {
 	case t.Protocol == model.ProtocolUDP:
 		c.UpstreamConnectionOptions, c.OutlierDetection = nil, nil
 	case t.Protocol.IsHTTP():
-		c.TypedExtensionProtocolOptions = httpOptions(toApplication(t.Protocol))
-		if t.Affinity {
+		options := toApplication(t.Protocol)
+		options.HashPolicy = sessionHash(t.Session)
+		for _, h := range options.GetHashPolicy() {
+			if cookie := h.GetCookie(); cookie != nil {
+				cookie.Ttl = nil // The client's proxy sets the cookie.
+			}
+		}
+		c.TypedExtensionProtocolOptions = httpOptions(options)
+		if t.Affinity || t.Session != nil {
 			byHash(c)
 		}
 	}

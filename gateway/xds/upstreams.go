@@ -88,6 +88,9 @@ type upstream struct {
 
 func (u upstream) build(b *builder) bool {
 	sp := use(b, endpointsInput{u.sni})
+	if sp.Vacant {
+		return true // Its rules lead to other clusters.
+	}
 	subject := "service " + sp.Service.String()
 	if len(sp.Identities)+len(sp.Terminators) == 0 && !sp.Plain {
 		b.problem(subject, "no server identity is known for %s, so its servers cannot be verified", sp.SNI)

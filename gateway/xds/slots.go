@@ -1,0 +1,133 @@
+package xds
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// A gateway does not decrypt connections to sidecars, so only the client can balance their requests. For that, the gateway numbers a port's ready workloads:
+// these are its slots. The client has an endpoint for each, whose connections name the slot as a further ALPN protocol. Sidecars ignore that, and a gateway
+// that does not know the slot picks any workload, so the two clusters need not agree on a release or a number.
+//
+// It is not the default: a client needs a connection for each slot, and a retry can meet a dead gateway again under another slot.
+
+const (
+	// maxSlots is the number of a port's slots at a gateway. Further workloads share them.
+	maxSlots = 32
+	// fewSlots is the number of TLS contexts that a client has for a small service. There are only two sizes, because a change replaces the cluster.
+	fewSlots = 8
+	slotKey  = "hanse.slot"
+	// balancerMetadata is the namespace of the metadata that Envoy's load balancers read.
+	balancerMetadata = "envoy.lb"
+)
+
+func slotProtocol(slot uint32) string { return fmt.Sprint("hanse-slot-", slot) }
+
+func textField(key, value string) *structpb.Struct {
+	return &structpb.Struct{Fields: map[string]*structpb.Value{key: structpb.NewStringValue(value)}}
+}
+
+func slotMark(slot uint32) *structpb.Struct { return textField(slotKey, slotProtocol(slot)) }
+
+func inSlot(slot uint32) *corev3.Metadata {
+	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{balancerMetadata: slotMark(slot)}}
+}
+
+// slotSockets returns a client's transport sockets for the slots of a service port.
+func slotSockets(sp *snapshot.ServicePort, trust string) (out []*clusterv3.Cluster_TransportSocketMatch) {
+	var slots uint32
+	for _, a := range sp.Assignments {
+		for _, p := range a.Assignment.Priorities {
+			for _, g := range p.Groups {
+				if g.Sidecars > fewSlots {
+					slots = maxSlots
+				} else if g.Sidecars > 0 {
+					slots = max(slots, fewSlots)
+				}
+			}
+		}
+	}
+	for slot := range slots {
+		out = append(out, &clusterv3.Cluster_TransportSocketMatch{
+			Name: slotProtocol(slot), Match: slotMark(slot), TransportSocket: clientTLS(sp.ServerName(), sp.Identities, trust, "h2", slotProtocol(slot)),
+		})
+	}
+	return out
+}
+
+// slotEndpoints replaces a group's gateways with its slots, and distributes those over the gateways.
+func slotEndpoints(gateways []*endpointv3.LbEndpoint, g route.Group) []*endpointv3.LbEndpoint {
+	if g.Sidecars < 2 || len(gateways) == 0 || slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return e.Via != route.ViaEnvoy || !e.Healthy || e.Unreached }) {
+		return gateways
+	}
+	var out []*endpointv3.LbEndpoint
+	for slots := min(g.Sidecars, maxSlots); len(out) < len(gateways); {
+		for slot := range slots {
+			e := proto.CloneOf(gateways[len(out)%len(gateways)])
+			alias(e.GetEndpoint(), uint16(len(out)+1))
+			e.LoadBalancingWeight = u32((g.Sidecars-1-slot)/slots + 1)
+			e.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{
+				"envoy.transport_socket_match": slotMark(slot),
+				// Sessions keep their slot when its gateway changes.
+				balancerMetadata: textField("hash_key", fmt.Sprint(g.Cluster, "/", len(out))),
+			}}
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// alias gives an endpoint a distinct first address, because Envoy merges endpoints with the same one. It is a multicast address: the kernel rejects a TCP
+// connection to it without sending a packet, and Envoy continues with the real address at once.
+func alias(e *endpointv3.Endpoint, number uint16) {
+	gateway := e.GetAddress()
+	sum := sha256.Sum256(fmt.Append(nil, gateway.GetSocketAddress().GetAddress(), ":", gateway.GetSocketAddress().GetPortValue()))
+	e.Address = address{host: netip.AddrFrom4([4]byte{239, sum[0], sum[1], sum[2]}).String(), port: number}.proto()
+	e.AdditionalAddresses = []*endpointv3.Endpoint_AdditionalAddress{{Address: gateway}}
+	if e.GetHostname() != "" {
+		e.HealthCheckConfig = &endpointv3.Endpoint_HealthCheckConfig{Address: gateway}
+	}
+}
+
+// slotChains returns a gateway's filter chains for the slots of an SNI. Their number is fixed, because removing one would close its connections.
+func slotChains(sni string) (out []*listenerv3.FilterChain) {
+	stat := passthroughPrefix + statName(sni)
+	for slot := range uint32(maxSlots) {
+		chain, proxy := tlsChain(sni), tcpProxyConfig(stat, sni)
+		chain.Name += "|" + slotProtocol(slot)
+		chain.FilterChainMatch.ApplicationProtocols, proxy.MetadataMatch = []string{slotProtocol(slot)}, inSlot(slot)
+		chain.Filters = []*listenerv3.Filter{connectionLimit(stat), tcpProxyFilter(proxy)}
+		out = append(out, chain)
+	}
+	return out
+}
+
+// slotSubsets returns the setting by which a gateway's cluster selects the workloads of a slot, or all if it has none.
+func slotSubsets() *clusterv3.Cluster_LbSubsetConfig {
+	return &clusterv3.Cluster_LbSubsetConfig{
+		FallbackPolicy:  clusterv3.Cluster_LbSubsetConfig_ANY_ENDPOINT,
+		SubsetSelectors: []*clusterv3.Cluster_LbSubsetConfig_LbSubsetSelector{{Keys: []string{slotKey}}},
+	}
+}
+
+// assignSlots numbers the healthy workloads behind a gateway.
+func assignSlots(workloads []*endpointv3.LbEndpoint) {
+	var next uint32
+	for _, e := range workloads {
+		if e.GetHealthStatus() == corev3.HealthStatus_HEALTHY {
+			e.Metadata, next = inSlot(next%maxSlots), next+1
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package xds
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/cookiejar"
+	"slices"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/route"
+)
+
+// balance tells the client a number of sidecars, and gives it a traffic policy. Connections are never replaced, so only slots can spread requests.
+func (r *remote) balance(t *testing.T, sidecars uint32, session *policy.TrafficSession) {
+	t.Helper()
+	for _, sp := range r.near.Services {
+		sp.Assignments[0].Assignment.Priorities[0].Groups[0].Sidecars = sidecars
+		sp.Traffic = &policy.TrafficPolicySpec{Session: session, Balance: &policy.TrafficBalance{Algorithm: policy.RoundRobin, RequestsPerConnection: 1_000_000}}
+		if session != nil {
+			sp.Traffic.Balance.RequestsPerConnection = 2 // Here it is the reverse: only slots can keep requests together.
+		}
+	}
+	set := generate(t, r.near, "web")
+	held, _ := r.caller.current()
+	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	r.caller.Set(set)
+	eventually(t, "the slots to be acknowledged", r.caller.waits)
+}
+
+// tally sends requests, and returns the number that each workload got.
+func (r *remote) tally(client *http.Client, requests int) (counts []int64, err error) {
+	for range requests {
+		if err == nil {
+			err = expect(client, "GET", "http://"+loopback(r.http), 200, "ok")()
+		}
+	}
+	for i := range r.calls {
+		counts = append(counts, r.calls[i].Swap(0))
+	}
+	return counts, err
+}
+
+func TestRequestsAreBalancedBehindGateways(t *testing.T) {
+	r, client := startRemote(t, 2), &http.Client{Transport: &http.Transport{}}
+	defer client.CloseIdleConnections()
+	r.balance(t, spreadWorkloads, nil)
+	eventually(t, "equal shares", func() error {
+		if counts, err := r.tally(client, 3*spreadWorkloads); err != nil || slices.Max(counts) != 3 {
+			return fmt.Errorf("%v: %w", counts, err)
+		}
+		return nil
+	})
+
+	r.balance(t, spreadWorkloads, &policy.TrafficSession{Cookie: &policy.TrafficCookie{Name: "s", TTL: "1h"}})
+	eventually(t, "each session to stay with one of several workloads", func() error {
+		used := map[int]bool{}
+		for range 8 {
+			jar, _ := cookiejar.New(nil)
+			counts, err := r.tally(&http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}, 6)
+			if used[slices.Index(counts, 6)] = true; err != nil || used[-1] {
+				return fmt.Errorf("%v: %w", counts, err)
+			}
+		}
+		if len(used) < 2 {
+			return fmt.Errorf("all sessions are at %v", used)
+		}
+		return nil
+	})
+
+	// The client expects a workload that the gateways do not have, and nobody tells it of two deaths.
+	r.balance(t, spreadWorkloads+1, nil)
+	for _, dead := range []*process{r.servers[1], r.gateways[1]} {
+		if err := dead.run.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		if counts, err := r.tally(client, 40); err != nil {
+			t.Errorf("%v: %v", counts, err)
+		}
+	}
+}
+
+func TestSlotsWeighAllWorkloadsEquallyAndUseEveryGateway(t *testing.T) {
+	for _, sidecars := range []uint32{2, 3, maxSlots, maxSlots + 1, 1000} {
+		g := route.Group{Sidecars: sidecars}
+		for port := range uint16(5) {
+			g.Endpoints = append(g.Endpoints, endpoint("10.0.0.1", port+1))
+			slots, total, aliases, gateways := slotEndpoints(lbEndpoints(g.Endpoints), g), uint32(0), map[string]bool{}, map[string]bool{}
+			for _, e := range slots {
+				total += e.GetLoadBalancingWeight().GetValue()
+				aliases[e.GetEndpoint().GetAddress().String()], gateways[e.GetEndpoint().GetAdditionalAddresses()[0].String()] = true, true
+			}
+			if total%sidecars != 0 || len(aliases) != len(slots) || len(gateways) != len(g.Endpoints) {
+				t.Errorf("%d sidecars behind %d gateways: %v", sidecars, len(g.Endpoints), slots)
+			}
+		}
+	}
+}
