@@ -71,6 +71,8 @@ const (
 	ProblemPolicyIneffective ProblemCode = "policy-ineffective"
 	// ProblemPolicyBypassed: clients can reach an application that the policy selects without passing its sidecar.
 	ProblemPolicyBypassed ProblemCode = "policy-bypassed"
+	// ProblemPolicyEscaped: a route object leads requests past a policy.
+	ProblemPolicyEscaped ProblemCode = "policy-escaped"
 	// ProblemKeysMissing: nobody's token of the JWT provider counts at this site, as its keys are not known. ProblemKeysOld: they cannot be renewed, and the
 	// last known ones count.
 	ProblemKeysMissing ProblemCode = "keys-missing"
@@ -102,7 +104,7 @@ func ProblemCodes() []ProblemCode {
 		ProblemExportRuleMissing, ProblemNamespaceClosed, ProblemExportInvalid, ProblemExportPartial, ProblemPortConflict, ProblemPortUnusable,
 		ProblemWorkloadNotExported, ProblemGatewayNotPublished, ProblemRecordRefused, ProblemIdentityDenied, ProblemBundleRefused,
 		ProblemGatewayUnreachable, ProblemPathDegraded, ProblemUpstreamUnknown, ProblemUpstreamWrong, ProblemUpstreamDenied, ProblemProxyTrouble, ProblemWorkloadLost,
-		ProblemProxyUnregistered, ProblemPolicyBypassed,
+		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped,
 		ProblemClaimDoubted, ProblemKubernetes, ProblemPodsCutOff, ProblemRemovalsHeld, ProblemPolicyIneffective, ProblemKeysMissing, ProblemKeysOld, ProblemMore,
 		ProblemRemovalKept, ProblemStateOlder, ProblemDiskFailing, ProblemSidecarMissing, ProblemSidecarOutdated, ProblemPlainClients,
 		ProblemMarkLost, ProblemNetworkPolicy, ProblemLabelInvalid,

@@ -7,6 +7,7 @@ package site
 
 import (
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -191,6 +192,9 @@ func (c *Core) changed(files ...string) {
 func (c *Core) Take(from Source, u source.Update) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if u.Routes != nil && !maps.Equal(routedImports(c.facts.routes), routedImports(u.Routes)) {
+		c.news()
+	}
 	c.facts.take(from, u)
 	if u.Revocations != nil {
 		c.revocations[c.cfg.Member.Cluster] = &heldRevocations{TrustDomain: c.cfg.Member.TrustDomain, List: *u.Revocations}

@@ -42,6 +42,7 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 	}
 	own := c.facts.ledger.Records(c.terms())
 	routed := routedBy(c.policies)
+	maps.Copy(routed, routedImports(c.facts.routes))
 	out := FederationState{
 		Refusals: maps.Clone(own.Refusals), Known: map[model.ServiceKey]bool{}, NoneReady: noneReady(own.Records), Self: c.own(), Partial: !c.current,
 		Unheard: !c.heardEverybody(now),
@@ -95,6 +96,19 @@ func routedBy(policies *policy.Enforced) map[model.ServiceKey]bool {
 	}
 	for _, r := range policies.TCPRoutes {
 		add(r.Spec.ParentRefs)
+	}
+	return out
+}
+
+// routedImports is routedBy for route objects.
+func routedImports(routes *policy.RouteObjects) map[model.ServiceKey]bool {
+	out := map[model.ServiceKey]bool{}
+	for _, o := range routes.All() {
+		for _, p := range o.Parents {
+			if p.Kind == policy.RefServiceImport {
+				out[p.Service()] = true
+			}
+		}
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/export"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/gateway/capture"
@@ -43,6 +44,7 @@ type siteFacts struct {
 	// callers are the addresses of pods whose namespaces have egress gateways of their own. The map is replaced when it changes.
 	callers map[string][]netip.Addr
 	capture capture.Cluster
+	routes  *policy.RouteObjects
 	ledger  export.Ledger
 	// revocations are the site's own, in the parts in which they are published.
 	revocations []model.RevocationPart
@@ -107,6 +109,9 @@ func (f *siteFacts) take(from Source, u source.Update) {
 	}
 	if u.Capture != nil {
 		f.capture = *u.Capture
+	}
+	if u.Routes != nil {
+		f.routes = u.Routes
 	}
 	if u.Revocations != nil {
 		f.revocations = codec.SplitRevocations(*u.Revocations)

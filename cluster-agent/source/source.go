@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -30,6 +31,8 @@ type Update struct {
 	Callers map[string][]netip.Addr
 	// Capture, when not nil, is the present state of a Kubernetes cluster's sidecars. Pods then covers its Services, too.
 	Capture *capture.Cluster
+	// Routes, when not nil, are all route objects of a Kubernetes cluster. Capture covers the Services that they name.
+	Routes *policy.RouteObjects
 	// Revocations, when not nil, are all that the site has revoked.
 	Revocations *model.Revocations
 }

@@ -27,6 +27,7 @@ var plain = map[model.ProblemCode]kind{
 	model.ProblemStateOlder:          stateOlder,
 	model.ProblemDiskFailing:         diskFailing,
 	model.ProblemPolicyBypassed:      policyBypassed,
+	model.ProblemPolicyEscaped:       policyEscaped,
 	model.ProblemSidecarMissing:      sidecarMissing,
 	model.ProblemSidecarOutdated:     sidecarOutdated,
 	model.ProblemPlainClients:        plainClients,

@@ -27,6 +27,8 @@ type Service struct {
 	Exported, Failover bool
 	// Affinity and PreferZone are its session affinity and traffic distribution.
 	Affinity, PreferZone bool
+	// NodeLocal is that of its Address.
+	NodeLocal bool
 }
 
 // LocalSuffix tells the Envoy cluster for a port of a Service's ordinary name from that for its name in clusterset.local.

@@ -22,7 +22,11 @@ type RouteRule struct {
 
 // routes returns the rules for the calls to the port, in the order in which they are tried, and notes what is wrong with them.
 func (x *explainer) routes() []RouteRule {
-	rules, problems := snapshot.Rules(x.in.Facts, x.q.Service, x.port.Port)
+	namespace := ""
+	if x.caller != nil {
+		namespace = snapshot.ClientNamespace(x.caller)
+	}
+	rules, problems := snapshot.Rules(x.in.Facts, x.q.Service, x.port.Port, x.port.Request.Home != 0, namespace)
 	for _, p := range problems {
 		x.of.Problems = append(x.of.Problems, p.Text)
 	}
@@ -50,6 +54,9 @@ func (x *explainer) goTo(r snapshot.CallRule) string {
 			}
 			parts = append(parts, text)
 		}
+	}
+	if r.Rollout != "" {
+		parts = append(parts, "weights set by Rollout "+r.Rollout)
 	}
 	for _, f := range r.Rule.Filters {
 		if f.RequestMirror != nil {

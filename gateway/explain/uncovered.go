@@ -33,6 +33,18 @@ func (x *explainer) uncovered(cluster model.ClusterName) []string {
 		}
 		out = append(out, coverage.Escapes(d)...)
 	}
+	for _, o := range x.in.Facts.Routes.All() {
+		for _, p := range o.Parents {
+			if p.Service() != x.q.Service {
+				continue
+			}
+			for _, text := range coverage.ObjectEscapes(o, p) {
+				if text = o.Ref().String() + " " + text; !slices.Contains(out, text) {
+					out = append(out, text)
+				}
+			}
+		}
+	}
 	return out
 }
 

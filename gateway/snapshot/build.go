@@ -27,7 +27,7 @@ func (b *builder) build() *Snapshot {
 	s := &Snapshot{
 		Index: b.in.Index, Federation: b.in.Federation, Cluster: b.in.Cluster, TrustDomain: b.in.TrustDomain,
 		Services: ports, Passthrough: parts.passthrough, Terminated: parts.terminated, Workloads: b.workloadParts(),
-		Namespaces: b.namespaces(), Trust: b.trust(),
+		Namespaces: b.namespaces(), Trust: b.trust(), Routes: b.memory.routing.statuses, Consumers: b.memory.routing.consumers,
 		Served: parts.served, Unserved: b.unserved(), Pods: b.in.Capture.Pods, Addresses: b.in.Capture.Addresses, VIPs: b.memory.vips,
 	}
 	if len(b.in.Withdrawn) > 0 {

@@ -9,11 +9,13 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/internal/treap"
 )
 
 // CallRule tells what becomes of those calls to a service port that one match of a route covers, or of its TCP sessions.
 type CallRule struct {
-	// Kind and Route are the route's kind and name, and Number is the place of its rule, from 1.
+	// Kind and Route are the route's kind and name, NAMESPACE/NAME for an object, and Number is the place of its rule, from 1.
 	Kind   policy.Kind
 	Route  string
 	Number uint32
@@ -21,6 +23,8 @@ type CallRule struct {
 	Rule   policy.HTTPRouteRule
 	// Backends belong to Rule.BackendRefs, and Mirrors to those of Rule.Filters that copy calls, in the same order.
 	Backends, Mirrors []Backend
+	// Rollout names the rollout that has set the weights of an object's rule.
+	Rollout string
 }
 
 // Backend is a service port to which a rule sends calls.
@@ -34,12 +38,51 @@ type Backend struct {
 // routing is what a Memory keeps of routes.
 type routing struct {
 	// former is the Enforced.Former that rules were made of.
-	former []policy.ParentReference
-	// rules are keyed by the SNI of the port whose calls they are about.
-	rules    map[string][]CallRule
-	problems []model.SiteProblem
+	former  []policy.ParentReference
+	objects objectInputs
+	routingTable
 	// ports are the service ports with rules, by SNI, and the ones without them from which they were made.
 	ports map[string][2]*ServicePort
+}
+
+// objectInputs are the inputs, besides the ports, on which the rules and statuses of route objects depend.
+type objectInputs struct {
+	routes   *policy.RouteObjects
+	policies *policy.Enforced
+	services treap.Map[*capture.Service]
+	sidecars bool
+}
+
+func (in Inputs) objectInputs() objectInputs {
+	if in.Routes == nil {
+		return objectInputs{}
+	}
+	return objectInputs{in.Routes, in.Policies, in.Capture.Services, in.Capture.Pods.Len() > 0}
+}
+
+// routingTable is the outcome of all routes.
+type routingTable struct {
+	// rules have only the fields Rules, Routed and Consumers. They are keyed by the SNI of the port that they belong to.
+	rules     map[string]*ServicePort
+	consumers map[string]bool
+	statuses  []RouteStatus
+	problems  []model.SiteProblem
+}
+
+// put stores the rules for an audience.
+func (t *routingTable) put(to audience, rules []CallRule) {
+	sp := cmp.Or(t.rules[to.sni], &ServicePort{})
+	if t.rules[to.sni] = sp; to.consumer == "" {
+		sp.Rules, sp.Routed = rules, true
+		return
+	}
+	if sp.Consumers == nil {
+		sp.Consumers = map[string][]CallRule{}
+	}
+	if t.consumers == nil {
+		t.consumers = map[string]bool{}
+	}
+	sp.Consumers[to.consumer], t.consumers[to.consumer] = rules, true
 }
 
 // withRules returns service ports with the rules that routes have for them. The rules depend on which ports there are, and not on their endpoints, so
@@ -50,17 +93,18 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 		*m = routing{}
 		return ports
 	}
-	if b.memory.reshaped || !slices.Equal(m.former, b.in.Policies.Former) {
+	former, objects := b.in.enforced().Former, b.in.objectInputs()
+	if b.memory.reshaped || !slices.Equal(m.former, former) || m.objects != objects {
 		before := m.ports
-		m.rules, m.problems = b.routeCalls(b.callable)
+		m.routingTable = b.routeCalls(b.callable)
 		m.ports = make(map[string][2]*ServicePort, len(m.rules))
 		for sni, made := range before {
-			if rules, routed := m.rules[sni]; routed && reflect.DeepEqual(made[1].Rules, rules) {
+			if was := made[1]; reflect.DeepEqual(m.rules[sni], &ServicePort{Rules: was.Rules, Routed: was.Routed, Consumers: was.Consumers}) {
 				m.ports[sni] = made
 			}
 		}
 	}
-	m.former, b.memory.reshaped = b.in.Policies.Former, false
+	m.former, m.objects, b.memory.reshaped = former, objects, false
 	b.problems = append(b.problems, m.problems...)
 	out := slices.Clone(ports)
 	for sni, rules := range m.rules {
@@ -71,7 +115,7 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 		made := m.ports[sni]
 		if made[0] != out[i] {
 			own := *out[i]
-			own.Rules, own.Routed = rules, true
+			own.Rules, own.Routed, own.Consumers = rules.Rules, rules.Routed, rules.Consumers
 			made = [2]*ServicePort{out[i], &own}
 			m.ports[sni] = made
 		}
@@ -80,9 +124,11 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 	return out
 }
 
+func (in Inputs) enforced() *policy.Enforced { return cmp.Or(in.Policies, &policy.Enforced{}) }
+
 func (in Inputs) hasRoutes() bool {
-	p := in.Policies
-	return p != nil && len(p.HTTPRoutes)+len(p.GRPCRoutes)+len(p.TCPRoutes)+len(p.Former) > 0
+	p := in.enforced()
+	return in.Routes != nil || len(p.HTTPRoutes)+len(p.GRPCRoutes)+len(p.TCPRoutes)+len(p.Former) > 0
 }
 
 // callable returns the ports of a service that can be called here.
@@ -112,37 +158,91 @@ func (m *Memory) reshape(was, is *serviceParts) {
 // rankedRule is a rule with all that decides which one counts where several cover a call.
 type rankedRule struct {
 	CallRule
-	// since is the index at which the route was made, and match the place of the match within its rule.
-	since uint64
+	origin
+	// match is the place of the match within its rule.
 	match int
 	// called is the service whose calls it is about, and port the port.
 	called model.ServiceKey
 	port   model.Port
 }
 
-// routeCalls returns the rules of all routes, by the SNI of the port whose calls they are about, and what is wrong with them here.
-func (b *builder) routeCalls(callable func(model.ServiceKey) []*ServicePort) (map[string][]CallRule, []model.SiteProblem) {
-	r := router{cluster: b.in.Cluster, callable: callable, rules: map[string][]rankedRule{}}
-	r.routes(b.in.Policies)
-	out := make(map[string][]CallRule, len(r.rules))
-	for _, parent := range b.in.Policies.Former {
-		for _, sp := range r.selected(parent) {
-			out[sp.SNI] = nil
-		}
-	}
-	for sni, ranked := range r.rules {
-		r.shadowed(ranked)
-		for _, one := range ranked {
-			out[sni] = append(out[sni], one.CallRule)
-		}
-	}
-	return out, model.SortProblems(r.problems)
+// origin is the route that a rule comes from.
+type origin struct {
+	kind policy.Kind
+	name string
+	// since is the index at which a document was made, or an object's creation time.
+	since uint64
+	// rollout is a document's policy.LabelRollout.
+	rollout string
+	// attachment is nil for a document.
+	attachment *attachment
 }
 
-// routes adds the rules of all routes, and sorts those for each port.
+// precedence puts objects before documents.
+func (o origin) precedence() int {
+	if o.attachment != nil {
+		return 0
+	}
+	return 1
+}
+
+// audience is the clients of a port that share a list of rules: those in a namespace with consumer routes, or all others.
+type audience struct{ sni, consumer string }
+
+// routeCalls returns the rules of all routes, and what is wrong with them here.
+func (b *builder) routeCalls(callable func(model.ServiceKey) []*ServicePort) routingTable {
+	objects := b.in.objectInputs()
+	r := router{cluster: b.in.Cluster, callable: callable, services: objects.services, sidecars: objects.sidecars, rules: map[audience][]rankedRule{}}
+	out, coverage := routingTable{rules: map[string]*ServicePort{}}, policy.NewCoverage(b.memory.set)
+	for _, o := range b.in.Routes.All() {
+		out.statuses = append(out.statuses, r.object(o, coverage))
+	}
+	r.routes(b.in.enforced())
+	r.former(b.in)
+	r.followRollouts()
+	for to, ranked := range r.rules {
+		if r.shadowed(ranked); len(ranked) == 0 {
+			ranked = r.rules[audience{sni: to.sni}]
+		}
+		var rules []CallRule
+		for _, one := range ranked {
+			rules = append(rules, one.CallRule)
+		}
+		out.put(to, rules)
+	}
+	for _, s := range out.statuses {
+		for _, p := range s.Parents {
+			slices.Sort(p.Notes)
+		}
+	}
+	out.problems = model.SortProblems(r.problems)
+	return out
+}
+
+// former adds the audiences of HTTP ports that have had rules.
+func (r *router) former(in *Inputs) {
+	r.origin = origin{}
+	add := func(ports []*ServicePort, consumer string) {
+		for _, sp := range ports {
+			if to := (audience{sp.SNI, consumer}); len(r.rules[to]) == 0 {
+				r.rules[to] = nil
+			}
+		}
+	}
+	for _, p := range in.enforced().Former {
+		add(r.selected(p), "")
+	}
+	if in.Routes != nil {
+		for _, p := range in.Routes.Former {
+			add(r.selectedByObject(p), p.Consumer)
+		}
+	}
+}
+
+// routes adds the rules of all route documents, and sorts those for each port.
 func (r *router) routes(policies *policy.Enforced) {
 	add := func(kind policy.Kind, p policy.HTTPRoute) {
-		r.kind, r.name, r.since = kind, p.Name, policies.Since[model.Ref{Kind: string(kind), Name: p.Name}]
+		r.origin = origin{kind: kind, name: p.Name, since: policies.Since[model.Ref{Kind: string(kind), Name: p.Name}], rollout: p.Labels[policy.LabelRollout]}
 		r.route(p.Spec)
 	}
 	for _, p := range policies.HTTPRoutes {
@@ -154,7 +254,6 @@ func (r *router) routes(policies *policy.Enforced) {
 	for _, p := range policies.TCPRoutes {
 		add(policy.KindTCPRoute, p.HTTP())
 	}
-	r.kind = ""
 	for _, ranked := range r.rules {
 		slices.SortFunc(ranked, rankedRule.compare)
 	}
@@ -162,17 +261,22 @@ func (r *router) routes(policies *policy.Enforced) {
 
 // shadowed notes rules that never count because another route covers the same calls and comes first.
 func (r *router) shadowed(ranked []rankedRule) {
-	for _, c := range covered(ranked) {
-		if c.By.Route != c.Rule.Route || c.By.Kind != c.Rule.Kind {
-			r.kind, r.name = c.Rule.Kind, c.Rule.Route
-			r.problem(c.Service, "its rule %d never applies to requests for %s: %s %s matches the same requests and takes precedence as the older route; "+
-				"delete one of them, or change their matches", c.Rule.Number, c.Service, c.By.Kind, c.By.Route)
+	for rule, by := range covered(ranked) {
+		if by.Route == rule.Route && by.Kind == rule.Kind {
+			continue
 		}
+		why := "the older route"
+		if by.precedence() < rule.precedence() {
+			why = "a Kubernetes object of cluster " + string(r.cluster)
+		}
+		r.origin = rule.origin
+		r.warn(rule.called, "its rule %d never applies to requests for %s: %s %s matches the same requests and takes precedence as %s; "+
+			"delete one of them, or change their matches", rule.Number, rule.called, by.Kind, by.Route, why)
 	}
 }
 
 // compare orders rules as Gateway API says: the more specific match first, then the older route, then its name, then the place in the route. Gateway
-// API leaves regular expressions open; they come after exact paths.
+// API leaves regular expressions open; they come after exact paths. For equal matches, an object comes before a document of any age.
 func (r rankedRule) compare(o rankedRule) int {
 	kind, length := rank(r.Match)
 	otherKind, otherLength := rank(o.Match)
@@ -182,6 +286,7 @@ func (r rankedRule) compare(o rankedRule) int {
 		cmp.Compare(min(1, len(o.Match.Method)), min(1, len(r.Match.Method))),
 		cmp.Compare(len(o.Match.Headers), len(r.Match.Headers)),
 		cmp.Compare(len(o.Match.QueryParams), len(r.Match.QueryParams)),
+		cmp.Compare(r.precedence(), o.precedence()),
 		cmp.Compare(r.since, o.since),
 		strings.Compare(r.Route, o.Route),
 		strings.Compare(string(r.Kind), string(o.Kind)),
@@ -212,19 +317,29 @@ func rank(m policy.HTTPRouteMatch) (kind, length int) {
 type router struct {
 	cluster  model.ClusterName
 	callable func(model.ServiceKey) []*ServicePort
-	rules    map[string][]rankedRule
+	// services are the cluster's own Services, and sidecars is set if it has pods with an injected sidecar.
+	services treap.Map[*capture.Service]
+	sidecars bool
+	rules    map[audience][]rankedRule
 	problems []model.SiteProblem
-	// kind, name and since are those of the present route.
-	kind  policy.Kind
-	name  string
-	since uint64
+	// origin is the present route.
+	origin
+}
+
+func (r *router) report(code model.ProblemCode, service model.ServiceKey, text string) {
+	r.problems = append(r.problems, model.SiteProblem{
+		Code: code, Subject: model.PolicySubject(string(r.kind), r.name), Related: model.RecordKey(service), Text: fmt.Sprintf("%s %s: %s", r.kind, r.name, text),
+	})
 }
 
 func (r *router) problem(service model.ServiceKey, format string, args ...any) {
-	r.problems = append(r.problems, model.SiteProblem{
-		Code: model.ProblemPolicyIneffective, Subject: model.PolicySubject(string(r.kind), r.name), Related: model.RecordKey(service),
-		Text: fmt.Sprintf("%s %s: ", r.kind, r.name) + fmt.Sprintf(format, args...),
-	})
+	r.report(model.ProblemPolicyIneffective, service, fmt.Sprintf(format, args...))
+}
+
+// warn reports a problem that is also a note in an object's status.
+func (r *router) warn(service model.ServiceKey, format string, args ...any) {
+	r.attachment.note(fmt.Sprintf(format, args...))
+	r.problem(service, format, args...)
 }
 
 // route adds the rules of one route for each port whose calls it is about. Services that cannot be called here need no rules.
@@ -272,15 +387,21 @@ func (r *router) selected(parent policy.ParentReference) []*ServicePort {
 	})
 }
 
+// share resolves a weighted backend.
+func (r *router) share(b policy.HTTPBackendRef, parent *ServicePort) Backend {
+	before := r.problems
+	out := r.backend(b.Ref(), parent, "its share of the traffic fails")
+	if b.Share() == 0 && b.Name == parent.Service.Name {
+		r.problems = before // The old version may be stopped once it has no share.
+	}
+	return out
+}
+
 // rule adds a rule for the calls to a port, once for each of its matches.
 func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
 	one := CallRule{Kind: r.kind, Route: r.name, Number: uint32(at + 1), Rule: rule}
 	for _, b := range rule.BackendRefs {
-		before := r.problems
-		one.Backends = append(one.Backends, r.backend(b.Ref(), sp, "its share of the traffic fails"))
-		if b.Share() == 0 && b.Name == sp.Service.Name {
-			r.problems = before // The old version may be stopped once it has no share.
-		}
+		one.Backends = append(one.Backends, r.share(b, sp))
 	}
 	r.renamed(rule, sp, one.Backends)
 	for _, f := range rule.Filters {
@@ -292,9 +413,13 @@ func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
 	if len(matches) == 0 {
 		matches = []policy.HTTPRouteMatch{{}}
 	}
+	to := audience{sni: sp.SNI}
+	if r.attachment != nil {
+		to.consumer = r.attachment.parent.Consumer
+	}
 	for i, m := range matches {
 		one.Match = m
-		r.rules[sp.SNI] = append(r.rules[sp.SNI], rankedRule{one, r.since, i, sp.Service, sp.Port})
+		r.rules[to] = append(r.rules[to], rankedRule{one, r.origin, i, sp.Service, sp.Port})
 	}
 }
 
@@ -314,6 +439,9 @@ func (r *router) renamed(rule policy.HTTPRouteRule, parent *ServicePort, to []Ba
 
 // backend finds the service port that a reference names; otherwise tells what that leads to.
 func (r *router) backend(ref policy.BackendReference, parent *ServicePort, otherwise string) Backend {
+	if r.attachment != nil {
+		return r.objectBackend(ref, parent, otherwise)
+	}
 	service := model.ServiceKey{Namespace: cmp.Or(ref.Namespace, parent.Service.Namespace), Name: ref.Name}
 	number := uint16(cmp.Or(ref.Port, int32(parent.Port.Number)))
 	ports := PortsOfName(served(r.callable(service)), parent.Local)
@@ -344,13 +472,14 @@ func portsOf(list []*ServicePort) []model.Port {
 }
 
 // Rules returns what routes do with the calls to a service port, in the order in which the rules are tried, and what is wrong with them.
-func Rules(in Inputs, service model.ServiceKey, port model.Port) ([]CallRule, []model.SiteProblem) {
+// local selects the Service's ordinary name, and namespace is the client's.
+func Rules(in Inputs, service model.ServiceKey, port model.Port, local bool, namespace string) ([]CallRule, []model.SiteProblem) {
 	if !in.hasRoutes() {
 		return nil, nil
 	}
 	b := new(Memory).builder(in)
 	b.gather()
-	rules, problems := b.routeCalls(func(k model.ServiceKey) []*ServicePort {
+	table := b.routeCalls(func(k model.ServiceKey) []*ServicePort {
 		d := b.memory.services[k]
 		if d == nil {
 			return nil
@@ -362,11 +491,12 @@ func Rules(in Inputs, service model.ServiceKey, port model.Port) ([]CallRule, []
 		}
 		return out
 	})
-	own, federated := rules[sniOf(service, port)]
-	if !federated {
-		own = rules[LocalSNI(service, port.Number)]
+	sni := sniOf(service, port)
+	if local {
+		sni = LocalSNI(service, port.Number)
 	}
-	problems = slices.DeleteFunc(problems, func(p model.SiteProblem) bool {
+	own := cmp.Or(table.rules[sni], &ServicePort{}).From(namespace).Rules
+	problems := slices.DeleteFunc(table.problems, func(p model.SiteProblem) bool {
 		return !slices.ContainsFunc(own, func(r CallRule) bool { return p.Subject == model.PolicySubject(string(r.Kind), r.Route) })
 	})
 	return own, problems

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"iter"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -16,7 +18,7 @@ type CoveredRule struct {
 // not in force yet.
 func CoveredRules(policies *policy.Enforced, ports func(model.ServiceKey) []model.Port) []CoveredRule {
 	made := map[model.ServiceKey][]*ServicePort{}
-	r := router{rules: map[string][]rankedRule{}, callable: func(k model.ServiceKey) []*ServicePort {
+	r := router{rules: map[audience][]rankedRule{}, callable: func(k model.ServiceKey) []*ServicePort {
 		list, known := made[k]
 		if !known {
 			for _, p := range ports(k) {
@@ -29,22 +31,24 @@ func CoveredRules(policies *policy.Enforced, ports func(model.ServiceKey) []mode
 	r.routes(policies)
 	var out []CoveredRule
 	for _, ranked := range r.rules {
-		out = append(out, covered(ranked)...)
+		for rule, by := range covered(ranked) {
+			out = append(out, CoveredRule{Service: rule.called, Port: rule.port, Rule: rule.CallRule, By: by.CallRule})
+		}
 	}
 	return out
 }
 
-// covered returns the rules of a sorted list that never count.
-func covered(ranked []rankedRule) []CoveredRule {
-	var out []CoveredRule
-	first := map[string]rankedRule{}
-	for _, one := range ranked {
-		match := one.Match.String()
-		if before, there := first[match]; there {
-			out = append(out, CoveredRule{Service: one.called, Port: one.port, Rule: one.CallRule, By: before.CallRule})
-		} else {
-			first[match] = one
+// covered yields the rules of a sorted list that never count, each with the one that comes first.
+func covered(ranked []rankedRule) iter.Seq2[rankedRule, rankedRule] {
+	return func(yield func(rule, by rankedRule) bool) {
+		first := map[string]rankedRule{}
+		for _, one := range ranked {
+			match := one.Match.String()
+			if before, there := first[match]; !there {
+				first[match] = one
+			} else if !yield(one, before) {
+				return
+			}
 		}
 	}
-	return out
 }

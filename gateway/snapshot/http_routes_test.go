@@ -66,7 +66,7 @@ var genClusters = rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b"}), 0, 2)
 func TestPrecedenceIsATotalOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(name string) rankedRule {
-			return rankedRule{since: rapid.Uint64Range(1, 2).Draw(t, name), match: rapid.IntRange(0, 1).Draw(t, "match"), CallRule: CallRule{
+			return rankedRule{origin: origin{since: rapid.Uint64Range(1, 2).Draw(t, name)}, match: rapid.IntRange(0, 1).Draw(t, "match"), CallRule: CallRule{
 				Route: rapid.SampledFrom([]string{"r", "s"}).Draw(t, "route"), Number: rapid.Uint32Range(1, 2).Draw(t, "number"), Match: genMatch.Draw(t, name),
 			}}
 		}
@@ -196,7 +196,7 @@ func TestRulesAreThoseOfTheSnapshot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := genInputs(t)
 		for _, sp := range Build(in).Services {
-			rules, _ := Rules(in, sp.Service, sp.Port)
+			rules, _ := Rules(in, sp.Service, sp.Port, sp.Local, "")
 			if !reflect.DeepEqual(rules, sp.Rules) {
 				t.Fatalf("%s: %+v, configured are %+v", sp.SNI, rules, sp.Rules)
 			}

@@ -50,6 +50,8 @@ type Inputs struct {
 	Takes []policy.ImportRule
 	// Policies are the policies that Envoys enforce. An unchanged pointer stands for unchanged policies.
 	Policies *policy.Enforced
+	// Routes are the route objects of a Kubernetes cluster; nil if it never had any. An unchanged pointer stands for unchanged routes.
+	Routes *policy.RouteObjects
 	// Bundles are the CA certificates of the trusted trust domains, this cluster's own included.
 	Bundles []model.Bundle
 	// Revoked holds the active revocations of those trust domains that have some.
@@ -106,6 +108,9 @@ type Snapshot struct {
 	Trust      *Trust
 	// Withdrawn has a number for each listener where a caller was ever withdrawn, which changes with every further withdrawal there.
 	Withdrawn map[Listener]uint64
+	// Routes are the outcomes of Inputs.Routes, and Consumers the namespaces in the Consumers of any service port.
+	Routes    []RouteStatus
+	Consumers map[string]bool
 	// Problems tell operators which inputs could not be turned into configuration, and why.
 	Problems []model.SiteProblem
 }
@@ -153,6 +158,8 @@ type ServicePort struct {
 	Vacant bool
 	// Routed is set when callers get the routes to the port as a resource of their own, because it has rules or had some.
 	Routed bool
+	// Consumers replace Rules for the clients in the namespaces that have consumer routes for the port, or had some: see From.
+	Consumers map[string][]CallRule
 	// Traffic holds the settings that traffic policies give to calls from this cluster, without the policies' targets; nil are the defaults.
 	Traffic *policy.TrafficPolicySpec
 	// External is set for a service outside the federation, which has no endpoints in Assignments: the callers' Envoys find its addresses themselves.

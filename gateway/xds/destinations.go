@@ -68,7 +68,7 @@ func Unknown(to netip.AddrPort) DirectoryEntry {
 func (d destination) service(b *builder, a *capture.Address) DirectoryEntry {
 	e, name, at := DirectoryEntry{Address: d.to, Listener: true}, ListenerFor(d.to), address{host: a.IP.String(), port: d.to.Port()}
 	listener := outboundListener(name, at)
-	switch sp := b.port(keyAt(a, at.port)); {
+	switch sp := b.port(keyAt(a, at.port)).From(d.consumer); {
 	case sp == nil || !slices.Contains(a.Ports, at.port):
 	case a.NodeLocal:
 		b.add(ClusterType, resource(name, b.throughKubeProxy(DirectoryEntry{Address: d.to}, sp).cluster(name)))
@@ -77,7 +77,7 @@ func (d destination) service(b *builder, a *capture.Address) DirectoryEntry {
 		b.offerBackends(sp, d.client)
 		if listener = callListener(name, at, sp); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {
 			e.Routes = sp.SNI
-			use(b, upstreamRoutes{sp.SNI})
+			use(b, upstreamRoutes{sp.SNI, d.consumer})
 		}
 	}
 	body := listener.Body

@@ -16,6 +16,7 @@ type egressRouteConfig struct {
 	// ruled are the SNIs of the ports that have routes of their own.
 	ruled      list
 	handedOver bool
+	consumer   string
 }
 
 func ruledOf(ports []*snapshot.ServicePort) list {
@@ -23,7 +24,7 @@ func ruledOf(ports []*snapshot.ServicePort) list {
 }
 
 func (c egressRouteConfig) build(b *builder) none {
-	ruled := b.ports(c.ruled)
+	ruled := b.ports(c.ruled, c.consumer)
 	if c.handedOver {
 		b.add(RouteType, handedOverConfig(ruled))
 	} else {

@@ -25,6 +25,8 @@ type (
 	portInput      struct{ sni string }
 	serviceInput   struct{ model.ServiceKey }
 	endpointsInput struct{ sni string }
+	// consumerInput is a namespace if it has consumer routes, and otherwise empty.
+	consumerInput struct{ namespace string }
 	// servedInput is a snapshot.Served, with a Service or without, and podInput a captured pod.
 	servedInput struct{ sni string }
 	podInput    struct{ id string }
@@ -60,9 +62,9 @@ func (b *builder) trusted() snapshot.Trust               { return use(b, trustIn
 func (b *builder) withdrawn(l snapshot.Listener) uint64  { return use(b, withdrawalInput{l}) }
 func (b *builder) port(sni string) *snapshot.ServicePort { return use(b, portInput{sni}) }
 
-func (b *builder) ports(snis list) (out []*snapshot.ServicePort) {
+func (b *builder) ports(snis list, consumer string) (out []*snapshot.ServicePort) {
 	for _, sni := range snis.items() {
-		out = append(out, b.port(sni))
+		out = append(out, b.port(sni).From(consumer))
 	}
 	return out
 }
@@ -93,6 +95,13 @@ func (in workloadInput) build(b *builder) *snapshot.Workload {
 	out := *w
 	out.Health = model.WorkloadHealth{LeftOut: w.Health.LeftOut}
 	return &out
+}
+
+func (in consumerInput) build(b *builder) string {
+	if b.graph.snapshot.Consumers[in.namespace] {
+		return in.namespace
+	}
+	return ""
 }
 
 func (portsInput) build(b *builder) []string {
@@ -173,6 +182,11 @@ func changedCapture(prev, next *snapshot.Snapshot, out map[any]bool) {
 func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
 	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true}
 	for _, s := range []*snapshot.Snapshot{prev, next} {
+		for n := range s.Consumers {
+			if prev.Consumers[n] != next.Consumers[n] {
+				out[consumerInput{n}] = true
+			}
+		}
 		for l := range s.Withdrawn {
 			if prev.Withdrawn[l] != next.Withdrawn[l] {
 				out[withdrawalInput{l}] = true

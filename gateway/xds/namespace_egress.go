@@ -32,7 +32,7 @@ func (h handedOverPorts) build(b *builder) none {
 	var sessions []string
 	var calls []*snapshot.ServicePort
 	for _, sni := range use(b, portsInput{}) {
-		sp := b.port(sni)
+		sp := b.port(sni).From(h.consumer)
 		if sp.EgressPort == 0 || sp.Port.Protocol == model.ProtocolUDP || !b.offer(sp, h.client) {
 			continue
 		}
@@ -42,8 +42,8 @@ func (h handedOverPorts) build(b *builder) none {
 			sessions = append(sessions, sni)
 		}
 	}
-	use(b, egressRouteConfig{ruledOf(calls), true})
-	return use(b, handedOverListener{h.at, trust, listOf(sessions), slices.ContainsFunc(calls, filtered), h.bootstrap1})
+	use(b, egressRouteConfig{ruledOf(calls), true, h.consumer})
+	return use(b, handedOverListener{h.at, trust, listOf(sessions), h.consumer, slices.ContainsFunc(calls, filtered), h.bootstrap1})
 }
 
 // handedOverListener has a filter chain for all HTTP ports, and one for each TCP port in sessions.
@@ -51,6 +51,7 @@ type handedOverListener struct {
 	at         address
 	trust      string
 	sessions   list
+	consumer   string
 	steering   bool
 	bootstrap1 bootstrap1
 }
@@ -58,7 +59,7 @@ type handedOverListener struct {
 func (l handedOverListener) build(b *builder) none {
 	s := b.site()
 	chains := []*listenerv3.FilterChain{probeChain(s.envoySNI(), l.trust), b.handedOverCalls(l.steering)}
-	for _, sp := range b.ports(l.sessions) {
+	for _, sp := range b.ports(l.sessions, l.consumer) {
 		chain := tlsChain(sp.SNI)
 		chain.Filters = []*listenerv3.Filter{egressSessions(sp, sp.SNI, false)}
 		chains = append(chains, chain)

@@ -77,7 +77,7 @@ func (o openServices) build(b *builder) (out openResult) {
 			o.virtual(b, sp)
 		}
 	}
-	out.listeners, out.hosts = b.listeners, hostsOf(web)
+	out.listeners, out.hosts = b.listeners, openHosts{hostsOf(web), o.consumer}
 	return out
 }
 
@@ -96,7 +96,7 @@ type openOffer struct {
 }
 
 func (o openPort) build(b *builder) openOffer {
-	sp := b.port(o.sni)
+	sp := b.port(o.sni).From(o.consumer)
 	wanted := o.vips || o.http && sp.Port.Protocol.IsHTTP()
 	if sp.Port.Protocol == model.ProtocolUDP || !wanted || o.denies(sp) || !b.offer(sp, o.client) {
 		return openOffer{}
@@ -118,7 +118,7 @@ func (o openServices) virtual(b *builder, sp *snapshot.ServicePort) {
 	case sp.Port.Number < lowestOpenPort:
 		b.problem(subject, "port %d is privileged and cannot be bound on virtual address %s: declare it as an upstream, or reach it by Host header", sp.Port.Number, sp.VIP)
 	case b.claim(at, name):
-		use(b, upstreamListener{name, at, sp.SNI, o.bootstrap1})
+		use(b, upstreamListener{name, at, sp.SNI, o.consumer, o.bootstrap1})
 	}
 }
 
@@ -145,12 +145,15 @@ func (l openListener) build(b *builder) none {
 }
 
 // openHosts is the route configuration of openListener. Each item is an SNI, which ends in defaultPort if its port is the service's default.
-type openHosts struct{ list }
+type openHosts struct {
+	list
+	consumer string
+}
 
 const defaultPort = "*"
 
 // hostsOf returns the hosts of some ports, which are sorted by SNI. A Host header without a known port selects port 80, else the lowest.
-func hostsOf(ports []*snapshot.ServicePort) openHosts {
+func hostsOf(ports []*snapshot.ServicePort) list {
 	rank := func(sp *snapshot.ServicePort) uint16 {
 		if sp.Port.Number == 80 {
 			return 0
@@ -163,12 +166,12 @@ func hostsOf(ports []*snapshot.ServicePort) openHosts {
 			defaults[sp.Service] = sp
 		}
 	}
-	return openHosts{listOf(keys(ports, func(sp *snapshot.ServicePort) string {
+	return listOf(keys(ports, func(sp *snapshot.ServicePort) string {
 		if defaults[sp.Service] == sp {
 			return sp.SNI + defaultPort
 		}
 		return sp.SNI
-	}))}
+	}))
 }
 
 // build concatenates the encoded hosts, which appends to the repeated field (Protocol Buffers, Encoding): a change of one host encodes only that one.
@@ -176,7 +179,7 @@ func (h openHosts) build(b *builder) none {
 	body := pack(&routev3.RouteConfiguration{Name: openRoutes})
 	parts := [][]byte{body.GetValue()}
 	for _, item := range h.items() {
-		host := use(b, openHost{item})
+		host := use(b, openHost{item, h.consumer})
 		if len(host) == 0 {
 			body.TypeUrl = "" // See pack.
 		}
@@ -188,11 +191,11 @@ func (h openHosts) build(b *builder) none {
 }
 
 // openHost returns the encoded virtual host of an item of openHosts.
-type openHost struct{ item string }
+type openHost struct{ item, consumer string }
 
 func (h openHost) build(b *builder) []byte {
 	sni, isDefault := strings.CutSuffix(h.item, defaultPort)
-	sp := b.port(sni)
+	sp := b.port(sni).From(h.consumer)
 	suffixes := []string{":" + strconv.Itoa(int(sp.Port.Number))}
 	if isDefault {
 		suffixes = append(suffixes, "", ":*")

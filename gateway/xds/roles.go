@@ -37,6 +37,7 @@ func (p proxy) build(b *builder) proxyResult {
 	}
 	denied := use(b, denials{w.Locality, w.Namespace, w.ServiceAccount})
 	c := client{from: w.Locality, bootstrap1: bootstrapOf(w), denied: listOf(slices.Sorted(maps.Keys(denied)))}
+	c.consumer = use(b, consumerInput{snapshot.ClientNamespace(&w.Workload)})
 	for _, add := range roles[w.Role()] {
 		add(b, w, c)
 	}
@@ -49,6 +50,8 @@ type client struct {
 	bootstrap1 bootstrap1
 	// denied are the SNIs of the ports outside the federation that the Envoy must not reach.
 	denied list
+	// consumer is the namespace of its applications, if that has consumer routes.
+	consumer string
 }
 
 // denials returns, by SNI, why the workloads of a service account must not reach ports outside the federation.

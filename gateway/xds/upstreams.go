@@ -24,7 +24,7 @@ func declaredUpstreams(b *builder, w *snapshot.Workload, c client) {
 		case err != nil:
 			b.problem("upstream "+call.Bind, "%v", err)
 		case b.offer(sp, c) && b.claim(at, name):
-			use(b, upstreamListener{name, at, sp.SNI, c.bootstrap1})
+			use(b, upstreamListener{name, at, sp.SNI, c.consumer, c.bootstrap1})
 			b.offerBackends(sp, c)
 		}
 	}
@@ -33,25 +33,25 @@ func declaredUpstreams(b *builder, w *snapshot.Workload, c client) {
 // upstreamListener is a listener at which applications reach one service port. If the port has HTTPRoutes, or had some, its routes are a resource of their own,
 // so that a change applies to the next request on an open connection.
 type upstreamListener struct {
-	name       string
-	at         address
-	sni        string
-	bootstrap1 bootstrap1
+	name          string
+	at            address
+	sni, consumer string
+	bootstrap1    bootstrap1
 }
 
 func (l upstreamListener) build(b *builder) none {
-	sp := b.port(l.sni)
+	sp := b.port(l.sni).From(l.consumer)
 	b.add(ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp)))
 	if sp.Routed || routed(sp) {
-		use(b, upstreamRoutes{l.sni})
+		use(b, upstreamRoutes{l.sni, l.consumer})
 	}
 	return none{}
 }
 
-type upstreamRoutes struct{ sni string }
+type upstreamRoutes struct{ sni, consumer string }
 
 func (r upstreamRoutes) build(b *builder) none {
-	b.add(RouteType, resource(r.sni, callConfig(b.port(r.sni))))
+	b.add(RouteType, resource(r.sni, callConfig(b.port(r.sni).From(r.consumer))))
 	return none{}
 }
 
@@ -70,6 +70,7 @@ func (b *builder) offer(sp *snapshot.ServicePort, c client) (ok bool) {
 
 // offerBackends adds the clusters to which the rules of a port send or mirror requests. Backends of weight 0 are included: they may get a share at any time.
 func (b *builder) offerBackends(sp *snapshot.ServicePort, c client) {
+	sp = sp.From(c.consumer)
 	for i := range sp.Rules {
 		for _, to := range slices.Concat(sp.Rules[i].Backends, sp.Rules[i].Mirrors) {
 			if backend := b.port(to.SNI); backend != nil && b.offer(backend, c) && len(to.Clusters) > 0 && backend.External == nil {

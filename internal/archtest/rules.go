@@ -100,7 +100,8 @@ var rules = []rule{
 	{path: "cluster-agent/source/proxies", ours: []string{"api/...", "trust/rpc", "gateway/capture", "cluster-agent/outlier", "cluster-agent/source", "internal/..."}},
 	{path: "cluster-agent/mcs", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/mcs/apply", ours: []string{"api/model", "cluster-agent/mcs", "internal/..."}},
-	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
+	{path: "cluster-agent/gatewayapi", ours: []string{"api/model", "api/policy", "gateway/snapshot", "internal/..."}},
+	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/gatewayapi", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/..."}},
 	{path: "cluster-agent/tenure", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/outlier", pure: true, ours: []string{"api/model", "api/policy", "internal/chance"}},
@@ -177,7 +178,7 @@ var exclusive = map[string][]string{
 	"github.com/google/nftables":      {"gateway/capture/nft"},
 	"helm.sh/helm":                    {"deploy/helm"},
 	// Kubernetes' client is heavy and does I/O.
-	"k8s.io/client-go":               {"cluster-agent/source/kube", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
+	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"sigs.k8s.io/mcs-api/pkg/client": {"cluster-agent/source/kube", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"github.com/miekg/dns":           {"cluster-agent/dns", "cluster-agent/vmcapture", "cmd/hanse", "e2e"},
 	"github.com/vishvananda/netns":   {"e2e/wan"},

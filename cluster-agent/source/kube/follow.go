@@ -22,7 +22,7 @@ func (s *Source) report(k kind, verb string, err error) {
 		delete(s.unseen, k.resource)
 		run.Signal(s.wake)
 	}
-	if err != nil && settled(k, err) && k.lapsing {
+	if err != nil && settled(k, err) && k.lapsing || undefined(k, err) {
 		k.held.replaceAny(nil)
 		run.Signal(s.wake)
 	}

@@ -31,6 +31,7 @@ type index struct {
 	sidecars *table[*corev1.Pod, sidecar]
 	pods     *table[*corev1.Pod, pod]
 	mesh     mesh
+	routes   *routes
 	// sliceNames are the names of each service's slices, sorted.
 	sliceNames map[model.ServiceKey][]string
 
@@ -50,7 +51,7 @@ type index struct {
 
 func newIndex(region, system string, callers ...string) *index {
 	x := &index{
-		region: region, system: system,
+		region: region, system: system, routes: newRoutes(),
 		sliceNames: map[model.ServiceKey][]string{}, touched: map[model.ServiceKey]struct{}{}, told: map[model.ServiceKey]statement{},
 		ending: map[objectKey]int{}, callers: map[string]*table[*corev1.Pod, caller]{},
 	}
@@ -152,7 +153,7 @@ func (x *index) systemService(name string) model.ServiceKey {
 
 // next returns the changes since the last call.
 func (x *index) next() source.Update {
-	var u source.Update
+	u := source.Update{Routes: x.settleRoutes()}
 	before := x.mesh.cluster
 	x.settlePods()
 	for _, k := range slices.SortedFunc(maps.Keys(x.touched), model.ServiceKey.Compare) {
@@ -182,7 +183,7 @@ func (x *index) next() source.Update {
 // all returns the whole state, which then counts as sent.
 func (x *index) all() source.Update {
 	x.next()
-	u := source.Update{Full: true, Gateways: x.gateways, Callers: x.callerAddresses()}
+	u := source.Update{Full: true, Gateways: x.gateways, Callers: x.callerAddresses(), Routes: x.routes.told}
 	if now := x.mesh.cluster; x.mesh.active {
 		u.Capture = &now
 	}

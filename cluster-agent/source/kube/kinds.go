@@ -23,6 +23,8 @@ type kind struct {
 	optional, silent bool
 	// lapsing kinds are forgotten when the agent may not see them any more: what was seen last would do harm once it is wrong.
 	lapsing bool
+	// custom kinds have a definition that need not be installed. Without it there are no objects, and no problem.
+	custom bool
 }
 
 // holder stores the objects of one kind.
@@ -45,5 +47,5 @@ func (s *Source) kinds() []kind {
 		{resource: "namespaces", source: kubeclient.SourceOf(&corev1.Namespace{}, core.Namespaces()), held: x.namespaces},
 		{resource: mcsv1beta1.ServiceExportFullName, source: kubeclient.ServiceExports(s.cfg.MCS).Source(), held: x.exports},
 		{resource: "servicecidrs.networking.k8s.io", source: cidrs, held: x.serviceCIDRs, optional: true, silent: true},
-	}, slices.Concat(s.callerKinds(), s.sidecarKinds())...)
+	}, slices.Concat(s.callerKinds(), s.sidecarKinds(), s.routeKinds())...)
 }

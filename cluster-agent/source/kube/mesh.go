@@ -14,7 +14,8 @@ import (
 	"github.com/hanse-mesh/hanse/internal/treap"
 )
 
-// mesh is the part of the index that injected sidecars need. It stays empty, and costs nothing, until the cluster has a captured pod.
+// mesh is the part of the index that injected sidecars need. It stays empty, and costs nothing, until the cluster has a captured pod, or a route
+// object that names a Service.
 type mesh struct {
 	active bool
 	// dedicated is Config.DedicatedPort.
@@ -26,12 +27,19 @@ type mesh struct {
 	claims map[string][]string
 }
 
+func (x *index) activateMesh() {
+	if x.mesh.active {
+		return
+	}
+	x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
+	for name := range x.services.held {
+		x.touch(serviceKey(name))
+	}
+}
+
 func (x *index) podChanged(k objectKey, was, is *pod) {
-	if !x.mesh.active && is != nil && is.captured {
-		x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
-		for name := range x.services.held {
-			x.touch(serviceKey(name))
-		}
+	if is != nil && is.captured {
+		x.activateMesh()
 	}
 	if x.mesh.active && (was == nil || is == nil || was.captured || is.captured) {
 		x.mesh.pods[k] = true
@@ -182,10 +190,10 @@ func (x *index) settleService(k model.ServiceKey) bool {
 		}
 	}
 	var is *capture.Service
-	if exists && invalid(&s) == "" && (exported || m.cluster.Services.At(k.Path()) != nil || x.modeOf(name, pod{}).Meshed() || x.hasCaptured(k)) {
+	if exists && invalid(&s) == "" && (exported || x.routes.services[k] || m.cluster.Services.At(k.Path()) != nil || x.modeOf(name, pod{}).Meshed() || x.hasCaptured(k)) {
 		is = &capture.Service{
 			Key: k, Ports: s.ports, Exported: exported, Failover: exported && !s.headless && s.failover != "false",
-			Affinity: s.affinity == string(corev1.ServiceAffinityClientIP), PreferZone: s.distribution != "",
+			Affinity: s.affinity == string(corev1.ServiceAffinityClientIP), PreferZone: s.distribution != "", NodeLocal: a.NodeLocal,
 		}
 		if len(s.clusterIPs) > 0 {
 			is.ClusterIP, _ = netip.ParseAddr(s.clusterIPs[0])

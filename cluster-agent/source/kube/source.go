@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/client-go/dynamic"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	discoveryclient "k8s.io/client-go/kubernetes/typed/discovery/v1"
 	networkingclient "k8s.io/client-go/kubernetes/typed/networking/v1"
@@ -26,11 +27,13 @@ type Client interface {
 	NetworkingV1() networkingclient.NetworkingV1Interface
 }
 
-// Config holds the settings of a Source; every field but Callers, WatchPods and DedicatedPort is required.
+// Config holds the settings of a Source; every field but Objects, Callers, WatchPods and DedicatedPort is required.
 type Config struct {
 	// Client and MCS talk to the cluster's own API server.
 	Client Client
 	MCS    mcsclient.Interface
+	// Objects reads the routes of Gateway API; without it, there are none.
+	Objects dynamic.Interface
 	// Cluster is the cluster's name, for its problems.
 	Cluster model.ClusterName
 	// SystemNamespace is the namespace in which the cluster's gateways run.
@@ -132,7 +135,7 @@ func (s *Source) take(full bool) (source.Update, bool) {
 		s.index.factsChanged = false
 		run.Signal(s.changed)
 	}
-	return u, full || u.Capture != nil || len(u.Exports)+len(u.Unexported)+len(u.Pods)+len(u.Gateways)+len(u.Callers) > 0
+	return u, full || u.Capture != nil || u.Routes != nil || len(u.Exports)+len(u.Unexported)+len(u.Pods)+len(u.Gateways)+len(u.Callers) > 0
 }
 
 // Facts returns the present facts about the cluster; false until everything was seen once.

@@ -4,6 +4,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
@@ -27,6 +28,9 @@ func strip(object any) {
 		stripMeta(&o.ObjectMeta)
 		o.Spec = corev1.NodeSpec{PodCIDRs: o.Spec.PodCIDRs, Unschedulable: o.Spec.Unschedulable}
 		o.Status = corev1.NodeStatus{Addresses: o.Status.Addresses, Conditions: o.Status.Conditions}
+	case *unstructured.Unstructured:
+		o.SetManagedFields(nil)
+		o.SetAnnotations(nil)
 	case *corev1.Pod:
 		stripPod(o)
 	case *corev1.Namespace:

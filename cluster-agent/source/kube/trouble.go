@@ -54,7 +54,9 @@ func settled(k kind, err error) bool {
 }
 
 // silent reports whether an error is left out of the problems: what an optional kind helps with is known otherwise.
-func silent(k kind, err error) bool { return k.silent && settled(k, err) }
+func silent(k kind, err error) bool { return k.silent && settled(k, err) || undefined(k, err) }
+
+func undefined(k kind, err error) bool { return k.custom && apierrors.IsNotFound(err) }
 
 // problems lists each text once, sorted, with the time since when it is so.
 func problems(all map[request]trouble) []string {

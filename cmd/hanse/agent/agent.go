@@ -204,7 +204,7 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, a.admin().Handler()) },
 	}
 	if a.kube != nil {
-		tasks = append(tasks, a.kube.secrets.Run, a.kube.applier.Run, a.kube.importer.Run, a.kube.policies.Run, a.kube.watchNames, a.surveyNetwork, a.publishTrust, func(ctx context.Context) error {
+		tasks = append(tasks, a.kube.secrets.Run, a.kube.applier.Run, a.kube.importer.Run, a.kube.policies.Run, a.kube.routes.Run, a.kube.watchNames, a.surveyNetwork, a.publishTrust, func(ctx context.Context) error {
 			return a.kube.endpoint.Keep(ctx, siteListener.Addr().(*net.TCPAddr).Port)
 		})
 	}

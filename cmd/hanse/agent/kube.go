@@ -22,12 +22,14 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/anchors"
 	"github.com/hanse-mesh/hanse/cluster-agent/dns/check"
+	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs/apply"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs/control"
 	"github.com/hanse-mesh/hanse/cluster-agent/netpol/survey"
 	"github.com/hanse-mesh/hanse/cluster-agent/policies"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/standby"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -107,6 +109,7 @@ type kubeParts struct {
 	objects  dynamic.Interface
 	trust    *anchors.Publisher
 	policies *policies.Keeper
+	routes   *gatewayapi.Writer
 	endpoint standby.Endpoint
 	// names knows whether pods get answers for clusterset.local.
 	names *check.Watch
@@ -124,10 +127,11 @@ func newKubeParts(o agentOptions, c clock.Clock, logger *slog.Logger) (*kubePart
 	if err != nil {
 		return nil, err
 	}
-	k := assembleKube(client, multi, o, c, logger)
-	if k.objects, err = dynamic.NewForConfig(config); err != nil {
+	objects, err := dynamic.NewForConfig(config)
+	if err != nil {
 		return nil, fmt.Errorf("create API server client: %w", err)
 	}
+	k := assembleKube(client, multi, objects, o, c, logger)
 	if k.network.Metadata, err = metadata.NewForConfig(config); err != nil {
 		return nil, fmt.Errorf("create API server client: %w", err)
 	}
@@ -135,11 +139,11 @@ func newKubeParts(o agentOptions, c clock.Clock, logger *slog.Logger) (*kubePart
 	return k, nil
 }
 
-func assembleKube(client kubeClient, multi mcsclient.Interface, o agentOptions, c clock.Clock, logger *slog.Logger) *kubeParts {
-	k := &kubeParts{client: client, mcs: multi, namespace: podNamespace()}
+func assembleKube(client kubeClient, multi mcsclient.Interface, objects dynamic.Interface, o agentOptions, c clock.Clock, logger *slog.Logger) *kubeParts {
+	k := &kubeParts{client: client, mcs: multi, objects: objects, namespace: podNamespace()}
 	k.lease = &standby.Lease{Api: client.CoordinationV1().Leases(k.namespace), Self: podName(), Clock: c, Logger: logger}
 	k.secrets = standby.NewSecretStore(client.CoreV1().Secrets(k.namespace), o.dataDir, c, logger)
-	k.source = kube.New(kube.Config{Client: client, MCS: multi, Cluster: model.ClusterName(o.cluster), SystemNamespace: k.namespace, Region: o.region, Callers: o.kube.egress, WatchPods: o.kube.watchPods,
+	k.source = kube.New(kube.Config{Client: client, MCS: multi, Objects: objects, Cluster: model.ClusterName(o.cluster), SystemNamespace: k.namespace, Region: o.region, Callers: o.kube.egress, WatchPods: o.kube.watchPods,
 		DedicatedPort: o.kube.inbound == inboundDedicated, Clock: c, Logger: logger})
 	k.endpoint = standby.Endpoint{Api: client.DiscoveryV1(), Namespace: k.namespace, Addresses: podAddresses(), Clock: c, Logger: logger}
 	k.names = &check.Watch{Resolver: net.DefaultResolver, Clock: c}
@@ -218,9 +222,18 @@ func (a *agentParts) assembleImporter(ctx context.Context) error {
 	a.kube.importer = &control.Importer{
 		Core: a.core, Facts: a.kube.source.Facts, FactsChanged: a.kube.source.Changed(), Writer: a.kube.applier, Clock: a.clock, Logger: a.logger,
 	}
+	a.kube.routes = &gatewayapi.Writer{Cluster: a.member.Cluster, Client: a.kube.objects, Routes: a.kube.source.Routes, Snapshot: a.settledSnapshot, Clock: a.clock}
 	a.kube.policies = policies.New(policies.Config{
 		Cluster: a.member.Cluster, Client: a.kube.objects, Federation: policyFederation{a}, Clock: a.clock, Logger: a.logger,
 	})
+	return nil
+}
+
+// settledSnapshot returns the published snapshot; nil until it includes the federation's state, without which every ServiceImport seems to be missing.
+func (a *agentParts) settledSnapshot() *snapshot.Snapshot {
+	if s := a.publisher.Current(); s != nil && s.Index > 0 {
+		return s
+	}
 	return nil
 }
 

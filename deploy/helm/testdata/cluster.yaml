@@ -199,6 +199,24 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - httproutes
+  - grpcroutes
+  - tcproutes
+  - referencegrants
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - httproutes/status
+  - grpcroutes/status
+  - tcproutes/status
+  verbs:
+  - patch
+- apiGroups:
   - events.k8s.io
   resources:
   - events

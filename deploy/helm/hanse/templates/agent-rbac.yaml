@@ -62,6 +62,13 @@ rules:
     resources: [customresourcedefinitions]
     resourceNames: {{ include "hanse.policies" (dict "root" $ "behind" ".policy.hanse.dev") }}
     verbs: [get]
+  # Gateway API's routes for the mesh.
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [httproutes, grpcroutes, tcproutes, referencegrants]
+    verbs: [list, watch]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [httproutes/status, grpcroutes/status, tcproutes/status]
+    verbs: [patch]
   # Warnings at imports and exports that somebody else changes.
   - apiGroups: [events.k8s.io]
     resources: [events]

@@ -1,0 +1,95 @@
+package policy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// LabelRollout is the label of a route document that a rollout has created, with the rollout's name. Its split also applies within route objects.
+const LabelRollout = "hanse.dev/rollout"
+
+// RouteObjects are the Gateway API routes of one Kubernetes cluster. They never leave that cluster.
+type RouteObjects struct {
+	// List is sorted by kind, namespace and name.
+	List []*RouteObject
+	// Former are all parents that a route has had, for the reason that Enforced.Succeeds gives.
+	Former []RouteParent
+}
+
+// All returns the routes; none for nil.
+func (o *RouteObjects) All() []*RouteObject {
+	if o == nil {
+		return nil
+	}
+	return o.List
+}
+
+// RouteObject is an HTTPRoute, GRPCRoute or TCPRoute object with services as parents. Unlike in a document, Service means the cluster's own Service, and only
+// ServiceImport means the federation. Every reference has a kind and a namespace.
+type RouteObject struct {
+	Kind            Kind
+	Namespace, Name string
+	Generation      int64
+	Created         time.Time
+	Parents         []RouteParent
+	Rules           []RouteObjectRule
+	// Granted are the backends in other namespaces that a ReferenceGrant permits.
+	Granted []BackendReference
+}
+
+// RouteParent is a parent of a route object.
+type RouteParent struct {
+	ParentReference
+	// Consumer is the route's namespace if that is not the parent's. The route then applies only to the clients in it.
+	Consumer string
+}
+
+// RouteObjectRule is a rule of a route object.
+type RouteObjectRule struct {
+	HTTPRouteRule
+	// Invalid is the reason why the rule cannot be applied. It then has nothing but matches, so that its requests fail.
+	Invalid string
+}
+
+// Path returns NAMESPACE/NAME, which is the name of no document.
+func (o *RouteObject) Path() string { return o.Namespace + "/" + o.Name }
+
+// Ref returns the kind and the path.
+func (o *RouteObject) Ref() model.Ref { return model.Ref{Kind: string(o.Kind), Name: o.Path()} }
+
+// Backends returns the services to which the route sends or mirrors requests.
+func (o *RouteObject) Backends() (out []BackendReference) {
+	for _, r := range o.Rules {
+		out = append(out, r.backends()...)
+	}
+	return out
+}
+
+// Permits reports whether the requests for a parent may go to a backend. A consumer route needs no ReferenceGrant for a backend that its clients could
+// request themselves. That excludes a Service behind a ServiceImport, to which an egress gateway would connect past the clients' NetworkPolicies.
+func (o *RouteObject) Permits(p RouteParent, b BackendReference) bool {
+	return b.Namespace == o.Namespace || p.Consumer != "" && (p.Kind == RefService || b.Kind == RefServiceImport) ||
+		slices.ContainsFunc(o.Granted, func(g BackendReference) bool { return g.Kind == b.Kind && g.Service() == b.Service() })
+}
+
+// ObjectEscapes is Escapes for one parent of a route object.
+func (c *Coverage) ObjectEscapes(o *RouteObject, p RouteParent) []string {
+	spec := HTTPRouteSpec{ParentRefs: []ParentReference{p.ParentReference}}
+	for _, r := range o.Rules {
+		spec.Rules = append(spec.Rules, r.HTTPRouteRule)
+	}
+	return c.Escapes(Document{Kind: KindHTTPRoute, Policy: &HTTPRoute{Spec: spec}})
+}
+
+// ReferenceKind returns RefService or RefServiceImport for the group and kind of a reference in an object, and GROUP/KIND for all others.
+func ReferenceKind(group, kind string) string {
+	switch {
+	case (group == "" || group == "core") && (kind == "" || kind == RefService):
+		return RefService
+	case group == "multicluster.x-k8s.io" && kind == RefServiceImport:
+		return RefServiceImport
+	}
+	return group + "/" + kind
+}
