@@ -63,6 +63,8 @@ type PolicyObjectResult struct {
 	Index uint64 `json:"index,omitempty"`
 	// Clusters are those whose Envoys have to follow; none are all.
 	Clusters []string `json:"clusters,omitempty"`
+	// Requires is the entry of ClusterFollows.Enforces that a cluster needs for the document; empty stands for its kind.
+	Requires string `json:"requires,omitempty"`
 }
 
 // ClusterFollows tells up to which Raft index a cluster's Envoys follow the federation's policies.

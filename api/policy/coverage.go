@@ -155,6 +155,9 @@ func (c *Coverage) rewrittenPast(m diversion) []escape {
 	}
 	var out []escape
 	for _, g := range c.at(m.from) {
+		if limits, ok := g.effect.([]CallLimit); ok {
+			g.effect = denial(limits)
+		}
 		if p, ok := g.effect.(AuthorizationPolicySpec); ok && !g.allows {
 			if how := m.rule.rewrittenPast(p); how != "" {
 				out = append(out, escape{g.Ref, fmt.Sprintf("%s applies to %s, but %s", g.Ref, m.from.place(), how)})

@@ -24,7 +24,8 @@ type ExternalServiceSpec struct {
 	Namespace string         `json:"namespace" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The namespace in which clients address the service"`
 	Service   string         `json:"service" minLength:"1" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"orders-db" doc:"The name by which clients address the service. A federation service with the same name takes precedence"`
 	Ports     []ExternalPort `json:"ports" minItems:"1" maxItems:"16" size:" has {value} ports: specify {min} to {max}, each with number and protocol" doc:"The service's ports, as clients see them"`
-	Steps     []ExternalStep `json:"steps" minItems:"1" maxItems:"16" size:" has {value} steps: specify {min} to {max}, each with addresses" doc:"The service's addresses, in order of preference. A step is used while all earlier steps are unreachable"`
+	Steps     []ExternalStep `json:"steps,omitempty" minItems:"1" maxItems:"16" size:" has {value} steps: specify {min} to {max}, each with addresses" doc:"The service's addresses, in order of preference. A step is used while all earlier steps are unreachable. Set either steps or match"`
+	Match     *ExternalMatch `json:"match,omitempty" doc:"Wildcard hosts or CIDRs, instead of steps. Applies to connections of pods with an injected sidecar in the service's namespace, or in every namespace if that is hanse-system"`
 	// TLS is nil for connections in the clear.
 	TLS *ExternalTLS `json:"tls,omitempty" doc:"If set, even to an empty object, client proxies originate TLS and verify the server's certificate, and workloads send plaintext to their proxies. If omitted, traffic is forwarded unchanged, as required by database protocols that negotiate TLS themselves"`
 	// From is required, as the importers of an export rule are: who may leave the federation is said, not forgotten.
@@ -50,6 +51,16 @@ type ExternalTLS struct {
 	ServerName string `json:"serverName,omitempty" maxLength:"253" example:"api.partner.example" doc:"The name required in the server's certificate, also used as the Host header of HTTP requests. Defaults to the host name of each address"`
 	// Roots is empty for those that the machine of the callers' agent trusts.
 	Roots string `json:"roots,omitempty" maxLength:"262144" doc:"PEM-encoded CA certificates used to verify the server. Defaults to the system roots of the machine that runs the client's agent"`
+	// ClientCertificate is only a name: each proxy reads the certificate and its key from its own files.
+	ClientCertificate string `json:"clientCertificate,omitempty" maxLength:"253" pattern:"^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$" example:"partner" invalid:" is not a name such as partner: specify the name of a Secret or of a directory below --tls-dir, never a certificate or key" doc:"Name of the certificate that client proxies present: a Secret listed in the pod annotation hanse.dev/client-certificates, or the directory NAMESPACE/NAME below the proxy's --tls-dir"`
+}
+
+// ClientCertificate returns the certificate that clients present, as NAMESPACE/NAME; empty for none. The namespace keeps other tenants' services from using it.
+func (s *ExternalServiceSpec) ClientCertificate() string {
+	if s.TLS == nil || s.TLS.ClientCertificate == "" {
+		return ""
+	}
+	return s.Namespace + "/" + s.TLS.ClientCertificate
 }
 
 // ExternalCaller matches callers by their certificate. All fields that are given must match.
@@ -76,6 +87,8 @@ type ExternalCall struct {
 	Namespace string
 	// Identity is the workload's SPIFFE ID.
 	Identity string
+	// Captured is set for a pod with an injected sidecar that connects to the server's own address, not to the service's name.
+	Captured bool
 }
 
 // KeptOut returns why a workload gets no way to the service, after "the service …"; empty if it gets one.
@@ -83,6 +96,8 @@ func (p *ExternalService) KeptOut(c ExternalCall) string {
 	switch {
 	case !p.Spec.admits(c):
 		return "is outside the federation, and ExternalService " + p.Name + " does not allow client " + c.Identity + ": add it to spec.from"
+	case p.Spec.Match != nil:
+		return p.unmatched(c)
 	case len(p.Spec.StepsFor(0, c.Cluster, c.From)) == 0:
 		return "is outside the federation, and ExternalService " + p.Name + " has no step for clients in cluster " + string(c.Cluster) + " and region " + c.From.Region +
 			": add one to spec.steps"

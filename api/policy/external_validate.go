@@ -17,6 +17,7 @@ func (p ExternalService) Validate(knownClusters []string) (warnings []string, er
 }
 
 func (s *ExternalServiceSpec) check(c *checker) {
+	s.checkMatch(c)
 	for i, p := range s.Ports {
 		j := slices.IndexFunc(s.Ports[:i], func(o ExternalPort) bool { return o.Number == p.Number || p.Name != "" && o.Name == p.Name })
 		c.failIf(j >= 0, ".ports[%d] has the same number or name as spec.ports[%d]: both must be unique", i, j)
@@ -41,6 +42,8 @@ func (s ExternalStep) check(c *checker) {
 	var seen []ExternalAddress
 	for i, text := range s.Addresses {
 		a, err := parseExternal(text)
+		_, noRange := netip.ParsePrefix(text)
+		c.failIf(noRange == nil || strings.HasPrefix(text, "*."), ".addresses[%d]: %.80q is neither a fully qualified host name nor an IP address: put wildcards and CIDRs in spec.match", i, text)
 		c.failIf(err != nil, ".addresses[%d]: %w", i, err)
 		c.failIf(slices.Contains(seen, a), ".addresses[%d]: %.80q is listed twice in the step: remove one", i, text)
 		seen = append(seen, a)

@@ -32,13 +32,21 @@ type JWTProviderSpec struct {
 	Header string `json:"header,omitempty" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]*$" example:"x-id-token" doc:"The header that contains the bare token. Defaults to Authorization with the Bearer prefix"`
 	// RemoveToken takes the header out of every request before it reaches an application whose port has a rule for the provider's tokens.
 	RemoveToken bool `json:"removeToken,omitempty" doc:"Remove the header, whatever its value, before forwarding the request to the application. By default it is forwarded unchanged"`
+	// Cookie excludes Header: with one place for its token, a request never has two of one provider.
+	Cookie       string        `json:"cookie,omitempty" maxLength:"128" pattern:"^[A-Za-z0-9_.-]*$" example:"session" invalid:": {value} is not a valid cookie name: use letters, digits, dots, hyphens and underscores" doc:"The cookie that contains the token, instead of a header"`
+	ClaimHeaders []ClaimHeader `json:"claimHeaders,omitempty" maxItems:"16" unit:"headers" doc:"Claims that the application receives as headers, at ports where an enforced AuthorizationPolicy names the provider. There, client-supplied values of these headers are always removed"`
 }
 
 // authorizationHeader is the header that has tokens unless a provider names another one.
 const authorizationHeader = "authorization"
 
+const cookieHeader = "cookie"
+
 // TokenHeader returns the name of the header that has the token, in lower case, and whether the token stands there behind "Bearer".
 func (s JWTProviderSpec) TokenHeader() (name string, bearer bool) {
+	if s.Cookie != "" {
+		return cookieHeader, false
+	}
 	if name = strings.ToLower(s.Header); name == "" {
 		name = authorizationHeader
 	}
@@ -58,6 +66,9 @@ func (s JWTProviderSpec) check(c *checker) {
 	}
 	name, _ := s.TokenHeader()
 	c.failIf(changeable("", name) != nil, ".header: %.80q is not a valid header name for a token", s.Header)
+	c.failIf(s.Cookie != "" && s.Header != "", ".cookie cannot be combined with spec.header: create a provider for each, and list both in the rule's tokens")
+	c.failIf(s.Cookie != "" && s.RemoveToken, ".removeToken cannot be combined with spec.cookie: cookies are forwarded unchanged")
+	s.checkClaimHeaders(c)
 	c.add(validateRoots(".jwksRoots", s.JWKSRoots), validateKeys(s.JWKSURL, s.JWKS, s.JWKSRoots))
 }
 

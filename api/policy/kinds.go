@@ -46,9 +46,9 @@ var table = []Descriptor{
 	define[TrafficPolicy](Descriptor{Reader: Proxies, Noun: "a traffic policy", Short: "tp", NamespaceFields: []string{"target.namespaces"}}),
 	define[TCPRoute](Descriptor{Reader: Proxies, Noun: "a TCP route", Short: "tr"}),
 	define[Rollout](Descriptor{Reader: Leader, Noun: "a rollout", Short: "ro", NamespaceFields: []string{"service.namespace", "stable.namespace", "canary.namespace"}}),
-	define[JWTProvider](Descriptor{Reader: Proxies, Noun: "a JWT provider", Short: "jp", GrantsAccess: true}),
+	define[JWTProvider](Descriptor{Reader: Proxies, Noun: "a JWT provider", Short: "jp", Shared: true, GrantsAccess: true}),
 	define[ExternalService](Descriptor{Reader: Proxies, Noun: "an external service", Short: "es", NamespaceFields: []string{"namespace"}}),
-	define[ExternalAuthorizer](Descriptor{Reader: Proxies, Noun: "an external authorizer", Short: "ea"}),
+	define[ExternalAuthorizer](Descriptor{Reader: Proxies, Noun: "an external authorizer", Short: "ea", Shared: true}),
 }
 
 // Reader is the component that acts on the documents of a kind.
@@ -78,6 +78,8 @@ type Descriptor struct {
 	Short string
 	// NamespaceFields are set for kinds that have a CRD: ObjectKind.Namespaces, followed by ObjectKind.Others.
 	NamespaceFields []string
+	// Shared is set for kinds that policies of every namespace refer to by name. They have a CRD, too, but only objects of the system namespace count.
+	Shared bool
 	// GrantsAccess is set if a document can admit somebody, so that restoring a backup can undo a revocation.
 	GrantsAccess bool
 }

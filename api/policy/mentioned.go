@@ -119,10 +119,12 @@ func (r *resolver) reference(ref Reference) {
 	}
 }
 
-// without describes an authorization policy's behavior while a referenced document is missing.
+// without describes a policy's behavior while a referenced document is missing.
 func (r *resolver) without(ref Reference) string {
 	p, ok := r.doc.Policy.(*AuthorizationPolicy)
 	switch {
+	case r.doc.Kind == KindRateLimit:
+		return ", so the limit counts requests regardless of their token"
 	case !ok:
 		return ""
 	case Kind(ref.What) == KindExternalAuthorizer:

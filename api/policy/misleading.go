@@ -16,6 +16,13 @@ func (d Document) Misleading() error {
 	switch p := d.Policy.(type) {
 	case *AuthorizationPolicy:
 		return eachOf("spec.rules", p.Spec.Rules, misleadingRule)
+	case *RateLimit:
+		return eachOf("spec.limits", p.Spec.Limits, func(at string, l CallLimit) error {
+			if l.Match == nil {
+				return nil
+			}
+			return misleadingRule(at+".match", l.Match.Rule())
+		})
 	case *HTTPRoute:
 		return eachOf("spec.rules", p.Spec.Rules, func(at string, r HTTPRouteRule) error { return eachOf(at+".matches", r.Matches, misleadingRouteMatch) })
 	case *GRPCRoute:

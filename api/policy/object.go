@@ -19,7 +19,7 @@ const (
 // ObjectKind is a kind of document that can also be written as a Kubernetes object.
 type ObjectKind struct {
 	Kind Kind
-	// Namespaces is the field of the spec that names the namespaces which a document is about, or the one, if it ends with "namespace".
+	// Namespaces is the field of the spec that names the namespaces which a document is about, or the one, if it ends with "namespace". It is empty for a shared kind.
 	Namespaces string
 	// Others are further fields that may name the namespace, and no other one.
 	Others []string
@@ -31,6 +31,8 @@ func ObjectKinds() []ObjectKind {
 	for _, d := range table {
 		if fields := d.NamespaceFields; len(fields) > 0 {
 			out = append(out, ObjectKind{Kind: d.Kind, Namespaces: fields[0], Others: append([]string(nil), fields[1:]...)})
+		} else if d.Shared {
+			out = append(out, ObjectKind{Kind: d.Kind})
 		}
 	}
 	return out
@@ -75,6 +77,15 @@ func ObjectDocument(cluster model.ClusterName, namespace, name string) string {
 	return strings.TrimRight(name[:min(len(name), most-characters-1)], "-") + "-" + hash
 }
 
+// DocumentFor returns the document that stands for an object. That of a shared kind has the object's own name, by which policies refer to it. Outside the system
+// namespace it has not, so that such an object, which is rejected, can never delete or retain another's document.
+func DocumentFor(cluster model.ClusterName, o model.PolicyObject) model.Ref {
+	if Kind(o.Kind).Descriptor().Shared && o.Namespace == model.SystemNamespace {
+		return model.Ref{Kind: o.Kind, Name: o.Name}
+	}
+	return model.Ref{Kind: o.Kind, Name: ObjectDocument(cluster, o.Namespace, o.Name)}
+}
+
 // Owner returns the cluster that has a document as a Kubernetes object, and the object as NAMESPACE/NAME; false if the labels name none.
 func (l Labels) Owner() (cluster model.ClusterName, object string, ok bool) {
 	if l[LabelCluster] == "" || l[LabelNamespace] == "" || l[LabelName] == "" {
@@ -100,12 +111,15 @@ func ObjectText(cluster model.ClusterName, o model.PolicyObject) ([]byte, error)
 		}
 	}
 	return json.Marshal(map[string]any{
-		"kind": o.Kind, "name": ObjectDocument(cluster, o.Namespace, o.Name), "labels": ObjectLabels(cluster, o.Namespace, o.Name), "spec": spec,
+		"kind": o.Kind, "name": DocumentFor(cluster, o).Name, "labels": ObjectLabels(cluster, o.Namespace, o.Name), "spec": spec,
 	})
 }
 
 // confine fills the namespace in, and refuses any other one. What is no set of fields or no name is left for the document's own check.
 func (k ObjectKind) confine(spec map[string]any, namespace string) error {
+	if k.Namespaces == "" {
+		return fmt.Errorf("metadata.namespace: %s is shared by all namespaces: create it in namespace %s", k.Kind.Descriptor().Noun, model.SystemNamespace)
+	}
 	for _, field := range k.Others {
 		outer, inner, _ := strings.Cut(field, ".")
 		fields, _ := spec[outer].(map[string]any)

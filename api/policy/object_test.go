@@ -13,6 +13,9 @@ import (
 // Every kind has the field by which its objects are kept to their namespace, as text or as a list.
 func TestObjectKindsNameTheirNamespace(t *testing.T) {
 	for _, k := range ObjectKinds() {
+		if k.Kind.Descriptor().Shared {
+			continue
+		}
 		at := reflect.TypeOf(k.Kind.Descriptor().New().Spec())
 		path := strings.Split(k.Namespaces, ".")
 		for _, name := range path {

@@ -114,7 +114,7 @@ func TestTableOfKinds(t *testing.T) {
 			}
 			words[word] = true
 		}
-		if d.Reader == API && len(d.NamespaceFields) > 0 {
+		if d.Reader == API && (len(d.NamespaceFields) > 0 || d.Shared) {
 			t.Errorf("%s has a CRD, so the users of a cluster could grant access to the federation", d.Kind)
 		}
 	}

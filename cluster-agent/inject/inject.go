@@ -114,11 +114,15 @@ func Pod(pod *corev1.Pod, c Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	certificates, err := c.clientCertificates(pod)
+	if err != nil {
+		return Result{}, err
+	}
 	version := LabelValue(c.Version)
 	if !c.Replace && pod.Labels[capture.LabelSidecar] == version {
 		keepChanges(containers, pod.Spec.InitContainers)
 	}
-	return Result{Patch: slices.Concat(patch, putFirst(pod.Spec.InitContainers, containers), addVolumes(pod.Spec.Volumes),
+	return Result{Patch: slices.Concat(patch, putFirst(pod.Spec.InitContainers, containers), addVolumes(pod.Spec.Volumes, volumes(certificates)),
 		setMap("labels", pod.Labels, with(pod.Labels, capture.LabelSidecar, version)), setMap("annotations", pod.Annotations, annotations),
 	)}, nil
 }
@@ -184,12 +188,12 @@ func putFirst(present, containers []corev1.Container) []Operation {
 	return patch
 }
 
-func addVolumes(present []corev1.Volume) []Operation {
+func addVolumes(present, wanted []corev1.Volume) []Operation {
 	if len(present) == 0 {
-		return []Operation{{Op: "add", Path: "/spec/volumes", Value: volumes()}}
+		return []Operation{{Op: "add", Path: "/spec/volumes", Value: wanted}}
 	}
 	var patch []Operation
-	for _, v := range volumes() {
+	for _, v := range wanted {
 		if !hasVolume(present, v.Name) {
 			patch = append(patch, Operation{Op: "add", Path: "/spec/volumes/-", Value: v})
 		}

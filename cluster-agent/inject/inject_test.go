@@ -182,6 +182,7 @@ func TestRefusals(t *testing.T) {
 		"spec: {initContainers: [{name: hanse-capture}]}":                               "has a name that the sidecar needs",
 		"spec: {volumes: [{name: hanse-data}]}":                                         "volume name hanse-data",
 		"spec: {containers: [{name: istio-proxy}]}":                                     "another mesh",
+		"metadata: {annotations: {hanse.dev/client-certificates: ../token}}":            "is not the name of a Secret",
 		"spec: {dnsPolicy: None}":                                                       "with dnsPolicy None",
 		"metadata: {namespace: bank}":                                                   "set the chart value injection.capture to auto",
 	} {

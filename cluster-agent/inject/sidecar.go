@@ -67,6 +67,9 @@ func (c Config) proxyArgs(pod *corev1.Pod, probes string) ([]string, error) {
 		}
 		args = append(args, "--agent="+c.Agent)
 	}
+	if pod.Annotations[AnnotationClientCertificates] != "" {
+		args = append(args, "--tls-dir="+identityDir+"/"+certificatesDir)
+	}
 	if probes != "" {
 		args = append(args, probesFlag+probes)
 	}
@@ -148,15 +151,15 @@ func (c Config) resources(pod *corev1.Pod) (corev1.ResourceRequirements, error) 
 }
 
 // volumes returns the sidecar's volumes. They keep the default modes, so that the proxy needs no fsGroup, which would change the application's files.
-func volumes() []corev1.Volume {
+func volumes(certificates []corev1.VolumeProjection) []corev1.Volume {
 	return []corev1.Volume{
 		// In memory, the private key never reaches the node's disk, and cluster autoscalers still evict the pod.
 		{Name: dataVolume, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}}},
-		{Name: identityVolume, VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{
+		{Name: identityVolume, VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: append([]corev1.VolumeProjection{
 			{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Audience: model.TokenAudience, ExpirationSeconds: new(int64(3600)), Path: "token"}},
 			{ConfigMap: &corev1.ConfigMapProjection{
 				LocalObjectReference: corev1.LocalObjectReference{Name: rootsConfigMap}, Items: []corev1.KeyToPath{{Key: rootsFile, Path: rootsFile}},
 			}},
-		}}}},
+		}, certificates...)}}},
 	}
 }

@@ -215,7 +215,7 @@ func TestWaitingNamesWhoIsConcerned(t *testing.T) {
 	}{
 		{"ExportRule", nil, "cluster us: 0 Envoys, cluster ap: its agent is not responding"},
 		{"RateLimit", []string{"eu"}, ""},
-		{"RateLimit", []string{"eu", "old"}, "cluster old: its agent runs an older release that does not support this kind"},
+		{"RateLimit", []string{"eu", "old"}, "cluster old: its agent runs an older release that does not support this kind or its fields"},
 		{"RateLimit", []string{"nowhere"}, ""},
 	} {
 		v := &verdict{kind: c.kind, result: model.PolicyObjectResult{Index: 70, Clusters: c.in}}

@@ -57,8 +57,10 @@ func TestLeavingTakesAwayWhatIsOurs(t *testing.T) {
 	want := []string{
 		"apiextensions.k8s.io/v1|customresourcedefinitions||authorizationpolicies.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||exportrules.policy.hanse.dev",
+		"apiextensions.k8s.io/v1|customresourcedefinitions||externalauthorizers.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||externalservices.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||failoverpolicies.policy.hanse.dev",
+		"apiextensions.k8s.io/v1|customresourcedefinitions||jwtproviders.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||ratelimits.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||rollouts.policy.hanse.dev",
 		"apiextensions.k8s.io/v1|customresourcedefinitions||serviceexports.multicluster.x-k8s.io",

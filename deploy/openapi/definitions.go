@@ -43,7 +43,9 @@ type schemas map[string]any
 
 func (s schemas) definition(k policy.ObjectKind) map[string]any {
 	spec := s.structural(map[string]any{"$ref": "#/components/schemas/" + string(k.Kind) + "Spec"})
-	namespaceOptional(spec, strings.Split(k.Namespaces, "."))
+	if k.Namespaces != "" {
+		namespaceOptional(spec, strings.Split(k.Namespaces, "."))
+	}
 	column := func(name, kind, path string) map[string]any {
 		return map[string]any{"name": name, "type": kind, "jsonPath": path}
 	}

@@ -38,7 +38,7 @@ func (a *analysis) looser(p *policy.RateLimit) {
 		for j, l := range p.Spec.Limits {
 			for _, other := range o.Spec.Limits {
 				// Of two equal ones, both count.
-				if other.Per == l.Per && rate(other) <= rate(l) && other.Bucket() <= l.Bucket() && (rate(other) < rate(l) || other.Bucket() < l.Bucket()) {
+				if !other.Scoped() && other.Per == l.Per && rate(other) <= rate(l) && other.Bucket() <= l.Bucket() && (rate(other) < rate(l) || other.Bucket() < l.Bucket()) {
 					a.addAs(diagnose.Info, neverCounts, model.Ref{Kind: string(policy.KindRateLimit), Name: p.Name},
 						fmt.Sprintf("spec.limits[%d]: %s is never reached: RateLimit/%s allows only %s for the same requests, and the strictest limit applies", j, l, o.Name, other))
 				}
@@ -70,7 +70,7 @@ func (a *analysis) limited(document model.Ref, spec policy.RateLimitSpec, s *ser
 	}
 	for i, l := range spec.Limits {
 		allowed := float64(l.Requests) * time.Minute.Seconds() / l.Interval().Seconds()
-		if l.Per == policy.PerCluster && l.Interval() <= time.Minute && float64(calls) > allowed {
+		if l.Per == policy.PerCluster && !l.Scoped() && l.Interval() <= time.Minute && float64(calls) > allowed {
 			does := "rejects"
 			if !spec.Enforced() {
 				does = "would reject"

@@ -74,5 +74,11 @@ func (s *service) stillNamed(v *state.View, held policy.Document) []string {
 			out = append(out, fmt.Sprintf("AuthorizationPolicy/%s refers to it and denies all matching requests without it: delete that policy first", d.Name))
 		}
 	}
+	names := func(l policy.CallLimit) bool { return slices.Contains(l.Providers(), held.Name()) }
+	for _, d := range policy.Of[policy.RateLimit](s.monitor.Policies(v)) {
+		if held.Kind == policy.KindJWTProvider && slices.ContainsFunc(d.Spec.Limits, names) {
+			out = append(out, fmt.Sprintf("RateLimit/%s refers to it and counts requests regardless of their token without it: change that policy first", d.Name))
+		}
+	}
 	return out
 }

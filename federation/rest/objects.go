@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -90,8 +91,8 @@ func (f *objectFault) Error() string { return f.text }
 
 // put plans to write the document of an object, and notes the answer.
 func (w *objectWriter) put(o model.PolicyObject) {
-	answer := model.PolicyObjectResult{Document: policy.ObjectDocument(w.cluster, o.Namespace, o.Name)}
-	ref := model.Ref{Kind: o.Kind, Name: answer.Document}
+	ref := policy.DocumentFor(w.cluster, o)
+	answer := model.PolicyObjectResult{Document: ref.Name}
 	if w.given[ref] = true; w.full {
 		// It is looked at when the others are written.
 		w.answers = append(w.answers, answer)
@@ -120,6 +121,7 @@ func (w *objectWriter) put(o model.PolicyObject) {
 		// A cluster reconnects without the object being sent again, so that warning would stay.
 		answer.Warnings, answer.Uncovered = w.policy.warnings(d, func(code lint.Code) bool { return code != lint.Disconnected })
 		answer.Clusters, _ = d.EnforcedIn()
+		answer.Requires = d.Requires()
 	}
 	w.answers = append(w.answers, answer)
 }
@@ -160,6 +162,9 @@ func (w *objectWriter) accept(d policy.Document, ref model.Ref) error {
 	if err := w.permitted(w.caller.May(verbOn(d.Kind), about), about); err != nil {
 		return err
 	}
+	if theirs, err := w.definedElsewhere(d, ref); theirs || err != nil {
+		return err
+	}
 	needs, puts := len(w.needs), len(w.command.Put)
 	if err := w.planned.put(d, ref); err != nil {
 		return err
@@ -191,6 +196,29 @@ func (w *objectWriter) accept(d policy.Document, ref model.Ref) error {
 	return nil
 }
 
+// definedElsewhere reports whether a document of a shared kind exists, and is not this cluster's. An object never replaces it, and is accepted only if it has the
+// same spec: so one manifest can be applied in all clusters.
+func (w *objectWriter) definedElsewhere(d policy.Document, ref model.Ref) (bool, error) {
+	if !d.Kind.Descriptor().Shared || w.view.Object(ref) == nil {
+		return false, nil
+	}
+	held, _, err := heldDocument(w.view, ref)
+	owner, _, owned := held.Labels().Owner()
+	if err != nil || owner == w.cluster {
+		return false, err
+	}
+	// Specs are plain data. In JSON, empty lists are the same as none.
+	ours, _ := json.Marshal(d.Spec())
+	if theirs, _ := json.Marshal(held.Spec()); bytes.Equal(ours, theirs) {
+		return true, nil
+	}
+	by := "'hanse apply'"
+	if owned {
+		by = "cluster " + string(owner)
+	}
+	return true, &objectFault{code: model.ObjectConflicted, text: fmt.Sprintf("%s is already defined by %s, with another spec: change or delete it there, or rename this object", ref, by)}
+}
+
 // fits books room in the entry for a document with so many bytes; false if there is not enough left. The document's name stands in the command, and in
 // the condition that nobody has changed it, with up to 32 bytes around the two.
 func (w *objectWriter) fits(ref model.Ref, bytes int) bool {
@@ -210,7 +238,7 @@ func (w *objectWriter) prune(in model.PolicyObjects) {
 		complete[kind] = true
 	}
 	for _, o := range in.Deleted {
-		gone[model.Ref{Kind: o.Kind, Name: policy.ObjectDocument(w.cluster, o.Namespace, o.Name)}] = true
+		gone[policy.DocumentFor(w.cluster, o)] = true
 	}
 	for _, ref := range w.absent() {
 		if !complete[ref.Kind] && !gone[ref] {

@@ -58,7 +58,7 @@ func (x *explainer) authorization(cluster model.ClusterName) *Authorization {
 		a.Text += fmt.Sprintf("; if dry-run policy %s were enforced: %s", strings.Join(tried, ", "), would)
 	}
 	if port.Protocol.IsHTTP() {
-		a.Text += uselessProviders(x.in.Facts.Policies, a.Policies)
+		a.Text += providersText(x.in.Facts.Policies, a.Policies)
 	}
 	return a
 }
@@ -100,19 +100,27 @@ func askedText(a authz.Ask) string {
 func rulesText(rules []authz.Rule) string {
 	var out []string
 	for _, r := range rules {
-		token := tokensText(r.Tokens)
-		if len(r.NotTokens) > 0 {
-			token = strings.TrimSpace(token + " unless " + tokensText(r.NotTokens))
-		}
-		if len(r.Requests) == 0 {
-			out = append(out, fmt.Sprintf("requests %s (%s)", token, r.Policy))
-		}
-		for _, m := range r.Requests {
-			out = append(out, fmt.Sprintf("%s (%s)", strings.TrimSpace(requestText(m)+" "+token), r.Policy))
+		for _, text := range ruleTexts(r) {
+			out = append(out, fmt.Sprintf("%s (%s)", text, r.Policy))
 		}
 	}
 	slices.Sort(out)
 	return strings.Join(slices.Compact(out), ", ")
+}
+
+// ruleTexts describes the alternatives of a rule.
+func ruleTexts(r authz.Rule) (out []string) {
+	token := tokensText(r.Tokens)
+	if len(r.NotTokens) > 0 {
+		token = strings.TrimSpace(token + " unless " + tokensText(r.NotTokens))
+	}
+	if len(r.Requests) == 0 {
+		return []string{strings.TrimSpace("requests " + token)}
+	}
+	for _, m := range r.Requests {
+		out = append(out, strings.TrimSpace(requestText(m)+" "+token))
+	}
+	return out
 }
 
 func requestText(m policy.RequestMatch) string {

@@ -211,6 +211,25 @@ var scenarios = map[string]struct {
 		}}
 	}, "TrafficPolicy test injects faults into these requests until 2026-03-01T15:00:00Z", "requests go to eu (eu/a) 100 %"},
 	"outside": {func(in *Input, _ *Question) { outside(in, "shop") }, "", "requests leave the federation for api.example.com:80, and on connection failure for 192.0.2.1:80"},
+	"matched outside": {func(in *Input, _ *Question) {
+		outside(in, "shop")
+		s := &in.Facts.Policies.External[0].Spec
+		s.Steps, s.Match, s.TLS.ClientCertificate = nil, &policy.ExternalMatch{CIDRs: []string{"10.40.0.0/16"}}, "own"
+	}, "applies only when a pod with an injected sidecar connects to 10.40.0.0/16", "requests have no destination"},
+	"limits by user": {func(in *Input, _ *Question) {
+		target := policy.Target{Namespaces: []string{"shop"}, Clusters: []string{"us"}}
+		in.Facts.Policies = &policy.Enforced{
+			Keys:         map[string]string{"corp": "{}"},
+			JWTProviders: []policy.JWTProvider{{Name: "corp", Spec: policy.JWTProviderSpec{Cookie: "id", ClaimHeaders: []policy.ClaimHeader{{Header: "x-user", Claim: "sub"}}}}},
+			Authorization: []policy.AuthorizationPolicy{{Name: "users", Spec: policy.AuthorizationPolicySpec{
+				Target: target, Action: policy.ActionAllow, Rules: []policy.AuthorizationRule{{Tokens: []policy.TokenMatch{{Provider: "corp"}}}},
+			}}},
+			RateLimits: []policy.RateLimit{{Name: "users", Spec: policy.RateLimitSpec{Target: target, Limits: []policy.CallLimit{{
+				Per: policy.PerCluster, Requests: 5, Every: "1m", Key: &policy.LimitKey{Claim: &policy.LimitClaim{Provider: "corp", Name: "sub"}},
+				Match: &policy.LimitMatch{To: []policy.RequestMatch{{Paths: []string{"/search"}}}, NotTokens: []policy.TokenMatch{{Provider: "staff"}}},
+			}}}}},
+		}
+	}, "", "requests go to eu"},
 	"kept inside": {func(in *Input, _ *Question) { outside(in, "hr") }, "service is outside the federation, and ExternalService partner does not allow client spiffe://eu.acme/ns/shop/sa/web",
 		"requests have no destination: the service is external"},
 	"fails back": {func(in *Input, _ *Question) {

@@ -34,12 +34,19 @@ func (x *explainer) external() Explanation {
 		}
 		e.Server = fmt.Sprintf("its certificate must be valid for %s and signed by %s", name, by)
 	}
+	if name := p.Spec.ClientCertificate(); name != "" {
+		e.Server += "; the client's proxy presents certificate " + name + " from its own files, and cannot connect without it"
+	}
+	if m := p.Spec.Match; m != nil {
+		e.Steps = append(e.Steps, []string{"the address that a pod with an injected sidecar connects to, if it matches " + m.String() +
+			" (public addresses need the pod annotation hanse.dev/capture)"})
+	}
 	for _, step := range p.Spec.StepsFor(x.port.Port.Number, x.in.Facts.Cluster, x.of.Locality) {
 		e.Steps = append(e.Steps, texts(step))
 	}
 	if w := x.caller; w != nil {
 		e.Reason = p.KeptOut(policy.ExternalCall{
-			Cluster: x.in.Facts.Cluster, From: w.Locality, Namespace: w.Namespace, Identity: w.SPIFFEID(x.in.Facts.TrustDomain),
+			Cluster: x.in.Facts.Cluster, From: w.Locality, Namespace: w.Namespace, Identity: w.SPIFFEID(x.in.Facts.TrustDomain), Captured: w.CapturesPod(),
 		})
 	}
 	x.of.External, x.of.Permissions = e, []Permission{}

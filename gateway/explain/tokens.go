@@ -26,23 +26,41 @@ func tokensText(list []authz.Token) string {
 	return strings.Join(out, " or ")
 }
 
-// uselessProviders says of which JWT providers, which some policies name, no token counts.
-func uselessProviders(all *policy.Enforced, named []string) string {
+// providersText describes the JWT providers that some policies name, as far as they are unusable or have cookies or claim headers.
+func providersText(all *policy.Enforced, named []string) string {
 	var out []string
 	for _, p := range all.Authorization {
 		if !slices.Contains(named, p.Name) {
 			continue
 		}
-		for _, r := range p.Spec.Rules {
-			for _, t := range r.NamedTokens() {
-				if !slices.ContainsFunc(all.JWTProviders, func(known policy.JWTProvider) bool { return known.Name == t.Provider }) {
-					out = append(out, fmt.Sprintf("; there is no JWTProvider %s", t.Provider))
-				} else if all.Keys[t.Provider] == "" {
-					out = append(out, fmt.Sprintf("; no token from JWTProvider %s is accepted, because its keys are unavailable", t.Provider))
-				}
+		for _, name := range p.Spec.Named(policy.KindJWTProvider) {
+			out = append(out, uselessProvider(all, name))
+			if known := policy.Find[policy.JWTProvider](all.Set(), name); known != nil && p.Spec.Enforced() {
+				out = append(out, providerSettings(known)...)
 			}
 		}
 	}
 	slices.Sort(out)
 	return strings.Join(slices.Compact(out), "")
+}
+
+// uselessProvider says why no token of a provider counts; empty if some do.
+func uselessProvider(all *policy.Enforced, name string) string {
+	switch {
+	case policy.Find[policy.JWTProvider](all.Set(), name) == nil:
+		return "; there is no JWTProvider " + name
+	case all.Keys[name] == "":
+		return fmt.Sprintf("; no token from JWTProvider %s is accepted, because its keys are unavailable", name)
+	}
+	return ""
+}
+
+func providerSettings(p *policy.JWTProvider) (out []string) {
+	if p.Spec.Cookie != "" {
+		out = append(out, fmt.Sprintf("; JWTProvider %s reads cookie %s", p.Name, p.Spec.Cookie))
+	}
+	for _, h := range p.Spec.ClaimHeaders {
+		out = append(out, fmt.Sprintf("; JWTProvider %s sets header %s to claim %s", p.Name, h.Header, strings.Join(h.Path(), ".")))
+	}
+	return out
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"crypto"
 	"crypto/x509"
 	"encoding/pem"
 	"maps"
@@ -20,6 +21,8 @@ type Configuration struct {
 	Relayed     xds.Resources
 	digest      string
 	certificate *xds.Resource
+	// clientSecrets are the certificates for external services, with their keys.
+	clientSecrets []*xds.Resource
 	// own are the resources that a capturing proxy makes itself.
 	own xds.Resources
 	// bootstrap is the version of the bootstrap configuration that Envoy was started with; 0 while unknown.
@@ -44,7 +47,7 @@ func (c Configuration) Resources() xds.Resources {
 	if c.inClusterName {
 		xds.InClusterName(out)
 	}
-	secrets := append(slices.Clone(out[xds.SecretType]), c.certificate)
+	secrets := append(slices.Concat(out[xds.SecretType], c.clientSecrets), c.certificate)
 	slices.SortFunc(secrets, func(a, b *xds.Resource) int { return strings.Compare(a.Name, b.Name) })
 	out[xds.SecretType] = secrets
 	if c.bootstrap > 1 {
@@ -89,17 +92,21 @@ func (s *State) SetSecret(r *xds.Resource) {
 
 // setCredentials makes Envoy's secret follow the workload's certificate.
 func (s *State) setCredentials(c identity.Credentials) error {
-	key, err := x509.MarshalPKCS8PrivateKey(c.Key)
-	if err != nil {
-		return err
-	}
-	var chain []byte
 	// The root is left out, because every peer has it.
-	for _, der := range c.Chain[:max(1, len(c.Chain)-1)] {
-		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	chain, key, err := encodePair(c.Chain[:max(1, len(c.Chain)-1)], c.Key)
+	if err == nil {
+		s.SetSecret(xds.NewDefaultSecret(chain, key))
 	}
-	s.SetSecret(xds.NewDefaultSecret(chain, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	return nil
+	return err
+}
+
+// encodePair returns a certificate chain and its private key in PEM.
+func encodePair(chain [][]byte, key crypto.PrivateKey) (chainPEM, keyPEM []byte, err error) {
+	for _, der := range chain {
+		chainPEM = append(chainPEM, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return chainPEM, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
 // SetBootstrap records how Envoy was started: the version of its bootstrap configuration, whether it traces, and its release.

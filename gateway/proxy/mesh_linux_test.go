@@ -298,6 +298,8 @@ func (m *mesh) enforce(documents string) {
 			all.Authorization = append(all.Authorization, *p)
 		case *policy.HTTPRoute:
 			all.HTTPRoutes = append(all.HTTPRoutes, *p)
+		case *policy.ExternalService:
+			all.External = append(all.External, *p)
 		case *policy.RateLimit:
 			all.RateLimits = append(all.RateLimits, *p)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 // Limits are the limits of calls to a port at one Envoy, by rate limits. The zero value is none.
@@ -25,14 +26,26 @@ type Limit struct {
 	Requests, Burst uint32
 	// Every is in milliseconds.
 	Every uint64
+	// Scope is nil if all requests are counted alike.
+	Scope *authz.Scope
 }
 
 // None reports whether there is no limit, not even a tried one.
 func (l Limits) None() bool { return len(l.Enforced)+len(l.Trial) == 0 }
 
-// InOrder returns the enforced limits in the order in which a request is counted: those of each caller first, and of each kind the fastest.
+// Scopes returns the scopes of all limits, each once.
+func (l Limits) Scopes() (out []*authz.Scope) {
+	for _, one := range slices.Concat(l.Enforced, l.Trial) {
+		if one.Scope != nil && !slices.ContainsFunc(out, func(s *authz.Scope) bool { return s.ID == one.Scope.ID }) {
+			out = append(out, one.Scope)
+		}
+	}
+	return out
+}
+
+// InOrder returns the enforced limits in the order in which a request is counted: the narrowest first, and of each kind the fastest.
 func (l Limits) InOrder() []Limit {
-	return slices.SortedStableFunc(slices.Values(l.Enforced), func(x, y Limit) int { return cmp.Or(cmp.Compare(y.caller(), x.caller()), compareRates(y, x)) })
+	return slices.SortedStableFunc(slices.Values(l.Enforced), func(x, y Limit) int { return cmp.Or(cmp.Compare(y.narrowness(), x.narrowness()), compareRates(y, x)) })
 }
 
 // part is the fraction of a cluster's limit that one Envoy may use up.
@@ -64,10 +77,11 @@ func (b *builder) limits(k model.ServiceKey, p model.Port, share func(servers) p
 			if l.Per == policy.PerCluster {
 				mine = share(b.serversOf(servedPort{k, p.Number}))
 			}
-			if s.Enforced() {
-				out.Enforced = append(out.Enforced, limitOf(l, mine))
+			limit := limitOf(l, mine)
+			if limit.Scope = authz.ScopeOf(l, b.in.Policies); s.Enforced() {
+				out.Enforced = append(out.Enforced, limit)
 			} else {
-				out.Trial = append(out.Trial, limitOf(l, mine))
+				out.Trial = append(out.Trial, limit)
 			}
 		}
 	}
@@ -87,22 +101,34 @@ func limitOf(l policy.CallLimit, p part) Limit {
 // tightest returns the limits without those that another one implies, sorted.
 func tightest(list []Limit) []Limit {
 	slices.SortFunc(list, func(x, y Limit) int {
-		return cmp.Or(compareRates(x, y), cmp.Compare(x.Burst, y.Burst), cmp.Compare(x.caller(), y.caller()))
+		return cmp.Or(compareRates(x, y), cmp.Compare(x.Burst, y.Burst), cmp.Compare(x.narrowness(), y.narrowness()), cmp.Compare(x.scopeID(), y.scopeID()))
 	})
 	var out []Limit
 	for _, l := range list {
-		if !slices.ContainsFunc(out, func(o Limit) bool { return o.PerCaller == l.PerCaller && o.Burst <= l.Burst }) {
+		if !slices.ContainsFunc(out, func(o Limit) bool {
+			return o.PerCaller == l.PerCaller && o.scopeID() == l.scopeID() && o.Burst <= l.Burst
+		}) {
 			out = append(out, l)
 		}
 	}
 	return out
 }
 
-func (l Limit) caller() int {
-	if l.PerCaller {
-		return 1
+// narrowness ranks a limit by how few requests share a bucket: a key counts most, then a bucket for each caller, then a match.
+func (l Limit) narrowness() (rank int) {
+	for bit, is := range []bool{l.Scope != nil && l.Scope.Rule != nil, l.PerCaller, l.Scope != nil && l.Scope.Key != nil} {
+		if is {
+			rank |= 1 << bit
+		}
 	}
-	return 0
+	return rank
+}
+
+func (l Limit) scopeID() string {
+	if l.Scope == nil {
+		return ""
+	}
+	return l.Scope.ID
 }
 
 // compareRates compares how fast two buckets are filled.

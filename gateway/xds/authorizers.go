@@ -35,6 +35,8 @@ const (
 	setCookie       = "set-cookie"
 	// matched and unmatched are the decisions of the filter that looks whether a policy wants its authorizer to be asked.
 	matched, unmatched = "ask", "pass"
+	// selectionNote ends the name of the dynamic metadata that has that decision.
+	selectionNote = "shadow_effective_policy_id"
 )
 
 // question is what an authorizer is asked about at a port.
@@ -78,7 +80,7 @@ func asking(filters map[string]*anypb.Any, sni string, a snapshot.Access) map[st
 			chain = append(chain, &corev3.TypedExtensionConfig{Name: "headers/" + q.Policy, TypedConfig: pack(without(vouched))})
 		}
 		chain = append(chain,
-			&corev3.TypedExtensionConfig{Name: "rules/" + q.Policy, TypedConfig: pack(q.selection())},
+			&corev3.TypedExtensionConfig{Name: "rules/" + q.Policy, TypedConfig: pack(selection(q.notes(), q.Rules...))},
 			&corev3.TypedExtensionConfig{Name: q.Policy, TypedConfig: pack(q.filter(sni))})
 	}
 	return chained(filters, askFilter, chain)
@@ -110,13 +112,13 @@ func without(headers []string) *headermutationv3.HeaderMutation {
 	return &headermutationv3.HeaderMutation{Mutations: m}
 }
 
-// selection returns a filter that refuses nothing, and notes whether a call matches the policy's rules. The filter that asks cannot look at callers itself.
-func (q question) selection() *rbacfilterv3.RBAC {
+// selection returns a filter that refuses nothing, and notes whether a call matches some rules. The filter that asks cannot look at callers itself.
+func selection(notes string, rules ...authz.Rule) *rbacfilterv3.RBAC {
 	var list []*fieldRule
-	for _, r := range q.Rules {
+	for _, r := range rules {
 		list = append(list, decision(ruleMatches(r, authz.Possibly), matched, rbacv3.RBAC_ALLOW))
 	}
-	return &rbacfilterv3.RBAC{ShadowRulesStatPrefix: q.notes(), ShadowMatcher: firstOf(list, rbacAction(unmatched, rbacv3.RBAC_ALLOW))}
+	return &rbacfilterv3.RBAC{ShadowRulesStatPrefix: notes, ShadowMatcher: firstOf(list, rbacAction(unmatched, rbacv3.RBAC_ALLOW))}
 }
 
 // notes begins the names under which selection leaves its findings.
@@ -134,7 +136,7 @@ func (q question) filter(sni string) *extauthzv3.ExtAuthz {
 		ShadowMode:          q.trial,
 		FilterEnabledMetadata: &matcherv3.MetadataMatcher{
 			Filter: rbacFilter,
-			Path:   []*matcherv3.MetadataMatcher_PathSegment{{Segment: &matcherv3.MetadataMatcher_PathSegment_Key{Key: q.notes() + "shadow_effective_policy_id"}}},
+			Path:   []*matcherv3.MetadataMatcher_PathSegment{{Segment: &matcherv3.MetadataMatcher_PathSegment_Key{Key: q.notes() + selectionNote}}},
 			Value:  textValue(matched),
 		},
 	}

@@ -28,7 +28,7 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 	for _, to := range w.Capture.Destinations {
 		// A declared upstream may have a virtual address.
 		if b.listeners[address{host: to.Addr().String(), port: to.Port()}] == "" {
-			t.Entries = append(t.Entries, use(b, destination{to, pod, c}))
+			t.Entries = append(t.Entries, b.entryFor(w, destination{to, pod, c}))
 		}
 	}
 	b.addTable(destinationsTable, t)

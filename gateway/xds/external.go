@@ -123,7 +123,7 @@ func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress)
 	c.UpstreamConnectionOptions = deadServers()
 	if sp.Port.Protocol.IsHTTP() {
 		options := toApplication(sp.Port.Protocol)
-		options.HttpFilters = asClient(sp.External.Spec.TLS != nil)
+		options.HttpFilters = asClient(&sp.External.Spec)
 		c.TypedExtensionProtocolOptions = httpOptions(options)
 	}
 	c.LoadAssignment = &endpointv3.ClusterLoadAssignment{ClusterName: sp.SNI}
@@ -134,8 +134,19 @@ func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress)
 		}
 		c.LoadAssignment.Endpoints = append(c.LoadAssignment.Endpoints, group)
 	}
-	steerCluster(c, sp)
+	if steerCluster(c, sp); sp.External.Spec.Match != nil {
+		keepDestination(c, sp)
+	}
 	return c
+}
+
+// keepDestination makes an external cluster connect to the address that the application chose.
+func keepDestination(c *clusterv3.Cluster, sp *snapshot.ServicePort) {
+	c.ClusterDiscoveryType, c.LbPolicy = &clusterv3.Cluster_Type{Type: clusterv3.Cluster_ORIGINAL_DST}, clusterv3.Cluster_CLUSTER_PROVIDED
+	c.LoadAssignment, c.OutlierDetection, c.CommonLbConfig, c.LbConfig, c.LoadBalancingPolicy = nil, nil, nil, nil, nil
+	if t := sp.External.Spec.TLS; t != nil {
+		c.TransportSocket = externalTLS(sp, strings.ToLower(t.ServerName))
+	}
 }
 
 // resolved tells how host names are resolved: as full names, and again when the answer expires. So calls follow a database that fails over by DNS as
@@ -200,6 +211,9 @@ func externalTLS(sp *snapshot.ServicePort, name string) *corev3.TransportSocket 
 	case model.ProtocolHTTP2, model.ProtocolGRPC:
 		common.AlpnProtocols = []string{"h2"}
 	}
+	if own := sp.External.Spec.ClientCertificate(); own != "" {
+		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{clientSecretRef(own)}
+	}
 	named := &tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: []*tlsv3.SubjectAltNameMatcher{{
 		SanType: tlsv3.SubjectAltNameMatcher_DNS, Matcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: name}},
 	}}}
@@ -227,14 +241,18 @@ func certificatesOf(t *policy.ExternalTLS) string {
 
 // asClient returns the filters that make a call within the mesh one of an ordinary client: it has the server's own name as Host, and no header by which
 // Envoys speak to each other. As they belong to the cluster, they count for every listener and route.
-func asClient(tls bool) []*hcmv3.HttpFilter {
-	scheme := "http"
-	if tls {
+func asClient(s *policy.ExternalServiceSpec) []*hcmv3.HttpFilter {
+	scheme, host := "http", "%UPSTREAM_HOST_NAME%"
+	if s.TLS != nil {
 		scheme = "https"
+	}
+	if s.Match != nil {
+		// The application has addressed the server itself.
+		host = "%REQ(:AUTHORITY)%"
 	}
 	// Only Lua may change Host, and it does not know the endpoint.
 	named := &mutationrulesv3.HeaderMutation{Action: &mutationrulesv3.HeaderMutation_Append{Append: &corev3.HeaderValueOption{
-		Header: &corev3.HeaderValue{Key: serverHeader, Value: "%UPSTREAM_HOST_NAME%"}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
+		Header: &corev3.HeaderValue{Key: serverHeader, Value: host}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
 	}}}
 	return []*hcmv3.HttpFilter{
 		httpFilter("envoy.filters.http.header_mutation", &headermutationv3.HeaderMutation{Mutations: &headermutationv3.Mutations{

@@ -84,11 +84,11 @@ func checkKeptOut(t failer, s *snapshot.Snapshot, r Resources) {
 
 // abroad is a workload whose real Envoy calls servers outside the federation. Their names are resolved by the test's own name server.
 type abroad struct {
-	in     snapshot.Inputs
-	names  *nameServer
-	caller *process
-	client *http.Client
-	own    *Resource
+	in      snapshot.Inputs
+	names   *nameServer
+	caller  *process
+	client  *http.Client
+	secrets []*Resource
 	// literal has IP addresses that stand in the place of host names: documents cannot name a server on loopback.
 	literal map[string]string
 	public  *authority
@@ -104,7 +104,7 @@ func startAbroad(t *testing.T) *abroad {
 		Members:   map[model.ClusterName]model.Cluster{"alpha": {Name: "alpha", Incarnation: 1, TrustDomain: "alpha.acme", ExportNamespaces: []string{"*"}}},
 		Workloads: []model.Workload{{ID: "web", Namespace: "shop", ServiceAccount: "web", Locality: here, Address: "127.0.0.1", InboundPort: freePort(t), Bootstrap: model.BootstrapVersion}},
 	}
-	a.own = NewDefaultSecret(alpha.issue(t, webID))
+	a.secrets = []*Resource{NewDefaultSecret(alpha.issue(t, webID))}
 	a.caller = startEnvoy(t, binary, "web", a.set(t))
 	return a
 }
@@ -113,7 +113,7 @@ func startAbroad(t *testing.T) *abroad {
 func (a *abroad) set(t *testing.T) Resources {
 	t.Helper()
 	set := generate(t, snapshot.Build(a.in), "web")
-	set[SecretType] = append(set[SecretType], a.own)
+	set[SecretType] = append(set[SecretType], a.secrets...)
 	for i, r := range set[ClusterType] {
 		var c clusterv3.Cluster
 		if err := r.Body.UnmarshalTo(&c); err != nil {
@@ -245,6 +245,7 @@ func TestServicesOutsideTheFederation(t *testing.T) {
 	})
 	t.Run("an API with TLS", func(t *testing.T) { testPartner(t, a) })
 	t.Run("certificates", func(t *testing.T) { testCertificates(t, a) })
+	t.Run("a client certificate", func(t *testing.T) { testClientCertificate(t, a) })
 	t.Run("steps", func(t *testing.T) { testSteps(t, a) })
 	t.Run("names", func(t *testing.T) { testNames(t, a) })
 	t.Run("IP addresses", func(t *testing.T) { testLiterals(t, a) })
@@ -304,6 +305,19 @@ func testCertificates(t *testing.T, a *abroad) {
 			eventually(t, "a call to "+name, expect(a.client, "GET", "http://"+at+"/", 200, "sni=api.example."+name))
 		}
 	})
+}
+
+// testClientCertificate reaches a server by a declared upstream, once the proxy has added the secret.
+func testClientCertificate(t *testing.T, a *abroad) {
+	s := httptest.NewUnstartedServer(tellHeaders)
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{a.public.server(t, "api.example.com")}, ClientAuth: tls.RequireAnyClientCert}
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	chain, key := a.public.issue(t, webID)
+	a.secrets = append(a.secrets, NewClientSecret("shop/partner", chain, key))
+	port := portOfAddress(s.Listener.Addr().String())
+	at := a.calls(t, "api", "http", "tls: {clientCertificate: partner}\n  steps: [{addresses: [\"api.example.com:"+port+"\"]}]")
+	eventually(t, "a request", expect(a.client, "GET", "http://"+at+"/", 200, "host=api.example.com:"+port))
 }
 
 // returning is a server that can go away and come back to its port.

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ const (
 	// limitFilter refuses calls over a limit, trialLimitFilter only counts them: one filter cannot do both, because its mode holds for all of its limits.
 	limitFilter      = "envoy.filters.http.local_ratelimit"
 	trialLimitFilter = limitFilter + ".trial"
-	// callerBuckets is the number of callers whose calls one limit counts at an Envoy. When there are more, the one that has not called for the longest
+	// callerBuckets is the number of callers or keys whose calls one limit counts at an Envoy. When there are more, the one that has not called for the longest
 	// time is forgotten, and begins with a full bucket if it comes back.
 	callerBuckets = 10000
 	// callerID is the name of the input that gives the caller's SPIFFE ID.
@@ -66,7 +67,7 @@ func limiter(stat string, limits []snapshot.Limit) *localratelimitv3.LocalRateLi
 	out := &localratelimitv3.LocalRateLimit{
 		StatPrefix:    stat,
 		FilterEnabled: allCalls(),
-		// Envoy demands a bucket for calls that match no descriptor. All calls match.
+		// Envoy demands a bucket for calls that match no descriptor. All calls match, unless a limit has a scope.
 		TokenBucket:                     &typev3.TokenBucket{MaxTokens: 1, FillInterval: seconds(1)},
 		AlwaysConsumeDefaultTokenBucket: wrapperspb.Bool(false),
 		MaxDynamicDescriptors:           u32(callerBuckets),
@@ -83,6 +84,11 @@ func limiter(stat string, limits []snapshot.Limit) *localratelimitv3.LocalRateLi
 			count.Actions = append(count.Actions, byCaller())
 			// Without a value, the entry stands for each one.
 			entries = append(entries, &ratelimitv3.RateLimitDescriptor_Entry{Key: callerID})
+		}
+		if l.Scope != nil {
+			actions, more := scopeEntries(l.Scope)
+			count.Actions, entries = append(count.Actions, actions...), append(entries, more...)
+			out.TokenBucket = &typev3.TokenBucket{MaxTokens: math.MaxUint32, TokensPerFill: u32(math.MaxUint32), FillInterval: seconds(1)}
 		}
 		out.RateLimits = append(out.RateLimits, count)
 		out.Descriptors = append(out.Descriptors, &ratelimitv3.LocalRateLimitDescriptor{Entries: entries, TokenBucket: bucket(l)})

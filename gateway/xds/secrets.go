@@ -16,8 +16,12 @@ import (
 
 // NewDefaultSecret returns the secret "default": a proxy's certificate chain, leaf first, and its private key, both PEM.
 func NewDefaultSecret(certPEM, keyPEM []byte) *Resource {
-	return resource(DefaultSecret, &tlsv3.Secret{
-		Name: DefaultSecret,
+	return keySecret(DefaultSecret, certPEM, keyPEM)
+}
+
+func keySecret(name string, certPEM, keyPEM []byte) *Resource {
+	return resource(name, &tlsv3.Secret{
+		Name: name,
 		Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
 			CertificateChain: inlineBytes(certPEM),
 			PrivateKey:       inlineBytes(keyPEM),

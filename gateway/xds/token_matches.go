@@ -25,11 +25,11 @@ const otherIssuer = "Jwt issuer is not configured"
 func tokenRefusals(g authz.Guard) []*fieldRule {
 	var invalid, keyless []*fieldRule
 	for i, p := range g.Providers {
-		unaccepted := []*predicate{holds(authz.HasClaims(p.Header))}
-		for _, v := range g.Verifiers(p.Header) {
+		unaccepted := []*predicate{holds(p.Presented())}
+		for _, v := range g.Verifiers(p) {
 			unaccepted = append(unaccepted, not(found(textValue(v.Issuer), v.Name, "iss")))
 		}
-		if !slices.ContainsFunc(g.Providers[:i], func(o authz.Provider) bool { return o.Header == p.Header }) {
+		if !slices.ContainsFunc(g.Providers[:i], p.SamePlace) {
 			invalid = append(invalid, decision(holds(p.Smuggled()), refusedToken, rbacv3.RBAC_DENY))
 		}
 		if p.Keys == "" {

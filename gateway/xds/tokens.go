@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"cmp"
 	"slices"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -42,13 +43,14 @@ func withTokens(m *hcmv3.HttpConnectionManager) {
 	})
 }
 
-// providers returns the providers whose tokens rules look at, those of policies in dry-run mode included, sorted by name.
+// providers returns the providers whose tokens rules and rate limits look at, those of policies in dry-run mode included, sorted by name.
 func providers(a snapshot.Access) []authz.Provider {
-	if a.Trial != nil {
-		// The trial is of all policies.
-		return a.Trial.Providers
+	// The trial is of all policies.
+	out := slices.Clone(cmp.Or(a.Trial, &a.Guard).Providers)
+	for _, s := range a.Limits.Scopes() {
+		out = append(out, s.Providers...)
 	}
-	return a.Providers
+	return authz.EachOnce(out)
 }
 
 // verified adds the verification of tokens to the configuration of a virtual host, and the reasons for rejections. Each provider has a filter of its own:
@@ -60,7 +62,7 @@ func verified(filters map[string]*anypb.Any, a snapshot.Access) map[string]*anyp
 			chain = append(chain, &corev3.TypedExtensionConfig{Name: p.Name, TypedConfig: pack(verifier(p))})
 		}
 	}
-	return chained(filters, chainFilter, append(chain, explanation(a.Guard)...))
+	return chained(filters, chainFilter, slices.Concat(chain, claimHeaders(a.Providers), scopeFilters(a.Limits), explanation(a.Guard)))
 }
 
 // chained appends to the filters that a route or virtual host runs in the place of one of the listener's, chainFilter or askFilter.
@@ -104,10 +106,15 @@ func tokenProvider(p authz.Provider) *jwtauthnv3.JwtProvider {
 		// in any case (RFC 9110), and behind other words.
 		from[0].ValuePrefix = " "
 	}
+	var cookies []string
+	if p.Cookie != "" {
+		from, cookies = nil, []string{p.Cookie}
+	}
 	return &jwtauthnv3.JwtProvider{
 		Issuer:      p.Issuer,
 		Audiences:   p.Audiences,
 		FromHeaders: from,
+		FromCookies: cookies,
 		// Another provider may look at the same token: see removedTokens.
 		Forward:                true,
 		JwksSourceSpecifier:    &jwtauthnv3.JwtProvider_LocalJwks{LocalJwks: inlineString(p.Keys)},

@@ -107,7 +107,7 @@ func claim(name string, values ...string) policy.ClaimMatch {
 	return policy.ClaimMatch{Name: name, Values: values}
 }
 
-// enforceAll puts policies in force with the present providers and keys, and returns when the connection of anyCaller has them: a path that the same
+// enforceAll puts policies in force with the present providers and keys, and returns when the connection of anyCaller has them: a header that the same
 // change forbids tells that.
 func (g *guarded) enforceAll(t *testing.T, policies ...policy.AuthorizationPolicy) {
 	t.Helper()
@@ -115,11 +115,12 @@ func (g *guarded) enforceAll(t *testing.T, policies ...policy.AuthorizationPolic
 	all := *g.in.Policies
 	all.Authorization = append(policies, policy.AuthorizationPolicy{Name: "mark", Spec: policy.AuthorizationPolicySpec{
 		Target: policy.Target{Namespaces: []string{"shop"}, Ports: []string{"8080"}}, Action: policy.ActionDeny,
-		Rules: []policy.AuthorizationRule{{To: []policy.RequestMatch{{Paths: []string{mark}}}}},
+		Rules: []policy.AuthorizationRule{{To: []policy.RequestMatch{{Headers: []policy.HeaderMatch{{Name: "mark", Values: []string{mark}}}}}}},
 	}})
 	g.in.Policies = &all
 	g.push(t)
-	eventually(t, "the policies", expect(g.callers[anyCaller].http, "GET", "https://"+g.address+mark, 403, ""))
+	marking := &http.Client{Transport: headerAdder{g.callers[anyCaller].http.Transport, "mark", mark}}
+	eventually(t, "the policies", expect(marking, "GET", "https://"+g.address, 403, ""))
 	if g.envoy.minor < envoyCurrent {
 		// The filters for tokens are part of the listener, and only new connections get new ones.
 		g.callers[anyCaller].http.CloseIdleConnections()

@@ -88,7 +88,7 @@ func GuardFor(all *policy.Enforced, members map[model.ClusterName]model.Cluster,
 	if port.Protocol.HasSessions() || port.Protocol == model.ProtocolUDP {
 		g.withoutRequests()
 	}
-	g.Providers = eachOnce(g.Providers)
+	g.Providers = EachOnce(g.Providers)
 	return g
 }
 

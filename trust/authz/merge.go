@@ -19,7 +19,7 @@ func Merge(protocol model.Protocol, guards ...Guard) Guard {
 	if protocol.HasSessions() {
 		out.withoutRequests()
 	}
-	out.Providers = eachOnce(out.Providers)
+	out.Providers = EachOnce(out.Providers)
 	return out
 }
 

@@ -44,9 +44,20 @@ func HasClaims(header string) Condition {
 	)
 }
 
+// Presented returns the condition that an application could read claims from the provider's header or cookie.
+func (p Provider) Presented() Condition {
+	if p.Cookie != "" {
+		return Condition{Header: p.Header, Pattern: p.cookieStart() + `[^;]*\.` + anyText}
+	}
+	return HasClaims(p.Header)
+}
+
 // Smuggled returns the condition that the provider's header has claims where Envoy does not verify them: beside another token, in a repeated header, or
 // under another spelling of the header's name.
 func (p Provider) Smuggled() Condition {
+	if p.Cookie != "" {
+		return p.smuggledCookie()
+	}
 	const part = `[A-Za-z0-9_=-]*`
 	single := part + `\.` + part + `\.` + part
 	if p.Bearer {

@@ -17,6 +17,10 @@ type Provider struct {
 	// get it.
 	Header         string
 	Bearer, Remove bool
+	// Cookie is set if the token is that cookie of Header.
+	Cookie string
+	// ClaimHeaders are the headers in which applications get claims.
+	ClaimHeaders []policy.ClaimHeader
 	// Keys are those that verify its tokens (RFC 7517); empty while nobody knows them.
 	Keys string
 }
@@ -58,11 +62,14 @@ func providerOf(name string, all *policy.Enforced) (Provider, bool) {
 	}
 	s := all.JWTProviders[i].Spec
 	header, bearer := s.TokenHeader()
-	return Provider{Name: name, Issuer: s.Issuer, Audiences: s.Audiences, Header: header, Bearer: bearer, Remove: s.RemoveToken, Keys: all.Keys[name]}, true
+	return Provider{
+		Name: name, Issuer: s.Issuer, Audiences: s.Audiences, Header: header, Bearer: bearer, Remove: s.RemoveToken, Keys: all.Keys[name],
+		Cookie: s.Cookie, ClaimHeaders: s.ClaimHeaders,
+	}, true
 }
 
-// eachOnce returns the providers sorted by name, each once.
-func eachOnce(list []Provider) []Provider {
+// EachOnce returns the providers sorted by name, each once.
+func EachOnce(list []Provider) []Provider {
 	slices.SortFunc(list, func(a, b Provider) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(list, func(a, b Provider) bool { return a.Name == b.Name })
 }
@@ -85,19 +92,22 @@ func tokensOf(list []policy.TokenMatch, inDoubt bool, all *policy.Enforced) (out
 	return out, false
 }
 
-// Verifiers returns the providers with keys that look at a header.
-func (g Guard) Verifiers(header string) []Provider {
-	return slices.DeleteFunc(slices.Clone(g.Providers), func(p Provider) bool { return p.Header != header || p.Keys == "" })
+// SamePlace reports whether two providers read their tokens from the same header or cookie.
+func (p Provider) SamePlace(o Provider) bool { return p.Header == o.Header && p.Cookie == o.Cookie }
+
+// Verifiers returns the providers with keys that read the same token as one provider.
+func (g Guard) Verifiers(of Provider) []Provider {
+	return slices.DeleteFunc(slices.Clone(g.Providers), func(p Provider) bool { return !p.SamePlace(of) || p.Keys == "" })
 }
 
 // rejectsToken returns the verdict on a request with a token that may be of a provider's issuer, and that no provider of its header accepts.
 func (g Guard) rejectsToken(r *Request) (v Verdict, rejected bool) {
 	for _, p := range g.Providers {
-		accepted := slices.ContainsFunc(g.Verifiers(p.Header), func(other Provider) bool { return r.Tokens.Claims[other.Name] != nil })
+		accepted := slices.ContainsFunc(g.Verifiers(p), func(other Provider) bool { return r.Tokens.Claims[other.Name] != nil })
 		if r.holds(p.Smuggled()) || !accepted && p.Keys != "" && slices.Contains(r.Tokens.Invalid, p.Name) {
 			return Verdict{Unauthenticated: true}, true
 		}
-		rejected = rejected || !accepted && p.Keys == "" && r.holds(HasClaims(p.Header))
+		rejected = rejected || !accepted && p.Keys == "" && r.holds(p.Presented())
 	}
 	return Verdict{}, rejected
 }

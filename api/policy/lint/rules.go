@@ -131,7 +131,7 @@ func (l *Linter) unenforced(d policy.Document) {
 		add := func(code Code, severity Severity, text string) {
 			l.found = append(l.found, Finding{Code: code, Severity: severity, Text: "cluster " + string(c.Name) + " " + text, Cluster: c})
 		}
-		switch old := c.Status != nil && !slices.Contains(c.Status.Enforces, string(d.Kind)); {
+		switch old := c.Status != nil && !slices.Contains(c.Status.Enforces, d.Requires()); {
 		case old && failover != nil:
 			add(Reduced, Warning, "uses only the order of regions: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
 		case old:

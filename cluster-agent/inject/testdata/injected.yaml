@@ -1,6 +1,7 @@
 metadata:
   annotations:
     hanse.dev/capture-exclude: "5432"
+    hanse.dev/client-certificates: partner, bank/clearing,shop/partner
     hanse.dev/proxy-resources: '{limits: {memory: 1Gi}}'
     hanse.dev/service-cidrs: 34.118.224.0/20
   labels:
@@ -18,7 +19,7 @@ spec:
           - warm
       preStop:
         httpGet:
-          path: /probes/web/preStop/3b4c85a45013a4c96263774b
+          path: /probes/web/preStop/1232d222cc5c1f09a40351a8
           port: 7720
           scheme: HTTP
     livenessProbe:
@@ -69,7 +70,8 @@ spec:
     - --pod-ips=$(POD_IPS)
     - --health-listen=:7720
     - --concurrency=1
-    - --probes={"logs/startup":{"kind":"grpc","port":9000,"service":"logs"},"web/liveness":{"kind":"https","port":8443,"path":"/live"},"web/preStop/3b4c85a45013a4c96263774b":{"kind":"http","port":8080,"path":"/quit","hook":true},"web/readiness":{"kind":"http","port":8080,"path":"/ready?price=\u0024(FIVE)\u0024\u0024","headers":{"Host":["web.example.org"]}},"web/startup":{"kind":"tcp","port":8080}}
+    - --tls-dir=/var/run/hanse/identity/tls
+    - --probes={"logs/startup":{"kind":"grpc","port":9000,"service":"logs"},"web/liveness":{"kind":"https","port":8443,"path":"/live"},"web/preStop/1232d222cc5c1f09a40351a8":{"kind":"http","port":8080,"path":"/quit","hook":true},"web/readiness":{"kind":"http","port":8080,"path":"/ready?price=\u0024(FIVE)\u0024\u0024","headers":{"Host":["web.example.org"]}},"web/startup":{"kind":"tcp","port":8080}}
     - --log-format=json
     env:
     - name: POD_IPS
@@ -194,3 +196,19 @@ spec:
           - key: roots.pem
             path: roots.pem
           name: hanse-roots
+      - secret:
+          items:
+          - key: tls.crt
+            path: tls/shop/partner/tls.crt
+          - key: tls.key
+            path: tls/shop/partner/tls.key
+          name: partner
+          optional: true
+      - secret:
+          items:
+          - key: tls.crt
+            path: tls/bank/clearing/tls.crt
+          - key: tls.key
+            path: tls/bank/clearing/tls.key
+          name: clearing
+          optional: true

@@ -1,7 +1,7 @@
 metadata:
   name: web
   labels: {app: web}
-  annotations: {hanse.dev/capture-exclude: "5432", hanse.dev/proxy-resources: "{limits: {memory: 1Gi}}"}
+  annotations: {hanse.dev/capture-exclude: "5432", hanse.dev/client-certificates: "partner, bank/clearing,shop/partner", hanse.dev/proxy-resources: "{limits: {memory: 1Gi}}"}
 spec:
   aFieldOfANewerKubernetes: true
   initContainers:

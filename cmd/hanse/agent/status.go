@@ -45,6 +45,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 		s.Enforces = append(s.Enforces, string(k))
 	}
 	s.Enforces = append(s.Enforces, policy.ExtendedAuthorization)
+	s.Enforces = append(s.Enforces, policy.Features()...)
 	return s
 }
 

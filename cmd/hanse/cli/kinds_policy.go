@@ -90,7 +90,7 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 	case policy.RolloutSpec:
 		return one("FROM,TO,STEPS", versionText(s.Present()), versionText(s.Next()), joined(s.Steps, ", ", func(step policy.RolloutStep) string { return fmt.Sprint(step.Weight, "%") }))
 	case policy.ExternalServiceSpec:
-		return one("SERVICE,ADDRESSES,CALLERS", s.Key().Path(), joined(s.Steps, " → ", func(step policy.ExternalStep) string { return list(step.Addresses) }),
+		return one("SERVICE,ADDRESSES,CALLERS", s.Key().Path(), externalAddresses(s),
 			joined(s.From, ", ", func(c policy.ExternalCaller) string {
 				return strings.Join(slices.Concat(c.Clusters, c.Namespaces, c.Identities), " ")
 			}))
@@ -197,4 +197,11 @@ func labelsText(labels policy.Labels) string {
 		out = append(out, name+"="+labels[name])
 	}
 	return strings.Join(out, ",")
+}
+
+func externalAddresses(s policy.ExternalServiceSpec) string {
+	if s.Match != nil {
+		return s.Match.String()
+	}
+	return joined(s.Steps, " → ", func(step policy.ExternalStep) string { return list(step.Addresses) })
 }

@@ -60,6 +60,7 @@ type proxyOptions struct {
 	healthListen string
 	accessLog    string
 	traces       string
+	tlsDir       string
 }
 
 func (o *proxyOptions) bind(f *pflag.FlagSet) {
@@ -85,6 +86,7 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.Lookup("capture").NoOptDefVal = string(capture.ModeEnabled)
 	f.StringSliceVar(&o.captureUsers, "capture-user", nil, "with --capture on a VM: the only users (names or IDs) whose programs may reach services with the workload's identity (default: all)")
 	f.StringVar(&o.podIPs, "pod-ips", "", "with --capture in a pod: its IP addresses, one for each family (default: --address)")
+	f.StringVar(&o.tlsDir, "tls-dir", "", "directory with the client certificates that ExternalServices name, as NAMESPACE/NAME/tls.crt and tls.key; reloaded when they change")
 	f.StringVar(&o.check, "check", "", "health check: kind=http|tcp|grpc|command,target=HOST:PORT,path=/…,status=200-399,service=…,command=…,interval=1s,timeout=1s,healthy=1,unhealthy=1")
 	f.Var(&o.probes, "probes", "with --capture in a pod: the application's probes and lifecycle hooks, which the proxy sends for the kubelet (set by injection)")
 	f.BoolVar(&o.gateway, "gateway", false, "run an east-west gateway instead of a sidecar")

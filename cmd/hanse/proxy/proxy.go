@@ -291,6 +291,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 	err = run.Group(life,
 		func(context.Context) error { return rpc.ServeGRPC(telling, xdsServer, socket) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, p.adminHandler()) },
+		func(ctx context.Context) error { return p.core.WatchClientCertificates(ctx, p.opts.tlsDir) },
 		p.relay.Run,
 		func(ctx context.Context) error {
 			defer close(ended)

@@ -124,6 +124,8 @@ export interface BackendReference {
 export interface CallLimit {
   "burst"?: number
   "every": string
+  "key"?: LimitKey
+  "match"?: LimitMatch
   "per": "Workload" | "Caller" | "Cluster"
   "requests": number
 }
@@ -192,6 +194,12 @@ export interface CertifiedAuthority {
   "node": string
 }
 
+export interface ClaimHeader {
+  "claim": string
+  "header": string
+  "within"?: Array<string>
+}
+
 export interface ClaimMatch {
   "name": string
   "values": Array<string>
@@ -240,6 +248,10 @@ export interface ClusterView {
 export interface Clusters {
   "cut": Array<string>
   "gone": Array<string>
+}
+
+export interface CookieConfig {
+  "lifetimeType"?: "Session" | "Permanent"
 }
 
 export interface Counting {
@@ -387,6 +399,11 @@ export interface ExternalCaller {
   "namespaces"?: Array<string>
 }
 
+export interface ExternalMatch {
+  "cidrs"?: Array<string>
+  "hosts"?: Array<string>
+}
+
 export interface ExternalPort {
   "name"?: string
   "number": number
@@ -402,10 +419,11 @@ export interface ExternalService {
 
 export interface ExternalServiceSpec {
   "from": Array<ExternalCaller>
+  "match"?: ExternalMatch
   "namespace": string
   "ports": Array<ExternalPort>
   "service": string
-  "steps": Array<ExternalStep>
+  "steps"?: Array<ExternalStep>
   "tls"?: ExternalTLS
 }
 
@@ -416,6 +434,7 @@ export interface ExternalStep {
 }
 
 export interface ExternalTLS {
+  "clientCertificate"?: string
   "roots"?: string
   "serverName"?: string
 }
@@ -697,6 +716,15 @@ export interface HTTPBackendRef {
   "weight"?: number
 }
 
+export interface HTTPCORSFilter {
+  "allowCredentials"?: boolean
+  "allowHeaders"?: Array<string>
+  "allowMethods"?: Array<"GET" | "HEAD" | "POST" | "PUT" | "DELETE" | "CONNECT" | "OPTIONS" | "TRACE" | "PATCH" | "*">
+  "allowOrigins"?: Array<string>
+  "exposeHeaders"?: Array<string>
+  "maxAge"?: number
+}
+
 export interface HTTPHeader {
   "name": string
   "value": string
@@ -741,11 +769,12 @@ export interface HTTPRoute {
 }
 
 export interface HTTPRouteFilter {
+  "cors"?: HTTPCORSFilter
   "requestHeaderModifier"?: HTTPHeaderFilter
   "requestMirror"?: HTTPRequestMirrorFilter
   "requestRedirect"?: HTTPRequestRedirectFilter
   "responseHeaderModifier"?: HTTPHeaderFilter
-  "type": "RequestHeaderModifier" | "ResponseHeaderModifier" | "RequestMirror" | "RequestRedirect" | "URLRewrite"
+  "type": "RequestHeaderModifier" | "ResponseHeaderModifier" | "RequestMirror" | "RequestRedirect" | "URLRewrite" | "CORS"
   "urlRewrite"?: HTTPURLRewriteFilter
 }
 
@@ -764,10 +793,12 @@ export interface HTTPRouteRetry {
 
 export interface HTTPRouteRule {
   "backendRefs"?: Array<HTTPBackendRef>
+  "fault"?: TrafficFault
   "filters"?: Array<HTTPRouteFilter>
   "matches"?: Array<HTTPRouteMatch>
   "name"?: string
   "retry"?: HTTPRouteRetry
+  "sessionPersistence"?: SessionPersistence
   "timeouts"?: HTTPRouteTimeouts
 }
 
@@ -849,6 +880,8 @@ export interface JWTProvider {
 
 export interface JWTProviderSpec {
   "audiences"?: Array<string>
+  "claimHeaders"?: Array<ClaimHeader>
+  "cookie"?: string
   "header"?: string
   "issuer": string
   "jwks"?: string
@@ -873,6 +906,24 @@ export interface LeftOut {
   "cluster": string
   "locality": Locality
   "reason": string
+}
+
+export interface LimitClaim {
+  "name": string
+  "provider": string
+  "within"?: Array<string>
+}
+
+export interface LimitKey {
+  "claim"?: LimitClaim
+  "header"?: string
+  "path"?: boolean
+}
+
+export interface LimitMatch {
+  "notTokens"?: Array<TokenMatch>
+  "to"?: Array<RequestMatch>
+  "tokens"?: Array<TokenMatch>
 }
 
 export interface ListAuditEntry {
@@ -1511,6 +1562,13 @@ export interface ServiceView {
   "offers": Array<Offer>
 }
 
+export interface SessionPersistence {
+  "absoluteTimeout"?: string
+  "cookieConfig"?: CookieConfig
+  "sessionName"?: string
+  "type"?: "Cookie" | "Header"
+}
+
 export interface Simulation {
   "assumptions": Array<string>
   "at": string
@@ -1720,6 +1778,7 @@ export interface TrafficAbort {
 
 export interface TrafficBalance {
   "algorithm"?: "LeastRequest" | "RoundRobin" | "Random"
+  "perRequest"?: boolean
   "requestsPerConnection"?: number
 }
 

@@ -74,6 +74,29 @@ spec:
                 maxItems: 256
                 minItems: 1
                 type: array
+              match:
+                description: Wildcard hosts or CIDRs, instead of steps. Applies to
+                  connections of pods with an injected sidecar in the service's namespace,
+                  or in every namespace if that is hanse-system
+                properties:
+                  cidrs:
+                    description: Destination address ranges. Addresses of mesh services
+                      and of pods with a sidecar never match
+                    items:
+                      maxLength: 49
+                      type: string
+                    maxItems: 256
+                    type: array
+                  hosts:
+                    description: Server names (SNI) in the application's own TLS handshake.
+                      A leading *. matches one or more labels. Requires protocol tcp
+                    items:
+                      maxLength: 253
+                      type: string
+                    maxItems: 64
+                    type: array
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               namespace:
                 description: 'The object''s own namespace, which can be left out.
                   In the namespace hanse-system: those that it is about; * is every
@@ -122,7 +145,8 @@ spec:
                 type: string
               steps:
                 description: The service's addresses, in order of preference. A step
-                  is used while all earlier steps are unreachable
+                  is used while all earlier steps are unreachable. Set either steps
+                  or match
                 items:
                   properties:
                     addresses:
@@ -167,6 +191,13 @@ spec:
                   to their proxies. If omitted, traffic is forwarded unchanged, as
                   required by database protocols that negotiate TLS themselves
                 properties:
+                  clientCertificate:
+                    description: 'Name of the certificate that client proxies present:
+                      a Secret listed in the pod annotation hanse.dev/client-certificates,
+                      or the directory NAMESPACE/NAME below the proxy''s --tls-dir'
+                    maxLength: 253
+                    pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    type: string
                   roots:
                     description: PEM-encoded CA certificates used to verify the server.
                       Defaults to the system roots of the machine that runs the client's
@@ -184,7 +215,6 @@ spec:
             required:
             - service
             - ports
-            - steps
             - from
             type: object
             x-kubernetes-preserve-unknown-fields: true

@@ -53,6 +53,299 @@ spec:
                       description: The interval, from 50ms to 24h
                       pattern: ^[1-9][0-9]{0,8}(ms|s|m|h)$
                       type: string
+                    key:
+                      description: Gives each value of a header, path or claim its
+                        own bucket, within the scope of per. Requests without a value
+                        share one bucket. Each proxy keeps the 10,000 most recently
+                        used buckets of a limit
+                      properties:
+                        claim:
+                          description: One bucket per value of this claim of a verified
+                            token
+                          properties:
+                            name:
+                              description: The claim's name
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            provider:
+                              description: The JWTProvider that must have issued the
+                                token
+                              maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            within:
+                              description: For a nested claim, the names of the enclosing
+                                objects, outermost first
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 4
+                              type: array
+                          required:
+                          - provider
+                          - name
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        header:
+                          description: One bucket per value of this header
+                          maxLength: 256
+                          pattern: ^[A-Za-z0-9_-]*$
+                          type: string
+                        path:
+                          description: One bucket per normalized path, without the
+                            query string
+                          type: boolean
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    match:
+                      description: 'The requests that the limit counts. Default: all
+                        requests'
+                      properties:
+                        notTokens:
+                          description: Tokens that exempt a request from the limit
+                          items:
+                            properties:
+                              claims:
+                                description: 'Claims to match; all must match. Default:
+                                  any valid token'
+                                items:
+                                  properties:
+                                    name:
+                                      description: The claim's name. Where a match
+                                        denies the request, a name with dots also
+                                        matches the nested claim of that path
+                                      maxLength: 256
+                                      minLength: 1
+                                      type: string
+                                    values:
+                                      description: Values to match; the claim must
+                                        equal one of them or, if it is a list, contain
+                                        one. Boolean claims match true or false; a
+                                        lone wildcard matches any type. Numeric claims
+                                        match only where a match denies the request.
+                                        The scope and scp claims are treated as space-separated
+                                        lists
+                                      items:
+                                        maxLength: 1024
+                                        type: string
+                                      maxItems: 64
+                                      minItems: 1
+                                      type: array
+                                    wildcards:
+                                      description: If true, a leading or trailing
+                                        * in a value matches any text. If false, *
+                                        is literal. Required if a value starts or
+                                        ends with *
+                                      type: boolean
+                                    within:
+                                      description: For a nested claim, the names of
+                                        the enclosing objects, outermost first
+                                      items:
+                                        maxLength: 256
+                                        minLength: 1
+                                        type: string
+                                      maxItems: 4
+                                      type: array
+                                  required:
+                                  - name
+                                  - values
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 16
+                                type: array
+                              provider:
+                                description: The JWTProvider that must have issued
+                                  the token
+                                maxLength: 63
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - provider
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxItems: 16
+                          type: array
+                        to:
+                          description: Requests to count; any entry may match. A request
+                            is counted if some application could read it as a match,
+                            as with //login
+                          items:
+                            properties:
+                              headers:
+                                description: Headers, all of which must match
+                                items:
+                                  properties:
+                                    name:
+                                      description: Header name, case-insensitive
+                                      maxLength: 256
+                                      minLength: 1
+                                      pattern: ^[A-Za-z0-9!#$&'*+.^_|~-]+$
+                                      type: string
+                                    values:
+                                      description: Values to match; the header must
+                                        have one of them
+                                      items:
+                                        maxLength: 1024
+                                        type: string
+                                      maxItems: 64
+                                      minItems: 1
+                                      type: array
+                                    wildcards:
+                                      description: If true, a leading or trailing
+                                        * in a value matches any text. If false, *
+                                        is literal. Required if a value other than
+                                        */* starts or ends with *
+                                      type: boolean
+                                  required:
+                                  - name
+                                  - values
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 16
+                                type: array
+                              methods:
+                                description: Methods
+                                items:
+                                  maxLength: 32
+                                  pattern: ^[A-Z]+$
+                                  type: string
+                                maxItems: 32
+                                type: array
+                              notHeaders:
+                                description: Headers, none of which may match
+                                items:
+                                  properties:
+                                    name:
+                                      description: Header name, case-insensitive
+                                      maxLength: 256
+                                      minLength: 1
+                                      pattern: ^[A-Za-z0-9!#$&'*+.^_|~-]+$
+                                      type: string
+                                    values:
+                                      description: Values to match; the header must
+                                        have one of them
+                                      items:
+                                        maxLength: 1024
+                                        type: string
+                                      maxItems: 64
+                                      minItems: 1
+                                      type: array
+                                    wildcards:
+                                      description: If true, a leading or trailing
+                                        * in a value matches any text. If false, *
+                                        is literal. Required if a value other than
+                                        */* starts or ends with *
+                                      type: boolean
+                                  required:
+                                  - name
+                                  - values
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 16
+                                type: array
+                              notMethods:
+                                description: Methods that the request must not have
+                                items:
+                                  maxLength: 32
+                                  pattern: ^[A-Z]+$
+                                  type: string
+                                maxItems: 32
+                                type: array
+                              notPaths:
+                                description: Paths that the request must not have,
+                                  in the same syntax as paths
+                                items:
+                                  maxLength: 1024
+                                  pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                                  type: string
+                                maxItems: 64
+                                type: array
+                              paths:
+                                description: Request paths, without the query string.
+                                  A trailing * matches any suffix, and {*} matches
+                                  one segment. Percent-encode non-ASCII characters.
+                                  A request is denied if the rule's decision depends
+                                  on how the application normalizes its path, as with
+                                  //admin or /a/%2e%2e/admin
+                                items:
+                                  maxLength: 1024
+                                  pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                                  type: string
+                                maxItems: 64
+                                type: array
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxItems: 64
+                          type: array
+                        tokens:
+                          description: End-user tokens (JWT) of which the request
+                            must have one
+                          items:
+                            properties:
+                              claims:
+                                description: 'Claims to match; all must match. Default:
+                                  any valid token'
+                                items:
+                                  properties:
+                                    name:
+                                      description: The claim's name. Where a match
+                                        denies the request, a name with dots also
+                                        matches the nested claim of that path
+                                      maxLength: 256
+                                      minLength: 1
+                                      type: string
+                                    values:
+                                      description: Values to match; the claim must
+                                        equal one of them or, if it is a list, contain
+                                        one. Boolean claims match true or false; a
+                                        lone wildcard matches any type. Numeric claims
+                                        match only where a match denies the request.
+                                        The scope and scp claims are treated as space-separated
+                                        lists
+                                      items:
+                                        maxLength: 1024
+                                        type: string
+                                      maxItems: 64
+                                      minItems: 1
+                                      type: array
+                                    wildcards:
+                                      description: If true, a leading or trailing
+                                        * in a value matches any text. If false, *
+                                        is literal. Required if a value starts or
+                                        ends with *
+                                      type: boolean
+                                    within:
+                                      description: For a nested claim, the names of
+                                        the enclosing objects, outermost first
+                                      items:
+                                        maxLength: 256
+                                        minLength: 1
+                                        type: string
+                                      maxItems: 4
+                                      type: array
+                                  required:
+                                  - name
+                                  - values
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxItems: 16
+                                type: array
+                              provider:
+                                description: The JWTProvider that must have issued
+                                  the token
+                                maxLength: 63
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - provider
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxItems: 16
+                          type: array
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     per:
                       description: Scope of the limit. Workload counts all requests
                         to one workload. Caller counts each client identity's requests

@@ -58,7 +58,7 @@ spec:
                   group:
                     description: The API group of kind. Optional
                     maxLength: 253
-                    pattern: ^(multicluster[.]x-k8s[.]io)?$
+                    pattern: ^(core|multicluster[.]x-k8s[.]io)?$
                     type: string
                   kind:
                     description: Both kinds refer to the service of this name across
@@ -193,7 +193,7 @@ spec:
                   group:
                     description: The API group of kind. Optional
                     maxLength: 253
-                    pattern: ^(multicluster[.]x-k8s[.]io)?$
+                    pattern: ^(core|multicluster[.]x-k8s[.]io)?$
                     type: string
                   kind:
                     description: Both kinds refer to the service of this name across

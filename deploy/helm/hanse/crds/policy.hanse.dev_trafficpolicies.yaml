@@ -48,6 +48,12 @@ spec:
                     - RoundRobin
                     - Random
                     type: string
+                  perRequest:
+                    description: Balances each request over the sidecars behind gateways,
+                      at the cost of a connection to each. Requires target.services.
+                      Session affinity and rate limits imply it for the services that
+                      they name
+                    type: boolean
                   requestsPerConnection:
                     description: Number of HTTP requests after which a new connection
                       is opened. Behind a gateway, each connection goes to one workload.
@@ -281,9 +287,9 @@ spec:
                 x-kubernetes-preserve-unknown-fields: true
               session:
                 description: 'Session affinity: sends the HTTP requests of a session
-                  to the same endpoint while the set of endpoints is unchanged. For
-                  a remote cluster, the endpoint is its gateway, which balances the
-                  requests'
+                  to the same endpoint while the set of endpoints is unchanged. In
+                  remote clusters, that holds only for services that target.services
+                  names; otherwise only the cluster is the same'
                 properties:
                   cookie:
                     description: Identifies a session by a cookie's value. Set either

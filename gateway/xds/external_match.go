@@ -1,0 +1,118 @@
+package xds
+
+import (
+	"cmp"
+	"slices"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	tlsinspectorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/listener/tls_inspector/v3"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// externalMatches lists the ports of the external services whose spec.match applies to a namespace's pods.
+type externalMatches struct{ namespace string }
+
+func (m externalMatches) build(b *builder) (out []*snapshot.ServicePort) {
+	for _, sp := range use(b, externalsInput{}) {
+		if sp.External.Spec.MatchesIn(m.namespace) {
+			out = append(out, sp)
+		}
+	}
+	return out
+}
+
+// entryFor adds the resources for a destination of a workload, and returns its entry.
+func (b *builder) entryFor(w *snapshot.Workload, d destination) DirectoryEntry {
+	if d.pod && len(use(b, externalMatches{w.Namespace})) > 0 && use(b, addressInput{true, capture.Key(d.to.Addr())}) == nil {
+		return use(b, matchedDestination{d, w.Namespace, w.ServiceAccount})
+	}
+	return use(b, d)
+}
+
+// matchedDestination is a destination outside the mesh, for a pod to which some spec.match applies.
+type matchedDestination struct {
+	destination
+	namespace, account string
+}
+
+func (d matchedDestination) build(b *builder) DirectoryEntry {
+	ports := d.covering(b)
+	if len(ports) == 0 {
+		return Unknown(d.to)
+	}
+	if ports = slices.DeleteFunc(ports, func(sp *snapshot.ServicePort) bool { return sp.Port.Number != d.to.Port() }); len(ports) == 0 {
+		// With an entry for the whole host, the proxy would never ask about the ports that do match.
+		return DirectoryEntry{Address: d.to}
+	}
+	d.denied = d.deniedAmong(b, ports)
+	if i := slices.IndexFunc(ports, func(sp *snapshot.ServicePort) bool { return len(sp.External.Spec.Match.Hosts) == 0 }); i >= 0 {
+		return d.service(b, &capture.Address{IP: d.to.Addr(), Service: ports[i].Service, Federated: true, Ports: []uint16{d.to.Port()}})
+	}
+	return d.byServerName(b, ports)
+}
+
+// covering returns the ports of the services that match the address: those of the system namespace first, then by the longest prefix.
+func (d matchedDestination) covering(b *builder) (out []*snapshot.ServicePort) {
+	rank := map[*snapshot.ServicePort]int{}
+	for _, sp := range use(b, externalMatches{d.namespace}) {
+		if bits, ok := sp.External.Spec.Match.Covers(d.to.Addr()); ok {
+			if out, rank[sp] = append(out, sp), bits; sp.Service.Namespace == model.SystemNamespace {
+				rank[sp] += d.to.Addr().BitLen() + 1
+			}
+		}
+	}
+	slices.SortStableFunc(out, func(x, y *snapshot.ServicePort) int { return cmp.Compare(rank[y], rank[x]) })
+	return out
+}
+
+// deniedAmong returns the client's denials without those of the ports that it may reach by their address. By its name, such a service is denied to all.
+func (d matchedDestination) deniedAmong(b *builder, ports []*snapshot.ServicePort) list {
+	call := policy.ExternalCall{Cluster: b.site().cluster, Namespace: d.namespace, Identity: model.WorkloadID(b.site().trustDomain, d.namespace, d.account), Captured: true}
+	return listOf(slices.DeleteFunc(d.denied.items(), func(sni string) bool {
+		return slices.ContainsFunc(ports, func(sp *snapshot.ServicePort) bool { return sp.SNI == sni && sp.External.KeptOut(call) == "" })
+	}))
+}
+
+// byServerName adds a listener that picks the service by SNI. Other connections pass through; those whose server speaks first, after a second.
+func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePort) DirectoryEntry {
+	name := ListenerFor(d.to)
+	l := &listenerv3.Listener{
+		Name: name, Address: address{host: d.to.Addr().String(), port: d.to.Port()}.proto(), BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to),
+		TrafficDirection: corev3.TrafficDirection_OUTBOUND, DrainType: listenerv3.Listener_MODIFY_ONLY, PerConnectionBufferLimitBytes: u32(sendBuffer),
+		ListenerFilters:        []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.listener.tls_inspector", &tlsinspectorv3.TlsInspector{})},
+		ListenerFiltersTimeout: seconds(1), ContinueOnListenerFiltersTimeout: true,
+		FilterChains: []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{tcpProxyFilter(once(tcpProxyConfig(passStat, use(b, unmatchedCluster{}))))}}},
+	}
+	taken := map[string]bool{}
+	for _, sp := range ports {
+		var filters []*listenerv3.Filter
+		if !d.denies(sp) && b.offer(sp, d.client) {
+			b.offerBackends(sp, d.client)
+			filters = append(filters, tcpProxyFilter(once(divided(sessionsTo(tcpProxyConfig(egressPrefix+statName(sp.ServerName()), sp.SNI), sp), sp))))
+		}
+		// A chain for each host, so that a change of the list closes only the connections of a removed one.
+		for _, host := range sp.External.Spec.Match.Hosts {
+			if !taken[host] {
+				l.FilterChains = append(l.FilterChains, &listenerv3.FilterChain{FilterChainMatch: &listenerv3.FilterChainMatch{ServerNames: []string{host}}, Filters: filters})
+			}
+			taken[host] = true
+		}
+	}
+	b.add(ListenerType, resource(name, l))
+	return DirectoryEntry{Address: d.to, Listener: true}
+}
+
+// unmatchedCluster is the cluster for connections whose server name belongs to no service. It returns its name.
+type unmatchedCluster struct{}
+
+func (unmatchedCluster) build(b *builder) string {
+	const name = "unmatched"
+	b.add(ClusterType, resource(name, DirectoryEntry{}.hostCluster(name)))
+	return name
+}
