@@ -223,6 +223,10 @@ func TestWaitingNamesWhoIsConcerned(t *testing.T) {
 			t.Errorf("%s in %q: %q, want %q", c.kind, c.in, got, c.want)
 		}
 	}
+	newer := &verdict{kind: "RateLimit", result: model.PolicyObjectResult{Index: 70, Requires: "RateLimit/newer"}}
+	if waiting(newer, clusters[:1]) == "" {
+		t.Error("an object counts as programmed in a cluster that does not know its fields")
+	}
 }
 
 func TestStatusThatCannotBeWritten(t *testing.T) {

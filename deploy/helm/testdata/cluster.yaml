@@ -164,8 +164,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
@@ -177,8 +179,10 @@ rules:
   resources:
   - authorizationpolicies/status
   - exportrules/status
+  - externalauthorizers/status
   - externalservices/status
   - failoverpolicies/status
+  - jwtproviders/status
   - ratelimits/status
   - rollouts/status
   - trafficpolicies/status
@@ -189,8 +193,10 @@ rules:
   resourceNames:
   - authorizationpolicies.policy.hanse.dev
   - exportrules.policy.hanse.dev
+  - externalauthorizers.policy.hanse.dev
   - externalservices.policy.hanse.dev
   - failoverpolicies.policy.hanse.dev
+  - jwtproviders.policy.hanse.dev
   - ratelimits.policy.hanse.dev
   - rollouts.policy.hanse.dev
   - trafficpolicies.policy.hanse.dev
@@ -343,8 +349,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
@@ -379,8 +387,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies

@@ -258,8 +258,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
@@ -271,8 +273,10 @@ rules:
   resources:
   - authorizationpolicies/status
   - exportrules/status
+  - externalauthorizers/status
   - externalservices/status
   - failoverpolicies/status
+  - jwtproviders/status
   - ratelimits/status
   - rollouts/status
   - trafficpolicies/status
@@ -283,8 +287,10 @@ rules:
   resourceNames:
   - authorizationpolicies.policy.hanse.dev
   - exportrules.policy.hanse.dev
+  - externalauthorizers.policy.hanse.dev
   - externalservices.policy.hanse.dev
   - failoverpolicies.policy.hanse.dev
+  - jwtproviders.policy.hanse.dev
   - ratelimits.policy.hanse.dev
   - rollouts.policy.hanse.dev
   - trafficpolicies.policy.hanse.dev
@@ -506,8 +512,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
@@ -542,8 +550,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies

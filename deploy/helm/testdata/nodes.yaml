@@ -60,8 +60,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
@@ -96,8 +98,10 @@ rules:
   resources:
   - authorizationpolicies
   - exportrules
+  - externalauthorizers
   - externalservices
   - failoverpolicies
+  - jwtproviders
   - ratelimits
   - rollouts
   - trafficpolicies
