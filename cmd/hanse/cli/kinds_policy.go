@@ -203,5 +203,5 @@ func externalAddresses(s policy.ExternalServiceSpec) string {
 	if s.Match != nil {
 		return s.Match.String()
 	}
-	return joined(s.Steps, " → ", func(step policy.ExternalStep) string { return list(step.Addresses) })
+	return joined(s.Steps, " → ", func(step policy.ExternalStep) string { return strings.Join(step.Addresses, ",") })
 }
