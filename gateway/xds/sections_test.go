@@ -22,6 +22,12 @@ func drawSite(t *rapid.T) *snapshot.Snapshot {
 		other.Calls = append([]snapshot.Call{{Bind: "127.64.0.0:8080", SNI: other.Calls[0].SNI}}, other.Calls...)
 	}
 	s.Workloads = append(s.Workloads, &other)
+	if rapid.Bool().Draw(t, "consumer routes") {
+		s.Consumers = map[string]bool{"web": true}
+		s.Services = edited(t, s.Services, func(sp *snapshot.ServicePort) {
+			sp.Rules, sp.Consumers = nil, map[string][]snapshot.CallRule{"web": sp.Rules}
+		})
+	}
 	if rapid.Bool().Draw(t, "revoked") {
 		w := model.RevokedWorkload{Namespace: "n", ServiceAccount: "s0", At: time.UnixMilli(rapid.Int64Range(1, 2).Draw(t, "at"))}
 		s.Trust.Revoked = map[string]snapshot.Revoked{"beta.acme": {Workloads: []model.RevokedWorkload{w}, CRLs: [][]byte{{1}}}}
@@ -51,7 +57,7 @@ func drawChange(t *rapid.T, s *snapshot.Snapshot) *snapshot.Snapshot {
 		case 4:
 			next.Trust = other.Trust
 		case 5:
-			next.Namespaces = other.Namespaces
+			next.Namespaces, next.Consumers = other.Namespaces, other.Consumers
 		case 6:
 			next.Withdrawn = other.Withdrawn
 		case 7:

@@ -129,14 +129,16 @@ func (s *Server) Await(what string, try func() error) {
 	}
 }
 
-// Define installs a definition of the Multi-Cluster Services API of which some versions are served, and waits until it is there.
+// Define installs a definition of which some versions are served, and waits until it is there.
 func (s *Server) Define(definition []byte, served ...string) {
 	s.t.Helper()
 	var d map[string]any
 	if err := yaml.Unmarshal(definition, &d); err != nil {
 		s.t.Fatal(err)
 	}
+	var versions []string
 	for _, v := range d["spec"].(map[string]any)["versions"].([]any) {
+		versions = append(versions, v.(map[string]any)["name"].(string))
 		v.(map[string]any)["served"] = slices.Contains(served, v.(map[string]any)["name"].(string))
 	}
 	body, err := yaml.Marshal(d)
@@ -149,10 +151,10 @@ func (s *Server) Define(definition []byte, served ...string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	resource, _, _ := strings.Cut(name, ".")
-	for _, v := range []string{"v1alpha1", "v1beta1"} {
+	resource, group, _ := strings.Cut(name, ".")
+	for _, v := range versions {
 		s.Await(name+" is served as it should be", func() error {
-			_, err := client.Get().AbsPath("/apis/multicluster.x-k8s.io/" + v + "/" + resource).DoRaw(s.t.Context())
+			_, err := client.Get().AbsPath("/apis", group, v, resource).DoRaw(s.t.Context())
 			if slices.Contains(served, v) == (err == nil) {
 				return nil
 			}
