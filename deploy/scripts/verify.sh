@@ -18,8 +18,9 @@ go mod verify >/dev/null
 
 step "vet and lint"
 deploy/scripts/lint.sh
-# This module imports nothing of Hanse, and compiling it takes minutes.
+# These modules import nothing of Hanse, and compiling them takes minutes.
 git diff --quiet "$(<api/released/commit)" -- e2e/kube/coredns || go vet -C e2e/kube/coredns ./...
+git diff --quiet "$(<api/released/commit)" -- e2e/kube/conformance || go vet -C e2e/kube/conformance ./...
 
 step "wire contracts"
 go tool -modfile=tools/buf.mod buf lint
