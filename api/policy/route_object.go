@@ -7,8 +7,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// LabelRollout is the label of a route document that a rollout has created, with the rollout's name. Its split also applies within route objects.
-const LabelRollout = "hanse.dev/rollout"
+// RolloutRule is the name of the rule in a route document that a rollout has created. Its split also applies within route objects. A label could not mark
+// it, because agents get none.
+const RolloutRule = "hanse-rollout"
 
 // RouteObjects are the Gateway API routes of one Kubernetes cluster. They never leave that cluster.
 type RouteObjects struct {

@@ -117,9 +117,9 @@ const (
 	toV1     = "{backendRefs: [{name: v1, port: 80}]}"
 	toVault  = "{backendRefs: [{name: vault, namespace: bank, port: 80}]}"
 	consumer = "HTTPRoute web/c parentRefs: [{CART, namespace: shop}], rules: [{backendRefs: [{name: cart, namespace: shop, port: 80}]}]"
-	split    = "name: d, spec: {parentRefs: [{CART, namespace: shop}], rules: [{backendRefs: [{name: cart, weight: 80}, {name: v2, weight: 20}]}]}}"
-	document = "{kind: HTTPRoute, " + split
-	rollout  = "{kind: HTTPRoute, labels: {hanse.dev/rollout: next}, " + split
+	split    = "{kind: HTTPRoute, name: d, spec: {parentRefs: [{CART, namespace: shop}], rules: [{backendRefs: [{name: cart, weight: 80}, {name: v2, weight: 20}]"
+	document = split + "}]}}"
+	rollout  = split + ", name: hanse-rollout}]}}"
 )
 
 func grant(namespace, from, to string) string {
@@ -157,8 +157,8 @@ var scenarios = []scenario{
 	{"escaped policy", toCart(toV1), "{kind: AuthorizationPolicy, name: p, spec: {target: {namespaces: [shop], services: [cart]}, action: Allow}}",
 		[]string{"policy-escaped HTTPRoute shop/r", "accepted; lets requests bypass a policy"}},
 	{"rollout", append(toCart("{matches: [{path: {value: /a}}], backendRefs: [{name: cart, weight: 2}, {name: v1}, {name: v2}]}, {matches: [{method: PUT}], backendRefs: [{name: v2}]}"), consumer), rollout,
-		[]string{"\ncart:80 | /a/* -> v1:80*100 cart:80*240 v2:80*60 | PUT /* -> v2:80*1.", "from web | /* -> cart:80*80 v2:80*20.", "Rollout next sets the weights", "!policy-"}},
-	{"rollout of another version", toCart(toV1), rollout, []string{"\ncart:80 | /* -> v1:80*1.", "policy-ineffective HTTPRoute shop/r: Rollout next has no effect"}},
+		[]string{"\ncart:80 | /a/* -> v1:80*100 cart:80*240 v2:80*60 | PUT /* -> v2:80*1.", "from web | /* -> cart:80*80 v2:80*20.", "the rollout of HTTPRoute d sets the weights", "!policy-"}},
+	{"rollout of another version", toCart(toV1), rollout, []string{"\ncart:80 | /* -> v1:80*1.", "policy-ineffective HTTPRoute shop/r: the rollout of HTTPRoute d has no effect"}},
 }
 
 func TestRoutes(t *testing.T) {

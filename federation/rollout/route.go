@@ -13,14 +13,14 @@ func newRoute(p policy.Rollout) policy.Document {
 	service := p.Spec.Service
 	parents := []policy.ParentReference{{Kind: policy.RefService, Namespace: service.Namespace, Name: service.Name, Port: service.Port}}
 	backends := []policy.HTTPBackendRef{backendOf(p.Spec.Present()), backendOf(p.Spec.Next())}
-	ref, labels := p.RouteRef(), policy.Labels{policy.LabelRollout: p.Name}
+	ref := p.RouteRef()
 	if policy.Kind(ref.Kind) == policy.KindGRPCRoute {
-		return policy.Document{Kind: policy.KindGRPCRoute, Policy: &policy.GRPCRoute{Name: ref.Name, Labels: labels, Spec: policy.GRPCRouteSpec{
-			ParentRefs: parents, Rules: []policy.GRPCRouteRule{{BackendRefs: backends}},
+		return policy.Document{Kind: policy.KindGRPCRoute, Policy: &policy.GRPCRoute{Name: ref.Name, Spec: policy.GRPCRouteSpec{
+			ParentRefs: parents, Rules: []policy.GRPCRouteRule{{Name: policy.RolloutRule, BackendRefs: backends}},
 		}}}
 	}
-	return policy.Document{Kind: policy.KindHTTPRoute, Policy: &policy.HTTPRoute{Name: ref.Name, Labels: labels, Spec: policy.HTTPRouteSpec{
-		ParentRefs: parents, Rules: []policy.HTTPRouteRule{{BackendRefs: backends}},
+	return policy.Document{Kind: policy.KindHTTPRoute, Policy: &policy.HTTPRoute{Name: ref.Name, Spec: policy.HTTPRouteSpec{
+		ParentRefs: parents, Rules: []policy.HTTPRouteRule{{Name: policy.RolloutRule, BackendRefs: backends}},
 	}}}
 }
 

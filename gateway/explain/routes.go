@@ -56,7 +56,7 @@ func (x *explainer) goTo(r snapshot.CallRule) string {
 		}
 	}
 	if r.Rollout != "" {
-		parts = append(parts, "weights set by Rollout "+r.Rollout)
+		parts = append(parts, "weights set by the rollout of "+r.Rollout)
 	}
 	for _, f := range r.Rule.Filters {
 		if f.RequestMirror != nil {

@@ -23,7 +23,7 @@ type CallRule struct {
 	Rule   policy.HTTPRouteRule
 	// Backends belong to Rule.BackendRefs, and Mirrors to those of Rule.Filters that copy calls, in the same order.
 	Backends, Mirrors []Backend
-	// Rollout names the rollout that has set the weights of an object's rule.
+	// Rollout is the kind and name of the rollout's route that has set the weights of an object's rule.
 	Rollout string
 }
 
@@ -172,8 +172,6 @@ type origin struct {
 	name string
 	// since is the index at which a document was made, or an object's creation time.
 	since uint64
-	// rollout is a document's policy.LabelRollout.
-	rollout string
 	// attachment is nil for a document.
 	attachment *attachment
 }
@@ -242,7 +240,7 @@ func (r *router) former(in *Inputs) {
 // routes adds the rules of all route documents, and sorts those for each port.
 func (r *router) routes(policies *policy.Enforced) {
 	add := func(kind policy.Kind, p policy.HTTPRoute) {
-		r.origin = origin{kind: kind, name: p.Name, since: policies.Since[model.Ref{Kind: string(kind), Name: p.Name}], rollout: p.Labels[policy.LabelRollout]}
+		r.origin = origin{kind: kind, name: p.Name, since: policies.Since[model.Ref{Kind: string(kind), Name: p.Name}]}
 		r.route(p.Spec)
 	}
 	for _, p := range policies.HTTPRoutes {

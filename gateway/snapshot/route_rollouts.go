@@ -14,7 +14,7 @@ import (
 // isSplit reports whether the rule is that of a rollout's own route: all requests, to the stable version and the canary in this order, in percent.
 func (r rankedRule) isSplit() bool {
 	b := r.Rule.BackendRefs
-	return r.rollout != "" && len(r.Rule.Matches) == 0 && len(b) == 2 && b[0].Share()+b[1].Share() == 100
+	return !r.isObject() && r.Rule.Name == policy.RolloutRule && len(r.Rule.Matches) == 0 && len(b) == 2 && b[0].Share()+b[1].Share() == 100
 }
 
 func (r rankedRule) isObject() bool { return r.attachment != nil }
@@ -39,7 +39,7 @@ func (r *router) followRollouts() {
 		}
 		if !applied {
 			r.origin = ranked[first].origin
-			r.warn(split.called, "Rollout %s has no effect on its requests: no rule has the stable version, %s, as a backend", split.rollout, split.version(0))
+			r.warn(split.called, "the rollout of %s %s has no effect on its requests: no rule has the stable version, %s, as a backend", split.kind, split.name, split.version(0))
 		}
 		r.rules[to] = slices.DeleteFunc(ranked, rankedRule.isSplit)
 	}
@@ -80,7 +80,8 @@ func (r *router) applySplit(rule *rankedRule, split rankedRule) bool {
 		b.Weight = new(int32(joint * version.Share()))
 		refs, backends = append(refs, b), append(backends, r.share(b, &ServicePort{Service: rule.called, Port: rule.port, Local: local}))
 	}
-	rule.Rule.BackendRefs, rule.Backends, rule.Rollout = refs, backends, split.rollout
-	rule.attachment.note("Rollout " + split.rollout + " sets the weights of " + split.version(0).String() + " and its canary")
+	rule.Rule.BackendRefs, rule.Backends, rule.Rollout = refs, backends, string(split.kind)+" "+split.name
+	rule.Rule.SessionPersistence = cmp.Or(rule.Rule.SessionPersistence, split.Rule.SessionPersistence)
+	rule.attachment.note("the rollout of " + rule.Rollout + " sets the weights of " + split.version(0).String() + " and its canary")
 	return true
 }
