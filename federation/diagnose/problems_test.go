@@ -52,6 +52,7 @@ func TestEveryCodeIsAFinding(t *testing.T) {
 		model.ProblemKubernetes:          {"cluster/eu", "site-problem cluster/eu"},
 		model.ProblemPolicyIneffective:   {"AuthorizationPolicy/p", "policy-ineffective AuthorizationPolicy/p"},
 		model.ProblemPolicyBypassed:      {"AuthorizationPolicy/p", "policy-bypassed AuthorizationPolicy/p"},
+		model.ProblemPolicyEscaped:       {"AuthorizationPolicy/p", "policy-escaped AuthorizationPolicy/p"},
 		model.ProblemKeysMissing:         {"JWTProvider/corp", "provider-unreachable JWTProvider/corp"},
 		model.ProblemKeysOld:             {"JWTProvider/corp", "provider-unreachable JWTProvider/corp"},
 		model.ProblemRemovalsHeld:        {"cluster/us", "mass-removal-held cluster/us"},
