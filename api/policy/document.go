@@ -211,7 +211,7 @@ func ParseFields(kind Kind, fields map[string]any) (Document, error) {
 // fromFields makes a document of decoded fields.
 func fromFields(fields map[string]any) (Document, []fault) {
 	if _, ofKubernetes := fields["apiVersion"]; ofKubernetes {
-		return Document{}, []fault{{[]string{"apiVersion"}, "this is a Kubernetes manifest: remove apiVersion and metadata, set name next to kind, and specify the services' namespace in the spec"}}
+		return Document{}, []fault{{[]string{"apiVersion"}, "this is a Kubernetes manifest: use 'hanse apply', or send only kind, name, labels and spec"}}
 	}
 	name, isText := fields["kind"].(string)
 	if !Kind(name).Known() {
@@ -229,6 +229,9 @@ func unknownKind(name string, isText bool) fault {
 	var names []string
 	for _, k := range Kinds() {
 		names = append(names, string(k))
+	}
+	if istioKinds[name] != "" {
+		return fault{[]string{"kind"}, convertAdvice(name)}
 	}
 	if !isText || name == "" {
 		return fault{[]string{"kind"}, "is missing: specify " + oneOf(names)}

@@ -35,6 +35,11 @@ func ParseDocuments(source string, data []byte) ([]Document, error) {
 
 // ParsePlaced is ParseDocuments for those who have more to say of the documents: it also returns the place of each.
 func ParsePlaced(source string, data []byte) ([]Document, []Place, error) {
+	return ParseInNamespace(source, data, "")
+}
+
+// ParseInNamespace is ParsePlaced with the namespace for Kubernetes manifests that name none; empty is "default".
+func ParseInNamespace(source string, data []byte, namespace string) ([]Document, []Place, error) {
 	if len(data) > MaxFile {
 		return nil, nil, fmt.Errorf("%s: exceeds the limit of %d bytes: split it", source, MaxFile)
 	}
@@ -47,7 +52,7 @@ func ParsePlaced(source string, data []byte) ([]Document, []Place, error) {
 	var errs []error
 	parts := textfile.Split(text)
 	for i, part := range parts {
-		found, where, problems := parsePart(part)
+		found, where, problems := parsePart(part, namespace)
 		for _, problem := range problems {
 			problem.Text = fmt.Sprintf("document %d: %s", i+1, problem.Text)
 			errs = append(errs, at(source, problem))
@@ -91,7 +96,7 @@ func at(source string, err error) error {
 }
 
 // parsePart reads a document, or each one of a list.
-func parsePart(part textfile.Part) ([]Document, []Place, []*textfile.Problem) {
+func parsePart(part textfile.Part, namespace string) ([]Document, []Place, []*textfile.Problem) {
 	whole, err := part.Parse()
 	if err != nil {
 		var problem *textfile.Problem
@@ -110,7 +115,7 @@ func parsePart(part textfile.Part) ([]Document, []Place, []*textfile.Problem) {
 		if listed {
 			at = join(path, "["+strconv.Itoa(i)+"]")
 		}
-		d, faults := parseContent(item)
+		d, faults := parseContent(item, namespace)
 		for _, f := range faults {
 			line := whole.Line(slices.Concat(at, f.path, fieldNamed(f.text))...)
 			f.path = slices.Concat(at, f.path)
@@ -118,7 +123,7 @@ func parsePart(part textfile.Part) ([]Document, []Place, []*textfile.Problem) {
 		}
 		docs, places = append(docs, d), append(places, Place{whole, at})
 	}
-	if fields, ok := whole.Content.(map[string]any); ok && listed && fields["continue"] != nil {
+	if fields, ok := whole.Content.(map[string]any); ok && listed && continues(fields) {
 		problems = append(problems, &textfile.Problem{Line: whole.Line("continue"), Text: "continue: this is only one page of a list: add the items of the other pages, and remove this field"})
 	}
 	slices.SortStableFunc(problems, func(a, b *textfile.Problem) int { return a.Line - b.Line })
@@ -147,10 +152,25 @@ func listOf(content any) (items []any, path []string, ok bool) {
 	return items, []string{"items"}, ok
 }
 
-func parseContent(content any) (Document, []fault) {
+// continues reports whether a list of Hanse's or Kubernetes' API has a further page.
+func continues(list map[string]any) bool {
+	metadata, _ := list["metadata"].(map[string]any)
+	return list["continue"] != nil || metadata["continue"] != nil && metadata["continue"] != ""
+}
+
+func parseContent(content any, namespace string) (Document, []fault) {
 	fields, ok := content.(map[string]any)
 	if !ok {
 		return Document{}, []fault{{text: "is not a policy: specify kind, name and spec"}}
+	}
+	if _, isManifest := fields["apiVersion"]; isManifest {
+		var faults []fault
+		if fields, faults = fromManifest(fields, namespace); len(faults) > 0 {
+			return Document{}, faults
+		}
+	}
+	if kind, _ := fields["kind"].(string); Kind(kind).Known() {
+		respell(fields["spec"], Kind(kind).Descriptor().SpecType(), noRules)
 	}
 	d, faults := fromFields(fields)
 	if len(faults) > 0 {

@@ -334,6 +334,7 @@ func TestParseJSON(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
+	f.Add([]byte(kubectlList))
 	f.Add([]byte(good))
 	f.Add([]byte(`{"kind":"ExportRule","name":"x","spec":{"from":["a"]}}`))
 	f.Add([]byte("a: &a [*a]\n"))

@@ -68,6 +68,9 @@ To delete all policies in a set, apply an empty directory, or a file containing 
 The output of 'hanse get -o yaml' or '-o json' can be applied unchanged, as can the "before" and "after" fields of an
 audit log entry. One apply can change at most 512 KiB, or about 3,000 small policies.
 
+Kubernetes manifests of Gateway API's routes and of policy.hanse.dev/v1 are accepted too, also as 'kubectl get -o yaml'
+prints them. They apply to their namespace, and are named NAMESPACE--NAME. For Istio's kinds, see 'hanse convert'.
+
 Kinds: ` + policy.Names(policy.Kinds()) + `.
 
 Sample file:

@@ -93,6 +93,9 @@ func (d *deleteOptions) targets(cmd *cobra.Command, args []string) ([]target, er
 		}
 		return out, err
 	}
+	if cmd.Flags().Changed("namespace") {
+		return nil, process.UsageError("--namespace applies only to -f FILE: the policy of a manifest is named NAMESPACE--NAME")
+	}
 	groups := [][]string{args}
 	if strings.Contains(args[0], "/") {
 		groups = nil

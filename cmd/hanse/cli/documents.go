@@ -13,8 +13,11 @@ import (
 	"github.com/hanse-mesh/hanse/internal/userfile"
 )
 
-// documentFiles holds the values of --filename.
-type documentFiles struct{ names []string }
+// documentFiles holds the values of --filename and --namespace.
+type documentFiles struct {
+	names     []string
+	namespace string
+}
 
 // given is the content of the files and folders that an operator has given.
 type given struct {
@@ -25,6 +28,8 @@ type given struct {
 	empty []string
 	// passedOver lists files and folders within the given folders that may hold documents but are not read.
 	passedOver []string
+	// namespace is that of manifests without one.
+	namespace string
 }
 
 // documentPlace is where a document stands.
@@ -37,6 +42,12 @@ type documentPlace struct {
 func (p documentPlace) String() string { return fmt.Sprintf("%s:%d", p.file, p.Line("")) }
 
 func (f *documentFiles) bind(cmd *cobra.Command) {
+	f.bindNames(cmd)
+	cmd.Flags().StringVarP(&f.namespace, "namespace", "n", "default", "namespace of the Kubernetes manifests in the files that name none")
+	_ = cmd.RegisterFlagCompletionFunc("namespace", cobra.NoFileCompletions)
+}
+
+func (f *documentFiles) bindNames(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVarP(&f.names, "filename", "f", nil, "YAML or JSON file, or a directory of them; - reads standard input")
 	_ = cmd.MarkFlagFilename("filename", "yaml", "yml", "json")
 }
@@ -60,7 +71,7 @@ func (g given) requireDocuments(cmd *cobra.Command) error {
 
 // gather parses all files; errors name file, line and field.
 func (f *documentFiles) gather(cmd *cobra.Command) (given, error) {
-	var g given
+	g := given{namespace: f.namespace}
 	if len(f.names) == 0 {
 		return g, process.UsageError("%s needs -f FILE (or -f - for standard input)", cmd.CommandPath())
 	}
@@ -72,7 +83,7 @@ func (f *documentFiles) gather(cmd *cobra.Command) (given, error) {
 		g.passedOver = append(g.passedOver, passedOver...)
 		before := len(g.docs)
 		for _, path := range paths {
-			found, places, err := readDocumentFile(cmd.InOrStdin(), path)
+			found, places, err := readDocumentFile(cmd.InOrStdin(), path, f.namespace)
 			if err != nil && !errors.Is(err, policy.ErrEmptyList) {
 				return g, process.UsageError("%s: %w", cmd.Name(), err)
 			}
@@ -88,19 +99,19 @@ func (f *documentFiles) gather(cmd *cobra.Command) (given, error) {
 	return g, checkTwice(g.docs, g.places)
 }
 
-func readDocumentFile(stdin io.Reader, path string) ([]policy.Document, []policy.Place, error) {
+func readDocumentFile(stdin io.Reader, path, namespace string) ([]policy.Document, []policy.Place, error) {
 	if path == "-" {
 		data, err := io.ReadAll(io.LimitReader(stdin, policy.MaxFile+1))
 		if err != nil {
 			return nil, nil, err
 		}
-		return policy.ParsePlaced("standard input", data)
+		return policy.ParseInNamespace("standard input", data, namespace)
 	}
 	data, err := userfile.Read(path, policy.MaxFile)
 	if err != nil {
 		return nil, nil, err
 	}
-	return policy.ParsePlaced(path, data)
+	return policy.ParseInNamespace(path, data, namespace)
 }
 
 // expand returns the files of documents in a folder; a file is returned as it is.

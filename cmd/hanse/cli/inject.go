@@ -51,7 +51,7 @@ workload cannot have a sidecar, nothing is printed.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	f := cmd.Flags()
-	o.files.bind(cmd)
+	o.files.bindNames(cmd)
 	f.StringVar(&o.join.values, "values", "", "YAML file with the Helm chart values of the cluster; flags take precedence")
 	f.StringVar(&o.join.proxyImage, "proxy-image", "", "hanse image with Envoy (default: the image for this version)")
 	f.StringVar(&o.capture, "capture", "", "who writes the pods' nftables rules: init (an init container) or node (the DaemonSet) (default: the value injection.capture)")

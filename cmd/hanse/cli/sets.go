@@ -84,7 +84,7 @@ func (g given) checkPruned(would applied) error {
 	}
 	for _, file := range files {
 		// A file that cannot be parsed has no document that could have been applied.
-		docs, _, _ := readDocumentFile(nil, file)
+		docs, _, _ := readDocumentFile(nil, file, g.namespace)
 		for _, d := range docs {
 			if ref := refOf(d); slices.Contains(gone, ref) {
 				return process.UsageError("--prune would delete %s, which is defined in %s: only *.yaml, *.yml and *.json files directly in a directory are read. Pass that file or "+
