@@ -24,6 +24,9 @@ var (
 	}
 )
 
+// MetadataFields returns the names of the fields in a Kubernetes object's metadata.
+func MetadataFields() []string { return slices.Clone(metadataFields) }
+
 // istioKinds maps Istio's kinds to what 'hanse convert' makes of them.
 var istioKinds = map[string]string{
 	"VirtualService": "an HTTPRoute or TCPRoute", "DestinationRule": "a TrafficPolicy and Services", "ServiceEntry": "an ExternalService",
@@ -66,8 +69,8 @@ func fromManifest(fields map[string]any, namespace string) (map[string]any, []fa
 
 // scope limits a spec to a namespace, and returns the document's name.
 func (h manifestHeader) scope(kind Kind, spec map[string]any, namespace string) (name string, faults []fault) {
-	object, namespaced := ObjectKindNamed(string(kind))
-	switch {
+	object, _ := ObjectKindNamed(string(kind))
+	switch namespaced := object.Namespaces != ""; {
 	case kind.isRoute():
 		faults = scopeParents(spec, namespace)
 	case !namespaced && h.namespace != "" && h.namespace != model.SystemNamespace:

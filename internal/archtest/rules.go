@@ -143,6 +143,7 @@ var rules = []rule{
 	{path: "internal/..."},
 	// A role imports the parts that it wires, and no other role. The commands of operators import no role.
 	{path: "cmd/hanse/daemon", ours: []string{"api/...", "trust/identity", "trust/token", "federation/rest", "internal/..."}},
+	{path: "cmd/hanse/cli/convert", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "internal/textfile"}},
 	{path: "cmd/hanse/cli/output", ours: []string{"internal/..."}},
 	{path: "cmd/hanse/cli/client", ours: []string{"api/...", "trust/...", "federation/rest", "federation/tracing", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/cli", ours: []string{

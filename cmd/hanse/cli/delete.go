@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
+	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -93,7 +95,8 @@ func (d *deleteOptions) targets(cmd *cobra.Command, args []string) ([]target, er
 		}
 		return out, err
 	}
-	if cmd.Flags().Changed("namespace") {
+	// The variable may be set for a proxy on the same machine.
+	if cmd.Flags().Changed("namespace") && d.files.namespace != os.Getenv(daemon.EnvName("namespace")) {
 		return nil, process.UsageError("--namespace applies only to -f FILE: the policy of a manifest is named NAMESPACE--NAME")
 	}
 	groups := [][]string{args}

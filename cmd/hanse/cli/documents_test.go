@@ -23,7 +23,7 @@ const (
 func documentsIn(stdin string, names ...string) ([]policy.Document, error) {
 	cmd := &cobra.Command{Use: "apply"}
 	cmd.SetIn(strings.NewReader(stdin))
-	return (&documentFiles{names}).read(cmd)
+	return (&documentFiles{names: names}).read(cmd)
 }
 
 func TestDocumentsComeFromFilesFoldersAndInput(t *testing.T) {

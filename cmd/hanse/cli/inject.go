@@ -18,11 +18,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/textfile"
-	"github.com/hanse-mesh/hanse/internal/userfile"
 )
-
-// maxManifest bounds a file of "hanse inject", in bytes.
-const maxManifest = 64 << 20
 
 // injectOptions holds the flags of "hanse inject".
 type injectOptions struct {
@@ -96,32 +92,16 @@ func (o *injectOptions) run(cmd *cobra.Command) error {
 		return process.UsageError("%w", err)
 	}
 	out := manifests{config: config}
-	for _, name := range o.files.names {
-		paths, passedOver, err := expand(name)
-		if err != nil {
-			return process.UsageError("%w", err)
-		}
-		for _, path := range passedOver {
-			out.warnings = append(out.warnings, "not read: "+path)
-		}
-		for _, path := range paths {
-			if err := out.read(cmd.InOrStdin(), path); err != nil {
-				return process.UsageError("%s: %w", inputName(path), err)
-			}
-		}
+	unread, err := o.files.eachText(cmd.InOrStdin(), func(_, text string) error { return out.read(text) })
+	if err != nil {
+		return process.UsageError("%w", err)
 	}
+	warn(cmd, unread)
 	if out.injected == 0 {
 		out.warnings = append(out.warnings, "no workload got a sidecar")
 	}
 	warn(cmd, out.warnings)
 	return out.print(cmd.OutOrStdout())
-}
-
-func inputName(path string) string {
-	if path == "-" {
-		return "standard input"
-	}
-	return path
 }
 
 // manifests collects the output of "hanse inject", so that a failure prints none.
@@ -134,24 +114,7 @@ type manifests struct {
 	warnings []string
 }
 
-func (m *manifests) read(stdin io.Reader, path string) error {
-	var data []byte
-	var err error
-	if path == "-" {
-		data, err = io.ReadAll(io.LimitReader(stdin, maxManifest+1))
-	} else {
-		data, err = userfile.Read(path, maxManifest)
-	}
-	if err != nil {
-		return err
-	}
-	if len(data) > maxManifest {
-		return fmt.Errorf("it exceeds %d MiB: split it", maxManifest>>20)
-	}
-	text, err := textfile.Text(data)
-	if err != nil {
-		return err
-	}
+func (m *manifests) read(text string) error {
 	for _, part := range textfile.Split(text) {
 		if err := m.add(part); err != nil {
 			return err

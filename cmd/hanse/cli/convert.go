@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"sigs.k8s.io/yaml"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/convert"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
+	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/process"
+)
+
+// convertOptions holds the flags of "hanse convert".
+type convertOptions struct {
+	convert.Options
+	files     documentFiles
+	manifests string
+	faultsFor time.Duration
+	force     bool
+}
+
+// NewConvertCommand returns 'hanse convert'.
+func NewConvertCommand() *cobra.Command {
+	var o convertOptions
+	cmd := &cobra.Command{
+		Use:   "convert -f FILE",
+		Short: "Translate Istio's configuration to Hanse's policies",
+		Long: `Translates VirtualService, DestinationRule, ServiceEntry, AuthorizationPolicy, RequestAuthentication and
+PeerAuthentication, and prints policies for 'hanse apply'. It contacts neither a cluster nor the federation, so pass the
+Services, workloads and Namespaces too: subsets and selectors are resolved with them.
+
+Each field that is not carried over as it is gets a line on standard error: omitted, differs, stricter or looser. The
+last two change who has access; then nothing is written and the exit code is 7, unless you pass --force.`,
+		Example: `  hanse convert -f istio.yaml --trust-domain eu.example.org --manifests services.yaml`,
+		Args:    daemon.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
+	}
+	o.files.bind(cmd)
+	f := cmd.Flags()
+	f.StringVar(&o.manifests, "manifests", "", "file to write the objects for 'kubectl apply' to, such as a Service for each subset")
+	f.StringSliceVar(&o.TrustDomains, "trust-domain", nil, "trust domain of each cluster, CLUSTER.FEDERATION, to replace cluster.local in principals (repeatable)")
+	f.StringVar(&o.RootNamespace, "root-namespace", "istio-system", "namespace whose policies Istio applies to the whole mesh")
+	f.DurationVar(&o.faultsFor, "faults-for", 24*time.Hour, "time from now after which injected faults end")
+	f.BoolVar(&o.force, "force", false, "write the result even if it changes who has access")
+	return cmd
+}
+
+var trustDomainPattern = regexp.MustCompile(`^[a-z0-9._-]+$`)
+
+func (o *convertOptions) validate() error {
+	if len(o.files.names) == 0 {
+		return errors.New("specify -f FILE (or -f - for standard input)")
+	}
+	if o.faultsFor <= 0 {
+		return errors.New("--faults-for must be positive")
+	}
+	for _, domain := range o.TrustDomains {
+		if !trustDomainPattern.MatchString(domain) {
+			return fmt.Errorf("--trust-domain: %q is not a trust domain, such as eu.example.org", domain)
+		}
+	}
+	return errors.Join(model.ValidateLabel("--namespace", o.files.namespace), model.ValidateLabel("--root-namespace", o.RootNamespace))
+}
+
+func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
+	if err := o.validate(); err != nil {
+		return convert.Result{}, err
+	}
+	var files []convert.File
+	warnings, err := o.files.eachText(cmd.InOrStdin(), func(path, text string) error {
+		if sameFile(path, o.manifests) {
+			return errors.New("--manifests would overwrite this input: choose another file")
+		}
+		files = append(files, convert.File{Name: inputName(path), Text: text})
+		return nil
+	})
+	if err != nil {
+		return convert.Result{}, err
+	}
+	warn(cmd, warnings)
+	o.Namespace, o.FaultsUntil = o.files.namespace, clock.Real{}.Now().Add(o.faultsFor)
+	return convert.Istio(files, o.Options)
+}
+
+func sameFile(a, b string) bool {
+	first, _ := os.Stat(a)
+	second, _ := os.Stat(b)
+	return os.SameFile(first, second)
+}
+
+func (o *convertOptions) run(cmd *cobra.Command) error {
+	result, err := o.translate(cmd)
+	if err != nil {
+		return process.UsageError("convert: %w", err)
+	}
+	for _, n := range result.Notes {
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), strings.Map(output.Printable, n.String()))
+	}
+	switch {
+	case !o.force && slices.ContainsFunc(result.Notes, convert.Note.ChangesAccess):
+		return process.WithCode(process.ExitDifferences, errors.New("nothing is written, because the lines marked stricter or looser change who has access: resolve them, or pass --force"))
+	case len(result.Policies)+len(result.Manifests) == 0:
+		return process.UsageError("convert: the input has nothing that can be converted")
+	case len(result.Manifests) > 0 && o.manifests == "":
+		first := result.Manifests[0]
+		return process.UsageError("convert: the result includes Kubernetes objects, such as %s %s: specify --manifests FILE", first.Kind, first.Metadata.Name)
+	}
+	policies, err := yamlStream(result.Policies, policy.Document.CanonicalJSON)
+	if err != nil {
+		return err
+	}
+	objects, err := yamlStream(result.Manifests, func(m convert.Manifest) ([]byte, error) { return json.Marshal(m) })
+	if err == nil && o.manifests != "" {
+		err = saveFile(o.manifests, objects)
+	}
+	if err == nil {
+		_, err = cmd.OutOrStdout().Write(policies)
+	}
+	return err
+}
+
+// yamlStream returns a YAML document for each value.
+func yamlStream[T any](values []T, asJSON func(T) ([]byte, error)) (out []byte, err error) {
+	for _, v := range values {
+		text, err := asJSON(v)
+		if err == nil {
+			text, err = yaml.JSONToYAML(text)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out = append(append(out, "---\n"...), text...)
+	}
+	return out, nil
+}

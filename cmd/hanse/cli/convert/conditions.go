@@ -1,0 +1,165 @@
+package convert
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// clause is an authorization rule with at most one kind of client and one kind of request. Copies share its lists, so they are never appended to.
+type clause struct {
+	from              policy.CallerMatch
+	to                policy.RequestMatch
+	tokens, notTokens []policy.TokenMatch
+	ports, notPorts   []string
+}
+
+func (k clause) rule() policy.AuthorizationRule {
+	return policy.AuthorizationRule{From: unlessZero(k.from), To: unlessZero(k.to), Tokens: k.tokens, NotTokens: k.notTokens}
+}
+
+func unlessZero[T any](v T) []T {
+	if reflect.ValueOf(v).IsZero() {
+		return nil
+	}
+	return []T{v}
+}
+
+var errNoEquivalent = errors.New("has no equivalent")
+
+// with returns a clause with a further condition.
+func (g guard) with(k clause, one condition, values []string) (clause, error) {
+	var err error
+	switch attribute, key, _ := strings.Cut(strings.TrimSuffix(one.attribute, "]"), "["); attribute {
+	case "source.namespace", "source.principal", "source.serviceAccount":
+		err = g.withClients(&k.from, one, values)
+	case "method":
+		if one.negated || !slices.Contains(values, policy.Any) {
+			err = one.restrict(&k.to.Methods, &k.to.NotMethods, values)
+		}
+	case "path":
+		err = one.restrict(&k.to.Paths, &k.to.NotPaths, mapped(values, pathPattern))
+	case "request.headers":
+		h := policy.HeaderMatch{Name: key, Values: values}
+		if h.Wildcards, err = wildcards(values); one.negated {
+			k.to.NotHeaders = append(slices.Clone(k.to.NotHeaders), h)
+		} else {
+			k.to.Headers = append(slices.Clone(k.to.Headers), h)
+		}
+	case "destination.port":
+		err = g.withPorts(&k, one, values)
+	case "request.auth.principal", "request.auth.audiences", "request.auth.presenter", "request.auth.claims":
+		err = g.withTokens(&k, one, cmp.Or(key, claimOf[attribute]), values)
+	default:
+		err = errNoEquivalent
+	}
+	trial := policy.AuthorizationPolicySpec{Target: g.spec.Target, Action: policy.ActionAllow, Rules: []policy.AuthorizationRule{k.rule()}}
+	return k, cmp.Or(err, invalid(policy.AuthorizationPolicy{Name: "trial", Spec: trial}))
+}
+
+// restrict adds values to a field or its negation.
+func (one condition) restrict(field, negation *[]string, values []string) error {
+	switch {
+	case len(values) == 0:
+	case one.negated:
+		*negation = slices.Concat(*negation, values)
+	case len(*field) == 0:
+		*field = values
+	default:
+		if *field = filter(*field, func(v string) bool { return slices.Contains(values, v) }); len(*field) == 0 {
+			return errors.New("contradicts another condition")
+		}
+	}
+	return nil
+}
+
+func pathPattern(path string) string {
+	if stem, open := strings.CutSuffix(path, "/{**}"); open {
+		return stem + "/*"
+	} else if path == policy.Any {
+		return "/*"
+	}
+	return path
+}
+
+// wildcards returns the field of that name for Istio's values, in which one star at the start or the end is a wildcard.
+func wildcards(values []string) (out *bool, err error) {
+	for _, v := range values {
+		before, after := strings.HasPrefix(v, policy.Any), strings.HasSuffix(v, policy.Any)
+		if before && after && v != policy.Any {
+			return nil, fmt.Errorf("%q has both a wildcard and a literal *", v)
+		} else if before || after {
+			out = new(true)
+		}
+	}
+	return out, nil
+}
+
+func (g guard) withPorts(k *clause, one condition, values []string) error {
+	known := slices.Collect(maps.Values(g.podPorts()))
+	if len(known) == 0 {
+		return errors.New("ports can be converted only with a selector, and with its Services and their workloads in the input")
+	}
+	for _, v := range filter(values, func(v string) bool { return !slices.Contains(known, v) }) {
+		effect := Looser
+		if g.admits(one) {
+			effect = Omitted
+		}
+		one.note(effect, "no Service leads to port %s, so the policy does not apply to it", v)
+	}
+	return one.restrict(&k.ports, &k.notPorts, values)
+}
+
+// principal matches an identity, or all identities of a namespace.
+var principal = regexp.MustCompile(`^([^/]+)/ns/([^/*]+)/(?:sa/([^/*]+)|(?:sa/)?[*])$`)
+
+func (g guard) withClients(from *policy.CallerMatch, one condition, values []string) error {
+	switch {
+	case slices.Contains(values, policy.Any) && g.allows() && !one.negated:
+		// Any entry of from excludes plain text. This one also excludes the egress gateway, which has an identity for pods that have none.
+		from.NotNamespaces = append(slices.Clone(from.NotNamespaces), model.SystemNamespace)
+		return nil
+	case slices.Contains(values, policy.Any):
+		return errors.New("* has no equivalent here: to require mTLS, label the namespace hanse.dev/mesh=strict")
+	case one.attribute == "source.namespace":
+		return one.restrict(&from.Namespaces, &from.NotNamespaces, values)
+	case one.attribute == "source.serviceAccount":
+		values = mapped(values, func(v string) string {
+			if !strings.Contains(v, "/") {
+				v = g.of.namespace + "/" + v
+			}
+			return "*/ns/" + strings.Replace(v, "/", "/sa/", 1)
+		})
+	}
+	identities, namespaces, err := g.principals(one, values)
+	if err == nil && len(identities) > 0 && len(namespaces) > 0 && !one.negated {
+		err = errors.New("has both identities and whole namespaces: list them in separate sources")
+	}
+	return cmp.Or(err, one.restrict(&from.Identities, &from.NotIdentities, identities), one.restrict(&from.Namespaces, &from.NotNamespaces, namespaces))
+}
+
+func (g guard) principals(one condition, values []string) (identities, namespaces []string, err error) {
+	for _, v := range values {
+		switch m := principal.FindStringSubmatch(v); {
+		case m == nil || m[1] == policy.Any && m[3] == "":
+			return nil, nil, fmt.Errorf("the pattern %q has no equivalent", v)
+		case m[1] != "cluster.local" && m[1] != policy.Any:
+			return nil, nil, fmt.Errorf("%q is in another trust domain: if that is the mesh's own, replace it with cluster.local", v)
+		case m[3] == "":
+			namespaces = append(namespaces, m[2])
+		case len(g.TrustDomains) == 0:
+			one.fail("needs the trust domain of each cluster: specify --trust-domain CLUSTER.FEDERATION")
+		default:
+			identities = append(identities, mapped(g.TrustDomains, func(d string) string { return "spiffe://" + d + "/ns/" + m[2] + "/sa/" + m[3] })...)
+		}
+	}
+	return identities, namespaces, nil
+}

@@ -1,0 +1,176 @@
+// Package convert owns the translation of Istio's configuration to Hanse's policies, and the list of everything that it cannot carry over.
+//
+// The input is read through nodes that record each use, so a field that no code handles is listed without anybody having thought of it.
+package convert
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// File is a text with Kubernetes manifests.
+type File struct{ Name, Text string }
+
+// Options are the facts that manifests do not contain.
+type Options struct {
+	// Namespace is that of manifests without one, and RootNamespace the one whose policies Istio applies to the whole mesh.
+	Namespace, RootNamespace string
+	// TrustDomains replace Istio's cluster.local, because each cluster is a trust domain of its own.
+	TrustDomains []string
+	// FaultsUntil is the end of injected faults, which have none in Istio.
+	FaultsUntil time.Time
+}
+
+// Effect is the consequence of a note.
+type Effect string
+
+// The effects. Stricter and Looser change who has access.
+const (
+	Omitted  Effect = "omitted"
+	Differs  Effect = "differs"
+	Stricter Effect = "stricter"
+	Looser   Effect = "looser"
+)
+
+// Note is a field or object that is not carried over as it is.
+type Note struct {
+	File                string
+	Line                int
+	Object, Field, Text string
+	Effect              Effect
+}
+
+// String returns the note in one line.
+func (n Note) String() string {
+	parts := []string{fmt.Sprint(n.File, ":", n.Line), string(n.Effect), n.Object, n.Field, n.Text}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}
+
+// ChangesAccess reports whether a guard differs from Istio's.
+func (n Note) ChangesAccess() bool { return n.Effect == Stricter || n.Effect == Looser }
+
+// Result is a translation. All of its policies are valid.
+type Result struct {
+	Policies []policy.Document
+	// Manifests are the Kubernetes objects that the policies need.
+	Manifests []Manifest
+	Notes     []Note
+}
+
+// converter is the state of one translation.
+type converter struct {
+	Options
+	Result
+	errs    []error
+	objects []*object
+	inventory
+	// external has the ExternalService of each ServiceEntry host.
+	external  map[string]*policy.ExternalService
+	providers []*provider
+	// claimed has the object that configures a host, by kind and host.
+	claimed map[string]*object
+}
+
+// translation is the handling of one of Istio's kinds. unread is the effect of a field that convert does not use.
+type translation struct {
+	kind    string
+	convert func(*converter, *object)
+	unread  Effect
+}
+
+// translations are ordered so that each kind finds what it refers to.
+var translations = []translation{
+	{"ServiceEntry", (*converter).serviceEntry, Omitted},
+	{"DestinationRule", (*converter).destinationRule, Omitted},
+	{"VirtualService", (*converter).virtualService, Omitted},
+	{"RequestAuthentication", (*converter).requestAuthentication, Looser},
+	{"AuthorizationPolicy", (*converter).authorizationPolicy, Looser},
+	{"PeerAuthentication", (*converter).peerAuthentication, Looser},
+}
+
+// Istio translates Istio's objects. The Services, workloads and Namespaces among the files resolve their subsets and selectors.
+func Istio(files []File, options Options) (Result, error) {
+	c := &converter{Options: options, external: map[string]*policy.ExternalService{}, claimed: map[string]*object{}}
+	for _, f := range files {
+		if err := c.read(f); err != nil {
+			return Result{}, fmt.Errorf("%s: %w", f.Name, err)
+		}
+	}
+	for _, t := range translations {
+		for _, o := range c.ofKind(t.kind) {
+			t.convert(c, o)
+			o.root.dropRest(t.unread)
+		}
+	}
+	for _, p := range c.providers {
+		c.verifyTokens(p)
+	}
+	if len(c.errs) > 0 {
+		const shown = 20
+		return Result{}, errors.Join(c.errs[:min(len(c.errs), shown)]...)
+	}
+	slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Or(strings.Compare(a.File, b.File), a.Line-b.Line) })
+	return c.Result, nil
+}
+
+func (c *converter) ofKind(kind string) []*object {
+	return filter(c.objects, func(o *object) bool { return o.kind == kind })
+}
+
+// emit adds a policy that was made of a node. If it is invalid, it is dropped with the given effect.
+func (c *converter) emit(from *node, lost Effect, d policy.Document) bool {
+	if _, err := d.Validate(nil); err != nil {
+		from.drop(lost, "the %s would be invalid: %v", d.Kind, err)
+		return false
+	}
+	if slices.ContainsFunc(c.Policies, func(other policy.Document) bool { return other.Kind == d.Kind && other.Name() == d.Name() }) {
+		from.fail("%s %s is already the result of another object: rename one of them", d.Kind, d.Name())
+	}
+	c.Policies = append(c.Policies, d)
+	return true
+}
+
+// invalid returns the first error of a policy, without the path that leads to the part being tried.
+func invalid[P policy.Policy](p P) error {
+	if _, err := policy.DocumentOf(p).Validate(nil); err != nil {
+		return errors.New(strings.TrimLeft(strings.TrimPrefix(policy.Split(err)[0].Error(), "spec.rules[0]"), ".: "))
+	}
+	return nil
+}
+
+// claim reports whether an object is the first of its kind for a service. Istio would go by their age, which files do not have.
+func (c *converter) claim(n *node, key model.ServiceKey) bool {
+	id := n.of.kind + " " + key.String()
+	first, taken := c.claimed[id]
+	if !taken {
+		c.claimed[id] = n.of
+	} else if first != n.of {
+		n.drop(Omitted, "%s already configures %s: merge the two", first, key)
+	}
+	return !taken
+}
+
+func filter[T any](list []T, keep func(T) bool) (out []T) {
+	for _, entry := range list {
+		if keep(entry) {
+			out = append(out, entry)
+		}
+	}
+	return out
+}
+
+func mapped[A, B any](list []A, f func(A) B) (out []B) {
+	for _, entry := range list {
+		out = append(out, f(entry))
+	}
+	return out
+}
+
+func distinct[T cmp.Ordered](list []T) []T { return slices.Compact(slices.Sorted(slices.Values(list))) }

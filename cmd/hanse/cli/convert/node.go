@@ -1,0 +1,188 @@
+package convert
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// node is a value of an input object that records whether it was used. An absent value is a node too, and reads as zero.
+type node struct {
+	of    *object
+	path  []string
+	value any
+	// inner has the fields or items that were asked for; it is nil if the node was never opened.
+	inner map[string]*node
+	used  bool
+	// said prevents repeated notes about a node that applies to several hosts or ports.
+	said []string
+}
+
+func (n *node) given() bool { return n.value != nil }
+
+func (n *node) name() string { return n.path[len(n.path)-1] }
+
+// opened returns the content of a map or list.
+func opened[T any](n *node, want string) T {
+	if n.inner == nil {
+		n.inner = map[string]*node{}
+	}
+	return typed[T](n, want)
+}
+
+func typed[T any](n *node, want string) T {
+	v, ok := n.value.(T)
+	if !ok && n.given() {
+		n.fail("must be %s", want)
+	}
+	return v
+}
+
+func (n *node) child(name string, value any) *node {
+	if n.inner[name] == nil {
+		n.inner[name] = &node{of: n.of, path: append(slices.Clone(n.path), name), value: value}
+	}
+	return n.inner[name]
+}
+
+func (n *node) get(path ...string) *node {
+	for _, name := range path {
+		n = n.child(name, opened[map[string]any](n, "an object")[name])
+	}
+	return n
+}
+
+func (n *node) fields() []*node {
+	return mapped(slices.Sorted(maps.Keys(opened[map[string]any](n, "an object"))), func(name string) *node { return n.get(name) })
+}
+
+func (n *node) items() (out []*node) {
+	for i, value := range opened[[]any](n, "a list") {
+		item := n.child("["+strconv.Itoa(i)+"]", value)
+		if out = append(out, item); value == nil {
+			item.fail("is empty: specify a value or remove it")
+		}
+	}
+	return out
+}
+
+// text also reads numbers, as in ports: [8080].
+func (n *node) text() string {
+	n.used = true
+	if number, ok := n.value.(json.Number); ok {
+		return number.String()
+	}
+	return typed[string](n, "a string")
+}
+
+func (n *node) texts() []string { return mapped(n.items(), (*node).text) }
+
+func (n *node) labels() labels {
+	out := labels{}
+	for _, f := range n.fields() {
+		out[f.name()] = f.text()
+	}
+	return out
+}
+
+func (n *node) truth() bool {
+	n.used = true
+	return typed[bool](n, "true or false")
+}
+
+func (n *node) number() float64 {
+	f, err := strconv.ParseFloat(n.text(), 64)
+	if valid := err == nil && f >= 0 && f <= math.MaxUint32; !valid && n.given() {
+		n.fail("must be a number from 0 to %d", uint32(math.MaxUint32))
+		return 0
+	}
+	return f
+}
+
+func (n *node) integer() int32 {
+	f := n.number()
+	if f != math.Trunc(f) {
+		n.fail("must be an integer")
+	}
+	return int32(min(f, math.MaxInt32))
+}
+
+func (n *node) port() int32 {
+	if n.integer() > math.MaxUint16 {
+		n.fail("is not a port")
+	}
+	return n.integer()
+}
+
+// duration is empty for an absent value.
+func (n *node) duration() policy.Duration {
+	if !n.given() {
+		return ""
+	}
+	d, err := time.ParseDuration(n.text())
+	if err != nil || d < 0 || d%time.Millisecond != 0 {
+		n.fail("must be a duration in whole milliseconds, such as 0.5s")
+	}
+	return policy.DurationOf(d)
+}
+
+// unread returns the outermost values that nothing has used.
+func (n *node) unread() []*node {
+	if n.used || !n.given() {
+		return nil
+	}
+	if n.inner == nil {
+		return []*node{n}
+	}
+	if _, isList := n.value.([]any); isList {
+		return slices.Concat(mapped(n.items(), (*node).unread)...)
+	}
+	return slices.Concat(mapped(n.fields(), (*node).unread)...)
+}
+
+// say returns a note about the node; false if it was made before.
+func (n *node) say(effect Effect, text string) (Note, bool) {
+	if slices.Contains(n.said, text) {
+		return Note{}, false
+	}
+	n.said = append(n.said, text)
+	return Note{
+		File: n.of.file, Line: n.of.document.Line(slices.Concat(n.of.within, n.path)...), Object: n.of.String(),
+		Field: strings.ReplaceAll(strings.Join(n.path, "."), ".[", "["), Effect: effect, Text: text,
+	}, true
+}
+
+func (n *node) note(effect Effect, format string, args ...any) {
+	if note, fresh := n.say(effect, fmt.Sprintf(format, args...)); fresh {
+		n.of.converter.Notes = append(n.of.converter.Notes, note)
+	}
+}
+
+// drop is a note that stands for everything within the node.
+func (n *node) drop(effect Effect, format string, args ...any) {
+	n.used = true
+	n.note(effect, format, args...)
+}
+
+// dropRest lists the values that nothing has used.
+func (n *node) dropRest(effect Effect) {
+	for _, rest := range n.unread() {
+		rest.drop(effect, "has no equivalent")
+	}
+}
+
+// fail records an error in the input, after which there is no result.
+func (n *node) fail(format string, args ...any) {
+	n.used = true
+	if note, fresh := n.say("", fmt.Sprintf(format, args...)); fresh {
+		n.of.converter.errs = append(n.of.converter.errs, errors.New(note.String()))
+	}
+}

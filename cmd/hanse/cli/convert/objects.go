@@ -1,0 +1,121 @@
+package convert
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/internal/textfile"
+)
+
+// object is a Kubernetes object of the input.
+type object struct {
+	converter *converter
+	file      string
+	document  textfile.Document
+	// within leads to the object if the document is a list.
+	within                []string
+	kind, namespace, name string
+	root, spec            *node
+}
+
+// String returns the kind, namespace and name.
+func (o *object) String() string {
+	if o.name == "" {
+		return o.kind
+	}
+	return o.kind + " " + o.namespace + "/" + o.name
+}
+
+func (o *object) key() model.ServiceKey {
+	return model.ServiceKey{Namespace: o.namespace, Name: o.name}
+}
+
+// policyName returns the name of a policy that is made of the object. The parts, which may be empty, tell several apart.
+func (o *object) policyName(parts ...string) string {
+	return policy.ManifestName(o.namespace, strings.Join(append([]string{o.name}, filter(parts, func(s string) bool { return s != "" })...), "--"))
+}
+
+func (o *object) labels() policy.Labels {
+	return policy.Labels(o.root.get("metadata", "labels").labels())
+}
+
+// forAllClients reports whether exportTo leaves the object visible in every namespace.
+func (o *object) forAllClients() bool {
+	to := o.spec.get("exportTo").texts()
+	return len(to) == 0 || slices.Contains(to, policy.Any)
+}
+
+func (c *converter) read(f File) error {
+	for _, part := range textfile.Split(f.Text) {
+		document, err := part.Parse()
+		if err != nil {
+			return err
+		}
+		c.add(object{converter: c, file: f.Name, document: document}, document.Content)
+	}
+	return nil
+}
+
+// add takes in an object, or the objects of a list. place has only its position.
+func (c *converter) add(place object, content any) {
+	o := new(place)
+	o.root = &node{of: o, value: content}
+	list := o.root
+	if _, isList := content.([]any); !isList {
+		list = o.root.get("items")
+	}
+	if list.given() {
+		for _, item := range list.items() {
+			place.within = slices.Concat(o.within, item.path)
+			c.add(place, item.value)
+		}
+		return
+	}
+	metadata := o.root.get("metadata")
+	o.kind, o.name, o.namespace = o.root.get("kind").text(), metadata.get("name").text(), cmp.Or(metadata.get("namespace").text(), c.Namespace)
+	o.spec = o.root.get("spec")
+	switch group, _, _ := strings.Cut(o.root.get("apiVersion").text(), "/"); {
+	case group == "" || o.kind == "":
+		o.root.fail("is not a Kubernetes manifest: it needs apiVersion and kind")
+	case strings.HasSuffix(group, ".istio.io"):
+		c.addIstio(o)
+	case !strings.Contains(group, ".") || o.kind == "ServiceExport":
+		c.record(o)
+	case policy.Kind(o.kind).Known() && (group == policy.ObjectGroup || group == "gateway.networking.k8s.io"):
+		o.root.drop(Omitted, "needs no conversion: apply it as it is")
+	default:
+		o.root.drop(Omitted, "is not one of Istio's kinds")
+	}
+}
+
+// untranslated has the notes about Istio's kinds that are not converted.
+var untranslated = map[string]Note{
+	"Gateway":       {Effect: Omitted, Text: "Hanse has no ingress gateways: keep an ingress controller"},
+	"Sidecar":       {Effect: Looser, Text: "sidecars find their destinations themselves, and do not restrict egress"},
+	"WorkloadEntry": {Effect: Omitted, Text: "run 'hanse proxy' on the machine"},
+	"WorkloadGroup": {Effect: Omitted, Text: "run 'hanse proxy' on the machines"},
+	"Telemetry":     {Effect: Omitted, Text: "use log and trace in a TrafficPolicy"},
+	"ProxyConfig":   {Effect: Omitted, Text: "has no equivalent"},
+}
+
+func (c *converter) addIstio(o *object) {
+	twin := slices.IndexFunc(c.objects, func(other *object) bool { return other.kind == o.kind && other.key() == o.key() })
+	switch {
+	case !slices.ContainsFunc(translations, func(t translation) bool { return t.kind == o.kind }):
+		note := cmp.Or(untranslated[o.kind], Note{Effect: Looser, Text: "has no equivalent: if it limits or authorizes requests, write a RateLimit or an ExternalAuthorizer"})
+		o.root.drop(note.Effect, "%s", note.Text)
+	case o.name == "":
+		o.root.get("metadata", "name").fail("is missing")
+	case twin >= 0:
+		o.root.fail("is also defined in %s: remove one of them", c.objects[twin].file)
+	default:
+		o.root.get("status").used = true
+		for _, name := range policy.MetadataFields() {
+			o.root.get("metadata", name).used = true
+		}
+		c.objects = append(c.objects, o)
+	}
+}

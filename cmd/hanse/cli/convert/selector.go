@@ -1,0 +1,112 @@
+package convert
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// targets returns what a security policy applies to, with one target for each namespace; none if that cannot be expressed.
+func (c *converter) targets(o *object) (out []policy.Target) {
+	selector := o.spec.get("selector")
+	refs := filter(append(o.spec.get("targetRefs").items(), o.spec.get("targetRef")), (*node).given)
+	var keys []model.ServiceKey
+	switch wanted := selector.get("matchLabels").labels(); {
+	case len(selector.unread()) > 0:
+		selector.fail("supports only matchLabels")
+	case len(refs) > 0:
+		keys = c.referenced(refs)
+	case len(wanted) > 0:
+		keys = c.selected(selector, wanted)
+	case o.namespace == c.RootNamespace:
+		return []policy.Target{{Namespaces: []string{policy.Any}}}
+	default:
+		return []policy.Target{{Namespaces: []string{o.namespace}}}
+	}
+	names := map[string][]string{}
+	for _, key := range keys {
+		names[key.Namespace] = append(names[key.Namespace], key.Name)
+	}
+	for _, s := range filter(c.services, func(s *service) bool { return s.parent != nil && slices.Contains(keys, s.parent.ServiceKey) }) {
+		names[s.Namespace] = append(names[s.Namespace], s.Name)
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(names)) {
+		out = append(out, policy.Target{Namespaces: []string{namespace}, Services: distinct(names[namespace])})
+	}
+	return out
+}
+
+func (c *converter) referenced(refs []*node) (keys []model.ServiceKey) {
+	for _, ref := range refs {
+		if ref.get("kind").text() != "Service" || cmp.Or(ref.get("group").text(), "core") != "core" {
+			ref.drop(Looser, "only Services can be targets")
+			continue
+		}
+		keys = append(keys, model.ServiceKey{Namespace: ref.of.namespace, Name: ref.get("name").text()})
+	}
+	return keys
+}
+
+// selected returns Services that lead to exactly the pods with some labels. Where a Service has other pods too, it derives a narrower one: a sidecar
+// enforces the policies of all Services of its pod, whichever one the client uses.
+func (c *converter) selected(n *node, wanted labels) []model.ServiceKey {
+	inScope := func(namespace string) bool { return n.of.namespace == namespace || n.of.namespace == c.RootNamespace }
+	matches := func(w workload) bool { return inScope(w.namespace) && wanted.selects(w.podLabels) }
+	var found []*service
+	for _, s := range filter(c.services, func(s *service) bool { return inScope(s.Namespace) && len(s.Selector) > 0 && len(s.Ports) > 0 && s.parent == nil }) {
+		pods := filter(c.workloads, s.serves)
+		switch same, different := wanted.compare(s.Selector); {
+		case different > 0:
+		case same == len(wanted):
+			found = append(found, s)
+		case same > 0 || slices.ContainsFunc(pods, matches):
+			found = append(found, c.derive(n, s, suffixOf(wanted, s.Selector), wanted))
+			n.note(Differs, "is enforced only in clusters that have the new Service %s, and only for pods with a sidecar", found[len(found)-1].ServiceKey)
+		case len(pods) == 0:
+			n.note(Looser, "the input does not tell whether Service %s leads to such pods: add its workloads", s.ServiceKey)
+		}
+	}
+	if len(found) == 0 {
+		n.note(Looser, "selects no Service of the input, so the policy is not converted: add the Services and their workloads")
+		return nil
+	}
+	n.note(Differs, "covers the ports of Service %s, but no other ports of the pods", strings.Join(distinct(mapped(found, func(s *service) string { return s.Name })), ", "))
+	for _, w := range filter(c.workloads, matches) {
+		c.noteUnserved(n, w, filter(found, func(s *service) bool { return s.serves(w) }))
+	}
+	return mapped(found, func(s *service) model.ServiceKey { return s.ServiceKey })
+}
+
+// noteUnserved lists the declared ports of a workload that none of its Services has.
+func (c *converter) noteUnserved(n *node, w workload, services []*service) {
+	if len(services) == 0 {
+		n.note(Looser, "%s has no Service, so the policy does not apply to it", w.object)
+		return
+	}
+	served := slices.Concat(mapped(services, func(s *service) []string {
+		return mapped(s.Ports, func(p servicePort) string { return c.podPort(s, p) })
+	})...)
+	for _, p := range w.ports {
+		if !slices.Contains(served, fmt.Sprint(p.Port)) {
+			n.note(Looser, "port %d of %s is in no Service, so the policy does not apply to it", p.Port, w.object)
+		}
+	}
+}
+
+// suffixOf names the labels that a selector lacks, such as v2 for version: v2.
+func suffixOf(wanted, selector labels) string {
+	further := filter(slices.Sorted(maps.Keys(wanted)), func(name string) bool { _, has := selector[name]; return !has })
+	return asName(strings.Join(mapped(further, func(name string) string { return cmp.Or(wanted[name], name) }), "-"))
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+func asName(text string) string {
+	return strings.Trim(notInNames.ReplaceAllString(strings.ToLower(text), "-"), "-")
+}

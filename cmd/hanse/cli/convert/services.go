@@ -1,0 +1,211 @@
+package convert
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// Manifest is a Service, ServiceExport or Namespace.
+type Manifest struct {
+	APIVersion string       `json:"apiVersion"`
+	Kind       string       `json:"kind"`
+	Metadata   metadata     `json:"metadata"`
+	Spec       *serviceSpec `json:"spec,omitempty"`
+}
+
+type metadata struct {
+	Name        string `json:"name"`
+	Namespace   string `json:"namespace,omitempty"`
+	Labels      labels `json:"labels,omitempty"`
+	Annotations labels `json:"annotations,omitempty"`
+}
+
+type serviceSpec struct {
+	Selector       labels        `json:"selector"`
+	Ports          []servicePort `json:"ports"`
+	IPFamilyPolicy string        `json:"ipFamilyPolicy,omitempty"`
+}
+
+type servicePort struct {
+	Name        string `json:"name,omitempty"`
+	Port        int32  `json:"port"`
+	Protocol    string `json:"protocol,omitempty"`
+	AppProtocol string `json:"appProtocol,omitempty"`
+	// TargetPort is a number, a name or nil.
+	TargetPort any `json:"targetPort,omitempty"`
+}
+
+// The declarations of a port's protocol.
+var (
+	declaresHTTP1 = regexp.MustCompile(`(?i)^(http|grpc-web|kubernetes.io/ws)(-|$)`)
+	declaresHTTP2 = regexp.MustCompile(`(?i)^(kubernetes.io/)?(http2|h2c|grpc)(-|$)`)
+	declaresOther = regexp.MustCompile(`(?i)^(tcp|tls|https|mongo|mysql|redis|udp)(-|$)`)
+)
+
+func (p servicePort) isHTTP1() bool { return declaresHTTP1.MatchString(cmp.Or(p.AppProtocol, p.Name)) }
+
+func (p servicePort) isHTTP() bool {
+	return p.isHTTP1() || declaresHTTP2.MatchString(cmp.Or(p.AppProtocol, p.Name))
+}
+
+// labels are those of a pod, or a selector.
+type labels map[string]string
+
+// compare counts the names that both have with the same value, and with different ones.
+func (l labels) compare(other labels) (same, different int) {
+	for name, value := range l {
+		if theirs, has := other[name]; has && theirs == value {
+			same++
+		} else if has {
+			different++
+		}
+	}
+	return same, different
+}
+
+func (l labels) selects(pod labels) bool {
+	same, _ := l.compare(pod)
+	return same == len(l)
+}
+
+// service is a Service of the input, or one for some of its parent's pods.
+type service struct {
+	model.ServiceKey
+	serviceSpec
+	parent *service
+}
+
+// workload is a pod, or the template of a controller's pods.
+type workload struct {
+	*object
+	podLabels labels
+	ports     []servicePort
+}
+
+// inventory holds the input's objects that are not Istio's.
+type inventory struct {
+	services            []*service
+	workloads           []workload
+	exports, namespaces []*object
+}
+
+func (v *inventory) record(o *object) {
+	switch o.kind {
+	case "Service":
+		v.services = append(slices.DeleteFunc(v.services, func(s *service) bool { return s.ServiceKey == o.key() }), readService(o))
+	case "ServiceExport":
+		v.exports = append(v.exports, o)
+	case "Namespace":
+		v.namespaces = append(v.namespaces, o)
+	case "Pod":
+		v.workloads = append(v.workloads, readWorkload(o.root))
+	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet":
+		v.workloads = append(v.workloads, readWorkload(o.spec.get("template")))
+	}
+}
+
+func readService(o *object) *service {
+	ports := mapped(o.spec.get("ports").items(), func(p *node) servicePort {
+		return servicePort{p.get("name").text(), p.get("port").integer(), p.get("protocol").text(), p.get("appProtocol").text(), p.get("targetPort").value}
+	})
+	return &service{ServiceKey: o.key(), serviceSpec: serviceSpec{o.spec.get("selector").labels(), ports, o.spec.get("ipFamilyPolicy").text()}}
+}
+
+func readWorkload(pod *node) workload {
+	w := workload{object: pod.of, podLabels: pod.get("metadata", "labels").labels()}
+	for _, container := range filter(pod.get("spec", "containers").items(), func(n *node) bool { return n.get("name").text() != "istio-proxy" }) {
+		for _, p := range container.get("ports").items() {
+			w.ports = append(w.ports, servicePort{Name: p.get("name").text(), Port: p.get("containerPort").integer()})
+		}
+	}
+	return w
+}
+
+// service returns nil for a Service that is not in the input.
+func (v *inventory) service(key model.ServiceKey) *service {
+	return cmp.Or(filter(v.services, func(s *service) bool { return s.ServiceKey == key })...)
+}
+
+func (v *inventory) portsOf(key model.ServiceKey) []servicePort {
+	if s := v.service(key); s != nil {
+		return s.Ports
+	}
+	return nil
+}
+
+func (s *service) serves(w workload) bool {
+	return w.namespace == s.Namespace && s.Selector.selects(w.podLabels)
+}
+
+// podPort returns the number of the pods' port behind a Service's port; empty if the input does not tell.
+func (v *inventory) podPort(s *service, p servicePort) string {
+	name, named := p.TargetPort.(string)
+	if p.TargetPort == nil {
+		return fmt.Sprint(p.Port)
+	} else if !named {
+		return fmt.Sprint(p.TargetPort)
+	}
+	var numbers []string
+	for _, w := range filter(v.workloads, cmp.Or(s.parent, s).serves) {
+		for _, own := range filter(w.ports, func(own servicePort) bool { return own.Name == name }) {
+			numbers = append(numbers, fmt.Sprint(own.Port))
+		}
+	}
+	if len(distinct(numbers)) != 1 {
+		return ""
+	}
+	return numbers[0]
+}
+
+func subsetKey(parent model.ServiceKey, subset string) model.ServiceKey {
+	parent.Name += "-" + subset
+	return parent
+}
+
+// derive returns the Service for those of a parent's pods that have further labels, and adds its manifest unless it exists.
+func (c *converter) derive(from *node, parent *service, suffix string, further labels) *service {
+	s := &service{subsetKey(parent.ServiceKey, suffix), parent.serviceSpec, parent}
+	s.Selector = maps.Clone(parent.Selector)
+	maps.Copy(s.Selector, further)
+	if held := c.service(s.ServiceKey); held != nil {
+		if !maps.Equal(held.Selector, s.Selector) {
+			from.fail("needs the Service %s, but one of that name selects other pods: rename one of them", s.ServiceKey)
+		}
+		return held
+	}
+	if err := model.ValidateLabel("its Service", s.Name); err != nil {
+		from.fail("%v", err)
+	}
+	c.services = append(c.services, s)
+	c.Manifests = append(c.Manifests, Manifest{"v1", "Service", metadata{Name: s.Name, Namespace: s.Namespace}, &s.serviceSpec})
+	return s
+}
+
+// exportLike exports a subset's Service if its parent is exported, because routes apply in every cluster.
+func (c *converter) exportLike(parent, subset *service) {
+	if export := cmp.Or(filter(c.exports, func(o *object) bool { return o.key() == parent.ServiceKey })...); export != nil {
+		c.Manifests = append(c.Manifests, Manifest{export.root.get("apiVersion").text(), export.kind, metadata{Name: subset.Name, Namespace: subset.Namespace}, nil})
+	}
+}
+
+var clusterHost = regexp.MustCompile(`^([^.]+)[.]([^.]+)[.]svc[.]cluster(set)?[.]local$`)
+
+// resolve returns the service that a host names; false for wildcards and unknown hosts.
+func (c *converter) resolve(host *node) (model.ServiceKey, bool) {
+	key := model.ServiceKey{Namespace: host.of.namespace, Name: host.text()}
+	if e := c.external[key.Name]; e != nil {
+		return e.Spec.Key(), true
+	}
+	if m := clusterHost.FindStringSubmatch(key.Name); m != nil {
+		key = model.ServiceKey{Namespace: m[2], Name: m[1]}
+	}
+	return key, key.Name != "" && !strings.ContainsAny(key.Name, ".*")
+}
+
+const unknownHost = "%q is neither a Service's short or full name, nor the host of a converted ServiceEntry"

@@ -1,0 +1,179 @@
+package convert
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// The limits of one HTTPRoute. With this many matches in each rule, it stays within its limit for all of them.
+const (
+	maxRouteRules  = 16
+	maxRuleMatches = 8
+)
+
+// router is the translation of a VirtualService for one of its hosts.
+type router struct {
+	*converter
+	of     *object
+	parent model.ServiceKey
+	// part tells the routes of several hosts apart.
+	part string
+}
+
+func (c *converter) virtualService(o *object) {
+	gateways, hosts := o.spec.get("gateways"), o.spec.get("hosts").items()
+	if !forSidecars(gateways) {
+		o.spec.drop(Omitted, "applies only to gateways, and Hanse has no ingress gateways")
+		return
+	}
+	for _, g := range filter(gateways.items(), func(g *node) bool { return g.text() != "mesh" }) {
+		g.drop(Omitted, "the routes are converted only for requests within the mesh")
+	}
+	if !o.forAllClients() {
+		o.spec.drop(Omitted, "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
+		return
+	}
+	converted := 0
+	for _, host := range hosts {
+		if key, ok := c.resolve(host); !ok {
+			host.drop(Omitted, unknownHost, host.text())
+		} else if c.claim(host, key) {
+			r := router{c, o, key, ""}
+			if converted++; converted > 1 {
+				r.part = key.Namespace + "-" + key.Name
+			}
+			r.httpRoutes(o.spec.get("http"))
+			r.tcpRoutes(o.spec.get("tcp"))
+		}
+	}
+	if converted == 0 {
+		o.spec.drop(Omitted, "has no host that can be converted")
+	}
+}
+
+func forSidecars(gateways *node) bool {
+	return len(gateways.texts()) == 0 || slices.Contains(gateways.texts(), "mesh")
+}
+
+// noteUndeclared lists a Service's ports whose protocol Istio would detect.
+func (v *inventory) noteUndeclared(n *node, effect Effect, key model.ServiceKey) {
+	for _, p := range v.portsOf(key) {
+		if !p.isHTTP() && !declaresOther.MatchString(cmp.Or(p.AppProtocol, p.Name)) && cmp.Or(p.Protocol, "TCP") == "TCP" {
+			n.note(effect, "port %d of Service %s declares no protocol, so it is TCP: set its appProtocol", p.Port, key)
+		}
+	}
+}
+
+// routedPorts returns the ports that need a route each, given those that matches name. Port 0 stands for all.
+func (r router) routedPorts(n *node, named []int32, http bool) []int32 {
+	if named = distinct(named); len(named) < 2 || named[0] != 0 {
+		return named
+	}
+	known := filter(r.portsOf(r.parent), func(p servicePort) bool { return p.isHTTP() == http })
+	if len(known) == 0 {
+		n.note(Omitted, "only the ports that matches name get routes: add Service %s to the input", r.parent)
+	}
+	return distinct(append(named[1:], mapped(known, func(p servicePort) int32 { return p.Port })...))
+}
+
+func (r router) parents(port int32) []policy.ParentReference {
+	return []policy.ParentReference{{Kind: policy.RefService, Namespace: r.parent.Namespace, Name: r.parent.Name, Port: port}}
+}
+
+func (r router) routeName(port int32, i int) string {
+	if port == 0 {
+		return r.of.policyName(r.part, ordinal(i))
+	}
+	return r.of.policyName(r.part, fmt.Sprint(port), ordinal(i))
+}
+
+func (r router) httpRoutes(list *node) {
+	// Only a PathPrefix can be rewritten, and every regular expression would take precedence over it.
+	segments := slices.ContainsFunc(list.items(), rewritesPrefix)
+	entries := slices.Concat(mapped(list.items(), func(n *node) []entry { return r.entries(n, segments) })...)
+	for _, port := range r.routedPorts(list, mapped(entries, func(e entry) int32 { return e.port }), true) {
+		r.noteUndeclared(list, Differs, r.parent)
+		rules := rulesOf(inOrder(filter(entries, func(e entry) bool { return e.port == 0 || e.port == port })))
+		for i, chunk := range slices.Collect(slices.Chunk(rules, maxRouteRules)) {
+			if r.routeName(port, i) < r.routeName(port, max(0, i-1)) {
+				list.note(Differs, "becomes several routes, whose names decide between equally specific matches: use a shorter name without dots")
+			}
+			spec := policy.HTTPRouteSpec{ParentRefs: r.parents(port), Rules: chunk}
+			r.emit(list, Omitted, policy.DocumentOf(policy.HTTPRoute{Name: r.routeName(port, i), Labels: r.of.labels(), Spec: spec}))
+		}
+	}
+}
+
+// rulesOf joins consecutive entries with the same action.
+func rulesOf(entries []entry) (out []policy.HTTPRouteRule) {
+	for i, e := range entries {
+		matches := unlessZero(e.match)
+		if last := len(out) - 1; i > 0 && matches != nil && len(out[last].Matches) < maxRuleMatches && reflect.DeepEqual(e.action, entries[i-1].action) {
+			out[last].Matches = append(out[last].Matches, e.match)
+			continue
+		}
+		e.action.Matches = matches
+		out = append(out, e.action)
+	}
+	return out
+}
+
+func (r router) tcpRoutes(list *node) {
+	var ports []int32
+	var rules []*node
+	for _, n := range list.items() {
+		for _, m := range matchesOf(n) {
+			if port := m.get("port").integer(); expressible(m, Omitted) {
+				ports, rules = append(ports, port), append(rules, n)
+			}
+		}
+	}
+	for _, port := range r.routedPorts(list, ports, false) {
+		n := rules[slices.IndexFunc(ports, func(p int32) bool { return p == 0 || p == port })]
+		backends := mapped(r.backends(n.get("route")), func(b policy.HTTPBackendRef) policy.TCPBackendRef {
+			return policy.TCPBackendRef{Namespace: b.Namespace, Name: b.Name, Port: b.Port, Weight: b.Weight}
+		})
+		spec := policy.TCPRouteSpec{ParentRefs: r.parents(port), Rules: []policy.TCPRouteRule{{BackendRefs: backends}}}
+		r.emit(n, Omitted, policy.DocumentOf(policy.TCPRoute{Name: r.routeName(port, 0), Labels: r.of.labels(), Spec: spec}))
+	}
+}
+
+func (r router) backends(list *node) []policy.HTTPBackendRef {
+	return mapped(list.items(), func(n *node) policy.HTTPBackendRef {
+		to := r.backend(n.get("destination"))
+		b := policy.HTTPBackendRef{Namespace: to.Namespace, Name: to.Name, Port: to.Port}
+		// Istio ignores the weight of a single destination, and takes a missing one of several for 0.
+		if weight := n.get("weight").integer(); len(list.items()) > 1 {
+			b.Weight = &weight
+		}
+		return b
+	})
+}
+
+// backend returns a reference even for an unknown destination, so that its share fails instead of moving to the others.
+func (r router) backend(n *node) policy.BackendReference {
+	host, subset := n.get("host"), n.get("subset")
+	key, ok := r.resolve(host)
+	if !ok {
+		key = model.ServiceKey{Namespace: r.of.namespace, Name: externalName(host.text())}
+		host.note(Differs, unknownHost+": requests fail until the service %s exists", host.text(), key)
+	}
+	out := policy.BackendReference{Port: portNumber(n)}
+	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && key != r.parent {
+		out.Port = ports[0].Port
+	}
+	if subset.text() != "" {
+		if key = subsetKey(key, subset.text()); r.service(key) == nil {
+			subset.note(Differs, "requests fail until the Service %s exists: add the host's DestinationRule and Service to the input", key)
+		}
+	}
+	if out.Name = key.Name; key.Namespace != r.parent.Namespace {
+		out.Namespace = key.Namespace
+	}
+	return out
+}
