@@ -116,6 +116,8 @@ func (o *convertOptions) run(cmd *cobra.Command) error {
 	case len(result.Manifests) > 0 && o.manifests == "":
 		first := result.Manifests[0]
 		return process.UsageError("convert: the result includes Kubernetes objects, such as %s %s: specify --manifests FILE", first.Kind, first.Metadata.Name)
+	case len(result.Policies) == 0:
+		warn(cmd, []string{"the result has no policies, only the objects in " + o.manifests})
 	}
 	policies, err := yamlStream(result.Policies, policy.Document.CanonicalJSON)
 	if err != nil {
