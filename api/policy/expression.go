@@ -26,7 +26,7 @@ func checkExpression(at, pattern string) error {
 	if beyondBytes(pattern) {
 		return fmt.Errorf("%s: %q refers to a character above 255, but Envoy compares single bytes: use . for each byte or, in a path, percent-encoding such as %%E4", at, pattern)
 	}
-	if steps := 6 + stepsOf(parsed.Simplify()); steps > maxExpressionSteps {
+	if steps := programSize(parsed); steps > maxExpressionSteps {
 		return fmt.Errorf("%s: the regular expression has a program size of %d, and at most %d is allowed: use several matches, a prefix, or fewer classes and repetitions", at, steps, maxExpressionSteps)
 	}
 	return nil
@@ -46,6 +46,8 @@ func beyondBytes(pattern string) bool {
 
 // escapes matches each escape in an expression, and captures the digits of hexadecimal and octal ones.
 var escapes = regexp.MustCompile(`(?s)\\(?:Q.*?(?:\\E|$)|x(\{[[:xdigit:]]+\}|[[:xdigit:]]{2})|([0-7]{1,3})|.)`)
+
+func programSize(e *syntax.Regexp) int { return 6 + stepsOf(e.Simplify()) }
 
 // stepsOf returns at least the number of steps that RE2 needs for an expression, whether it is built to compare bytes or characters.
 func stepsOf(e *syntax.Regexp) int {

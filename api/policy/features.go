@@ -1,16 +1,23 @@
 package policy
 
-import "slices"
+import (
+	"regexp/syntax"
+	"slices"
+)
 
 // The entries in SiteStatus.Enforces for fields that are newer than their kind. An agent without the entry cannot read a document that uses them.
 const (
 	featureTokens   = "JWTProvider/cookie-claims"
 	featureLimits   = "RateLimit/match-key"
 	featureExternal = "ExternalService/match-certificate"
+	featureRoutes   = "HTTPRoute/cors-sessions-faults"
+	featureBalance  = "TrafficPolicy/per-request"
 )
 
 // Features returns the entries that agents of this release announce for such fields.
-func Features() []string { return []string{featureTokens, featureLimits, featureExternal} }
+func Features() []string {
+	return []string{featureTokens, featureLimits, featureExternal, featureRoutes, featureBalance}
+}
 
 // Requires returns the entry in SiteStatus.Enforces of the agents that enforce the document: its kind, or one of Features.
 func (d Document) Requires() string {
@@ -27,6 +34,36 @@ func (d Document) Requires() string {
 		if p.Spec.Match != nil || p.Spec.ClientCertificate() != "" {
 			return featureExternal
 		}
+	case *TrafficPolicy:
+		if p.Spec.Balance != nil && p.Spec.Balance.PerRequest {
+			return featureBalance
+		}
+	case interface{ HTTP() HTTPRoute }:
+		s := p.HTTP().Spec
+		if slices.ContainsFunc(s.Rules, HTTPRouteRule.extended) || slices.ContainsFunc(s.ParentRefs, func(r ParentReference) bool { return r.Group == "core" }) {
+			return featureRoutes
+		}
 	}
 	return string(d.Kind)
+}
+
+// extended reports whether the rule has a field or a value that agents without featureRoutes reject.
+func (r HTTPRouteRule) extended() bool {
+	newer := func(f HTTPRouteFilter) bool {
+		return f.CORS != nil || f.RequestRedirect != nil && f.RequestRedirect.loops()
+	}
+	return r.Fault != nil || r.SessionPersistence != nil || slices.ContainsFunc(r.Filters, newer) || slices.ContainsFunc(r.Matches, HTTPRouteMatch.long) ||
+		slices.ContainsFunc(r.backends(), func(b BackendReference) bool { return b.Group == "core" })
+}
+
+// long reports whether the match has a regular expression above Envoy's default limit.
+func (m HTTPRouteMatch) long() bool {
+	kind, path := m.PathMatch()
+	return slices.ContainsFunc(slices.Concat(m.Headers, m.QueryParams, []HTTPValueMatch{{Type: kind, Value: path}}), func(v HTTPValueMatch) bool {
+		if v.Type != MatchRegularExpression {
+			return false
+		}
+		parsed, err := syntax.Parse(v.Value, syntax.Perl)
+		return err == nil && programSize(parsed) > 100
+	})
 }

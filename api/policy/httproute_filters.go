@@ -182,8 +182,12 @@ func (m HTTPPathModifier) check(c *checker) {
 	}
 }
 
+func (f HTTPRequestRedirectFilter) loops() bool {
+	return f == HTTPRequestRedirectFilter{StatusCode: f.StatusCode}
+}
+
 func (f HTTPRequestRedirectFilter) check(c *checker) {
-	c.warnIf(f == HTTPRequestRedirectFilter{StatusCode: f.StatusCode}, " changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path")
+	c.warnIf(f.loops(), " changes nothing, so it would cause a redirect loop: specify scheme, hostname, port or path")
 	c.failIf(!slices.Contains([]int32{0, 301, 302, 303, 307, 308}, f.StatusCode), ".statusCode: %d is not supported: specify 301, 302, 303, 307 or 308", f.StatusCode)
 	checkHost(c, f.Hostname)
 }

@@ -80,22 +80,10 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 // routedBy returns the services that have routes: calls to them may go to other services, whether their own workloads are ready or not.
 func routedBy(policies *policy.Enforced) map[model.ServiceKey]bool {
 	out := map[model.ServiceKey]bool{}
-	if policies == nil {
-		return out
-	}
-	add := func(to []policy.ParentReference) {
-		for _, p := range to {
-			out[model.ServiceKey{Namespace: p.Namespace, Name: p.Name}] = true
+	for _, route := range policies.Set().Routes() {
+		for _, parent := range route.Spec.ParentRefs {
+			out[parent.Service()] = true
 		}
-	}
-	for _, r := range policies.HTTPRoutes {
-		add(r.Spec.ParentRefs)
-	}
-	for _, r := range policies.GRPCRoutes {
-		add(r.Spec.ParentRefs)
-	}
-	for _, r := range policies.TCPRoutes {
-		add(r.Spec.ParentRefs)
 	}
 	return out
 }

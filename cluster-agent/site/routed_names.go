@@ -24,7 +24,7 @@ func (c *Core) routedNames(offered []mcs.Remote, families []string) (out []mcs.R
 	return out
 }
 
-// routeEnds returns the parts of routes on which routedNames depends, so that a step of a rollout does not recompute all imports.
+// routeEnds returns the parts of routes on which routedBy and routedNames depend, so that a step of a rollout does not recompute all imports.
 func routeEnds(p *policy.Enforced) (out []any) {
 	for kind, route := range p.Set().Routes() {
 		out = append(out, kind, route.Spec.ParentRefs)

@@ -103,7 +103,7 @@ func importedBy(p *policy.Enforced) []any {
 	if p == nil {
 		return nil
 	}
-	return []any{p.External, routedBy(p), routeEnds(p)}
+	return []any{p.External, routeEnds(p)}
 }
 
 // readPolicies decodes the policies that differ from those of the state before; c.mu is held.

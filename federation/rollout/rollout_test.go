@@ -271,6 +271,12 @@ func TestACanaryThatCannotBeCalledLosesItsShare(t *testing.T) {
 		t.Errorf("before the callers can have heard of the share: %+v", w.Status)
 	}
 	w.Watched = arrival
+	rule := &w.Route.Policy.(*policy.HTTPRoute).Spec.Rules[0]
+	rule.SessionPersistence = &policy.SessionPersistence{}
+	if w.decide(); w.Status.Phase != Running {
+		t.Errorf("all sticky clients may be with the stable version: %+v", w.Status)
+	}
+	rule.SessionPersistence = nil
 	if w.decide(); w.Status.Phase != RolledBack || !strings.Contains(w.Status.Reason, "exported") {
 		t.Errorf("%+v", w.Status)
 	}

@@ -110,3 +110,9 @@ func find(backends []policy.HTTPBackendRef, p policy.Rollout, version policy.Bac
 		return ref.Service() == version.Service() && (!sameService || slices.Equal(b.Clusters, version.Clusters))
 	})
 }
+
+// sticky reports whether a route divides clients rather than requests. A few busy clients may then all be with the stable version.
+func sticky(route policy.Document) bool {
+	r, ok := route.Policy.(*policy.HTTPRoute)
+	return ok && slices.ContainsFunc(r.Spec.Rules, func(rule policy.HTTPRouteRule) bool { return rule.SessionPersistence != nil })
+}

@@ -66,7 +66,7 @@ func (s Situation) breach() (reason string, found bool) {
 	switch all, worse := s.Seen.total.all, s.Seen.breach(s.Status.Weight); {
 	case worse != "":
 		return worse, true
-	case s.Watched >= arrival && all.nowhere(s.Status.Weight):
+	case s.Watched >= arrival && all.nowhere(s.Status.Weight) && !sticky(s.Route):
 		return fmt.Sprintf("the canary received %d requests in this step, and the stable version %d: check that %s is exported to its clients' clusters and that no "+
 			"other route takes precedence; see 'hanse check'",
 			all.Canary.Calls, all.Stable.Calls, s.Rollout.Spec.Next().Service()), true

@@ -371,17 +371,13 @@ func (r *router) protocols() string {
 
 // carries reports whether routes of the present kind are about the calls to a port.
 func (r *router) carries(p model.Port) bool {
-	if r.kind == policy.KindTCPRoute {
-		return p.Protocol.HasSessions()
-	}
-	return p.Protocol.IsHTTP()
+	return policy.ParentReference{}.Selects(r.kind, p)
 }
 
 // selected returns the ports that a reference names and that can be called here.
 func (r *router) selected(parent policy.ParentReference) []*ServicePort {
 	return slices.DeleteFunc(slices.Clone(r.callable(parent.Service())), func(sp *ServicePort) bool {
-		return !r.carries(sp.Port) || parent.Port != 0 && int(parent.Port) != int(sp.Port.Number) ||
-			parent.SectionName != "" && parent.SectionName != sp.Port.Name
+		return !parent.Selects(r.kind, sp.Port)
 	})
 }
 
