@@ -200,6 +200,24 @@ func (e ClusterWorst) Valid() bool {
 	}
 }
 
+// Defines values for CookieConfigLifetimeType.
+const (
+	CookieConfigLifetimeTypePermanent CookieConfigLifetimeType = "Permanent"
+	CookieConfigLifetimeTypeSession   CookieConfigLifetimeType = "Session"
+)
+
+// Valid indicates whether the value is a known member of the CookieConfigLifetimeType enum.
+func (e CookieConfigLifetimeType) Valid() bool {
+	switch e {
+	case CookieConfigLifetimeTypePermanent:
+		return true
+	case CookieConfigLifetimeTypeSession:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for EventPhase.
 const (
 	EventPhaseBegan EventPhase = "began"
@@ -704,6 +722,48 @@ func (e HTTPBackendRefKind) Valid() bool {
 	}
 }
 
+// Defines values for HTTPCORSFilterAllowMethods.
+const (
+	HTTPCORSFilterAllowMethodsAsterisk HTTPCORSFilterAllowMethods = "*"
+	HTTPCORSFilterAllowMethodsCONNECT  HTTPCORSFilterAllowMethods = "CONNECT"
+	HTTPCORSFilterAllowMethodsDELETE   HTTPCORSFilterAllowMethods = "DELETE"
+	HTTPCORSFilterAllowMethodsGET      HTTPCORSFilterAllowMethods = "GET"
+	HTTPCORSFilterAllowMethodsHEAD     HTTPCORSFilterAllowMethods = "HEAD"
+	HTTPCORSFilterAllowMethodsOPTIONS  HTTPCORSFilterAllowMethods = "OPTIONS"
+	HTTPCORSFilterAllowMethodsPATCH    HTTPCORSFilterAllowMethods = "PATCH"
+	HTTPCORSFilterAllowMethodsPOST     HTTPCORSFilterAllowMethods = "POST"
+	HTTPCORSFilterAllowMethodsPUT      HTTPCORSFilterAllowMethods = "PUT"
+	HTTPCORSFilterAllowMethodsTRACE    HTTPCORSFilterAllowMethods = "TRACE"
+)
+
+// Valid indicates whether the value is a known member of the HTTPCORSFilterAllowMethods enum.
+func (e HTTPCORSFilterAllowMethods) Valid() bool {
+	switch e {
+	case HTTPCORSFilterAllowMethodsAsterisk:
+		return true
+	case HTTPCORSFilterAllowMethodsCONNECT:
+		return true
+	case HTTPCORSFilterAllowMethodsDELETE:
+		return true
+	case HTTPCORSFilterAllowMethodsGET:
+		return true
+	case HTTPCORSFilterAllowMethodsHEAD:
+		return true
+	case HTTPCORSFilterAllowMethodsOPTIONS:
+		return true
+	case HTTPCORSFilterAllowMethodsPATCH:
+		return true
+	case HTTPCORSFilterAllowMethodsPOST:
+		return true
+	case HTTPCORSFilterAllowMethodsPUT:
+		return true
+	case HTTPCORSFilterAllowMethodsTRACE:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for HTTPPathMatchType.
 const (
 	HTTPPathMatchTypeExact             HTTPPathMatchType = "Exact"
@@ -778,6 +838,7 @@ func (e HTTPRouteKind) Valid() bool {
 
 // Defines values for HTTPRouteFilterType.
 const (
+	HTTPRouteFilterTypeCORS                   HTTPRouteFilterType = "CORS"
 	HTTPRouteFilterTypeRequestHeaderModifier  HTTPRouteFilterType = "RequestHeaderModifier"
 	HTTPRouteFilterTypeRequestMirror          HTTPRouteFilterType = "RequestMirror"
 	HTTPRouteFilterTypeRequestRedirect        HTTPRouteFilterType = "RequestRedirect"
@@ -788,6 +849,8 @@ const (
 // Valid indicates whether the value is a known member of the HTTPRouteFilterType enum.
 func (e HTTPRouteFilterType) Valid() bool {
 	switch e {
+	case HTTPRouteFilterTypeCORS:
+		return true
 	case HTTPRouteFilterTypeRequestHeaderModifier:
 		return true
 	case HTTPRouteFilterTypeRequestMirror:
@@ -1247,6 +1310,24 @@ func (e RolloutRouteKind) Valid() bool {
 	case RolloutRouteKindGRPCRoute:
 		return true
 	case RolloutRouteKindHTTPRoute:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for SessionPersistenceType.
+const (
+	SessionPersistenceTypeCookie SessionPersistenceType = "Cookie"
+	SessionPersistenceTypeHeader SessionPersistenceType = "Header"
+)
+
+// Valid indicates whether the value is a known member of the SessionPersistenceType enum.
+func (e SessionPersistenceType) Valid() bool {
+	switch e {
+	case SessionPersistenceTypeCookie:
+		return true
+	case SessionPersistenceTypeHeader:
 		return true
 	default:
 		return false
@@ -1907,7 +1988,9 @@ type CallLimit struct {
 	// Every The interval, from 50ms to 24h
 	//
 	// Example: 1s
-	Every string `json:"every"`
+	Every string     `json:"every"`
+	Key   LimitKey   `json:"key,omitempty"`
+	Match LimitMatch `json:"match,omitempty"`
 
 	// Per Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
 	Per CallLimitPer `json:"per"`
@@ -2044,6 +2127,24 @@ type CertifiedAuthority struct {
 	Node string `json:"node"`
 }
 
+// ClaimHeader defines model for ClaimHeader.
+type ClaimHeader struct {
+	// Claim The claim's name. Lists are joined with commas; objects are left out
+	//
+	// Example: sub
+	Claim string `json:"claim"`
+
+	// Header The header's name
+	//
+	// Example: x-user
+	Header string `json:"header"`
+
+	// Within For a nested claim, the names of the enclosing objects, outermost first
+	//
+	// Example: ["realm_access"]
+	Within []string `json:"within,omitempty"`
+}
+
 // ClaimMatch defines model for ClaimMatch.
 type ClaimMatch struct {
 	// Name The claim's name. Where a match denies the request, a name with dots also matches the nested claim of that path
@@ -2130,6 +2231,15 @@ type Clusters struct {
 	// Gone Clusters that would fail completely
 	Gone []string `json:"gone"`
 }
+
+// CookieConfig defines model for CookieConfig.
+type CookieConfig struct {
+	// LifetimeType Session, the default, lasts until the browser closes. Permanent requires absoluteTimeout
+	LifetimeType CookieConfigLifetimeType `json:"lifetimeType,omitempty"`
+}
+
+// CookieConfigLifetimeType Session, the default, lasts until the browser closes. Permanent requires absoluteTimeout
+type CookieConfigLifetimeType string
 
 // Counting defines model for Counting.
 type Counting struct {
@@ -2376,6 +2486,19 @@ type ExternalCaller struct {
 	Namespaces []string `json:"namespaces,omitempty"`
 }
 
+// ExternalMatch defines model for ExternalMatch.
+type ExternalMatch struct {
+	// Cidrs Destination address ranges. Addresses of mesh services and of pods with a sidecar never match
+	//
+	// Example: ["10.40.0.0/16"]
+	Cidrs []string `json:"cidrs,omitempty"`
+
+	// Hosts Server names (SNI) in the application's own TLS handshake. A leading *. matches one or more labels. Requires protocol tcp
+	//
+	// Example: ["*.storage.example.com"]
+	Hosts []string `json:"hosts,omitempty"`
+}
+
 // ExternalPort defines model for ExternalPort.
 type ExternalPort struct {
 	// Name The port's name
@@ -2418,7 +2541,8 @@ type ExternalServiceKind string
 // ExternalServiceSpec defines model for ExternalServiceSpec.
 type ExternalServiceSpec struct {
 	// From Clients that may use the service; any entry may match. {namespaces: ["*"]} matches all clients. Proxies of other clients get no route to it, but this is not a firewall
-	From []ExternalCaller `json:"from"`
+	From  []ExternalCaller `json:"from"`
+	Match ExternalMatch    `json:"match,omitempty"`
 
 	// Namespace The namespace in which clients address the service
 	//
@@ -2433,8 +2557,8 @@ type ExternalServiceSpec struct {
 	// Example: orders-db
 	Service string `json:"service"`
 
-	// Steps The service's addresses, in order of preference. A step is used while all earlier steps are unreachable
-	Steps []ExternalStep `json:"steps"`
+	// Steps The service's addresses, in order of preference. A step is used while all earlier steps are unreachable. Set either steps or match
+	Steps []ExternalStep `json:"steps,omitempty"`
 	Tls   ExternalTLS    `json:"tls,omitempty"`
 }
 
@@ -2458,6 +2582,11 @@ type ExternalStep struct {
 
 // ExternalTLS defines model for ExternalTLS.
 type ExternalTLS struct {
+	// ClientCertificate Name of the certificate that client proxies present: a Secret listed in the pod annotation hanse.dev/client-certificates, or the directory NAMESPACE/NAME below the proxy's --tls-dir
+	//
+	// Example: partner
+	ClientCertificate string `json:"clientCertificate,omitempty"`
+
 	// Roots PEM-encoded CA certificates used to verify the server. Defaults to the system roots of the machine that runs the client's agent
 	Roots string `json:"roots,omitempty"`
 
@@ -3034,6 +3163,36 @@ type HTTPBackendRef struct {
 // HTTPBackendRefKind Both kinds refer to the service of this name across the whole federation
 type HTTPBackendRefKind string
 
+// HTTPCORSFilter defines model for HTTPCORSFilter.
+type HTTPCORSFilter struct {
+	// AllowCredentials Allows requests with cookies or other credentials
+	AllowCredentials bool `json:"allowCredentials,omitempty"`
+
+	// AllowHeaders Allowed request headers, or * for all
+	//
+	// Example: ["authorization"]
+	AllowHeaders []string `json:"allowHeaders,omitempty"`
+
+	// AllowMethods Allowed methods, or * for all. Browsers always allow GET, HEAD and POST
+	AllowMethods []HTTPCORSFilterAllowMethods `json:"allowMethods,omitempty"`
+
+	// AllowOrigins Allowed origins. A host may begin with *., and * alone allows all
+	//
+	// Example: ["https://shop.example"]
+	AllowOrigins []string `json:"allowOrigins,omitempty"`
+
+	// ExposeHeaders Response headers that scripts may read. Browsers ignore * for requests with credentials
+	//
+	// Example: ["x-total"]
+	ExposeHeaders []string `json:"exposeHeaders,omitempty"`
+
+	// MaxAge Seconds for which browsers may cache a preflight response. Default 5
+	MaxAge int32 `json:"maxAge,omitempty"`
+}
+
+// HTTPCORSFilterAllowMethods defines model for HTTPCORSFilter.AllowMethods.
+type HTTPCORSFilterAllowMethods string
+
 // HTTPHeader defines model for HTTPHeader.
 type HTTPHeader struct {
 	// Name The header's name
@@ -3136,6 +3295,7 @@ type HTTPRouteKind string
 
 // HTTPRouteFilter defines model for HTTPRouteFilter.
 type HTTPRouteFilter struct {
+	Cors                   HTTPCORSFilter            `json:"cors,omitempty"`
 	RequestHeaderModifier  HTTPHeaderFilter          `json:"requestHeaderModifier,omitempty"`
 	RequestMirror          HTTPRequestMirrorFilter   `json:"requestMirror,omitempty"`
 	RequestRedirect        HTTPRequestRedirectFilter `json:"requestRedirect,omitempty"`
@@ -3154,7 +3314,7 @@ type HTTPRouteMatch struct {
 	// Headers Headers, all of which must match
 	Headers []HTTPValueMatch `json:"headers,omitempty"`
 
-	// Method The gRPC method. Default: all methods
+	// Method The HTTP method. Default: all methods
 	Method HTTPRouteMatchMethod `json:"method,omitempty"`
 	Path   HTTPPathMatch        `json:"path,omitempty"`
 
@@ -3162,7 +3322,7 @@ type HTTPRouteMatch struct {
 	QueryParams []HTTPValueMatch `json:"queryParams,omitempty"`
 }
 
-// HTTPRouteMatchMethod The gRPC method. Default: all methods
+// HTTPRouteMatchMethod The HTTP method. Default: all methods
 type HTTPRouteMatchMethod string
 
 // HTTPRouteRetry defines model for HTTPRouteRetry.
@@ -3170,7 +3330,7 @@ type HTTPRouteRetry struct {
 	// Attempts Maximum number of retries. Default 4; 0 disables them
 	Attempts int32 `json:"attempts,omitempty"`
 
-	// Backoff Delay before the first retry; it grows with each retry. Default 10ms
+	// Backoff Base interval of the exponential backoff. The first retry waits for a random time up to this value, later ones up to ten times as long. Default 10ms
 	//
 	// Example: 100ms
 	Backoff string `json:"backoff,omitempty"`
@@ -3185,6 +3345,7 @@ type HTTPRouteRetry struct {
 type HTTPRouteRule struct {
 	// BackendRefs Backend services. Requests are split between them by weight. A backend's share fails with 500 if it is unknown or not accessible to the client, and with 503 if it has no endpoints
 	BackendRefs []HTTPBackendRef `json:"backendRefs,omitempty"`
+	Fault       TrafficFault     `json:"fault,omitempty"`
 
 	// Filters Filters that modify, mirror or redirect matching requests
 	Filters []HTTPRouteFilter `json:"filters,omitempty"`
@@ -3193,9 +3354,10 @@ type HTTPRouteRule struct {
 	Matches []HTTPRouteMatch `json:"matches,omitempty"`
 
 	// Name Optional name of the rule
-	Name     string            `json:"name,omitempty"`
-	Retry    HTTPRouteRetry    `json:"retry,omitempty"`
-	Timeouts HTTPRouteTimeouts `json:"timeouts,omitempty"`
+	Name               string             `json:"name,omitempty"`
+	Retry              HTTPRouteRetry     `json:"retry,omitempty"`
+	SessionPersistence SessionPersistence `json:"sessionPersistence,omitempty"`
+	Timeouts           HTTPRouteTimeouts  `json:"timeouts,omitempty"`
 }
 
 // HTTPRouteSpec defines model for HTTPRouteSpec.
@@ -3378,6 +3540,14 @@ type JWTProviderSpec struct {
 	// Audiences Accepted audiences. The aud claim must contain one of them. If omitted, tokens issued for other applications are also accepted
 	Audiences []string `json:"audiences,omitempty"`
 
+	// ClaimHeaders Claims that the application receives as headers, at ports where an enforced AuthorizationPolicy names the provider. There, client-supplied values of these headers are always removed
+	ClaimHeaders []ClaimHeader `json:"claimHeaders,omitempty"`
+
+	// Cookie The cookie that contains the token, instead of a header
+	//
+	// Example: session
+	Cookie string `json:"cookie,omitempty"`
+
 	// Header The header that contains the bare token. Defaults to Authorization with the Bearer prefix
 	//
 	// Example: x-id-token
@@ -3425,6 +3595,47 @@ type LeftOut struct {
 	Cluster  string   `json:"cluster"`
 	Locality Locality `json:"locality"`
 	Reason   string   `json:"reason"`
+}
+
+// LimitClaim defines model for LimitClaim.
+type LimitClaim struct {
+	// Name The claim's name
+	//
+	// Example: sub
+	Name string `json:"name"`
+
+	// Provider The JWTProvider that must have issued the token
+	//
+	// Example: corp
+	Provider string `json:"provider"`
+
+	// Within For a nested claim, the names of the enclosing objects, outermost first
+	Within []string `json:"within,omitempty"`
+}
+
+// LimitKey defines model for LimitKey.
+type LimitKey struct {
+	Claim LimitClaim `json:"claim,omitempty"`
+
+	// Header One bucket per value of this header
+	//
+	// Example: x-api-key
+	Header string `json:"header,omitempty"`
+
+	// Path One bucket per normalized path, without the query string
+	Path bool `json:"path,omitempty"`
+}
+
+// LimitMatch defines model for LimitMatch.
+type LimitMatch struct {
+	// NotTokens Tokens that exempt a request from the limit
+	NotTokens []TokenMatch `json:"notTokens,omitempty"`
+
+	// To Requests to count; any entry may match. A request is counted if some application could read it as a match, as with //login
+	To []RequestMatch `json:"to,omitempty"`
+
+	// Tokens End-user tokens (JWT) of which the request must have one
+	Tokens []TokenMatch `json:"tokens,omitempty"`
 }
 
 // ListAuditEntry defines model for ListAuditEntry.
@@ -4769,6 +4980,26 @@ type ServiceView struct {
 	Offers    []Offer `json:"offers"`
 }
 
+// SessionPersistence defines model for SessionPersistence.
+type SessionPersistence struct {
+	// AbsoluteTimeout Lifetime of a Permanent cookie
+	//
+	// Example: 24h
+	AbsoluteTimeout string       `json:"absoluteTimeout,omitempty"`
+	CookieConfig    CookieConfig `json:"cookieConfig,omitempty"`
+
+	// SessionName Name of the cookie or header. Default hanse-SERVICE
+	//
+	// Example: cart-version
+	SessionName string `json:"sessionName,omitempty"`
+
+	// Type Where the token is sent. Default Cookie
+	Type SessionPersistenceType `json:"type,omitempty"`
+}
+
+// SessionPersistenceType Where the token is sent. Default Cookie
+type SessionPersistenceType string
+
 // Simulation defines model for Simulation.
 type Simulation struct {
 	// Assumptions The assumptions behind the figures
@@ -5204,7 +5435,10 @@ type TrafficBalance struct {
 	// Algorithm Load balancing algorithm. Default LeastRequest
 	Algorithm TrafficBalanceAlgorithm `json:"algorithm,omitempty"`
 
-	// RequestsPerConnection Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers. 0 means the default
+	// PerRequest Balances each request over the sidecars behind gateways, at the cost of a connection to each. Requires target.services. Session affinity and rate limits imply it for the services that they name
+	PerRequest bool `json:"perRequest,omitempty"`
+
+	// RequestsPerConnection Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers
 	RequestsPerConnection int32 `json:"requestsPerConnection,omitempty"`
 }
 
@@ -5219,7 +5453,7 @@ type TrafficBody struct {
 
 // TrafficBudget defines model for TrafficBudget.
 type TrafficBudget struct {
-	// Min Number of concurrent retries that is always allowed
+	// Min Number of concurrent retries that is always allowed. Default 0
 	Min int32 `json:"min,omitempty"`
 
 	// Percent Maximum concurrent retries, as a percentage of the requests in flight
@@ -5300,7 +5534,7 @@ type TrafficOutlier struct {
 	// MaxPercent Maximum percentage of the service's ready workloads in a cluster that may be ejected at once, rounded down. The last workload is never ejected. Default 50; 0 disables ejection
 	MaxPercent int32 `json:"maxPercent,omitempty"`
 
-	// MinCalls Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20, also if set to 0
+	// MinCalls Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20
 	MinCalls int32 `json:"minCalls,omitempty"`
 }
 

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path"
 
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
@@ -83,9 +84,24 @@ func forClient(document []byte) ([]byte, error) {
 	}
 	delete(object(doc["components"]), "responses")
 	// A union of the documents would be read as none of them.
-	apply := object(object(object(object(doc["components"])["schemas"])["Apply"])["properties"])
+	schemas := object(object(doc["components"])["schemas"])
+	apply := object(object(schemas["Apply"])["properties"])
 	object(apply["documents"])["items"] = map[string]any{"type": "object", "x-go-type": "json.RawMessage"}
+	for schema, names := range pointers {
+		fields := object(object(schemas[schema])["properties"])
+		for _, name := range names {
+			field := object(fields[name])
+			fields[name] = map[string]any{"type": "object", "description": field["description"], "x-go-type": "*" + path.Base(fmt.Sprint(field["$ref"]))}
+		}
+	}
 	return json.Marshal(doc)
+}
+
+// pointers are the optional objects that are pointers in the Go client, by schema. Every new one belongs here: the client sends a struct even if it is empty,
+// so programs that were written for a release would begin to set it.
+var pointers = map[string][]string{
+	"CallLimit": {"key", "match"}, "LimitKey": {"claim"}, "ExternalServiceSpec": {"match"},
+	"HTTPRouteFilter": {"cors"}, "HTTPRouteRule": {"fault", "sessionPersistence"}, "SessionPersistence": {"cookieConfig"},
 }
 
 func object(v any) map[string]any {
