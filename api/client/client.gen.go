@@ -1980,7 +1980,7 @@ type BackendReferenceKind string
 
 // CallLimit defines model for CallLimit.
 type CallLimit struct {
-	// Burst Maximum number of requests allowed at once after an idle period. Defaults to the value of requests
+	// Burst Maximum number of requests allowed at once after an idle period. Defaults to the value of requests; 0 means the default
 	//
 	// Example: 200
 	Burst int64 `json:"burst,omitempty"`
@@ -1988,9 +1988,13 @@ type CallLimit struct {
 	// Every The interval, from 50ms to 24h
 	//
 	// Example: 1s
-	Every string     `json:"every"`
-	Key   LimitKey   `json:"key,omitempty"`
-	Match LimitMatch `json:"match,omitempty"`
+	Every string `json:"every"`
+
+	// Key Gives each value of a header, path or claim its own bucket, within the scope of per. Requests without a value share one bucket. Each proxy keeps the 10,000 most recently used buckets of a limit
+	Key *LimitKey `json:"key,omitempty"`
+
+	// Match The requests that the limit counts. Default: all requests
+	Match *LimitMatch `json:"match,omitempty"`
 
 	// Per Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
 	Per CallLimitPer `json:"per"`
@@ -2541,8 +2545,10 @@ type ExternalServiceKind string
 // ExternalServiceSpec defines model for ExternalServiceSpec.
 type ExternalServiceSpec struct {
 	// From Clients that may use the service; any entry may match. {namespaces: ["*"]} matches all clients. Proxies of other clients get no route to it, but this is not a firewall
-	From  []ExternalCaller `json:"from"`
-	Match ExternalMatch    `json:"match,omitempty"`
+	From []ExternalCaller `json:"from"`
+
+	// Match Wildcard hosts or CIDRs, instead of steps. Applies to connections of pods with an injected sidecar in the service's namespace, or in every namespace if that is hanse-system
+	Match *ExternalMatch `json:"match,omitempty"`
 
 	// Namespace The namespace in which clients address the service
 	//
@@ -3295,7 +3301,8 @@ type HTTPRouteKind string
 
 // HTTPRouteFilter defines model for HTTPRouteFilter.
 type HTTPRouteFilter struct {
-	Cors                   HTTPCORSFilter            `json:"cors,omitempty"`
+	// Cors Responds to preflight requests, and adds CORS headers to responses
+	Cors                   *HTTPCORSFilter           `json:"cors,omitempty"`
 	RequestHeaderModifier  HTTPHeaderFilter          `json:"requestHeaderModifier,omitempty"`
 	RequestMirror          HTTPRequestMirrorFilter   `json:"requestMirror,omitempty"`
 	RequestRedirect        HTTPRequestRedirectFilter `json:"requestRedirect,omitempty"`
@@ -3345,7 +3352,9 @@ type HTTPRouteRetry struct {
 type HTTPRouteRule struct {
 	// BackendRefs Backend services. Requests are split between them by weight. A backend's share fails with 500 if it is unknown or not accessible to the client, and with 503 if it has no endpoints
 	BackendRefs []HTTPBackendRef `json:"backendRefs,omitempty"`
-	Fault       TrafficFault     `json:"fault,omitempty"`
+
+	// Fault Fault injection for matching requests. It replaces the fault of traffic policies; an empty one turns that off
+	Fault *TrafficFault `json:"fault,omitempty"`
 
 	// Filters Filters that modify, mirror or redirect matching requests
 	Filters []HTTPRouteFilter `json:"filters,omitempty"`
@@ -3354,10 +3363,12 @@ type HTTPRouteRule struct {
 	Matches []HTTPRouteMatch `json:"matches,omitempty"`
 
 	// Name Optional name of the rule
-	Name               string             `json:"name,omitempty"`
-	Retry              HTTPRouteRetry     `json:"retry,omitempty"`
-	SessionPersistence SessionPersistence `json:"sessionPersistence,omitempty"`
-	Timeouts           HTTPRouteTimeouts  `json:"timeouts,omitempty"`
+	Name  string         `json:"name,omitempty"`
+	Retry HTTPRouteRetry `json:"retry,omitempty"`
+
+	// SessionPersistence Keeps each client with one of the backends. When weights change, only as many clients move as necessary
+	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty"`
+	Timeouts           HTTPRouteTimeouts   `json:"timeouts,omitempty"`
 }
 
 // HTTPRouteSpec defines model for HTTPRouteSpec.
@@ -3615,7 +3626,8 @@ type LimitClaim struct {
 
 // LimitKey defines model for LimitKey.
 type LimitKey struct {
-	Claim LimitClaim `json:"claim,omitempty"`
+	// Claim One bucket per value of this claim of a verified token
+	Claim *LimitClaim `json:"claim,omitempty"`
 
 	// Header One bucket per value of this header
 	//
@@ -4544,7 +4556,7 @@ type RegionOrder struct {
 	// Only Never fail over to regions or clusters that are not listed in to or steps
 	Only bool `json:"only,omitempty"`
 
-	// SpillBelow Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71
+	// SpillBelow Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71; in a file, 0 means the default
 	//
 	// Example: 50
 	SpillBelow int64 `json:"spillBelow,omitempty"`
@@ -4985,8 +4997,10 @@ type SessionPersistence struct {
 	// AbsoluteTimeout Lifetime of a Permanent cookie
 	//
 	// Example: 24h
-	AbsoluteTimeout string       `json:"absoluteTimeout,omitempty"`
-	CookieConfig    CookieConfig `json:"cookieConfig,omitempty"`
+	AbsoluteTimeout string `json:"absoluteTimeout,omitempty"`
+
+	// CookieConfig Settings of the cookie
+	CookieConfig *CookieConfig `json:"cookieConfig,omitempty"`
 
 	// SessionName Name of the cookie or header. Default hanse-SERVICE
 	//
@@ -5438,7 +5452,7 @@ type TrafficBalance struct {
 	// PerRequest Balances each request over the sidecars behind gateways, at the cost of a connection to each. Requires target.services. Session affinity and rate limits imply it for the services that they name
 	PerRequest bool `json:"perRequest,omitempty"`
 
-	// RequestsPerConnection Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers
+	// RequestsPerConnection Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers. 0 means the default
 	RequestsPerConnection int32 `json:"requestsPerConnection,omitempty"`
 }
 
@@ -5534,7 +5548,7 @@ type TrafficOutlier struct {
 	// MaxPercent Maximum percentage of the service's ready workloads in a cluster that may be ejected at once, rounded down. The last workload is never ejected. Default 50; 0 disables ejection
 	MaxPercent int32 `json:"maxPercent,omitempty"`
 
-	// MinCalls Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20
+	// MinCalls Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20; 0 means the default
 	MinCalls int32 `json:"minCalls,omitempty"`
 }
 

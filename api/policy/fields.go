@@ -116,7 +116,7 @@ func decodeObject(fields map[string]any, to reflect.Value) (faults []fault) {
 			found = decode(content, value)
 			to.SetMapIndex(reflect.ValueOf(name), value)
 		} else if names := shapeOf(to.Type()).names; slices.Contains(names, name) {
-			found = decodeField(content, to, slices.Index(names, name))
+			found = decode(content, to.Field(slices.Index(names, name)))
 		} else {
 			found = []fault{{text: "unknown field" + didYouMean(name, names)}}
 		}
@@ -124,16 +124,6 @@ func decodeObject(fields map[string]any, to reflect.Value) (faults []fault) {
 	}
 	slices.SortStableFunc(faults, func(a, b fault) int { return strings.Compare(a.path[0], b.path[0]) })
 	return faults
-}
-
-// decodeField fills a struct's field. It rejects a zero that would select another value, since later checks cannot tell it from an omitted field.
-func decodeField(content any, to reflect.Value, i int) []fault {
-	if n, isNumber := whole(content); isNumber && n == 0 {
-		if meaning := shapeOf(to.Type()).rules[i].tag.Get("unset"); meaning != "" {
-			return []fault{{text: "0 is not allowed: specify at least 1, or omit the field for " + meaning}}
-		}
-	}
-	return decode(content, to.Field(i))
 }
 
 // below puts a name in front of the paths of faults.

@@ -39,7 +39,7 @@ type RegionOrder struct {
 	// Steps stand in the place of To where regions alone do not say enough.
 	Steps []FailoverStep `json:"steps,omitempty" maxItems:"16" unit:"steps" doc:"Alternative to the to field: groups of clusters or regions, in failover order. The client's own region comes first, unless a step lists one of its clusters, in which case only the steps determine the order. Unlisted clusters come last"`
 	// SpillBelow is 0 for the default, a factor of 1.4.
-	SpillBelow int `json:"spillBelow,omitempty" unset:"the default" minimum:"1" maximum:"100" example:"50" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71"`
+	SpillBelow int `json:"spillBelow,omitempty" minimum:"1" maximum:"100" example:"50" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71; in a file, 0 means the default"`
 	// Failback is nil for the default: 10, 25, 50 and 100 % over 30 s.
 	Failback *Failback `json:"failback,omitempty" doc:"How traffic returns to capacity that has recovered from an outage"`
 }

@@ -40,7 +40,7 @@ type CallLimit struct {
 	Requests int    `json:"requests" minimum:"1" maximum:"1000000000" example:"100" invalid:" is {value}: specify {min} to {max}. To deny all requests, use an AuthorizationPolicy" doc:"Number of requests allowed per interval"`
 	Every    string `json:"every" pattern:"^[1-9][0-9]{0,8}(ms|s|m|h)$" example:"1s" between:"50ms,24h" invalid:": {value} is not an interval from 50ms to 24h: use an integer with ms, s, m or h, such as 1s" doc:"The interval, from 50ms to 24h"`
 	// Burst is Requests if it is 0.
-	Burst int         `json:"burst,omitempty" unset:"the value of requests" minimum:"0" maximum:"1000000000" example:"200" invalid:" is {value}: specify 1 to {max}, or omit it to use the value of requests" doc:"Maximum number of requests allowed at once after an idle period. Defaults to the value of requests"`
+	Burst int         `json:"burst,omitempty" minimum:"0" maximum:"1000000000" example:"200" invalid:" is {value}: specify 1 to {max}, or omit it to use the value of requests" doc:"Maximum number of requests allowed at once after an idle period. Defaults to the value of requests; 0 means the default"`
 	Match *LimitMatch `json:"match,omitempty" doc:"The requests that the limit counts. Default: all requests"`
 	Key   *LimitKey   `json:"key,omitempty" doc:"Gives each value of a header, path or claim its own bucket, within the scope of per. Requests without a value share one bucket. Each proxy keeps the 10,000 most recently used buckets of a limit"`
 }

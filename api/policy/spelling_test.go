@@ -60,7 +60,7 @@ func (f scalarField) read(value any) (stored string, rejected bool) {
 
 func TestZeroIsNotConfusedWithUnset(t *testing.T) {
 	// Omitting such a field is the same as zero, and its documentation says so.
-	sameAsUnset := regexp.MustCompile(`\b0 means no limit|Default 0\b`)
+	sameAsUnset := regexp.MustCompile(`\b0 means (no limit|the default)|Default 0\b`)
 	explained := regexp.MustCompile(`\b0s\b`)
 	for _, f := range scalarFields() {
 		if zero := reflect.Zero(f.of); !zero.CanInt() && !zero.CanUint() && !zero.CanFloat() && !f.isDuration() {

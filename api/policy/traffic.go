@@ -94,7 +94,7 @@ const (
 type TrafficBalance struct {
 	// Algorithm is LeastRequest if it is empty.
 	Algorithm             string `json:"algorithm,omitempty" enum:"LeastRequest,RoundRobin,Random" doc:"Load balancing algorithm. Default LeastRequest"`
-	RequestsPerConnection int32  `json:"requestsPerConnection,omitempty" unset:"the default" minimum:"0" maximum:"1000000" doc:"Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers"`
+	RequestsPerConnection int32  `json:"requestsPerConnection,omitempty" minimum:"0" maximum:"1000000" doc:"Number of HTTP requests after which a new connection is opened. Behind a gateway, each connection goes to one workload. Default 100, or 1,000 for a service that only the client's own cluster offers. 0 means the default"`
 	PerRequest            bool   `json:"perRequest,omitempty" doc:"Balances each request over the sidecars behind gateways, at the cost of a connection to each. Requires target.services. Session affinity and rate limits imply it for the services that they name"`
 }
 
@@ -153,7 +153,7 @@ type TrafficDelay struct {
 type TrafficOutlier struct {
 	// ErrorPercent has a lower limit because workloads report one after the other: some percent seem to be a difference also when all fail alike.
 	ErrorPercent int32    `json:"errorPercent,omitempty" minimum:"20" maximum:"100" doc:"Percentage of its recent requests that a workload must fail to be ejected. Default 50. The error rate of the service's other workloads must be below half of this value"`
-	MinCalls     int32    `json:"minCalls,omitempty" unset:"the default" minimum:"0" maximum:"1000000" doc:"Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20"`
+	MinCalls     int32    `json:"minCalls,omitempty" minimum:"0" maximum:"1000000" doc:"Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20; 0 means the default"`
 	Duration     Duration `json:"duration,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"30s" between:"1s,1h" doc:"Base ejection time. Default 30s. It doubles each time the workload fails again soon afterwards, up to ten times this value"`
 	// MaxPercent is 50 if it is nil.
 	MaxPercent *int32 `json:"maxPercent,omitempty" minimum:"0" maximum:"100" nullable:"false" doc:"Maximum percentage of the service's ready workloads in a cluster that may be ejected at once, rounded down. The last workload is never ejected. Default 50; 0 disables ejection"`

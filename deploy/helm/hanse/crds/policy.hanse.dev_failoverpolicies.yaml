@@ -86,7 +86,7 @@ spec:
                     spillBelow:
                       description: Percentage of ready capacity below which a zone,
                         region or step spills part of its traffic over to the next.
-                        Default 71
+                        Default 71; in a file, 0 means the default
                       format: int64
                       maximum: 100
                       minimum: 1

@@ -44,7 +44,8 @@ spec:
                   properties:
                     burst:
                       description: Maximum number of requests allowed at once after
-                        an idle period. Defaults to the value of requests
+                        an idle period. Defaults to the value of requests; 0 means
+                        the default
                       format: int64
                       maximum: 1000000000
                       minimum: 0

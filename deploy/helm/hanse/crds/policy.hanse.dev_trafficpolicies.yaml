@@ -58,7 +58,7 @@ spec:
                     description: Number of HTTP requests after which a new connection
                       is opened. Behind a gateway, each connection goes to one workload.
                       Default 100, or 1,000 for a service that only the client's own
-                      cluster offers
+                      cluster offers. 0 means the default
                     format: int32
                     maximum: 1000000
                     minimum: 0
@@ -222,7 +222,7 @@ spec:
                   minCalls:
                     description: Minimum number of requests in the last minute before
                       a workload is evaluated; the other workloads together must have
-                      served as many. Default 20
+                      served as many. Default 20; 0 means the default
                     format: int32
                     maximum: 1000000
                     minimum: 0
