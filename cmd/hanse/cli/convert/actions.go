@@ -120,6 +120,9 @@ func (r router) fault(n *node) *policy.TrafficFault {
 	if status, percent := abort.get("httpStatus").integer(), faultPercent(abort); status > 0 && percent > 0 {
 		f.Abort = &policy.TrafficAbort{Status: status, Percent: percent}
 	}
+	if faultPercent(abort) == 100 && abort.get("httpStatus").integer() < 500 {
+		abort.note(Looser, "a fault cannot block requests permanently: write an AuthorizationPolicy")
+	}
 	if length, percent := delay.get("fixedDelay").duration(), faultPercent(delay); length != "" && percent > 0 {
 		f.Delay = &policy.TrafficDelay{Duration: length, Percent: percent}
 	}

@@ -73,6 +73,8 @@ func (one condition) restrict(field, negation *[]string, values []string) error 
 		*negation = slices.Concat(*negation, values)
 	case len(*field) == 0:
 		*field = values
+	case slices.ContainsFunc(slices.Concat(*field, values), func(v string) bool { return strings.Contains(v, policy.Any) }):
+		return errors.New("a wildcard cannot be combined with another condition on the same attribute")
 	default:
 		if *field = filter(*field, func(v string) bool { return slices.Contains(values, v) }); len(*field) == 0 {
 			return errors.New("contradicts another condition")

@@ -131,3 +131,26 @@ func FuzzIstio(f *testing.F) {
 		}
 	})
 }
+
+func TestLostProtectionsChangeAccess(t *testing.T) {
+	const to = "route: [{destination: {host: cart}}]"
+	for _, text := range []string{
+		istio("AuthorizationPolicy", "x", `action: DENY, rules: [{from: [{source: {namespaces: [a, dev-a]}}], when: [{key: source.namespace, values: [a, "dev-*"]}]}]`),
+		istio("VirtualService", "x", "hosts: [cart], exportTo: [.], http: [{directResponse: {status: 403}}]"),
+		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {httpStatus: 403, percentage: {value: 100}}}, "+to+"}]"),
+		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {grpcStatus: PERMISSION_DENIED, percentage: {value: 100}}}, "+to+"}]"),
+		istio("VirtualService", "x", "hosts: [cart], http: [{match: [{sourceLabels: {a: b}}], headers: {request: {remove: [x-admin]}}, "+to+"}]"),
+	} {
+		if r, err := translate(t, text); err != nil || !slices.ContainsFunc(r.Notes, Note.ChangesAccess) {
+			t.Errorf("%s: %v, %v", text, r.Notes, err)
+		}
+	}
+}
+
+func TestAGuardCoversASubsetWhoseServiceExists(t *testing.T) {
+	r, err := translate(t, "{apiVersion: v1, kind: Service, metadata: {name: cart-v2}, spec: {selector: {app: cart, version: v2}, ports: [{name: http, port: 80}]}}\n"+
+		istio("DestinationRule", "x", "host: cart, subsets: [{name: v2, labels: {version: v2}}]")+istio("AuthorizationPolicy", "x", "targetRefs: [{kind: Service, name: cart}]"))
+	if err != nil || len(r.Policies) != 1 || !slices.Contains(r.Policies[0].Targets()[0].Services, "cart-v2") {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

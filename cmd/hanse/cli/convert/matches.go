@@ -48,13 +48,21 @@ func rewritesPrefix(route *node) bool {
 	return route.get("rewrite", "uri").given() && slices.ContainsFunc(matchesOf(route), func(m *node) bool { return len(m.get("uri", "prefix").text()) > 1 })
 }
 
+// lossOf returns the effect of leaving out HTTP routes. Some keep requests from the service, or keep clients from setting a header.
+func lossOf(routes ...*node) Effect {
+	for _, n := range routes {
+		changesHeaders := func(n *node) bool { return n.get("headers", "request").given() }
+		destinations := n.get("route").items()
+		if len(destinations) == 0 || n.get("fault", "abort").given() || slices.ContainsFunc(append(destinations, n), changesHeaders) {
+			return Looser
+		}
+	}
+	return Omitted
+}
+
 // entries translates a route. With segments, prefixes become PathPrefix matches instead of regular expressions.
 func (r router) entries(route *node, segments bool) (out []entry) {
-	action, lost := r.action(route), Omitted
-	if len(action.BackendRefs) == 0 || route.get("fault", "abort").given() {
-		// Such a route keeps requests from the service.
-		lost = Looser
-	}
+	action, lost := r.action(route), lossOf(route)
 	for _, m := range matchesOf(route) {
 		e := entry{node: m, action: action, port: m.get("port").integer()}
 		e.readPath(segments)

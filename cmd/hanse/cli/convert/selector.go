@@ -59,7 +59,9 @@ func (c *converter) selected(n *node, wanted labels) []model.ServiceKey {
 	inScope := func(namespace string) bool { return n.of.namespace == namespace || n.of.namespace == c.RootNamespace }
 	matches := func(w workload) bool { return inScope(w.namespace) && wanted.selects(w.podLabels) }
 	var found []*service
-	for _, s := range filter(c.services, func(s *service) bool { return inScope(s.Namespace) && len(s.Selector) > 0 && len(s.Ports) > 0 && s.parent == nil }) {
+	for _, s := range filter(c.services, func(s *service) bool {
+		return inScope(s.Namespace) && len(s.Selector) > 0 && len(s.Ports) > 0 && s.parent == nil
+	}) {
 		pods := filter(c.workloads, s.serves)
 		switch same, different := wanted.compare(s.Selector); {
 		case different > 0:

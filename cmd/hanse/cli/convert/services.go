@@ -177,6 +177,7 @@ func (c *converter) derive(from *node, parent *service, suffix string, further l
 		if !maps.Equal(held.Selector, s.Selector) {
 			from.fail("needs the Service %s, but one of that name selects other pods: rename one of them", s.ServiceKey)
 		}
+		held.parent = parent
 		return held
 	}
 	if err := model.ValidateLabel("its Service", s.Name); err != nil {

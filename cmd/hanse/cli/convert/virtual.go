@@ -35,7 +35,7 @@ func (c *converter) virtualService(o *object) {
 		g.drop(Omitted, "the routes are converted only for requests within the mesh")
 	}
 	if !o.forAllClients() {
-		o.spec.drop(Omitted, "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
+		o.spec.drop(lossOf(o.spec.get("http").items()...), "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
 		return
 	}
 	converted := 0
@@ -52,7 +52,7 @@ func (c *converter) virtualService(o *object) {
 		}
 	}
 	if converted == 0 {
-		o.spec.drop(Omitted, "has no host that can be converted")
+		o.spec.drop(lossOf(o.spec.get("http").items()...), "has no host that can be converted")
 	}
 }
 
