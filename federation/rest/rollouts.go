@@ -146,6 +146,9 @@ func (s *service) actOnRollout(ctx context.Context, in *actionInput) (*writtenAn
 		return nil, huma.Error403Forbidden(err.Error())
 	}
 	decision, err := rollout.Act(now, rollout.Action(in.Action), caller.Actor.Name)
+	if err == nil && rollout.Action(in.Action) == rollout.Undo {
+		err = now.CheckUndo(s.isReady)
+	}
 	if err != nil {
 		return nil, newProblem(http.StatusConflict, err.Error())
 	}
@@ -161,4 +164,16 @@ func (s *service) actOnRollout(ctx context.Context, in *actionInput) (*writtenAn
 	r, err := s.propose(ctx, v, entry, in.DryRun, &out)
 	out.Index, out.Changed = r.Index, r.Changed
 	return &writtenAnswer{Body: out}, err
+}
+
+// isReady reports whether one of a version's clusters exports a ready workload of it.
+func (s *service) isReady(version policy.BackendReference) bool {
+	for _, found := range s.view().Services(func(k model.ServiceKey) bool { return k == version.Service() }) {
+		for _, o := range found.Offers {
+			if o.Serves() && policy.EnforcedAt(version.Clusters, o.Cluster) {
+				return true
+			}
+		}
+	}
+	return false
 }

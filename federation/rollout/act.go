@@ -3,6 +3,8 @@ package rollout
 import (
 	"errors"
 	"fmt"
+
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // Action is what an operator tells a rollout.
@@ -53,6 +55,16 @@ func Act(s Situation, a Action, who string) (Decision, error) {
 		d.Status.By = who
 	}
 	return d, nil
+}
+
+// CheckUndo returns an error if the stable version of a complete rollout has been stopped. ready knows only exported services, so nothing is concluded unless
+// it holds for the canary.
+func (s Situation) CheckUndo(ready func(policy.BackendReference) bool) error {
+	stable := s.Rollout.Spec.Present()
+	if s.Status == nil || s.Status.Phase != Complete || ready(stable) || !ready(s.Rollout.Spec.Next()) {
+		return nil
+	}
+	return fmt.Errorf("no cluster exports a ready workload of %s, so all requests would fail: start one first, or set the weights in %s yourself", stable, s.Rollout.RouteRef())
 }
 
 // act carries out an action on a rollout that has begun.

@@ -81,6 +81,8 @@ type tally struct {
 	model.Calls
 	// rejected and retries are outcomes at the clients. notReady and failed are attempts, as the servers have counted them.
 	rejected, retries, notReady, failed uint64
+	// injected and unrouted are responses of the clients' own Envoys. unserved4xx are the 4xx responses that came from no cluster.
+	injected, unrouted, unserved4xx uint64
 }
 
 func countsOf(p policy.Rollout, version policy.BackendReference, t Traffic) map[model.ClusterName]Counts {
@@ -95,6 +97,9 @@ func countsOf(p policy.Rollout, version policy.BackendReference, t Traffic) map[
 				tallies[c.CallerCluster] = &tally{}
 			}
 			tallies[c.CallerCluster].Calls = tallies[c.CallerCluster].Plus(c.Calls)
+			if c.ServingCluster == "" {
+				tallies[c.CallerCluster].unserved4xx += c.ClientErrors
+			}
 		}
 	}
 	for _, o := range t.Outcomes {
@@ -114,6 +119,10 @@ func (t *tally) add(o model.OutcomeCount) {
 	switch n := uint64(o.Count); {
 	case o.Reason == model.OutcomeRetried:
 		t.retries += n
+	case o.Reason == model.OutcomeInjected:
+		t.injected += n
+	case !o.Inbound && o.Reason == model.OutcomeNoRoute:
+		t.unrouted += n
 	case !o.Inbound && o.Reason.TurnsAway():
 		t.rejected += n
 	case o.Inbound && o.Reason == model.OutcomeNotReady:
@@ -125,7 +134,10 @@ func (t *tally) add(o model.OutcomeCount) {
 
 // counts returns the requests as the guard counts them. sharedRetries is set if the retries are those of both versions.
 func (t *tally) counts(g policy.RolloutGuard, sharedRetries bool) Counts {
-	failed := t.ServerErrors
+	// Injected faults and requests that match no rule say nothing about a version. As the stable one's errors, they would excuse the canary's.
+	own4xx := min(t.injected+t.unrouted, t.unserved4xx)
+	own5xx := min(t.injected, t.injected+t.unrouted-own4xx)
+	requests, failed := less(t.Requests, own4xx+own5xx), less(t.ServerErrors, own5xx)
 	if slow := int(g.Slow.Length().Milliseconds()); slow > 0 {
 		for i, n := range t.Latency {
 			if i == len(model.LatencyBounds) || model.LatencyBounds[i] > slow {
@@ -139,5 +151,5 @@ func (t *tally) counts(g policy.RolloutGuard, sharedRetries bool) Counts {
 		retried = min(retried, t.failed)
 	}
 	// A rejected gRPC request has the HTTP status 200.
-	return Counts{Calls: t.Requests, Failed: min(failed, t.Requests), Rejected: max(t.ClientErrors, t.rejected), Cancelled: t.Cancelled, Retried: retried}
+	return Counts{Calls: requests, Failed: min(failed, requests), Rejected: max(t.ClientErrors-own4xx, t.rejected), Cancelled: t.Cancelled, Retried: retried}
 }

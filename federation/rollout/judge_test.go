@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +112,33 @@ func TestRetriesOfOneServiceBelongToTheClusterThatFailed(t *testing.T) {
 	for n, want := range map[uint64]string{120: "{{20 0 0 0 10} {180 0 0 0 0}}", 10: "{{10 0 0 0 5} {90 0 0 0 0}}"} {
 		if _, since := totals.With(traffic(n)); fmt.Sprint(LookAt(p, since).Sum()) != want {
 			t.Errorf("at %d requests: got %v, want %s", n, LookAt(p, since).Sum(), want)
+		}
+	}
+}
+
+func TestResponsesOfTheClientsProxyAreNoErrorsOfAVersion(t *testing.T) {
+	local, served := model.CallPair{Service: "shop/cart"}, model.CallPair{Service: "shop/cart", ServingCluster: "eu"}
+	got := LookAt(cart(10), Traffic{
+		Calls: []model.PairCalls{
+			{CallPair: served, Calls: model.Calls{Requests: 100, ServerErrors: 1, ClientErrors: 2}},
+			{CallPair: local, Calls: model.Calls{Requests: 50, ServerErrors: 30, ClientErrors: 20}},
+		},
+		Outcomes: []model.OutcomeCount{
+			{Outcome: model.Outcome{CallPair: local, Reason: model.OutcomeInjected}, Count: 35},
+			{Outcome: model.Outcome{CallPair: local, Reason: model.OutcomeNoRoute}, Count: 15},
+		},
+	}).Sum().Stable
+	if want := (Counts{Calls: 100, Failed: 1, Rejected: 2}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestUndoNeedsAStableVersion(t *testing.T) {
+	for ready, refused := range map[string]bool{"cart-next": true, "cart cart-next": false, "": false} {
+		s := Situation{Rollout: cart(10), Status: &Status{Phase: Complete}}
+		err := s.CheckUndo(func(b policy.BackendReference) bool { return slices.Contains(strings.Fields(ready), b.Name) })
+		if (err != nil) != refused {
+			t.Errorf("with %q ready: %v", ready, err)
 		}
 	}
 }
