@@ -3366,7 +3366,7 @@ type HTTPRouteRule struct {
 	Name  string         `json:"name,omitempty"`
 	Retry HTTPRouteRetry `json:"retry,omitempty"`
 
-	// SessionPersistence Keeps each client with one of the backends. When weights change, only as many clients move as necessary
+	// SessionPersistence Keeps each client with one of the backends. When the weights of two backends change, only as many clients move as necessary
 	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty"`
 	Timeouts           HTTPRouteTimeouts   `json:"timeouts,omitempty"`
 }

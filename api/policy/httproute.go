@@ -50,7 +50,7 @@ type HTTPRouteRule struct {
 	Retry       *HTTPRouteRetry    `json:"retry,omitempty" doc:"Retries of failed requests. Defaults to the settings of traffic policies"`
 	// Fault is an extension of Gateway API.
 	Fault              *TrafficFault       `json:"fault,omitempty" doc:"Fault injection for matching requests. It replaces the fault of traffic policies; an empty one turns that off"`
-	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty" doc:"Keeps each client with one of the backends. When weights change, only as many clients move as necessary"`
+	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty" doc:"Keeps each client with one of the backends. When the weights of two backends change, only as many clients move as necessary"`
 }
 
 // HTTPRouteRetry sets the further attempts of a rule's calls. Only GET and HEAD calls that have reached an application are tried again.

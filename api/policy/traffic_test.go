@@ -44,8 +44,8 @@ func TestWrongTrafficPoliciesSayWhatToDo(t *testing.T) {
 	for lines, want := range map[string]string{
 		"from: [eu]":                                                "spec sets nothing: specify one of timeouts, retry",
 		"timeouts: {request: 5}\n":                                  "spec.timeouts.request: must be a duration, such as 10s or 500ms, but is 5",
-		"timeouts: {request: 5 sec}\n":                                `spec.timeouts.request: "5 sec" is not a duration: use integers with h, m, s or ms`,
-		"timeouts: {request: 1.5ms}\n":                               `"1.5ms" is not a duration`,
+		"timeouts: {request: 5 sec}\n":                              `spec.timeouts.request: "5 sec" is not a duration: use integers with h, m, s or ms`,
+		"timeouts: {request: 1.5ms}\n":                              `"1.5ms" is not a duration`,
 		"timeouts: {request: -5s}\n":                                `"-5s" is not a duration`,
 		"timeouts: {connect: 5m}\n":                                 "spec.timeouts.connect: 5m is not between 10ms and 1m",
 		"timeouts: {request: 0s}\n":                                 "spec.timeouts.request: 0s is not between 1ms and 24h",

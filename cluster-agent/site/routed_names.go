@@ -30,7 +30,7 @@ func routeEnds(p *policy.Enforced) (out []any) {
 		out = append(out, kind, route.Spec.ParentRefs)
 		for _, rule := range route.Spec.Rules {
 			for _, b := range rule.BackendRefs {
-				out = append(out, b.Ref(), b.Share() > 0)
+				out = append(out, b.Ref())
 			}
 		}
 	}

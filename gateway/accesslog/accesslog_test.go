@@ -49,7 +49,7 @@ func TestReasonsArePlain(t *testing.T) {
 		"the client disconnected before the response was complete":                  {status: "0", details: "downstream_remote_disconnect", flags: "DC"},
 		"request timed out (timeouts.request)":                                      {status: "504", details: "response_timeout", flags: "UT"},
 		"the workload is not ready":                                                 {status: "503", details: "direct_response"},
-		"fault injected by a TrafficPolicy":                                         {status: "503", details: "fault_filter_abort", flags: "FI"},
+		"fault injected by a TrafficPolicy or HTTPRoute":                            {status: "503", details: "fault_filter_abort", flags: "FI"},
 	} {
 		e, ok := reader().Read(said(s), began)
 		if want == "" {

@@ -19,7 +19,7 @@ var counters = map[string]struct {
 	"out;http;" + cartPort + ";;500;;-;;;;direct_response":                                            {"shop/cart", "the route has no backend for this request", model.Calls{Requests: 1, ServerErrors: 1}},
 	"out;http;" + cartPort + ";;302;;-;;;;direct_response":                                            {"shop/cart", "", model.Calls{Requests: 1}},
 	"out;http;" + cartPort + ";" + nextPort + "|eu;503;;UH;;;;no_healthy_upstream":                    {"shop/next", "no healthy upstream: no workload or gateway is available", model.Calls{}},
-	"out;http;" + cartPort + ";" + cartPort + ";200;14;FI;;;;fault_filter_abort":                      {"shop/cart", "fault injected by a TrafficPolicy", model.Calls{Requests: 1, ServerErrors: 1}},
+	"out;http;" + cartPort + ";" + cartPort + ";200;14;FI;;;;fault_filter_abort":                      {"shop/cart", "fault injected by a TrafficPolicy or HTTPRoute", model.Calls{Requests: 1, ServerErrors: 1}},
 	"out;http;" + cartPort + ";" + cartPort + ";404;;-;;;;via_upstream":                               {"shop/cart", "", model.Calls{}},
 	"in;http;" + cartPort + ";in|80;429;;RL;;;;local_rate_limited":                                    {"shop/cart", "rejected: RateLimit exceeded", model.Calls{}},
 	"in;tcp;" + cartPort + ";in|80;;;UF,URX;;;127.0.0.1:81;delayed_connect_error:_Connection_refused": {"shop/cart", "nothing listens on 127.0.0.1:81", model.Calls{}},

@@ -52,7 +52,7 @@ var byDetails = []struct {
 	{"ext_authz_denied", "denied by the external authorizer", model.OutcomeDenied, nothing},
 	{"ext_authz_error", "denied: the external authorizer did not respond", model.OutcomeAuthorizerSilent, nothing},
 	{"local_rate_limited", "rejected: RateLimit exceeded", model.OutcomeRateLimited, nothing},
-	{"fault_filter_abort", "fault injected by a TrafficPolicy", model.OutcomeInjected, nothing},
+	{"fault_filter_abort", "fault injected by a TrafficPolicy or HTTPRoute", model.OutcomeInjected, nothing},
 	{"request_payload_too_large", "rejected: the request body is larger than a TrafficPolicy allows", model.OutcomeInvalid, nothing},
 	{"request_payload_exceeded_retry_buffer_limit", "the request body was too large to retry on another endpoint", model.OutcomeConnectionFailed, nothing},
 	{"route_not_found", "no route matches the request", model.OutcomeNoRoute, nothing},

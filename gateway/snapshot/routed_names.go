@@ -32,17 +32,16 @@ func RoutedNames(policies policy.Set, offered func(model.ServiceKey) []model.Por
 	return out
 }
 
-// backendPorts returns the ports of the backends with a share. A port that the route maps has the parent's number and name.
+// backendPorts returns the ports of all backends. A port that the route maps has the parent's number and name.
 func backendPorts(route policy.HTTPRouteSpec, parent policy.ParentReference, offered func(model.ServiceKey) []model.Port) (out []model.Port) {
 	for _, rule := range route.Rules {
 		for _, b := range rule.BackendRefs {
 			number := cmp.Or(b.Port, parent.Port)
 			for _, p := range offered(model.ServiceKey{Namespace: cmp.Or(b.Namespace, parent.Namespace), Name: b.Name}) {
-				switch {
-				case b.Share() == 0:
-				case number == 0:
+				switch number {
+				case 0:
 					out = append(out, p)
-				case number == int32(p.Number):
+				case int32(p.Number):
 					p.Number, p.Name = uint16(cmp.Or(parent.Port, number)), cmp.Or(parent.SectionName, p.Name)
 					out = append(out, p)
 				}

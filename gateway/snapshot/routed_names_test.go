@@ -19,7 +19,7 @@ func TestRoutedNamesHaveTheirBackendsPorts(t *testing.T) {
 		"all ports":      {policy.ParentReference{Name: "cart"}, policy.HTTPBackendRef{Name: "next"}, []model.Port{web, admin}},
 		"by name":        {policy.ParentReference{Name: "cart", SectionName: "admin"}, policy.HTTPBackendRef{Name: "next"}, []model.Port{admin}},
 		"another number": {policy.ParentReference{Name: "cart", Port: 9}, policy.HTTPBackendRef{Name: "next", Port: 80}, []model.Port{{Name: "web", Number: 9, Protocol: model.ProtocolHTTP}}},
-		"no share":       {policy.ParentReference{Name: "cart"}, policy.HTTPBackendRef{Name: "next", Weight: new(int32)}, nil},
+		"no share":       {policy.ParentReference{Name: "cart"}, policy.HTTPBackendRef{Name: "next", Weight: new(int32)}, []model.Port{web, admin}},
 		"no backend":     {policy.ParentReference{Name: "cart"}, policy.HTTPBackendRef{Name: "gone"}, nil},
 		"a real service": {policy.ParentReference{Name: "next"}, policy.HTTPBackendRef{Name: "next"}, nil},
 	} {

@@ -41,7 +41,10 @@ func withCORS(routes []*routev3.Route, r *snapshot.CallRule) []*routev3.Route {
 			allowed.ResponseHeadersToAdd = append(allowed.ResponseHeadersToAdd, corsHeaders(f, other == first)...)
 			out = append(out, allowed)
 		}
-		out = append(out, other)
+		// A preflight request does not tell whether the request will have a rule's headers, so a later rule may still allow its origin.
+		if other != first || len(r.Match.Headers) == 0 {
+			out = append(out, other)
+		}
 	}
 	return out
 }

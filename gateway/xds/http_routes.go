@@ -215,7 +215,7 @@ func redirect(sp *snapshot.ServicePort, r *snapshot.CallRule, path pathCase, mat
 		a.PathRewriteSpecifier = &routev3.RedirectAction_PathRedirect{PathRedirect: f.Path.ReplaceFullPath}
 	}
 	_, responses := headerChanges(r.Rule.Filters)
-	if a.GetPortRedirect() == defaultPorts[f.Scheme] {
+	if port := a.GetPortRedirect(); port == defaultPorts["http"] || port == defaultPorts["https"] {
 		responses.add = slices.Insert(responses.add, 0, setHeader("location", locationWithoutPort))
 	}
 	return &routev3.Route{
@@ -226,8 +226,8 @@ func redirect(sp *snapshot.ServicePort, r *snapshot.CallRule, path pathCase, mat
 // defaultPorts are the ports that a URL omits, by a redirect's scheme.
 var defaultPorts = map[string]uint32{"": 80, "http": 80, "https": 443}
 
-// locationWithoutPort is a response's Location without its port. Envoy's redirects can replace the port of a request's host, but not remove it.
-const locationWithoutPort = `%CEL(re.extract(response.headers['location'], '^([a-z]+://[^/]*):[0-9]+(/.*)', '\\1\\2'))%`
+// locationWithoutPort is a response's Location without its default port, or empty if it has another. Envoy's redirects can replace a port, but not remove it.
+const locationWithoutPort = `%CEL(re.extract(response.headers['location'], '^(?:(http://[^/]*):80|(https://[^/]*):443)(/.*)', '\\1\\2\\3'))%`
 
 // redirectCodes are Envoy's names of status codes; 0 is Gateway API's default.
 var redirectCodes = map[int32]routev3.RedirectAction_RedirectResponseCode{

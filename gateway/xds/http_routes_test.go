@@ -432,6 +432,7 @@ func testRedirects(t *testing.T, s *split) {
 		{policy.HTTPRequestRedirectFilter{Hostname: "new.example", Port: 80, StatusCode: 301}, "301 http://new.example/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Scheme: "https", Hostname: "new.example", StatusCode: 303}, "303 https://new.example/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 307}, "307 https://old.example/foo/bar?a=1"},
+		{policy.HTTPRequestRedirectFilter{Scheme: "https", Port: 80}, "302 https://old.example:80/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Port: 80}, "302 http://old.example/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{StatusCode: 303}, "303 http://old.example:1/foo/bar?a=1"},
 		{policy.HTTPRequestRedirectFilter{Port: 9, StatusCode: 308}, "308 http://old.example:9/foo/bar?a=1"},

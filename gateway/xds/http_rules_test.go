@@ -35,7 +35,9 @@ func testCORS(t *testing.T, s *split) {
 	}}}
 	all := []string{"*"}
 	open.Filters = []policy.HTTPRouteFilter{{Type: policy.FilterCORS, CORS: &policy.HTTPCORSFilter{AllowOrigins: all, AllowMethods: all, AllowHeaders: all}}}
-	s.follow(t, listed, open)
+	admin := onPath("", "/open", listed)
+	admin.Matches[0].Headers = []policy.HTTPValueMatch{{Name: "x-admin", Value: "1"}}
+	s.follow(t, listed, open, admin)
 	for _, c := range []struct{ method, path, origin, by, want string }{
 		{"OPTIONS", "/listed", "https://a.example", "", "Allow-Credentials=true Allow-Methods=PUT, GET Allow-Origin=https://a.example Expose-Headers=x-old Max-Age=60"},
 		{"PUT", "/listed", "https://x.y.b.example", "next", "Allow-Credentials=true Allow-Origin=https://x.y.b.example Expose-Headers=x-old"},

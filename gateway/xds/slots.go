@@ -76,7 +76,7 @@ func slotEndpoints(gateways []*endpointv3.LbEndpoint, g route.Group) []*endpoint
 	for slots := min(g.Sidecars, maxSlots); len(out) < len(gateways); {
 		for slot := range slots {
 			e := proto.CloneOf(gateways[len(out)%len(gateways)])
-			alias(e.GetEndpoint(), uint16(len(out)+1))
+			alias(e.GetEndpoint(), uint16(len(out)+1), g.Sidecars)
 			e.LoadBalancingWeight = u32((g.Sidecars-1-slot)/slots + 1)
 			e.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{
 				"envoy.transport_socket_match": slotMark(slot),
@@ -90,15 +90,21 @@ func slotEndpoints(gateways []*endpointv3.LbEndpoint, g route.Group) []*endpoint
 }
 
 // alias gives an endpoint a distinct first address, because Envoy merges endpoints with the same one. It is a multicast address: the kernel rejects a TCP
-// connection to it without sending a packet, and Envoy continues with the real address at once.
-func alias(e *endpointv3.Endpoint, number uint16) {
+// connection to it without sending a packet, and Envoy continues with the real address at once. It changes with the number of sidecars, because slots then
+// change their workloads, and open connections would keep the old ones.
+func alias(e *endpointv3.Endpoint, number uint16, sidecars uint32) {
 	gateway := e.GetAddress()
-	sum := sha256.Sum256(fmt.Append(nil, gateway.GetSocketAddress().GetAddress(), ":", gateway.GetSocketAddress().GetPortValue()))
+	sum := addressHash(gateway, sidecars)
 	e.Address = address{host: netip.AddrFrom4([4]byte{239, sum[0], sum[1], sum[2]}).String(), port: number}.proto()
 	e.AdditionalAddresses = []*endpointv3.Endpoint_AdditionalAddress{{Address: gateway}}
 	if e.GetHostname() != "" {
 		e.HealthCheckConfig = &endpointv3.Endpoint_HealthCheckConfig{Address: gateway}
 	}
+}
+
+func addressHash(a *corev3.Address, seed uint32) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s:%d/%d", a.GetSocketAddress().GetAddress(), a.GetSocketAddress().GetPortValue(), seed))
+	return string(sum[:])
 }
 
 // slotChains returns a gateway's filter chains for the slots of an SNI. Their number is fixed, because removing one would close its connections.
@@ -122,12 +128,16 @@ func slotSubsets() *clusterv3.Cluster_LbSubsetConfig {
 	}
 }
 
-// assignSlots numbers the healthy workloads behind a gateway.
+// assignSlots numbers the healthy workloads behind a gateway. Each slot takes the remaining workload with its highest hash, so that a workload that comes or
+// goes renumbers few others.
 func assignSlots(workloads []*endpointv3.LbEndpoint) {
-	var next uint32
-	for _, e := range workloads {
-		if e.GetHealthStatus() == corev3.HealthStatus_HEALTHY {
-			e.Metadata, next = inSlot(next%maxSlots), next+1
+	healthy := slices.DeleteFunc(slices.Clone(workloads), func(e *endpointv3.LbEndpoint) bool { return e.GetHealthStatus() != corev3.HealthStatus_HEALTHY })
+	for slot := range healthy {
+		for i, highest := slot, ""; slot < maxSlots && i < len(healthy); i++ {
+			if hash := addressHash(healthy[i].GetEndpoint().GetAddress(), uint32(slot)); hash > highest {
+				highest, healthy[slot], healthy[i] = hash, healthy[i], healthy[slot]
+			}
 		}
+		healthy[slot].Metadata = inSlot(uint32(slot % maxSlots))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
@@ -94,5 +96,33 @@ func TestSlotsWeighAllWorkloadsEquallyAndUseEveryGateway(t *testing.T) {
 				t.Errorf("%d sidecars behind %d gateways: %v", sidecars, len(g.Endpoints), slots)
 			}
 		}
+	}
+}
+
+func TestALostWorkloadRenumbersFewSlotsAndRenewsConnections(t *testing.T) {
+	const workloads = 20
+	var all []route.Endpoint
+	for port := range uint16(workloads) {
+		all = append(all, endpoint("10.0.0.1", port+1))
+	}
+	before, moved := lbEndpoints(all), 0
+	assignSlots(before)
+	for lost := range all {
+		after := lbEndpoints(all)
+		assignSlots(slices.Delete(slices.Clone(after), lost, lost+1))
+		for i := range all {
+			if i != lost && !proto.Equal(before[i], after[i]) {
+				moved++
+			}
+		}
+	}
+	if moved > 4*workloads {
+		t.Errorf("%d losses renumbered %d other workloads", workloads, moved)
+	}
+	first := func(sidecars uint32) proto.Message {
+		return slotEndpoints(lbEndpoints(all[:1]), route.Group{Endpoints: all[:1], Sidecars: sidecars})[0].GetEndpoint().GetAddress()
+	}
+	if proto.Equal(first(workloads), first(workloads-1)) {
+		t.Error("a client would keep its connections")
 	}
 }
