@@ -57,11 +57,11 @@ func Act(s Situation, a Action, who string) (Decision, error) {
 	return d, nil
 }
 
-// CheckUndo returns an error if the stable version of a complete rollout has been stopped. ready knows only exported services, so nothing is concluded unless
+// CheckUndo returns an error if the stable version has been stopped. ready knows only exported services, so nothing is concluded unless
 // it holds for the canary.
 func (s Situation) CheckUndo(ready func(policy.BackendReference) bool) error {
 	stable := s.Rollout.Spec.Present()
-	if s.Status == nil || s.Status.Phase != Complete || ready(stable) || !ready(s.Rollout.Spec.Next()) {
+	if ready(stable) || !ready(s.Rollout.Spec.Next()) {
 		return nil
 	}
 	return fmt.Errorf("no cluster exports a ready workload of %s, so all requests would fail: start one first, or set the weights in %s yourself", stable, s.Rollout.RouteRef())

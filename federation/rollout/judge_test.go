@@ -135,7 +135,7 @@ func TestResponsesOfTheClientsProxyAreNoErrorsOfAVersion(t *testing.T) {
 
 func TestUndoNeedsAStableVersion(t *testing.T) {
 	for ready, refused := range map[string]bool{"cart-next": true, "cart cart-next": false, "": false} {
-		s := Situation{Rollout: cart(10), Status: &Status{Phase: Complete}}
+		s := Situation{Rollout: cart(10)}
 		err := s.CheckUndo(func(b policy.BackendReference) bool { return slices.Contains(strings.Fields(ready), b.Name) })
 		if (err != nil) != refused {
 			t.Errorf("with %q ready: %v", ready, err)
