@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -107,10 +108,9 @@ func TestAChangeIsMadeOnce(t *testing.T) {
 // While the result of the first attempt is unknown, the client waits for a new leader, and ignores refusals that only concern the repetition.
 func TestDoubtIsSettledOrSaid(t *testing.T) {
 	d := &deeds{keeps: true, byKey: map[string]int{}}
-	tries := 0
+	var tries atomic.Int32
 	node := d.node(func(w http.ResponseWriter, carryOut func()) {
-		tries++
-		switch tries {
+		switch tries.Add(1) {
 		case 1:
 			carryOut()
 			panic(http.ErrAbortHandler)
@@ -124,8 +124,8 @@ func TestDoubtIsSettledOrSaid(t *testing.T) {
 	})
 	client, _, _ := clientOf(t, node)
 	client.Clock = eager{}
-	if err := client.Call(t.Context(), http.MethodDelete, "/v1/tokens/x", nil, nil); err != nil || tries != 4 || d.done != 1 {
-		t.Errorf("%d tries, carried out %d times: %v", tries, d.done, err)
+	if err := client.Call(t.Context(), http.MethodDelete, "/v1/tokens/x", nil, nil); err != nil || tries.Load() != 4 || d.count() != 1 {
+		t.Errorf("%d tries, carried out %d times: %v", tries.Load(), d.count(), err)
 	}
 	client, _, _ = clientOf(t, d.node(func(http.ResponseWriter, func()) { panic(http.ErrAbortHandler) }))
 	client.Clock, client.timeout = eager{}, time.Millisecond
