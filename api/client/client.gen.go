@@ -2563,8 +2563,8 @@ type ExternalServiceSpec struct {
 	// Example: orders-db
 	Service string `json:"service"`
 
-	// Steps The service's addresses, in order of preference. A step is used while all earlier steps are unreachable. Set either steps or match
-	Steps []ExternalStep `json:"steps,omitempty"`
+	// Steps The service's addresses, in order of preference. A step is used while all earlier steps are unreachable. Empty if match is set
+	Steps []ExternalStep `json:"steps"`
 	Tls   ExternalTLS    `json:"tls,omitempty"`
 }
 

@@ -64,7 +64,7 @@ go run ./deploy/released -released "$released"
 step "released REST API"
 oasdiff=$(go tool -modfile=tools/oasdiff.mod -n oasdiff)
 HANSE_OASDIFF="$oasdiff" go test -count=1 ./deploy/released
-"$oasdiff" breaking --fail-on ERR --severity-levels api/released/openapi-levels.txt "$released/api/openapi.json" api/openapi.json
+"$oasdiff" breaking --fail-on ERR --severity-levels api/released/openapi-levels.txt --err-ignore api/released/openapi-changes.txt "$released/api/openapi.json" api/openapi.json
 
 step "released Go packages under api/"
 apidiff=$(go tool -modfile=tools/apidiff.mod -n apidiff)

@@ -423,7 +423,7 @@ export interface ExternalServiceSpec {
   "namespace": string
   "ports": Array<ExternalPort>
   "service": string
-  "steps"?: Array<ExternalStep>
+  "steps": Array<ExternalStep>
   "tls"?: ExternalTLS
 }
 

@@ -145,8 +145,8 @@ spec:
                 type: string
               steps:
                 description: The service's addresses, in order of preference. A step
-                  is used while all earlier steps are unreachable. Set either steps
-                  or match
+                  is used while all earlier steps are unreachable. Empty if match
+                  is set
                 items:
                   properties:
                     addresses:
@@ -183,7 +183,6 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 maxItems: 16
-                minItems: 1
                 type: array
               tls:
                 description: If set, even to an empty object, client proxies originate
@@ -215,6 +214,7 @@ spec:
             required:
             - service
             - ports
+            - steps
             - from
             type: object
             x-kubernetes-preserve-unknown-fields: true
