@@ -33,6 +33,8 @@ type Workload struct {
 	Gateway *WorkloadGateway `json:"gateway,omitempty"`
 	// Egress is set for an egress gateway.
 	Egress *WorkloadEgress `json:"egress,omitempty"`
+	// Ingress is set for a proxy that serves a Gateway.
+	Ingress *WorkloadIngress `json:"ingress,omitempty"`
 	// Plain is set for a workload without an Envoy: it has no certificate, its ports' targets are reached in the clear by the cluster's own gateways,
 	// and InboundPort is zero.
 	Plain bool `json:"plain,omitempty"`
@@ -140,6 +142,7 @@ const (
 	RoleGateway         ProxyRole = "gateway"
 	RoleEgress          ProxyRole = "egress"
 	RoleNamespaceEgress ProxyRole = "namespace-egress"
+	RoleIngress         ProxyRole = "ingress"
 )
 
 // Role returns the role that follows from the workload's settings.
@@ -147,6 +150,8 @@ func (w Workload) Role() ProxyRole {
 	switch {
 	case w.Gateway != nil:
 		return RoleGateway
+	case w.Ingress != nil:
+		return RoleIngress
 	case w.Egress == nil:
 		return RoleSidecar
 	case w.Egress.Namespace == "":

@@ -266,7 +266,7 @@ func (d Document) Targets() []Target {
 		return []Target{t}
 	}
 	if route, ok := d.Route(); ok {
-		return mapped(route.ParentRefs, ParentReference.target)
+		return mapped(route.ServiceParents(), ParentReference.target)
 	}
 	switch s := d.Spec().(type) {
 	case RolloutSpec:

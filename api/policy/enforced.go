@@ -133,12 +133,12 @@ func (e Enforced) Succeeds(before *Enforced) Enforced {
 		former[p] = true
 	}
 	for _, r := range before.HTTPRoutes {
-		for _, p := range r.Spec.ParentRefs {
+		for _, p := range r.Spec.ServiceParents() {
 			former[p] = true
 		}
 	}
 	for _, r := range before.GRPCRoutes {
-		for _, p := range r.Spec.ParentRefs {
+		for _, p := range r.HTTP().Spec.ServiceParents() {
 			former[p] = true
 		}
 	}

@@ -40,6 +40,9 @@ func (d Document) Requires() string {
 		}
 	case interface{ HTTP() HTTPRoute }:
 		s := p.HTTP().Spec
+		if slices.ContainsFunc(s.ParentRefs, ParentReference.IsGateway) {
+			return string(KindGateway)
+		}
 		if slices.ContainsFunc(s.Rules, HTTPRouteRule.extended) || slices.ContainsFunc(s.ParentRefs, func(r ParentReference) bool { return r.Group == "core" }) {
 			return featureRoutes
 		}

@@ -11,7 +11,8 @@ type GRPCRoute struct {
 
 // GRPCRouteSpec sends the calls to some service ports on by rules. Calls that no rule of any route to the port matches are unimplemented.
 type GRPCRouteSpec struct {
-	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports that the route applies to"`
+	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports or Gateways that the route applies to"`
+	Hostnames  []string          `json:"hostnames,omitempty" maxItems:"16" maxLength:"253" example:"shop.example.org" doc:"Host names or wildcards to match at a Gateway. Default: those of the listener"`
 	Rules      []GRPCRouteRule   `json:"rules" minItems:"1" maxItems:"16" size:" has {value} rules: specify {min} to {max}" doc:"Routing rules. The most specific match among all routes for a port takes precedence: service and method, then the longest service, then a method, then the most headers, then the oldest route. Unmatched requests fail with gRPC status UNIMPLEMENTED"`
 }
 
@@ -97,7 +98,7 @@ func (m *GRPCMethodMatch) path() (kind, value string) {
 
 // HTTP returns the route as an HTTPRoute of the same effect.
 func (p GRPCRoute) HTTP() HTTPRoute {
-	out := HTTPRoute{Name: p.Name, Labels: p.Labels, Spec: HTTPRouteSpec{ParentRefs: p.Spec.ParentRefs}}
+	out := HTTPRoute{Name: p.Name, Labels: p.Labels, Spec: HTTPRouteSpec{ParentRefs: p.Spec.ParentRefs, Hostnames: p.Spec.Hostnames}}
 	for _, r := range p.Spec.Rules {
 		rule := HTTPRouteRule{Name: r.Name, Filters: r.Filters, BackendRefs: r.BackendRefs}
 		for _, m := range r.Matches {

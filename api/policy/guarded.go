@@ -29,7 +29,7 @@ func diverted(d Document) []diversion {
 
 func (s HTTPRouteSpec) diverted() []diversion {
 	var out []diversion
-	for _, parent := range s.ParentRefs {
+	for _, parent := range s.ServiceParents() {
 		for _, r := range s.Rules {
 			for _, b := range r.backends() {
 				b.Port = cmp.Or(b.Port, parent.Port)

@@ -18,7 +18,8 @@ type HTTPRoute struct {
 
 // HTTPRouteSpec sends the calls to some service ports on by rules. Calls that no rule of any route to the port matches get status 404.
 type HTTPRouteSpec struct {
-	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports that the route applies to"`
+	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports or Gateways that the route applies to"`
+	Hostnames  []string          `json:"hostnames,omitempty" maxItems:"16" maxLength:"253" example:"shop.example.org" doc:"Host names or wildcards to match at a Gateway. Default: those of the listener"`
 	Rules      []HTTPRouteRule   `json:"rules" minItems:"1" maxItems:"16" size:" has {value} rules: specify {min} to {max}" doc:"Routing rules. The most specific match among all routes for a port takes precedence: exact path, then regular expression, then longest prefix; ties are broken by a method match, the most headers, the most query parameters, and the oldest route. Unmatched requests get 404"`
 }
 
@@ -28,14 +29,20 @@ const (
 	RefServiceImport = "ServiceImport"
 )
 
-// ParentReference names the ports of a service whose calls a route is about.
+// The further kinds of parent. Only objects can name a ListenerSet.
+const (
+	RefGateway     = "Gateway"
+	RefListenerSet = "ListenerSet"
+)
+
+// ParentReference names the ports of a service, or the listeners of a Gateway, whose requests a route is about.
 type ParentReference struct {
-	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(core|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
-	Kind      string `json:"kind" enum:"Service,ServiceImport" invalid:": {value} is not supported: the supported kinds are Service and ServiceImport" doc:"Both kinds refer to the service of this name across the whole federation"`
-	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The service's namespace"`
-	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The service's name"`
+	Group     string `json:"group,omitempty" maxLength:"253" pattern:"^(core|gateway[.]networking[.]k8s[.]io|multicluster[.]x-k8s[.]io)?$" invalid:": {value} is not supported: omit it" doc:"The API group of kind. Optional"`
+	Kind      string `json:"kind" enum:"Service,ServiceImport,Gateway" invalid:": {value} is not supported: the supported kinds are Service, ServiceImport and Gateway" doc:"Service and ServiceImport both refer to the service of this name across the whole federation"`
+	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The parent's namespace"`
+	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The parent's name"`
 	// SectionName and Port are empty for all HTTP and gRPC ports of the service.
-	SectionName string `json:"sectionName,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"Port name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
+	SectionName string `json:"sectionName,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
 	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. If neither port nor sectionName is set, all HTTP and gRPC ports"`
 }
 

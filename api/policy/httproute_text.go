@@ -13,6 +13,9 @@ func (r ParentReference) String() string {
 	if r.SectionName != "" {
 		text += ":" + r.SectionName
 	}
+	if r.IsGateway() {
+		return r.Kind + " " + text
+	}
 	return text
 }
 

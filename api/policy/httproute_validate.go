@@ -28,7 +28,8 @@ func (s HTTPRouteSpec) check(c *checker) {
 		matches += len(r.Matches)
 	}
 	c.failIf(matches > maxRouteMatches, ".rules has %d matches: at most %d are allowed in one route", matches, maxRouteMatches)
-	c.warnIf(!s.CoversAll(), ".rules: requests that match no rule get status 404, unless another route for the service matches them: add a rule without matches as a default")
+	checkHostnames(c, s.ParentRefs, s.Hostnames)
+	c.warnIf(!s.CoversAll() && len(s.ServiceParents()) > 0, ".rules: requests that match no rule get status 404, unless another route for the service matches them: add a rule without matches as a default")
 }
 
 func (r HTTPRouteRule) check(c *checker) {

@@ -27,6 +27,8 @@ const (
 	KindJWTProvider         Kind = "JWTProvider"
 	KindExternalService     Kind = "ExternalService"
 	KindExternalAuthorizer  Kind = "ExternalAuthorizer"
+	KindGateway             Kind = "Gateway"
+	KindTLSRoute            Kind = "TLSRoute"
 )
 
 // KindRolloutStatus is the kind of the documents in which the federation notes how far rollouts are. Operators cannot write them.
@@ -49,6 +51,8 @@ var table = []Descriptor{
 	define[JWTProvider](Descriptor{Reader: Proxies, Noun: "a JWT provider", Short: "jp", Shared: true, GrantsAccess: true}),
 	define[ExternalService](Descriptor{Reader: Proxies, Noun: "an external service", Short: "es", NamespaceFields: []string{"namespace"}}),
 	define[ExternalAuthorizer](Descriptor{Reader: Proxies, Noun: "an external authorizer", Short: "ea", Shared: true}),
+	define[Gateway](Descriptor{Reader: Proxies, Noun: "an ingress gateway", Short: "gtw"}),
+	define[TLSRoute](Descriptor{Reader: Proxies, Noun: "a TLS route", Short: "tlsr"}),
 }
 
 // Reader is the component that acts on the documents of a kind.
@@ -139,7 +143,7 @@ func (d Descriptor) New() Document {
 func (d Descriptor) Original() bool { return d.Reader == Agents || d.Reader == API }
 
 func plural(word string) string {
-	if stem, ok := strings.CutSuffix(word, "y"); ok {
+	if stem, ok := strings.CutSuffix(word, "y"); ok && !strings.HasSuffix(stem, "a") {
 		return stem + "ies"
 	}
 	return word + "s"

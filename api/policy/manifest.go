@@ -42,7 +42,7 @@ func ManifestName(namespace, name string) string {
 	return joined
 }
 
-// manifestHeader is what a document keeps of a manifest's metadata.
+// manifestHeader is the part of a manifest's metadata that a document keeps.
 type manifestHeader struct {
 	name, namespace string
 	labels          Labels
@@ -71,7 +71,9 @@ func fromManifest(fields map[string]any, namespace string) (map[string]any, []fa
 func (h manifestHeader) scope(kind Kind, spec map[string]any, namespace string) (name string, faults []fault) {
 	object, _ := ObjectKindNamed(string(kind))
 	switch namespaced := object.Namespaces != ""; {
-	case kind.isRoute():
+	case kind == KindGateway:
+		spec["namespace"], spec["name"] = namespace, h.name
+	case kind.IsRoute():
 		faults = scopeParents(spec, namespace)
 	case !namespaced && h.namespace != "" && h.namespace != model.SystemNamespace:
 		return "", []fault{{[]string{"metadata", "namespace"}, kind.Descriptor().Noun + " is not limited to a namespace: remove this field"}}
@@ -85,7 +87,7 @@ func (h manifestHeader) scope(kind Kind, spec map[string]any, namespace string) 
 	return ManifestName(namespace, h.name), faults
 }
 
-func (k Kind) isRoute() bool { return k == KindHTTPRoute || k == KindGRPCRoute || k == KindTCPRoute }
+func (k Kind) ofGatewayAPI() bool { return k.IsRoute() || k == KindGateway }
 
 // manifestKind checks the API group too, because other meshes have kinds of the same names.
 func manifestKind(fields map[string]any) (Kind, []fault) {
@@ -94,14 +96,14 @@ func manifestKind(fields map[string]any) (Kind, []fault) {
 	group, _, _ := strings.Cut(version, "/")
 	kind, wanted, text := Kind(name), ObjectGroup+"/"+ObjectVersion, ""
 	switch istio := strings.HasSuffix(group, ".istio.io"); {
-	case kind.Known() && version == wanted, kind.isRoute() && group == routeGroup:
+	case kind.Known() && version == wanted, kind.ofGatewayAPI() && group == routeGroup:
 		return kind, nil
 	case istio && istioKinds[name] != "":
 		text = convertAdvice(name)
 	case istio:
 		text = fmt.Sprintf("Istio's %.40q has no equivalent: 'hanse convert -f FILE' translates the kinds that have one", name)
 	case kind.Known():
-		if kind.isRoute() {
+		if kind.ofGatewayAPI() {
 			wanted = routeGroup + "/v1"
 		}
 		return "", []fault{{[]string{"apiVersion"}, fmt.Sprintf("%.80q is not supported: Hanse reads the %s of %s", version, kind, wanted)}}
@@ -144,15 +146,18 @@ func unknownFields(fields map[string]any, known []string) (faults []fault) {
 	return faults
 }
 
-// scopeParents fills in the namespace of a route's parents. A parent in another namespace makes it a consumer route, which a document cannot express.
+// scopeParents fills in the namespace of a route's parents. A service in another namespace makes it a consumer route, which a document cannot express.
 func scopeParents(spec map[string]any, namespace string) (faults []fault) {
 	parents, _ := spec["parentRefs"].([]any)
 	for i, item := range parents {
 		at := []string{"spec", "parentRefs", "[" + strconv.Itoa(i) + "]"}
 		switch parent, ok := item.(map[string]any); {
 		case !ok:
-		case parent["kind"] == nil || parent["kind"] == "Gateway":
-			faults = append(faults, fault{at, "refers to a Gateway, but Hanse has no ingress gateways: for requests within the mesh, specify kind: Service"})
+		case parent["kind"] == nil || parent["kind"] == RefGateway:
+			if parent["kind"] = RefGateway; parent["namespace"] == nil {
+				parent["namespace"] = namespace
+			}
+			scopeBackends(spec["rules"], "", namespace)
 		case parent["namespace"] == nil || parent["namespace"] == namespace:
 			parent["namespace"] = namespace
 		default:
@@ -161,4 +166,21 @@ func scopeParents(spec map[string]any, namespace string) (faults []fault) {
 		}
 	}
 	return faults
+}
+
+// scopeBackends fills in the namespace of all backends below a field. In a document they would default to that of the Gateway, not of the route.
+func scopeBackends(content any, field, namespace string) {
+	switch v := content.(type) {
+	case []any:
+		for _, item := range v {
+			scopeBackends(item, field, namespace)
+		}
+	case map[string]any:
+		if (field == "backendRefs" || field == "backendRef") && v["namespace"] == nil {
+			v["namespace"] = namespace
+		}
+		for name, item := range v {
+			scopeBackends(item, name, namespace)
+		}
+	}
 }

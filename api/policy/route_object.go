@@ -17,6 +17,9 @@ type RouteObjects struct {
 	List []*RouteObject
 	// Former are all parents that a route has had, for the reason that Enforced.Succeeds gives.
 	Former []RouteParent
+	// Gateways are those of Hanse's classes, and BackendTLS has at most one entry for each Service and port.
+	Gateways   []*GatewayObject
+	BackendTLS []BackendTLS
 }
 
 // All returns the routes; none for nil.
@@ -27,7 +30,7 @@ func (o *RouteObjects) All() []*RouteObject {
 	return o.List
 }
 
-// RouteObject is an HTTPRoute, GRPCRoute or TCPRoute object with services as parents. Unlike in a document, Service means the cluster's own Service, and only
+// RouteObject is a route object whose parents are services, or Hanse's Gateways. Unlike in a document, Service means the cluster's own Service, and only
 // ServiceImport means the federation. Every reference has a kind and a namespace.
 type RouteObject struct {
 	Kind            Kind
@@ -35,6 +38,7 @@ type RouteObject struct {
 	Generation      int64
 	Created         time.Time
 	Parents         []RouteParent
+	Hostnames       []string
 	Rules           []RouteObjectRule
 	// Granted are the backends in other namespaces that a ReferenceGrant permits.
 	Granted []BackendReference
@@ -43,7 +47,7 @@ type RouteObject struct {
 // RouteParent is a parent of a route object.
 type RouteParent struct {
 	ParentReference
-	// Consumer is the route's namespace if that is not the parent's. The route then applies only to the clients in it.
+	// Consumer is the route's namespace if that is not the parent service's. The route then applies only to the clients in it.
 	Consumer string
 }
 
@@ -84,13 +88,15 @@ func (c *Coverage) ObjectEscapes(o *RouteObject, p RouteParent) []string {
 	return c.Escapes(Document{Kind: KindHTTPRoute, Policy: &HTTPRoute{Spec: spec}})
 }
 
-// ReferenceKind returns RefService or RefServiceImport for the group and kind of a reference in an object, and GROUP/KIND for all others.
+// ReferenceKind returns one of the Ref constants for the group and kind of a reference in an object, and GROUP/KIND for all others.
 func ReferenceKind(group, kind string) string {
 	switch {
 	case (group == "" || group == "core") && (kind == "" || kind == RefService):
 		return RefService
 	case group == "multicluster.x-k8s.io" && kind == RefServiceImport:
 		return RefServiceImport
+	case group == routeGroup && (kind == RefGateway || kind == RefListenerSet):
+		return kind
 	}
 	return group + "/" + kind
 }

@@ -12,7 +12,7 @@ type TCPRoute struct {
 
 // TCPRouteSpec divides the sessions to some service ports. Of several routes to a port the oldest counts.
 type TCPRouteSpec struct {
-	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports that the route applies to. If neither sectionName nor port is set, all TCP ports of the service"`
+	ParentRefs []ParentReference `json:"parentRefs" minItems:"1" maxItems:"32" empty:" is empty: specify the service that the route applies to" doc:"The service ports or Gateways that the route applies to. If neither sectionName nor port is set, all TCP ports of the service"`
 	Rules      []TCPRouteRule    `json:"rules" minItems:"1" maxItems:"1" size:" has {value} rules: specify exactly one, because TCP connections have no attributes to match on" doc:"Exactly one rule, because TCP connections have no attributes to match on"`
 }
 

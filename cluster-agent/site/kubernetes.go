@@ -81,7 +81,7 @@ func (c *Core) FederationState(families []string, now time.Time) (FederationStat
 func routedBy(policies *policy.Enforced) map[model.ServiceKey]bool {
 	out := map[model.ServiceKey]bool{}
 	for _, route := range policies.Set().Routes() {
-		for _, parent := range route.Spec.ParentRefs {
+		for _, parent := range route.Spec.ServiceParents() {
 			out[parent.Service()] = true
 		}
 	}

@@ -238,7 +238,7 @@ func (c *Core) eachService(visit func(model.ServiceKey)) {
 		}
 	}
 	for _, route := range c.policies.Set().Routes() {
-		for _, parent := range route.Spec.ParentRefs {
+		for _, parent := range route.Spec.ServiceParents() {
 			visit(parent.Service())
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // backendsOf returns the services that get a share of a rule's requests.
 func backendsOf(route policy.HTTPRouteSpec, rule policy.HTTPRouteRule) (out []model.ServiceKey) {
-	for _, parent := range route.ParentRefs {
+	for _, parent := range route.ServiceParents() {
 		for _, b := range rule.BackendRefs {
 			if b.Share() > 0 {
 				out = append(out, model.ServiceKey{Namespace: cmp.Or(b.Namespace, parent.Namespace), Name: b.Name})
@@ -32,7 +32,7 @@ func routedAway(policies policy.Set, s view.Service) bool {
 		if slices.ContainsFunc(route.Spec.Rules, func(r policy.HTTPRouteRule) bool { return slices.Contains(backendsOf(route.Spec, r), s.ServiceKey) }) {
 			return false
 		}
-		for _, parent := range route.Spec.ParentRefs {
+		for _, parent := range route.Spec.ServiceParents() {
 			if parent.Service() == s.ServiceKey {
 				unrouted = slices.DeleteFunc(unrouted, func(p model.Port) bool { return parent.Selects(kind, p) })
 			}

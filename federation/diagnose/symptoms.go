@@ -122,7 +122,7 @@ func mirrorsOf(r Report) map[string]string {
 	for _, route := range policy.Of[policy.HTTPRoute](r.Policies.Value()) {
 		for _, rule := range route.Spec.Rules {
 			for _, f := range rule.Filters {
-				for _, parent := range route.Spec.ParentRefs {
+				for _, parent := range route.Spec.ServiceParents() {
 					if m := f.RequestMirror; m != nil {
 						out[cmp.Or(m.BackendRef.Namespace, parent.Namespace)+"/"+m.BackendRef.Name] = route.Name
 					}

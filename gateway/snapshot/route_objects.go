@@ -19,6 +19,8 @@ type RouteStatus struct {
 type ParentStatus struct {
 	// Detached is the reason why the route applies to no port of the parent; empty if it does apply.
 	Detached string
+	// Rejection is the reason of Gateway API's condition Accepted for a detached route; empty for NoMatchingParent.
+	Rejection string
 	// Unresolved describes the first backend that does not resolve, and Reason classifies it.
 	Unresolved string
 	Reason     UnresolvedReason

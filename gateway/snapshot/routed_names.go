@@ -13,7 +13,7 @@ import (
 func RoutedNames(policies policy.Set, offered func(model.ServiceKey) []model.Port) map[model.ServiceKey][]model.Port {
 	out := map[model.ServiceKey][]model.Port{}
 	for kind, route := range policies.Routes() {
-		for _, parent := range route.Spec.ParentRefs {
+		for _, parent := range route.Spec.ServiceParents() {
 			name := parent.Service()
 			if len(offered(name)) > 0 {
 				continue

@@ -111,6 +111,8 @@ type Snapshot struct {
 	// Routes are the outcomes of Inputs.Routes, and Consumers the namespaces in the Consumers of any service port.
 	Routes    []RouteStatus
 	Consumers map[string]bool
+	// Ingresses are sorted by the namespace and name of their Gateway.
+	Ingresses []*Ingress
 	// Problems tell operators which inputs could not be turned into configuration, and why.
 	Problems []model.SiteProblem
 }
