@@ -25,7 +25,7 @@ func eastWest(b *builder, w *snapshot.Workload, c client) {
 	if at, err := parseBind(w.Gateway.Bind); err != nil {
 		b.problem("gateway", "bind %v", err)
 	} else {
-		share(b, gatewayListener{at, c})
+		share(b, gatewayListener{at, c, w.Bootstrap >= bootstrapWithSlots})
 	}
 }
 
@@ -34,6 +34,7 @@ func eastWest(b *builder, w *snapshot.Workload, c client) {
 type gatewayListener struct {
 	at address
 	client
+	slots bool
 }
 
 func (l gatewayListener) build(b *builder) none {
@@ -48,7 +49,7 @@ func (l gatewayListener) build(b *builder) none {
 	exported, numbers := use(b, exportsInput{}), map[string]uint64{}
 	for _, sni := range exported.passthrough {
 		chains = append(chains, passthroughChain(sni))
-		if use(b, passthroughUpstream{sni, trust}) {
+		if use(b, passthroughUpstream{sni, trust}) && l.slots {
 			chains = append(chains, slotChains(sni)...)
 		}
 	}

@@ -24,6 +24,9 @@ import (
 // It is not the default: a client needs a connection for each slot, and a retry can meet a dead gateway again under another slot.
 
 const (
+	// bootstrapWithSlots is the version of the bootstrap from which on gateways have slots. An Envoy that an older release has started gets none, because a
+	// rollback would remove their filter chains and end their streams.
+	bootstrapWithSlots = 3
 	// maxSlots is the number of a port's slots at a gateway. Further workloads share them.
 	maxSlots = 32
 	// fewSlots is the number of TLS contexts that a client has for a small service. There are only two sizes, because a change replaces the cluster.
