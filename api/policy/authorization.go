@@ -67,6 +67,9 @@ type CallerMatch struct {
 	NotClusters     []string `json:"notClusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Clusters that the client must not be in"`
 	NotNamespaces   []string `json:"notNamespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" omitted:"every namespace" refers:"namespace" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Namespaces that the client must not be in. An Allow rule also excludes cluster-wide egress gateways, which carry requests from every namespace"`
 	NotTrustDomains []string `json:"notTrustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" omitted:"every trust domain" refers:"trust domain" invalid:": {value} is not a trust domain: write it in lower case, such as eu.example.org" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Trust domains that the client must not be in"`
+
+	Addresses    []string `json:"addresses,omitempty" maxItems:"1000" maxLength:"64" omitted:"every address" doc:"IP addresses or CIDR ranges of clients. Requires target.gateways"`
+	NotAddresses []string `json:"notAddresses,omitempty" maxItems:"1000" maxLength:"64" omitted:"every address" doc:"IP addresses or CIDR ranges that the client must not have. Requires target.gateways"`
 }
 
 // Excluded returns the negated fields as a match of their own. A caller that matches any one of them is excluded.
@@ -93,10 +96,21 @@ func (s AuthorizationPolicySpec) check(c *checker) {
 	c.failIf(custom && s.Authorizer == "", ".authorizer is missing: specify the name of an ExternalAuthorizer ('hanse get externalauthorizers')")
 	c.failIf(custom && len(s.Rules) == 0, ".rules is empty, so the authorizer is never used: add rules, or use rules: [{}] to send it every request")
 	c.failIf(s.Action == ActionDeny && len(s.Rules) == 0, ".rules is empty, so the policy denies nothing: add rules. To deny all requests, use action Allow without rules")
+	for i, r := range s.Rules {
+		for j, m := range r.From {
+			c.failIf(s.Target.AtIngress() && m.byIdentity(), ".rules[%d].from[%d]: the clients of a Gateway have no identity: use addresses or tokens", i, j)
+			c.failIf(!s.Target.AtIngress() && m.byAddress(), ".rules[%d].from[%d]: addresses are known only at an ingress: set spec.target.gateways", i, j)
+		}
+	}
 }
 
+func (m CallerMatch) byIdentity() bool { return m.named()+m.Excluded().named() > 0 }
+func (m CallerMatch) byAddress() bool  { return len(m.Addresses)+len(m.NotAddresses) > 0 }
+
 func (m CallerMatch) check(c *checker) {
-	c.skip = c.failIf(m.named()+m.Excluded().named() == 0, " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")
+	checkAddresses(c, "addresses", m.Addresses)
+	checkAddresses(c, "notAddresses", m.NotAddresses)
+	c.skip = c.failIf(!m.byIdentity() && !m.byAddress(), " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")
 }
 
 // identityPattern matches the identities that earlier releases accept: their service accounts have no dots.

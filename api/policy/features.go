@@ -21,6 +21,9 @@ func Features() []string {
 
 // Requires returns the entry in SiteStatus.Enforces of the agents that enforce the document: its kind, or one of Features.
 func (d Document) Requires() string {
+	if t, _ := d.Target(); t.AtIngress() {
+		return string(KindGateway)
+	}
 	switch p := d.Policy.(type) {
 	case *JWTProvider:
 		if p.Spec.Cookie != "" || len(p.Spec.ClaimHeaders) > 0 {

@@ -201,6 +201,13 @@ func AddressRange(text string) netip.Prefix {
 	return p.Masked()
 }
 
+// AddressRanges returns the valid results of AddressRange, sorted, each once.
+func AddressRanges(list []string) []netip.Prefix {
+	out := slices.DeleteFunc(mapped(list, AddressRange), func(p netip.Prefix) bool { return !p.IsValid() })
+	slices.SortFunc(out, netip.Prefix.Compare)
+	return slices.Compact(out)
+}
+
 func checkAddresses(c *checker, field string, list []string) {
 	for i, text := range list {
 		p := AddressRange(text)

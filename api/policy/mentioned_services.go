@@ -167,7 +167,9 @@ func (r *resolver) target(t Target) {
 func (r *resolver) route(s HTTPRouteSpec) {
 	var namespaces []string
 	for i, parent := range s.ParentRefs {
-		r.routed(fmt.Sprintf("spec.parentRefs[%d]", i), parent.Service(), true, "the route has no effect, unless the service is local to a cluster")
+		if !parent.IsGateway() {
+			r.routed(fmt.Sprintf("spec.parentRefs[%d]", i), parent.Service(), true, "the route has no effect, unless the service is local to a cluster")
+		}
 		namespaces = append(namespaces, parent.Namespace)
 	}
 	for _, namespace := range distinct(namespaces) {
@@ -175,7 +177,7 @@ func (r *resolver) route(s HTTPRouteSpec) {
 			for j, b := range rule.BackendRefs {
 				// A backend that is a parent is as local as the parent.
 				service := b.Ref().in(namespace).Service()
-				parent := slices.ContainsFunc(s.ParentRefs, func(p ParentReference) bool { return p.Service() == service })
+				parent := slices.ContainsFunc(s.ServiceParents(), func(p ParentReference) bool { return p.Service() == service })
 				r.backend(fmt.Sprintf("spec.rules[%d].backendRefs[%d]", i, j), service, parent || b.Share() == 0)
 			}
 			for j, f := range rule.Filters {

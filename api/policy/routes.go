@@ -7,10 +7,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-var allRoutes = []Kind{KindHTTPRoute, KindGRPCRoute, KindTCPRoute, KindTLSRoute}
-
 // IsRoute reports whether the kind is one of the routes.
-func (k Kind) IsRoute() bool { return slices.Contains(allRoutes, k) }
+func (k Kind) IsRoute() bool { return slices.Contains(routeKinds, k) }
 
 // RoutesConnections reports whether the kind is a route for connections, as opposed to requests.
 func (k Kind) RoutesConnections() bool { return k == KindTCPRoute || k == KindTLSRoute }
@@ -18,7 +16,7 @@ func (k Kind) RoutesConnections() bool { return k == KindTCPRoute || k == KindTL
 // Routes yields the routes of all kinds, each as an HTTPRoute of the same effect.
 func (s Set) Routes() iter.Seq2[Kind, HTTPRoute] {
 	return func(yield func(Kind, HTTPRoute) bool) {
-		for _, kind := range allRoutes {
+		for _, kind := range routeKinds {
 			for e := range s.OfKind(kind) {
 				if r, ok := e.Policy.(interface{ HTTP() HTTPRoute }); ok && !yield(kind, r.HTTP()) {
 					return

@@ -182,6 +182,7 @@ func (p TrafficPolicy) Validate(knownClusters []string) (warnings []string, err 
 
 func (s TrafficPolicySpec) check(c *checker) {
 	c.failIf(len(s.Target.Clusters) > 0, ".target.clusters: settings are the same for all serving clusters: remove it, or list the clients' clusters in spec.from")
+	c.failIf(s.Target.AtIngress(), ".target.gateways: an ingress follows the traffic policies of its backends: target those")
 	if len(s.Blocks()) == 0 {
 		c.add(fmt.Errorf(" sets nothing: specify %s", oneOf(trafficBlockNames())))
 	}

@@ -3,9 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -25,6 +23,8 @@ type CallRule struct {
 	Backends, Mirrors []Backend
 	// Rollout is the kind and name of the rollout's route that has set the weights of an object's rule.
 	Rollout string
+	// Primary is the SNI of the backend whose traffic policies apply to a rule at an ingress: the first one that resolves.
+	Primary string
 }
 
 // Backend is a service port to which a rule sends calls.
@@ -33,155 +33,9 @@ type Backend struct {
 	SNI string
 	// Clusters are those whose endpoints may be used, sorted; none is all.
 	Clusters []string
-}
-
-// routing is what a Memory keeps of routes.
-type routing struct {
-	// former is the Enforced.Former that rules were made of.
-	former  []policy.ParentReference
-	objects objectInputs
-	routingTable
-	// ports are the service ports with rules, by SNI, and the ones without them from which they were made.
-	ports map[string][2]*ServicePort
-}
-
-// objectInputs are the inputs, besides the ports, on which the rules and statuses of route objects depend.
-type objectInputs struct {
-	routes   *policy.RouteObjects
-	policies *policy.Enforced
-	services treap.Map[*capture.Service]
-	sidecars bool
-}
-
-func (in Inputs) objectInputs() objectInputs {
-	if in.Routes == nil {
-		return objectInputs{}
-	}
-	return objectInputs{in.Routes, in.Policies, in.Capture.Services, in.Capture.Pods.Len() > 0}
-}
-
-// routingTable is the outcome of all routes.
-type routingTable struct {
-	// rules have only the fields Rules, Routed and Consumers. They are keyed by the SNI of the port that they belong to.
-	rules     map[string]*ServicePort
-	consumers map[string]bool
-	statuses  []RouteStatus
-	problems  []model.SiteProblem
-}
-
-// put stores the rules for an audience.
-func (t *routingTable) put(to audience, rules []CallRule) {
-	sp := cmp.Or(t.rules[to.sni], &ServicePort{})
-	if t.rules[to.sni] = sp; to.consumer == "" {
-		sp.Rules, sp.Routed = rules, true
-		return
-	}
-	if sp.Consumers == nil {
-		sp.Consumers = map[string][]CallRule{}
-	}
-	if t.consumers == nil {
-		t.consumers = map[string]bool{}
-	}
-	sp.Consumers[to.consumer], t.consumers[to.consumer] = rules, true
-}
-
-// withRules returns service ports with the rules that routes have for them. The rules depend on which ports there are, and not on their endpoints, so
-// they are made anew only when one of the former changed.
-func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
-	m := &b.memory.routing
-	if !b.in.hasRoutes() {
-		*m = routing{}
-		return ports
-	}
-	former, objects := b.in.enforced().Former, b.in.objectInputs()
-	if b.memory.reshaped || !slices.Equal(m.former, former) || m.objects != objects {
-		before := m.ports
-		m.routingTable = b.routeCalls(b.callable)
-		m.ports = make(map[string][2]*ServicePort, len(m.rules))
-		for sni, made := range before {
-			if was := made[1]; reflect.DeepEqual(m.rules[sni], &ServicePort{Rules: was.Rules, Routed: was.Routed, Consumers: was.Consumers}) {
-				m.ports[sni] = made
-			}
-		}
-	}
-	m.former, m.objects, b.memory.reshaped = former, objects, false
-	b.problems = append(b.problems, m.problems...)
-	out := slices.Clone(ports)
-	for sni, rules := range m.rules {
-		i, there := slices.BinarySearchFunc(out, sni, func(p *ServicePort, sni string) int { return strings.Compare(p.SNI, sni) })
-		if !there {
-			continue
-		}
-		made := m.ports[sni]
-		if made[0] != out[i] {
-			own := *out[i]
-			own.Rules, own.Routed, own.Consumers = rules.Rules, rules.Routed, rules.Consumers
-			made = [2]*ServicePort{out[i], &own}
-			m.ports[sni] = made
-		}
-		out[i] = made[1]
-	}
-	return out
-}
-
-func (in Inputs) enforced() *policy.Enforced { return cmp.Or(in.Policies, &policy.Enforced{}) }
-
-func (in Inputs) hasRoutes() bool {
-	p := in.enforced()
-	return in.Routes != nil || len(p.HTTPRoutes)+len(p.GRPCRoutes)+len(p.TCPRoutes)+len(p.Former) > 0
-}
-
-// callable returns the ports of a service that can be called here.
-func (b *builder) callable(k model.ServiceKey) []*ServicePort {
-	if d := b.memory.services[k]; d != nil && d.serviceParts != nil {
-		return d.serviceParts.ports
-	}
-	return nil
-}
-
-// reshape notes whether a service has other ports than before: routes and upstreams refer to them.
-func (m *Memory) reshape(was, is *serviceParts) {
-	var before, after []*ServicePort
-	if was != nil {
-		before = was.ports
-	}
-	if is != nil {
-		after = is.ports
-	}
-	if !slices.EqualFunc(before, after, func(x, y *ServicePort) bool {
-		return x.Port == y.Port && x.Local == y.Local && x.Vacant == y.Vacant && (x.External == nil) == (y.External == nil)
-	}) {
-		m.reshaped, m.touched = true, nil
-	}
-}
-
-// rankedRule is a rule with all that decides which one counts where several cover a call.
-type rankedRule struct {
-	CallRule
-	origin
-	// match is the place of the match within its rule.
-	match int
-	// called is the service whose calls it is about, and port the port.
-	called model.ServiceKey
-	port   model.Port
-}
-
-// origin is the route that a rule comes from.
-type origin struct {
-	kind policy.Kind
-	name string
-	// since is the index at which a document was made, or an object's creation time.
-	since uint64
-	// attachment is nil for a document.
-	attachment *attachment
-}
-
-// precedence puts objects before documents.
-func (o origin) precedence() int {
-	if o.attachment != nil {
-		return 0
-	}
-	return 1
+	// Protocol is the one that an ingress speaks to a port that declares none, and TLS is set if it must connect with the application's own TLS.
+	Protocol model.Protocol
+	TLS      *policy.BackendTLS
 }
 
 // audience is the clients of a port that share a list of rules: those in a namespace with consumer routes, or all others.
@@ -208,6 +62,7 @@ func (b *builder) routeCalls(callable func(model.ServiceKey) []*ServicePort) rou
 		}
 		out.put(to, rules)
 	}
+	out.ingresses = r.ingresses(b.in, b.memory.set, out.statuses)
 	for _, s := range out.statuses {
 		for _, p := range s.Parents {
 			slices.Sort(p.Notes)
@@ -257,60 +112,6 @@ func (r *router) routes(policies *policy.Enforced) {
 	}
 }
 
-// shadowed notes rules that never count because another route covers the same calls and comes first.
-func (r *router) shadowed(ranked []rankedRule) {
-	for rule, by := range covered(ranked) {
-		if by.Route == rule.Route && by.Kind == rule.Kind {
-			continue
-		}
-		why := "the older route"
-		if by.precedence() < rule.precedence() {
-			why = "a Kubernetes object of cluster " + string(r.cluster)
-		}
-		r.origin = rule.origin
-		r.warn(rule.called, "its rule %d never applies to requests for %s: %s %s matches the same requests and takes precedence as %s; "+
-			"delete one of them, or change their matches", rule.Number, rule.called, by.Kind, by.Route, why)
-	}
-}
-
-// compare orders rules as Gateway API says: the more specific match first, then the older route, then its name, then the place in the route. Gateway
-// API leaves regular expressions open; they come after exact paths. For equal matches, an object comes before a document of any age.
-func (r rankedRule) compare(o rankedRule) int {
-	kind, length := rank(r.Match)
-	otherKind, otherLength := rank(o.Match)
-	return cmp.Or(
-		cmp.Compare(kind, otherKind),
-		cmp.Compare(otherLength, length),
-		cmp.Compare(min(1, len(o.Match.Method)), min(1, len(r.Match.Method))),
-		cmp.Compare(len(o.Match.Headers), len(r.Match.Headers)),
-		cmp.Compare(len(o.Match.QueryParams), len(r.Match.QueryParams)),
-		cmp.Compare(r.precedence(), o.precedence()),
-		cmp.Compare(r.since, o.since),
-		strings.Compare(r.Route, o.Route),
-		strings.Compare(string(r.Kind), string(o.Kind)),
-		cmp.Compare(r.Number, o.Number),
-		cmp.Compare(r.match, o.match),
-	)
-}
-
-// rank returns the place of a match by its kind, and how long it is among those of one kind.
-func rank(m policy.HTTPRouteMatch) (kind, length int) {
-	name, path := m.PathMatch()
-	switch name {
-	case policy.MatchExact:
-		return 0, len(path)
-	case policy.MatchRegularExpression:
-		return 1, len(path)
-	case policy.MatchPathPrefix:
-		if path != "/" {
-			return 2, len(path)
-		}
-		return 4, 0
-	}
-	// A gRPC method comes after all services, and before what covers everything.
-	return 3, len(path)
-}
-
 // router resolves the references of routes.
 type router struct {
 	cluster  model.ClusterName
@@ -320,6 +121,12 @@ type router struct {
 	sidecars bool
 	rules    map[audience][]rankedRule
 	problems []model.SiteProblem
+	// splits are the rules of rollouts, by the SNI of their service.
+	splits map[string]rankedRule
+	// atIngress is set while routes attach to gateways.
+	atIngress bool
+	gateways  map[gatewayParent]*ingressDraft
+	objects   *policy.RouteObjects
 	// origin is the present route.
 	origin
 }
@@ -343,7 +150,7 @@ func (r *router) warn(service model.ServiceKey, format string, args ...any) {
 // route adds the rules of one route for each port whose calls it is about. Services that cannot be called here need no rules.
 func (r *router) route(spec policy.HTTPRouteSpec) {
 	done := map[string]bool{}
-	for _, parent := range spec.ParentRefs {
+	for _, parent := range spec.ServiceParents() {
 		selected := r.selected(parent)
 		for _, sp := range selected {
 			if done[sp.SNI] {
@@ -363,15 +170,15 @@ func (r *router) route(spec policy.HTTPRouteSpec) {
 
 // protocols names the protocols whose calls routes of the present kind are about.
 func (r *router) protocols() string {
-	if r.kind == policy.KindTCPRoute {
+	if r.kind.RoutesConnections() {
 		return "TCP"
 	}
 	return "HTTP or gRPC"
 }
 
-// carries reports whether routes of the present kind are about the calls to a port.
+// carries reports whether routes of the present kind are about the calls to a port. At an ingress, the kind of route tells the protocol of a TCP port.
 func (r *router) carries(p model.Port) bool {
-	return policy.ParentReference{}.Selects(r.kind, p)
+	return policy.ParentReference{}.Selects(r.kind, p) || r.atIngress && p.Protocol.HasSessions()
 }
 
 // selected returns the ports that a reference names and that can be called here.
@@ -385,7 +192,7 @@ func (r *router) selected(parent policy.ParentReference) []*ServicePort {
 func (r *router) share(b policy.HTTPBackendRef, parent *ServicePort) Backend {
 	before := r.problems
 	out := r.backend(b.Ref(), parent, "its share of the traffic fails")
-	if b.Share() == 0 && b.Name == parent.Service.Name {
+	if b.Share() == 0 && (r.atIngress || b.Name == parent.Service.Name) {
 		r.problems = before // The old version may be stopped once it has no share.
 	}
 	return out
@@ -393,6 +200,15 @@ func (r *router) share(b policy.HTTPBackendRef, parent *ServicePort) Backend {
 
 // rule adds a rule for the calls to a port, once for each of its matches.
 func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
+	to := audience{sni: sp.SNI}
+	if r.attachment != nil {
+		to.consumer = r.attachment.parent.Consumer
+	}
+	r.rules[to] = append(r.rules[to], r.ranked(r.resolve(at, rule, sp), sp)...)
+}
+
+// resolve returns a rule with its backends.
+func (r *router) resolve(at int, rule policy.HTTPRouteRule, sp *ServicePort) CallRule {
 	one := CallRule{Kind: r.kind, Route: r.name, Number: uint32(at + 1), Rule: rule}
 	for _, b := range rule.BackendRefs {
 		one.Backends = append(one.Backends, r.share(b, sp))
@@ -403,18 +219,20 @@ func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
 			one.Mirrors = append(one.Mirrors, r.backend(f.RequestMirror.BackendRef, sp, "no requests are mirrored"))
 		}
 	}
-	matches := rule.Matches
+	return one
+}
+
+// ranked returns a rule once for each of its matches.
+func (r *router) ranked(one CallRule, sp *ServicePort) (out []rankedRule) {
+	matches := one.Rule.Matches
 	if len(matches) == 0 {
 		matches = []policy.HTTPRouteMatch{{}}
 	}
-	to := audience{sni: sp.SNI}
-	if r.attachment != nil {
-		to.consumer = r.attachment.parent.Consumer
-	}
 	for i, m := range matches {
 		one.Match = m
-		r.rules[to] = append(r.rules[to], rankedRule{one, r.origin, i, sp.Service, sp.Port})
+		out = append(out, rankedRule{one, r.origin, i, sp.Service, sp.Port})
 	}
+	return out
 }
 
 // renamed notes a new Host for calls that leave the federation: there it is always the server's own.
@@ -438,9 +256,9 @@ func (r *router) backend(ref policy.BackendReference, parent *ServicePort, other
 	}
 	service := model.ServiceKey{Namespace: cmp.Or(ref.Namespace, parent.Service.Namespace), Name: ref.Name}
 	number := uint16(cmp.Or(ref.Port, int32(parent.Port.Number)))
-	ports := PortsOfName(served(r.callable(service)), parent.Local)
+	ports := PortsOfName(r.served(r.callable(service)), parent.Local)
 	for _, sp := range ports {
-		if sp.Port.Number == number && r.carries(sp.Port) {
+		if (sp.Port.Number == number || number == 0 && len(ports) == 1) && r.carries(sp.Port) {
 			if sp.External != nil && len(ref.Clusters) > 0 {
 				r.problem(service, "backend %s is outside the federation and not served by any cluster, so %s: remove its 'clusters' field", service, otherwise)
 				return Backend{}
@@ -449,9 +267,12 @@ func (r *router) backend(ref policy.BackendReference, parent *ServicePort, other
 			return Backend{SNI: sp.SNI, Clusters: slices.Compact(clusters)}
 		}
 	}
-	if len(ports) == 0 {
+	switch {
+	case len(ports) == 0:
 		r.problem(service, "backend %s is not reachable from cluster %s, so %s: is it registered, and exported to this cluster?", service, r.cluster, otherwise)
-	} else {
+	case number == 0:
+		r.problem(service, "backend %s needs the number of its %s port, so %s: it has %s", service, r.protocols(), otherwise, portNames(portsOf(ports)))
+	default:
 		r.problem(service, "backend %s has no %s port %d, so %s: specify one of %s", service, r.protocols(), number, otherwise, portNames(portsOf(ports)))
 	}
 	return Backend{}

@@ -7,14 +7,15 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// Ingress is a Gateway with the routes that are attached to it. It exists with or without proxies.
+// Ingress is a Gateway with the routes that are attached to it. An object has one with or without proxies, a document only where it has a proxy.
 type Ingress struct {
 	// Gateway is the entry of Inputs.Routes, or the translation of a document.
 	Gateway *policy.GatewayObject
 	// Document is the name of the Gateway document; empty for an object.
 	Document string
-	// Listeners correspond to Gateway.Listeners.
+	// Listeners and Access correspond to Gateway.Listeners.
 	Listeners []*IngressListener
+	Access    []Access
 }
 
 // IngressListener is a listener with its routes.
@@ -45,3 +46,26 @@ func (s *Snapshot) Ingress(gateway model.ServiceKey) *Ingress {
 	}
 	return nil
 }
+
+// Listener returns the listener with an ID; nil if the ingress, which may be nil itself, has none.
+func (in *Ingress) Listener(id string) *IngressListener {
+	if in != nil {
+		for _, l := range in.Listeners {
+			if l.ID() == id {
+				return l
+			}
+		}
+	}
+	return nil
+}
+
+// ID returns a name that is unique within the ingress.
+func (l *IngressListener) ID() string {
+	if l.Set.IsZero() {
+		return l.Name
+	}
+	return l.Set.Path() + "/" + l.Name
+}
+
+// Distinct reports whether the traffic for the listener's port and host is its own. If it is Invalid too, that traffic is rejected.
+func (l *IngressListener) Distinct() bool { return l.Conflicted == "" && l.Supported() }

@@ -21,9 +21,9 @@ type Limits struct {
 
 // Limit is a bucket of calls (token bucket): it holds Burst calls, and is filled evenly with Requests calls in each interval Every.
 type Limit struct {
-	// PerCaller is set when each caller's identity has a bucket of its own.
-	PerCaller       bool
-	Requests, Burst uint32
+	// PerCaller is set when each caller's identity has a bucket of its own, or with ByAddress each address.
+	PerCaller, ByAddress bool
+	Requests, Burst      uint32
 	// Every is in milliseconds.
 	Every uint64
 	// Scope is nil if all requests are counted alike.

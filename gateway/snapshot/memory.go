@@ -33,6 +33,8 @@ type Memory struct {
 	// reshaped is set when a route has changed, or a service has other ports than before, until routes were resolved again.
 	reshaped bool
 	routing  routing
+	// ingresses are those of the last snapshot.
+	ingresses []*Ingress
 	// policies are those of the last inputs, and set is their Set.
 	policies *policy.Enforced
 	set      policy.Set

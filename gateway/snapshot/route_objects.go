@@ -73,11 +73,18 @@ func (s *ServicePort) From(namespace string) *ServicePort {
 	return &out
 }
 
-// object adds the rules of a route object.
+func originOf(o *policy.RouteObject) origin {
+	return origin{kind: o.Kind, name: o.Path(), since: uint64(max(0, o.Created.Unix()))}
+}
+
+// object adds the rules of a route object for the services among its parents.
 func (r *router) object(o *policy.RouteObject, coverage *policy.Coverage) RouteStatus {
-	r.origin = origin{kind: o.Kind, name: o.Path(), since: uint64(max(0, o.Created.Unix()))}
+	r.origin = originOf(o)
 	out, done := RouteStatus{o, make([]ParentStatus, len(o.Parents))}, map[string]*ParentStatus{}
 	for i, p := range o.Parents {
+		if p.IsGateway() {
+			continue
+		}
 		status := &out.Parents[i]
 		r.attachment = &attachment{o, p, status}
 		ports := r.selectedByObject(p)
@@ -113,17 +120,21 @@ func (r *router) resolveOnly(o *policy.RouteObject) {
 
 // warnings reports what the author of an attached route should know.
 func (r *router) warnings(o *policy.RouteObject, p policy.RouteParent, coverage *policy.Coverage) {
-	for i, rule := range o.Rules {
-		if rule.Invalid != "" {
-			r.problem(p.Service(), "its rule %d is invalid, so requests that match %s fail: %s", i+1, rule.MatchText(), rule.Invalid)
-		}
-	}
+	r.invalidRules(o, p)
 	if p.Kind == policy.RefService && !r.sidecars {
 		r.warn(p.Service(), "a Service parent applies only to clients with an injected sidecar, and this cluster has none: enable injection, or use a ServiceImport parent")
 	}
 	for _, text := range coverage.ObjectEscapes(o, p) {
 		r.attachment.note(text)
 		r.report(model.ProblemPolicyEscaped, p.Service(), text)
+	}
+}
+
+func (r *router) invalidRules(o *policy.RouteObject, p policy.RouteParent) {
+	for i, rule := range o.Rules {
+		if rule.Invalid != "" {
+			r.problem(p.Service(), "its rule %d is invalid, so requests that match %s fail: %s", i+1, rule.MatchText(), rule.Invalid)
+		}
 	}
 }
 
@@ -178,13 +189,15 @@ func (r *router) objectBackend(ref policy.BackendReference, parent *ServicePort,
 // the Services of other namespaces.
 func (r *router) objectPort(ref policy.BackendReference, fallback uint16) (*ServicePort, UnresolvedReason, string) {
 	subject := fmt.Sprintf("backend %s %s", ref.Kind, ref.Service())
-	ports, number := served(r.named(ref.Kind, ref.Service())), cmp.Or(uint16(ref.Port), fallback)
+	ports, number := r.served(r.named(ref.Kind, ref.Service())), cmp.Or(uint16(ref.Port), fallback)
 	i := slices.IndexFunc(ports, func(sp *ServicePort) bool { return (number == 0 || sp.Port.Number == number) && !isUDP(sp.Port) })
 	switch a := r.attachment; {
 	case ref.Kind != policy.RefService && ref.Kind != policy.RefServiceImport:
 		return nil, invalidKind, subject + " is neither a Service nor a ServiceImport of group multicluster.x-k8s.io"
 	case !a.object.Permits(a.parent, ref):
 		return nil, refNotPermitted, subject + " needs a ReferenceGrant in namespace " + ref.Namespace
+	case len(ports) == 0 && len(r.served(r.named(policy.RefServiceImport, ref.Service()))) > 0:
+		return nil, backendNotFound, subject + r.absent(ref.Kind) + ", but the federation has it: use kind ServiceImport of group multicluster.x-k8s.io"
 	case len(ports) == 0:
 		return nil, backendNotFound, subject + r.absent(ref.Kind)
 	case i < 0:

@@ -21,14 +21,14 @@ func (r rankedRule) isObject() bool { return r.attachment != nil }
 
 // followRollouts applies the splits of rollouts to the sorted rules of route objects.
 func (r *router) followRollouts() {
-	splits := map[string]rankedRule{}
+	r.splits = map[string]rankedRule{}
 	for to, ranked := range r.rules {
 		if i := slices.IndexFunc(ranked, rankedRule.isSplit); i >= 0 {
-			splits[to.sni] = ranked[i]
+			r.splits[to.sni] = ranked[i]
 		}
 	}
 	for to, ranked := range r.rules {
-		split, rolling := splits[to.sni]
+		split, rolling := r.splits[to.sni]
 		first := slices.IndexFunc(ranked, rankedRule.isObject)
 		if !rolling || first < 0 {
 			continue

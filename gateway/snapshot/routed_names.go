@@ -108,7 +108,7 @@ func (b *builder) claimRouted(s *service) {
 	}
 }
 
-// served returns the ports that can be backends.
-func served(ports []*ServicePort) []*ServicePort {
-	return slices.DeleteFunc(slices.Clone(ports), func(sp *ServicePort) bool { return sp.Vacant })
+// served returns the ports that can be backends. An ingress follows the rollout of a name whose own workloads are gone.
+func (r *router) served(ports []*ServicePort) []*ServicePort {
+	return slices.DeleteFunc(slices.Clone(ports), func(sp *ServicePort) bool { return sp.Vacant && (!r.atIngress || r.splits[sp.SNI].Route == "") })
 }

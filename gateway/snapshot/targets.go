@@ -22,7 +22,7 @@ type retargeted struct {
 	named map[model.ServiceKey]bool
 	// broad are the targets with a wildcard or many names.
 	broad []policy.Target
-	// routes is set if a route has changed, and with it perhaps RoutedNames.
+	// routes is set if a route of a service has changed, and with it perhaps RoutedNames.
 	routes bool
 }
 
@@ -38,8 +38,8 @@ func (m *Memory) follow(policies *policy.Enforced) (out retargeted) {
 	m.policies, m.set, out.named = policies, policies.Set(), map[model.ServiceKey]bool{}
 	for _, c := range m.set.Changes(before) {
 		kind := policy.Kind(c.Ref().Kind)
-		if slices.Contains([]policy.Kind{policy.KindHTTPRoute, policy.KindGRPCRoute, policy.KindTCPRoute}, kind) {
-			m.reshaped, out.routes = true, true
+		if kind.IsRoute() || kind == policy.KindGateway {
+			m.reshaped, out.routes = true, out.routes || hasTargets(c.Before) || hasTargets(c.After)
 			continue
 		}
 		if kind == policy.KindAuthorizationPolicy {
@@ -53,6 +53,8 @@ func (m *Memory) follow(policies *policy.Enforced) (out retargeted) {
 	}
 	return out
 }
+
+func hasTargets(e *policy.Entry) bool { return e != nil && len(e.Targets()) > 0 }
 
 func (r *retargeted) add(targets []policy.Target) {
 	for _, t := range targets {

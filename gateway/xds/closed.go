@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ func (r Ref) Guard() bool {
 	case ListenerType:
 		return r.Name == InboundListener || r.Name == PlainListener || r.Name == GatewayListener || r.trial()
 	case RouteType:
-		return strings.HasPrefix(r.Name, inboundRoutesPrefix) || strings.HasPrefix(r.Name, terminatedSNIPrefix) || r.shared()
+		return strings.HasPrefix(r.Name, inboundRoutesPrefix) || strings.HasPrefix(r.Name, terminatedSNIPrefix) || r.shared() || r.ofIngress()
 	case SecretType:
 		return r.Name == TrustSecret || strings.HasPrefix(r.Name, TrustSecret+"|")
 	}
@@ -59,7 +60,8 @@ func (c Closures) Apply(set Resources) Resources {
 		}
 		list := set[ref.TypeURL]
 		i, found := Index(list, ref.Name)
-		if !found || list[i].Version != closure.Version {
+		// An ingress without policies keeps its previous routes.
+		if !found || list[i].Version != closure.Version || ref.ofIngress() && !bytes.Contains(list[i].Body.GetValue(), []byte(rbacFilter)) {
 			delete(c, ref)
 			continue
 		}

@@ -70,6 +70,7 @@ func rewriteGuarded[T any, M interface {
 
 func (d downgrade) routes(c *routev3.RouteConfiguration) {
 	d.verifiers[c.GetName()] = map[string]*anypb.Any{}
+	d.filters(c.GetTypedPerFilterConfig(), d.verifiers[c.GetName()])
 	for _, host := range c.GetVirtualHosts() {
 		d.filters(host.GetTypedPerFilterConfig(), d.verifiers[c.GetName()])
 		for _, r := range host.GetRoutes() {

@@ -19,7 +19,6 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	caresv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/network/dns_resolver/cares/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -202,30 +201,7 @@ func hostHeader(name string, port uint16, tls bool) string {
 
 // externalTLS returns the socket for a server outside the federation, whose certificate must have a name.
 func externalTLS(sp *snapshot.ServicePort, name string) *corev3.TransportSocket {
-	common := &tlsv3.CommonTlsContext{TlsParams: &tlsv3.TlsParameters{
-		TlsMinimumProtocolVersion: tlsv3.TlsParameters_TLSv1_2, TlsMaximumProtocolVersion: tlsv3.TlsParameters_TLSv1_3,
-	}}
-	switch sp.Port.Protocol {
-	case model.ProtocolHTTP:
-		common.AlpnProtocols = []string{"http/1.1"}
-	case model.ProtocolHTTP2, model.ProtocolGRPC:
-		common.AlpnProtocols = []string{"h2"}
-	}
-	if own := sp.External.Spec.ClientCertificate(); own != "" {
-		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{clientSecretRef(own)}
-	}
-	named := &tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: []*tlsv3.SubjectAltNameMatcher{{
-		SanType: tlsv3.SubjectAltNameMatcher_DNS, Matcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: name}},
-	}}}
-	if roots := sp.External.Spec.TLS.Roots; roots != "" {
-		named.TrustedCa = inlineString(certificatesOf(sp.External.Spec.TLS))
-		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContext{ValidationContext: named}
-	} else {
-		common.ValidationContextType = &tlsv3.CommonTlsContext_CombinedValidationContext{CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
-			DefaultValidationContext: named, ValidationContextSdsSecretConfig: secretRef(systemRoots),
-		}}
-	}
-	return tlsSocket(pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: name, MaxSessionKeys: u32(0)}))
+	return foreignServer{hostname: name, roots: certificatesOf(sp.External.Spec.TLS), certificate: sp.External.Spec.ClientCertificate()}.socket(sp.Port.Protocol)
 }
 
 // certificatesOf writes the roots of a document anew, without what stands between them.

@@ -48,13 +48,17 @@ func hostTo(sp *snapshot.ServicePort, domains ...string) *routev3.VirtualHost {
 
 // clusterOf returns the name of the Envoy cluster of a backend.
 func clusterOf(to snapshot.Backend) string {
-	switch {
-	case to.SNI == "":
-		return nowhere
-	case len(to.Clusters) == 0:
-		return to.SNI
+	name := cmp.Or(to.SNI, nowhere)
+	if len(to.Clusters) > 0 {
+		name += "|" + strings.Join(to.Clusters, ",")
 	}
-	return to.SNI + "|" + strings.Join(to.Clusters, ",")
+	if to.Protocol != "" {
+		name += "|+" + string(to.Protocol)
+	}
+	if to.TLS != nil {
+		name += "|+tls"
+	}
+	return name
 }
 
 // inClusters returns the part of an assignment that some clusters serve.

@@ -207,6 +207,7 @@ func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
 		out[exportsInput{}] = true
 	}
 	changedCapture(prev, next, out)
+	changedIngresses(prev, next, out)
 	return out
 }
 

@@ -138,7 +138,10 @@ func ruleMatches(r authz.Rule, reading authz.Reading) *predicate {
 		}
 		callers = append(callers, all(parts...))
 	}
-	if r.PlainText {
+	for _, s := range r.Sources {
+		callers = append(callers, sourceMatches(s))
+	}
+	if r.PlainText && len(r.Sources) == 0 {
 		callers = append(callers, always())
 	} else if len(callers) == 0 {
 		callers = append(callers, callerMatches(".*"))

@@ -81,9 +81,10 @@ func limiter(stat string, limits []snapshot.Limit) *localratelimitv3.LocalRateLi
 		}}}}
 		entries := []*ratelimitv3.RateLimitDescriptor_Entry{{Key: "limit", Value: number}}
 		if l.PerCaller {
-			count.Actions = append(count.Actions, byCaller())
+			action, key := byCaller(l)
+			count.Actions = append(count.Actions, action)
 			// Without a value, the entry stands for each one.
-			entries = append(entries, &ratelimitv3.RateLimitDescriptor_Entry{Key: callerID})
+			entries = append(entries, &ratelimitv3.RateLimitDescriptor_Entry{Key: key})
 		}
 		if l.Scope != nil {
 			actions, more := scopeEntries(l.Scope)
@@ -97,10 +98,15 @@ func limiter(stat string, limits []snapshot.Limit) *localratelimitv3.LocalRateLi
 }
 
 // byCaller counts the calls of each caller by themselves. The filter for permissions has let through only those that prove one SPIFFE ID.
-func byCaller() *routev3.RateLimit_Action {
+func byCaller(l snapshot.Limit) (action *routev3.RateLimit_Action, key string) {
+	if l.ByAddress {
+		// One IPv6 client has a whole /64.
+		network := &routev3.RateLimit_Action_MaskedRemoteAddress{V6PrefixMaskLen: u32(64)}
+		return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_MaskedRemoteAddress_{MaskedRemoteAddress: network}}, "masked_remote_address"
+	}
 	return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_Extension{
 		Extension: &corev3.TypedExtensionConfig{Name: callerID, TypedConfig: pack(&sslinputsv3.UriSanInput{})},
-	}}
+	}}, callerID
 }
 
 func bucket(l snapshot.Limit) *typev3.TokenBucket {

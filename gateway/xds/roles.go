@@ -17,6 +17,7 @@ var roles = map[model.ProxyRole][]part{
 	model.RoleGateway:         {eastWest, observation},
 	model.RoleEgress:          {clusterEgress, observation},
 	model.RoleNamespaceEgress: {namespaceEgress, observation},
+	model.RoleIngress:         {ingress, observation},
 }
 
 // proxy is the root section of a workload's Envoy.

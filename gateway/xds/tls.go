@@ -3,9 +3,10 @@ package xds
 import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // overADS refers to a resource that comes on the aggregated stream (ADS), as all do. Envoy waits for it without a time limit: otherwise it would give
@@ -43,16 +44,9 @@ func clientTLS(sni string, identities []string, trust string, alpn ...string) *c
 
 // oneOf returns the validation context for peers that present one of the identities, under a root of the trust secret.
 func oneOf(identities []string, trust string) *tlsv3.CommonTlsContext_CombinedValidationContext {
-	names := make([]*tlsv3.SubjectAltNameMatcher, 0, len(identities))
-	for _, id := range identities {
-		names = append(names, &tlsv3.SubjectAltNameMatcher{
-			SanType: tlsv3.SubjectAltNameMatcher_URI,
-			Matcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: id}},
-		})
-	}
 	return &tlsv3.CommonTlsContext_CombinedValidationContext{
 		CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
-			DefaultValidationContext:         &tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: names},
+			DefaultValidationContext:         &tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: altNames(tlsv3.SubjectAltNameMatcher_URI, identities)},
 			ValidationContextSdsSecretConfig: secretRef(trust),
 		},
 	}
@@ -97,4 +91,51 @@ func tlsSocket(config *anypb.Any) *corev3.TransportSocket {
 		Name:       "envoy.transport_sockets.tls",
 		ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: config},
 	}
+}
+
+func altNames(kind tlsv3.SubjectAltNameMatcher_SanType, names []string) (out []*tlsv3.SubjectAltNameMatcher) {
+	for _, name := range names {
+		out = append(out, &tlsv3.SubjectAltNameMatcher{SanType: kind, Matcher: exactly(name)})
+	}
+	return out
+}
+
+// publicTLS returns the protocol versions for peers outside the federation.
+func publicTLS() *tlsv3.TlsParameters {
+	return &tlsv3.TlsParameters{TlsMinimumProtocolVersion: tlsv3.TlsParameters_TLSv1_2, TlsMaximumProtocolVersion: tlsv3.TlsParameters_TLSv1_3}
+}
+
+// foreignServer holds the settings for TLS to a server that has no identity of the federation.
+type foreignServer struct {
+	// hostname is the SNI, roots are PEM or empty for the system's, and certificate names the client's own.
+	hostname, roots, certificate string
+	// The server's certificate must have one of these names, or hostname if there are none.
+	dnsNames, uris list
+}
+
+func (t foreignServer) socket(p model.Protocol) *corev3.TransportSocket {
+	common := &tlsv3.CommonTlsContext{TlsParams: publicTLS()}
+	if p == model.ProtocolHTTP {
+		common.AlpnProtocols = []string{"http/1.1"}
+	} else if p.IsHTTP() {
+		common.AlpnProtocols = []string{"h2"}
+	}
+	if t.certificate != "" {
+		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{clientSecretRef(t.certificate)}
+	}
+	if t.dnsNames+t.uris == "" {
+		t.dnsNames = listOf([]string{t.hostname})
+	}
+	named := &tlsv3.CertificateValidationContext{
+		MatchTypedSubjectAltNames: append(altNames(tlsv3.SubjectAltNameMatcher_DNS, t.dnsNames.items()), altNames(tlsv3.SubjectAltNameMatcher_URI, t.uris.items())...),
+	}
+	if t.roots != "" {
+		named.TrustedCa = inlineString(t.roots)
+		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContext{ValidationContext: named}
+	} else {
+		common.ValidationContextType = &tlsv3.CommonTlsContext_CombinedValidationContext{CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
+			DefaultValidationContext: named, ValidationContextSdsSecretConfig: secretRef(systemRoots),
+		}}
+	}
+	return tlsSocket(pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: t.hostname, MaxSessionKeys: u32(0)}))
 }

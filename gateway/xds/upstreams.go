@@ -73,11 +73,19 @@ func (b *builder) offerBackends(sp *snapshot.ServicePort, c client) {
 	sp = sp.From(c.consumer)
 	for i := range sp.Rules {
 		for _, to := range slices.Concat(sp.Rules[i].Backends, sp.Rules[i].Mirrors) {
-			if backend := b.port(to.SNI); backend != nil && b.offer(backend, c) && len(to.Clusters) > 0 && backend.External == nil {
-				use(b, upstreamPart{to.SNI, c.from, listOf(to.Clusters)})
-			}
+			b.offerBackend(to, c)
 		}
 	}
+}
+
+// offerBackend is offer for a backend of a rule.
+func (b *builder) offerBackend(to snapshot.Backend, c client) bool {
+	backend := b.port(to.SNI)
+	ok := backend != nil && b.offer(backend, c)
+	if ok && len(to.Clusters) > 0 && backend.External == nil {
+		use(b, upstreamPart{to.SNI, c.from, listOf(to.Clusters)})
+	}
+	return ok
 }
 
 // upstream is the cluster of a service port of the federation, with its endpoints for clients in a locality. It returns whether there is such a cluster.

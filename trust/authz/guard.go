@@ -32,6 +32,8 @@ type Rule struct {
 	Policy string
 	// Callers are patterns of which one must match; empty is everybody.
 	Callers []Caller
+	// Sources replace Callers at a Gateway.
+	Sources []Source
 	// Requests are patterns of which one must match; empty is every request.
 	Requests []policy.RequestMatch
 	// Tokens are patterns of the user's token of which one must match; empty is every request, also one without a token.
@@ -125,6 +127,9 @@ func RulesOf(p *policy.AuthorizationPolicy, all *policy.Enforced, members map[mo
 			continue
 		}
 		rule := Rule{Policy: p.Name, Requests: r.To, Tokens: tokens, NotTokens: notTokens}
+		if p.Spec.Target.AtIngress() {
+			rule.Sources, r.From = sourcesOf(r.From), nil
+		}
 		for _, from := range r.From {
 			except := excluded(from, allows, members)
 			for _, c := range callersOf(from, members) {
@@ -235,14 +240,20 @@ func (g Guard) Judge(caller string, r *Request) Verdict {
 	if !ok {
 		return Verdict{Allowed: g.Open()}
 	}
+	return g.judge(func(rule Rule) bool {
+		return len(rule.Callers) == 0 || slices.ContainsFunc(rule.Callers, func(c Caller) bool { return c.matches(domain, namespace, account) })
+	}, r)
+}
+
+// judge returns the verdict on a request, given the rules that match its client.
+func (g Guard) judge(client func(Rule) bool, r *Request) Verdict {
 	if r != nil {
 		if v, rejected := g.rejectsToken(r); rejected {
 			return v
 		}
 	}
 	return g.decide(func(rule Rule, reading Reading) bool {
-		return (len(rule.Callers) == 0 || slices.ContainsFunc(rule.Callers, func(c Caller) bool { return c.matches(domain, namespace, account) })) &&
-			(!rule.Asks() || r != nil && r.matches(rule, reading))
+		return client(rule) && (!rule.Asks() || r != nil && r.matches(rule, reading))
 	})
 }
 
@@ -319,6 +330,9 @@ func wholeOrPartly(rules []Rule, about func(Rule) bool) (whole string, partly []
 
 // CoversCallers reports whether the rule matches all callers of another one.
 func (r Rule) CoversCallers(o Rule) bool {
+	if len(r.Sources) > 0 {
+		return false // Address ranges are not compared.
+	}
 	if len(r.Callers) == 0 || len(o.Callers) == 0 {
 		return len(r.Callers) == 0
 	}

@@ -1,0 +1,226 @@
+package snapshot
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// ingressDraft is an Ingress while routes attach to it.
+type ingressDraft struct {
+	*Ingress
+	// rules has the rules of each listener by host name.
+	rules []map[string][]rankedRule
+}
+
+// gatewayParent is a Gateway or a ListenerSet as routes refer to it.
+type gatewayParent struct {
+	kind string
+	model.ServiceKey
+}
+
+// ingressProxies returns the number of ready proxies for each Gateway that has a proxy here.
+func (in Inputs) ingressProxies() (out map[model.ServiceKey]uint64) {
+	for i := range in.Workloads {
+		w := &in.Workloads[i]
+		if w.Ingress == nil {
+			continue
+		}
+		if out == nil {
+			out = map[model.ServiceKey]uint64{}
+		}
+		ready := out[w.IngressGateway()]
+		if w.Available() {
+			ready++
+		}
+		out[w.IngressGateway()] = ready
+	}
+	return out
+}
+
+// addGateways adds the cluster's Gateway objects, and the documents that have a proxy here. An object takes precedence, then the oldest document.
+func (r *router) addGateways(in *Inputs, policies policy.Set) {
+	r.gateways = map[gatewayParent]*ingressDraft{}
+	if in.Routes != nil {
+		for _, g := range in.Routes.Gateways {
+			r.addGateway(g, "")
+		}
+	}
+	documents, proxies := policy.Of[policy.Gateway](policies), in.ingressProxies()
+	since := func(g policy.Gateway) uint64 { return in.Policies.Since[policy.DocumentOf(g).Ref()] }
+	slices.SortStableFunc(documents, func(a, b policy.Gateway) int { return cmp.Compare(since(a), since(b)) })
+	for _, g := range documents {
+		if _, served := proxies[g.Key()]; !served {
+			continue
+		}
+		if first := r.gateways[gatewayParent{policy.RefGateway, g.Key()}]; first == nil {
+			r.addGateway(g.Object(), g.Name)
+		} else if first.Document != "" {
+			r.origin = origin{kind: policy.KindGateway, name: g.Name}
+			r.problem(g.Key(), "it has no effect, because the older document %s defines Gateway %s too: delete one of them", first.Document, g.Key().Path())
+		}
+	}
+}
+
+func (r *router) addGateway(g *policy.GatewayObject, document string) {
+	d := &ingressDraft{Ingress: &Ingress{Gateway: g, Document: document}}
+	r.gateways[gatewayParent{policy.RefGateway, g.Key}] = d
+	for _, object := range g.Listeners {
+		l := &IngressListener{ListenerObject: object}
+		for _, earlier := range d.Listeners {
+			// Listeners of one object have no precedence over each other.
+			switch reason := l.Conflict(earlier.GatewayListener); {
+			case reason == "":
+			case earlier.Set == l.Set:
+				l.Conflicted, l.Rival, earlier.Conflicted, earlier.Rival = reason, earlier.ID(), reason, l.ID()
+			case earlier.Conflicted == "":
+				l.Conflicted, l.Rival = reason, earlier.ID()
+			}
+		}
+		if d.Listeners, d.rules = append(d.Listeners, l), append(d.rules, map[string][]rankedRule{}); !l.Set.IsZero() {
+			r.gateways[gatewayParent{policy.RefListenerSet, l.Set}] = d
+		}
+	}
+}
+
+// ingresses attaches all routes to their Gateways, and completes the statuses of the objects. It must follow followRollouts.
+func (r *router) ingresses(in *Inputs, policies policy.Set, statuses []RouteStatus) (out []*Ingress) {
+	r.addGateways(in, policies)
+	r.objects, r.atIngress = in.Routes, true
+	for _, s := range statuses {
+		r.attachObject(s)
+	}
+	for kind, route := range policies.Routes() {
+		r.origin = origin{kind: kind, name: route.Name, since: in.Policies.Since[model.Ref{Kind: string(kind), Name: route.Name}]}
+		r.attachDocument(route.Spec)
+	}
+	for parent, d := range r.gateways {
+		if parent.kind == policy.RefGateway {
+			for i, l := range d.Listeners {
+				l.Hosts = r.hosts(d, i)
+			}
+			out = append(out, d.Ingress)
+		}
+	}
+	slices.SortFunc(out, func(a, b *Ingress) int { return a.Gateway.Key.Compare(b.Gateway.Key) })
+	return out
+}
+
+func (r *router) attachObject(s RouteStatus) {
+	o, attached := s.Object, map[*IngressListener]bool{}
+	for i, p := range o.Parents {
+		if !p.IsGateway() {
+			continue
+		}
+		status := &s.Parents[i]
+		r.origin = originOf(o)
+		r.attachment = &attachment{o, p, status}
+		var rules []rankedRule
+		for at, rule := range o.Rules {
+			rules = append(rules, r.ingressRule(at, rule.HTTPRouteRule, p.Service())...)
+		}
+		if status.Rejection, status.Detached = r.attach(p.ParentReference, o.Hostnames, rules, attached); status.Detached != "" {
+			r.problem(p.Service(), "%s", status.Detached)
+		} else {
+			r.invalidRules(o, p)
+		}
+	}
+}
+
+func (r *router) attachDocument(spec policy.HTTPRouteSpec) {
+	attached := map[*IngressListener]bool{}
+	for _, p := range spec.ParentRefs {
+		switch d := r.gateways[gatewayParent{p.Kind, p.Service()}]; {
+		case d == nil: // The Gateway may be in other clusters.
+		case !d.Gateway.Documents:
+			r.problem(p.Service(), "Gateway %s of cluster %s is a Kubernetes object that has not opted in to route documents", p.Service().Path(), r.cluster)
+		default:
+			var rules []rankedRule
+			for at, rule := range spec.Rules {
+				rules = append(rules, r.ingressRule(at, rule, p.Service())...)
+			}
+			if _, why := r.attach(p, spec.Hostnames, rules, attached); why != "" {
+				r.problem(p.Service(), "%s", why)
+			}
+		}
+	}
+}
+
+// rejections are the reasons of Gateway API's condition Accepted, by the number of tests that a route has passed at some listener.
+var rejections = []struct{ reason, text string }{
+	{"NoMatchingParent", "has no listener with this sectionName and port"},
+	{"NotAllowedByListeners", "has no selected listener that allows this kind of route from this namespace: see its protocol and allowedRoutes"},
+	{"NoMatchingListenerHostname", "has no selected listener whose hostname matches the route's hostnames"},
+}
+
+// attach adds the rules of the present route to the listeners that a parent selects, unless attached has them already. It returns why there are none.
+func (r *router) attach(p policy.ParentReference, hostnames []string, rules []rankedRule, attached map[*IngressListener]bool) (reason, text string) {
+	d, passed := r.gateways[gatewayParent{p.Kind, p.Service()}], 0
+	if d == nil {
+		return rejections[0].reason, fmt.Sprintf("parent %s %s does not exist, or is not accepted", p.Kind, p.Service().Path())
+	}
+	for i, l := range d.Listeners {
+		switch names := intersect(l.Host(), hostnames); {
+		case !l.selectedBy(p):
+		case !l.allows(r.origin):
+			passed = max(passed, 1)
+		case len(names) == 0:
+			passed = max(passed, 2)
+		case attached[l]:
+			passed = len(rejections)
+		default:
+			passed, attached[l] = len(rejections), true
+			l.Attached++
+			for _, name := range names {
+				d.rules[i][name] = append(d.rules[i][name], rules...)
+			}
+		}
+	}
+	if passed == len(rejections) {
+		return "", ""
+	}
+	return rejections[passed].reason, fmt.Sprintf("parent %s %s %s", p.Kind, p.Service().Path(), rejections[passed].text)
+}
+
+func (l *IngressListener) selectedBy(p policy.ParentReference) bool {
+	own := p.Kind == policy.RefGateway && l.Set.IsZero() || p.Kind == policy.RefListenerSet && l.Set == p.Service()
+	return own && cmp.Or(p.SectionName, l.Name) == l.Name && cmp.Or(p.Port, l.Port) == l.Port
+}
+
+func (l *IngressListener) allows(route origin) bool {
+	kinds, _ := l.RouteKinds()
+	return slices.Contains(kinds, route.kind) && (route.attachment == nil || l.Admits(route.attachment.object.Namespace))
+}
+
+// hosts returns the host names of a listener, without those that another listener matches better. Its own name is among them even without routes, so
+// that its requests never reach a wider listener. The rules of wider route hostnames follow those of each name.
+func (r *router) hosts(d *ingressDraft, at int) (out []*IngressHost) {
+	l, rules := d.Listeners[at], d.rules[at]
+	if !l.Distinct() {
+		return nil
+	}
+	if _, routed := rules[l.Host()]; !routed {
+		rules[l.Host()] = nil
+	}
+	maps.DeleteFunc(rules, func(name string, _ []rankedRule) bool { return d.ListenerFor(l.Port, name) != l })
+	for _, ranked := range rules {
+		if len(ranked) > 1 {
+			slices.SortFunc(ranked, rankedRule.compare)
+			r.shadowed(ranked)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(rules)) {
+		h := &IngressHost{Name: name}
+		for wider := range widening(name) {
+			for i := range rules[wider] {
+				h.Rules = append(h.Rules, rules[wider][i].CallRule)
+			}
+		}
+		out = append(out, h)
+	}
+	return out
+}

@@ -1,0 +1,74 @@
+package snapshot
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+// ingressRule resolves a rule of the present route at a Gateway, and returns it once for each of its matches.
+func (r *router) ingressRule(at int, rule policy.HTTPRouteRule, gateway model.ServiceKey) []rankedRule {
+	parent := &ServicePort{Service: gateway}
+	one := r.resolve(at, rule, parent)
+	if i := slices.IndexFunc(one.Backends, func(b Backend) bool { return b.SNI != "" }); i >= 0 {
+		one.Primary = one.Backends[i].SNI
+	}
+	r.splitBackends(&one)
+	for _, list := range [][]Backend{one.Backends, one.Mirrors} {
+		for i := range list {
+			r.adapt(&list[i])
+		}
+	}
+	return r.ranked(one, parent)
+}
+
+// splitBackends replaces each backend that has a rollout with its two versions. An ingress ignores the other routes of a backend.
+func (r *router) splitBackends(rule *CallRule) {
+	rolling := func(b Backend) bool { return r.splits[b.SNI].Route != "" }
+	if !slices.ContainsFunc(rule.Backends, rolling) {
+		return
+	}
+	var refs []policy.HTTPBackendRef
+	var backends []Backend
+	for i, ref := range rule.Rule.BackendRefs {
+		own, share := rule.Backends[i], ref.Share()
+		if !rolling(own) {
+			ref.Weight = new(int32(100 * share))
+			refs, backends = append(refs, ref), append(backends, own)
+			continue
+		}
+		split := r.splits[own.SNI]
+		for v, to := range split.Backends {
+			ref.Namespace, ref.Name = split.version(v).Namespace, split.version(v).Name
+			if ref.Weight = new(int32(share * split.Rule.BackendRefs[v].Share())); len(to.Clusters) == 0 {
+				to.Clusters = own.Clusters
+			}
+			refs, backends = append(refs, ref), append(backends, to)
+		}
+		rule.Rollout, rule.Rule.SessionPersistence = string(split.kind)+" "+split.name, cmp.Or(rule.Rule.SessionPersistence, split.Rule.SessionPersistence)
+		r.attachment.note("the rollout of " + rule.Rollout + " splits the requests for " + split.called.String())
+	}
+	rule.Rule.BackendRefs, rule.Backends = refs, backends
+}
+
+// adapt sets how an ingress connects to a backend, where that differs from other clients.
+func (r *router) adapt(to *Backend) {
+	service, _, _ := model.ServedAs((&ServicePort{SNI: to.SNI}).ServerName())
+	for _, sp := range r.callable(service) {
+		if sp.SNI != to.SNI || sp.External != nil {
+			continue
+		}
+		if sp.Local {
+			to.TLS = r.objects.TLSFor(service, sp.Port.Name)
+		}
+		switch {
+		case sp.Port.Protocol.IsHTTP() || r.kind.RoutesConnections():
+		case r.kind == policy.KindGRPCRoute:
+			to.Protocol = model.ProtocolGRPC
+		default:
+			to.Protocol = model.ProtocolHTTP
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package xds
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// IngressPrefix begins the names of an ingress's listeners and route configurations. The port follows.
+const IngressPrefix = "ingress|"
+
+// ingress adds the resources of a proxy that serves a Gateway.
+func ingress(b *builder, w *snapshot.Workload, c client) {
+	c.consumer = ""
+	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, c})
+}
+
+// ingressPorts holds an Envoy listener for each port of a Gateway.
+type ingressPorts struct {
+	gateway model.ServiceKey
+	bind    string
+	client
+}
+
+func (p ingressPorts) build(b *builder) none {
+	in := use(b, ingressInput{p.gateway})
+	if in == nil {
+		b.problem("ingress", "Gateway %s does not exist, so the proxy has no listeners", p.gateway.Path())
+		return none{}
+	}
+	var ports []int32
+	for _, l := range in.Listeners {
+		if l.Distinct() && !slices.Contains(ports, l.Port) {
+			ports = append(ports, l.Port)
+			use(b, ingressPort{p, l.Port})
+		}
+	}
+	return none{}
+}
+
+// ingressPort is the Envoy listener of one port. Envoy closes the connections of a filter chain that changes, so the chain of an HTTP or HTTPS listener
+// depends on no other listener, and has its routes, policies and certificates by name only.
+type ingressPort struct {
+	ingressPorts
+	port int32
+}
+
+func (p ingressPort) build(b *builder) none {
+	in := use(b, ingressInput{p.gateway})
+	var chains []*listenerv3.FilterChain
+	encrypted := false
+	for i, l := range in.Listeners {
+		if l.Port != p.port || !l.Distinct() {
+			continue
+		}
+		switch encrypted = l.Encrypted(); {
+		case l.Protocol == policy.ListenerHTTP:
+			chains = p.httpChains(b, in.Gateway.Clients, ingressRoutes{p.gateway, p.port, "", p.client}, hostChain(policy.Any))
+		case l.Invalid != "" || l.Terminates() && len(l.Certificates(p.gateway.Namespace)) == 0:
+			chains = append(chains, hostChain(l.Host()))
+		case l.IsHTTP():
+			chains = append(chains, p.httpChains(b, in.Gateway.Clients, ingressRoutes{p.gateway, p.port, l.ID(), p.client}, p.terminating(b, l, l.Host()))...)
+		default:
+			chains = append(chains, p.connectionChains(b, in, i)...)
+		}
+	}
+	name := fmt.Sprint(IngressPrefix, p.port)
+	b.add(ListenerType, resource(name, edgeListener(name, address{host: p.bind, port: uint16(p.port)}, chains, encrypted, in.Gateway.Clients)))
+	return none{}
+}
+
+// hostChain returns a filter chain for a server name. Without filters, it closes its connections.
+func hostChain(host string) *listenerv3.FilterChain {
+	chain := &listenerv3.FilterChain{Name: host, FilterChainMatch: &listenerv3.FilterChainMatch{}}
+	if host != policy.Any {
+		chain.FilterChainMatch.ServerNames = []string{host}
+	}
+	return chain
+}
+
+// terminating returns a hostChain that terminates TLS if the listener does.
+func (p ingressPort) terminating(b *builder, l *snapshot.IngressListener, host string) *listenerv3.FilterChain {
+	chain := hostChain(host)
+	if !l.Terminates() {
+		return chain
+	}
+	common := &tlsv3.CommonTlsContext{TlsParams: publicTLS()}
+	for _, name := range slices.Compact(l.Certificates(p.gateway.Namespace)) {
+		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, clientSecretRef(name))
+	}
+	if l.IsHTTP() {
+		common.AlpnProtocols = []string{"h2", "http/1.1"}
+	}
+	context := &tlsv3.DownstreamTlsContext{CommonTlsContext: common}
+	if l.ClientCA != "" {
+		roots := use(b, clientRoots{listenerKey{p.gateway, l.ID()}})
+		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: secretRef(roots)}
+		// A resumed session would skip the validation.
+		context.RequireClientCertificate, context.DisableStatefulSessionResumption = wrapperspb.Bool(!l.ClientOptional), true
+		context.SessionTicketKeysType = &tlsv3.DownstreamTlsContext_DisableStatelessSessionResumption{DisableStatelessSessionResumption: true}
+	}
+	chain.TransportSocket = tlsSocket(pack(context))
+	return chain
+}
+
+// clientRoots is the validation context for the client certificates of a listener. It returns its name.
+type clientRoots struct{ listenerKey }
+
+func (c clientRoots) build(b *builder) string {
+	l, name := use(b, ingressInput{c.gateway}).Listener(c.id), "client-roots|"+c.id
+	roots := &tlsv3.CertificateValidationContext{TrustedCa: inlineString(l.ClientCA)}
+	if l.ClientOptional {
+		roots.TrustChainVerification = tlsv3.CertificateValidationContext_ACCEPT_UNTRUSTED
+	}
+	b.add(SecretType, resource(name, &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_ValidationContext{ValidationContext: roots}}))
+	return name
+}
+
+func (p ingressPort) httpChains(b *builder, clients policy.GatewayClients, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
+	name := use(b, routes)
+	return byPeer(chain, clients, func(trusted bool) *listenerv3.Filter {
+		m := edgeManager(name)
+		if trusted && !clients.ProxyProtocol {
+			return managerFilter(behindBalancer(m, clients))
+		}
+		return managerFilter(facingClients(m, chain.GetTransportSocket() != nil))
+	})
+}
+
+// connectionChains returns the filter chains of a TCP or TLS listener.
+func (p ingressPort) connectionChains(b *builder, in *snapshot.Ingress, at int) (out []*listenerv3.FilterChain) {
+	l, clients := in.Listeners[at], in.Gateway.Clients
+	key := listenerKey{p.gateway, l.ID()}
+	for _, host := range use(b, hostNamesInput{key}) {
+		rules := use(b, hostInput{key, host}).Rules
+		if len(rules) == 0 || rules[0].Primary == "" {
+			out = append(out, hostChain(host))
+			continue
+		}
+		rule := rules[0]
+		if rule.Backends = slices.Clone(rule.Backends); !l.Terminates() {
+			for i := range rule.Backends {
+				rule.Backends[i].TLS = nil // The client's bytes pass unchanged.
+			}
+		}
+		sp := b.rulePort(rule, in.Gateway.BackendCertificate, p.client)
+		out = append(out, bySource(in.Access[at], byPeer(p.terminating(b, l, host), clients, func(trusted bool) *listenerv3.Filter {
+			proxy := divided(sessionsTo(edgeProxy(egressPrefix+statName(sp.ServerName()), clients.ProxyProtocol && !trusted), sp), sp)
+			if sp.Affinity {
+				proxy.HashPolicy = []*typev3.HashPolicy{{PolicySpecifier: &typev3.HashPolicy_SourceIp_{SourceIp: &typev3.HashPolicy_SourceIp{}}}}
+			}
+			return tcpProxyFilter(proxy)
+		}))...)
+	}
+	return out
+}
+
+// bySource applies authorization policies to connections. It selects filter chains, because Envoy's RBAC filter waits for the client's first byte, and a
+// denied client would get the server's greeting.
+func bySource(a snapshot.Access, chains []*listenerv3.FilterChain) (out []*listenerv3.FilterChain) {
+	allowed, denied := a.Ranges()
+	if len(denied) == 0 {
+		return chains
+	}
+	add := func(chain *listenerv3.FilterChain, ranges []netip.Prefix) {
+		if chain.FilterChainMatch.SourcePrefixRanges = cidrRanges(ranges); len(ranges) > 0 {
+			out = append(out, chain)
+		}
+	}
+	for _, chain := range chains {
+		add(&listenerv3.FilterChain{Name: chain.GetName() + "|denied", FilterChainMatch: proto.CloneOf(chain.GetFilterChainMatch())}, denied)
+		add(chain, allowed)
+	}
+	return out
+}
+
+func (r Ref) ofIngress() bool { return strings.HasPrefix(r.Name, IngressPrefix) }

@@ -1,0 +1,65 @@
+package xds
+
+import (
+	"cmp"
+	"slices"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// rulePort adds the clusters of a rule at an ingress. It returns a port with only that rule, and with the settings of its primary backend.
+func (b *builder) rulePort(rule snapshot.CallRule, certificate string, c client) *snapshot.ServicePort {
+	for _, to := range slices.Concat(rule.Backends, rule.Mirrors) {
+		if !b.offerBackend(to, c) || to.Protocol == "" && to.TLS == nil {
+			continue
+		}
+		u := adaptedUpstream{name: clusterOf(to), sni: to.SNI, from: c.from, clusters: listOf(to.Clusters), protocol: to.Protocol}
+		if t := to.TLS; t != nil {
+			if t.Invalid != "" || t.CA == "" && !use(b, systemTrust{}) {
+				continue // Without the cluster, its requests fail.
+			}
+			u.tls = foreignServer{t.Hostname, t.CA, certificate, listOf(t.DNSNames), listOf(t.URIs)}
+		}
+		use(b, u)
+	}
+	sp := *cmp.Or(b.port(rule.Primary), &snapshot.ServicePort{})
+	sp.Rules = []snapshot.CallRule{rule}
+	return &sp
+}
+
+// adaptedUpstream is a further cluster for a backend of an ingress that has a Protocol or TLS.
+type adaptedUpstream struct {
+	name, sni string
+	from      model.Locality
+	clusters  list
+	protocol  model.Protocol
+	tls       foreignServer
+}
+
+func (u adaptedUpstream) build(b *builder) none {
+	sp := b.port(u.sni)
+	protocol, secured := cmp.Or(u.protocol, sp.Port.Protocol), u.tls != foreignServer{}
+	b.offerAs(u.name, u.sni, u.from, func(c *clusterv3.Cluster) {
+		if protocol.IsHTTP() {
+			options := toApplication(protocol)
+			if sp.Traffic != nil {
+				options.HashPolicy = sessionHash(sp.Traffic.Session)
+			}
+			c.TypedExtensionProtocolOptions = httpOptions(options)
+		}
+		if secured {
+			c.TransportSocket, c.TransportSocketMatches, c.HealthChecks, c.UpstreamBindConfig = u.tls.socket(protocol), nil, nil, nil
+		}
+	}, func(a route.Assignment) route.Assignment {
+		if u.clusters != "" {
+			a = inClusters(a, u.clusters.items())
+		}
+		// The application's TLS replaces mTLS, which gateways require.
+		return only(a, func(e route.Endpoint) bool { return !secured || !e.Gateway && e.Via != route.ViaTerminated })
+	})
+	return none{}
+}

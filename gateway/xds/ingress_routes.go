@@ -1,0 +1,104 @@
+package xds
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// ingressRoutes is the route configuration of an HTTPS listener or, without one, of all HTTP listeners on a port. It returns its name.
+type ingressRoutes struct {
+	gateway  model.ServiceKey
+	port     int32
+	listener string
+	client
+}
+
+func (r ingressRoutes) build(b *builder) string {
+	in := use(b, ingressInput{r.gateway})
+	c := &routev3.RouteConfiguration{
+		Name: strings.TrimSuffix(fmt.Sprint(IngressPrefix, r.port, "|", r.listener), "|"), IgnorePortInHostMatching: true, MostSpecificHeaderMutationsWins: true,
+		RequestHeadersToAdd:     []*corev3.HeaderValueOption{setHeader("x-forwarded-for", clientAddress), setHeader("x-real-ip", clientAddress)},
+		ResponseHeadersToRemove: []string{notReachedHeader, "x-envoy-upstream-service-time"},
+	}
+	var hosts [][]byte
+	var misdirected []string
+	var access snapshot.Access
+	for i, l := range in.Listeners {
+		switch key := (listenerKey{r.gateway, l.ID()}); {
+		case l.Port != r.port || !l.Distinct():
+		case r.listener != "" && r.listener != key.id:
+			misdirected = append(misdirected, l.Host())
+		case l.Invalid != "":
+			c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: l.Host(), Domains: []string{l.Host()}})
+		default:
+			access = in.Access[i]
+			for _, name := range use(b, hostNamesInput{key}) {
+				hosts = append(hosts, use(b, ingressHost{hostInput{key, name}, r.port, in.Gateway.BackendCertificate, r.client}))
+			}
+		}
+	}
+	if len(misdirected) > 0 {
+		// Browsers reuse a connection for all names of its certificate, and open another one after this response.
+		elsewhere := answered(anyPath(), http.StatusMisdirectedRequest, "hanse: another listener serves this host: open a new connection\n")
+		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: "misdirected|", Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
+	}
+	r.guard(b, c, access)
+	body := pack(c)
+	body.Value = slices.Concat(append(hosts, body.GetValue())...)
+	b.add(RouteType, packed(c.GetName(), body))
+	return c.GetName()
+}
+
+// guard adds the policies of the Gateway. They belong to the whole configuration, so that all its hosts share the buckets of rate limits.
+func (r ingressRoutes) guard(b *builder, c *routev3.RouteConfiguration, a snapshot.Access) {
+	if a.Open() && a.Trial == nil && a.Limits.None() {
+		return
+	}
+	b.offerAuthorizers(a, r.client)
+	name := model.PassthroughSNI(model.ServiceKey{Namespace: r.gateway.Namespace, Name: model.IngressAccount(r.gateway.Name)}, uint16(r.port))
+	filters := map[string]*anypb.Any{rbacFilter: pack(permit([]string{b.site().trustDomain}, a))}
+	c.TypedPerFilterConfig, c.RequestHeadersToRemove = asking(verified(limited(filters, name, a.Limits), a), name, a), removedTokens(a)
+}
+
+// ingressHost is a virtual host with the clusters of its backends. It returns the host as a marshalled route configuration, to be concatenated with others.
+type ingressHost struct {
+	host        hostInput
+	port        int32
+	certificate string
+	client
+}
+
+func (h ingressHost) build(b *builder) []byte {
+	host := &routev3.VirtualHost{Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true}
+	for _, rule := range use(b, h.host).Rules {
+		sp := b.rulePort(rule, h.certificate, h.client)
+		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
+			sp.Port.Protocol = model.ProtocolHTTP
+		}
+		for _, route := range steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule) {
+			// Logs and counters attribute a request to the service that its route is named after.
+			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
+				byClientAddress(route)
+			}
+			host.Routes = append(host.Routes, route)
+		}
+	}
+	return pack(&routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}}).GetValue()
+}
+
+// byClientAddress applies a backend's client IP affinity to a route.
+func byClientAddress(r *routev3.Route) {
+	r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd), setHeader(affinityHeader, clientAddress))
+	r.GetRoute().HashPolicy = []*routev3.RouteAction_HashPolicy{{PolicySpecifier: &routev3.RouteAction_HashPolicy_ConnectionProperties_{
+		ConnectionProperties: &routev3.RouteAction_HashPolicy_ConnectionProperties{SourceIp: true},
+	}}}
+}
