@@ -40,6 +40,13 @@ var (
 		{policy.KindTCPRoute, "tcproutes", []string{"v1", "v1alpha2"}},
 	}
 	GrantKind = Kind{plural: "referencegrants", versions: []string{"v1", "v1beta1"}}
+
+	// The kinds that only an ingress needs.
+	TLSRouteKind    = Kind{policy.KindTLSRoute, "tlsroutes", []string{"v1", "v1alpha3", "v1alpha2"}}
+	ClassKind       = Kind{plural: "gatewayclasses", versions: []string{"v1", "v1beta1"}}
+	GatewayKind     = Kind{plural: "gateways", versions: []string{"v1", "v1beta1"}}
+	ListenerSetKind = Kind{plural: "listenersets", versions: []string{"v1"}}
+	BackendTLSKind  = Kind{plural: "backendtlspolicies", versions: []string{"v1", "v1alpha3"}}
 )
 
 // String returns PLURAL.GROUP, as roles name the kind.

@@ -78,24 +78,8 @@ func recode[T any](content any) (out T) {
 	return out
 }
 
-// Grant is a ReferenceGrant.
-type Grant struct {
-	namespace string
-	spec      gatewayv1.ReferenceGrantSpec
-}
-
-// ReadGrant translates a ReferenceGrant. It returns false for one that grants nothing.
-func ReadGrant(u *unstructured.Unstructured) (Grant, bool) {
-	g := Grant{u.GetNamespace(), recode[gatewayv1.ReferenceGrantSpec](u.Object["spec"])}
-	return g, len(g.spec.To) > 0
-}
-
-func (g Grant) permits(o *policy.RouteObject, b policy.BackendReference) bool {
-	from := gatewayv1.ReferenceGrantFrom{Group: gatewayv1.GroupName, Kind: gatewayv1.Kind(o.Kind), Namespace: gatewayv1.Namespace(o.Namespace)}
-	return g.namespace == b.Namespace && slices.Contains(g.spec.From, from) && slices.ContainsFunc(g.spec.To, func(to gatewayv1.ReferenceGrantTo) bool {
-		return policy.ReferenceKind(string(to.Group), string(to.Kind)) == b.Kind && (to.Name == nil || string(*to.Name) == b.Name)
-	})
-}
+// Read translates an object to its Go type. The second result is always true, as tables of objects need it.
+func Read[T any](u *unstructured.Unstructured) (*T, bool) { return recode[*T](u.Object), true }
 
 // Collect returns the successor of a cluster's routes; nil as long as it never had any.
 func Collect(before *policy.RouteObjects, routes []Route, grants []Grant) *policy.RouteObjects {
@@ -113,7 +97,7 @@ func Collect(before *policy.RouteObjects, routes []Route, grants []Grant) *polic
 	for _, r := range routes {
 		o := r.Object
 		o.Granted = slices.DeleteFunc(o.Backends(), func(b policy.BackendReference) bool {
-			return b.Namespace == o.Namespace || !slices.ContainsFunc(grants, func(g Grant) bool { return g.permits(&o, b) })
+			return b.Namespace == o.Namespace || !permitted(grants, reference{string(o.Kind), model.ServiceKey{Namespace: o.Namespace}}, reference{b.Kind, b.Service()})
 		})
 		if out.List = append(out.List, &o); o.Kind != policy.KindTCPRoute {
 			remember(o.Parents)
