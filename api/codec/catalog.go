@@ -125,6 +125,8 @@ func MarshalRecord(r model.Record) ([]byte, error) {
 	switch {
 	case r.Service != nil:
 		out.Content = &hansev1.Record_Service{Service: serviceToProto(*r.Service)}
+	case r.Global != nil:
+		out.Content = &hansev1.Record_Global{Global: globalToProto(*r.Global)}
 	case r.Status != nil:
 		out.Content = &hansev1.Record_Status{Status: statusToProto(*r.Status)}
 	case r.Verdicts != nil:
@@ -168,6 +170,10 @@ func UnmarshalRecord(data []byte) (model.Record, error) {
 	case *hansev1.Record_Gateways:
 		if r.Gateways, err = gatewaysFromProto(c.Gateways); err != nil {
 			return model.Record{}, fmt.Errorf("gateways record of %s: %w", cluster, err)
+		}
+	case *hansev1.Record_Global:
+		if r.Global, err = globalFromProto(c.Global); err != nil {
+			return model.Record{}, fmt.Errorf("global record of %s: %w", cluster, err)
 		}
 	case *hansev1.Record_Status:
 		s := statusFromProto(c.Status)

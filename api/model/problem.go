@@ -94,6 +94,8 @@ const (
 	ProblemMarkLost ProblemCode = "mark-lost"
 	// ProblemNetworkPolicy: Kubernetes NetworkPolicies block connections that the sidecars of a namespace need.
 	ProblemNetworkPolicy ProblemCode = "network-policy"
+	// ProblemGlobalName: a GlobalName lists the cluster, but its ingress cannot be in the answer.
+	ProblemGlobalName ProblemCode = "global-name"
 	// ProblemMore stands for the problems that a full list leaves out.
 	ProblemMore ProblemCode = "more-problems"
 )
@@ -104,7 +106,7 @@ func ProblemCodes() []ProblemCode {
 		ProblemExportRuleMissing, ProblemNamespaceClosed, ProblemExportInvalid, ProblemExportPartial, ProblemPortConflict, ProblemPortUnusable,
 		ProblemWorkloadNotExported, ProblemGatewayNotPublished, ProblemRecordRefused, ProblemIdentityDenied, ProblemBundleRefused,
 		ProblemGatewayUnreachable, ProblemPathDegraded, ProblemUpstreamUnknown, ProblemUpstreamWrong, ProblemUpstreamDenied, ProblemProxyTrouble, ProblemWorkloadLost,
-		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped,
+		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName,
 		ProblemClaimDoubted, ProblemKubernetes, ProblemPodsCutOff, ProblemRemovalsHeld, ProblemPolicyIneffective, ProblemKeysMissing, ProblemKeysOld, ProblemMore,
 		ProblemRemovalKept, ProblemStateOlder, ProblemDiskFailing, ProblemSidecarMissing, ProblemSidecarOutdated, ProblemPlainClients,
 		ProblemMarkLost, ProblemNetworkPolicy, ProblemLabelInvalid,

@@ -52,6 +52,8 @@ func (k QueryKind) Protocol() uint32 {
 		return CallsProtocol
 	case QueryTokens, QueryRevoke, QueryRevocations:
 		return RevocationProtocol
+	case QueryGlobal:
+		return GlobalProtocol
 	case QueryTap:
 		return TapProtocol
 	default:

@@ -213,7 +213,7 @@ type Verdict struct {
 	Since time.Time
 }
 
-// Record is the content of a SignedRecord: exactly one of Service, Gateways, Status, Verdicts and Revocations is set.
+// Record is the content of a SignedRecord: exactly one of Service, Gateways, Status, Verdicts, Revocations and Global is set.
 type Record struct {
 	Cluster ClusterName
 	// Version is the version of the batch that carried this record first: it keeps an older record from being replayed over this one.
@@ -223,6 +223,7 @@ type Record struct {
 	Status      *SiteStatus
 	Verdicts    *VerdictSet
 	Revocations *RevocationPart
+	Global      *GlobalRecord
 }
 
 // Key returns the record's key within its origin.
@@ -230,6 +231,8 @@ func (r Record) Key() string {
 	switch {
 	case r.Service != nil:
 		return RecordKey(r.Service.Service)
+	case r.Global != nil:
+		return GlobalKey
 	case r.Status != nil:
 		return StatusKey
 	case r.Verdicts != nil:

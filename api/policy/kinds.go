@@ -29,6 +29,8 @@ const (
 	KindExternalAuthorizer  Kind = "ExternalAuthorizer"
 	KindGateway             Kind = "Gateway"
 	KindTLSRoute            Kind = "TLSRoute"
+	KindGlobalName          Kind = "GlobalName"
+	KindClusterDrain        Kind = "ClusterDrain"
 )
 
 // KindRolloutStatus is the kind of the documents in which the federation notes how far rollouts are. Operators cannot write them.
@@ -53,6 +55,8 @@ var table = []Descriptor{
 	define[ExternalAuthorizer](Descriptor{Reader: Proxies, Noun: "an external authorizer", Short: "ea", Shared: true}),
 	define[Gateway](Descriptor{Reader: Proxies, Noun: "an ingress gateway", Short: "gtw"}),
 	define[TLSRoute](Descriptor{Reader: Proxies, Noun: "a TLS route", Short: "tlsr"}),
+	define[GlobalName](Descriptor{Reader: Proxies, Noun: "a global name", Short: "gn"}),
+	define[ClusterDrain](Descriptor{Reader: Proxies, Noun: "a cluster drain", Short: "cd"}),
 }
 
 // Reader is the component that acts on the documents of a kind.

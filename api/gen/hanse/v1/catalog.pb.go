@@ -101,6 +101,7 @@ type Record struct {
 	//	*Record_Status
 	//	*Record_Verdicts
 	//	*Record_Revocations
+	//	*Record_Global
 	Content       isRecord_Content `protobuf_oneof:"content"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -202,6 +203,15 @@ func (x *Record) GetRevocations() *RevocationPart {
 	return nil
 }
 
+func (x *Record) GetGlobal() *GlobalRecord {
+	if x != nil {
+		if x, ok := x.Content.(*Record_Global); ok {
+			return x.Global
+		}
+	}
+	return nil
+}
+
 type isRecord_Content interface {
 	isRecord_Content()
 }
@@ -226,6 +236,10 @@ type Record_Revocations struct {
 	Revocations *RevocationPart `protobuf:"bytes,7,opt,name=revocations,proto3,oneof"`
 }
 
+type Record_Global struct {
+	Global *GlobalRecord `protobuf:"bytes,8,opt,name=global,proto3,oneof"`
+}
+
 func (*Record_Service) isRecord_Content() {}
 
 func (*Record_Gateways) isRecord_Content() {}
@@ -236,10 +250,12 @@ func (*Record_Verdicts) isRecord_Content() {}
 
 func (*Record_Revocations) isRecord_Content() {}
 
+func (*Record_Global) isRecord_Content() {}
+
 // SignedRecord is an opaque Record with the origin agent's signature over domain-separated bytes.
 type SignedRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key is "service/NAMESPACE/NAME", "gateways", "revocations/PART", "status" or "verdicts/CLUSTER".
+	// key is "service/NAMESPACE/NAME", "gateways", "global", "revocations/PART", "status" or "verdicts/CLUSTER".
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// record is a marshalled Record.
 	Record        []byte `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
@@ -1842,6 +1858,321 @@ func (x *Nack) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
+// GlobalRecord is a cluster's part in GlobalNames and drains. Nodes send it to all agents from protocol 6 on.
+type GlobalRecord struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Ingresses []*NamedIngress        `protobuf:"bytes,1,rep,name=ingresses,proto3" json:"ingresses,omitempty"`
+	// verdicts are on other clusters' ingresses. Their gateway field identifies the probe.
+	Verdicts      []*VerdictSet `protobuf:"bytes,2,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
+	Drain         *LocalDrain   `protobuf:"bytes,3,opt,name=drain,proto3" json:"drain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GlobalRecord) Reset() {
+	*x = GlobalRecord{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GlobalRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GlobalRecord) ProtoMessage() {}
+
+func (x *GlobalRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GlobalRecord.ProtoReflect.Descriptor instead.
+func (*GlobalRecord) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *GlobalRecord) GetIngresses() []*NamedIngress {
+	if x != nil {
+		return x.Ingresses
+	}
+	return nil
+}
+
+func (x *GlobalRecord) GetVerdicts() []*VerdictSet {
+	if x != nil {
+		return x.Verdicts
+	}
+	return nil
+}
+
+func (x *GlobalRecord) GetDrain() *LocalDrain {
+	if x != nil {
+		return x.Drain
+	}
+	return nil
+}
+
+// NamedIngress is a cluster's ingress for one GlobalName.
+type NamedIngress struct {
+	state     protoimpl.MessageState  `protogen:"open.v1"`
+	Name      string                  `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Addresses []*NamedIngress_Address `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// port and protocol are those of the listener to probe.
+	Port          uint32                    `protobuf:"varint,3,opt,name=port,proto3" json:"port,omitempty"`
+	Protocol      string                    `protobuf:"bytes,4,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	Challenges    []*NamedIngress_Challenge `protobuf:"bytes,5,rep,name=challenges,proto3" json:"challenges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedIngress) Reset() {
+	*x = NamedIngress{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedIngress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedIngress) ProtoMessage() {}
+
+func (x *NamedIngress) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedIngress.ProtoReflect.Descriptor instead.
+func (*NamedIngress) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *NamedIngress) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NamedIngress) GetAddresses() []*NamedIngress_Address {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *NamedIngress) GetPort() uint32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *NamedIngress) GetProtocol() string {
+	if x != nil {
+		return x.Protocol
+	}
+	return ""
+}
+
+func (x *NamedIngress) GetChallenges() []*NamedIngress_Challenge {
+	if x != nil {
+		return x.Challenges
+	}
+	return nil
+}
+
+// LocalDrain is a drain that was started at the cluster's agent, which needs no quorum.
+type LocalDrain struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	Until         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=until,proto3" json:"until,omitempty"`
+	OverSeconds   uint32                 `protobuf:"varint,3,opt,name=over_seconds,json=overSeconds,proto3" json:"over_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocalDrain) Reset() {
+	*x = LocalDrain{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocalDrain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocalDrain) ProtoMessage() {}
+
+func (x *LocalDrain) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocalDrain.ProtoReflect.Descriptor instead.
+func (*LocalDrain) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *LocalDrain) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *LocalDrain) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *LocalDrain) GetOverSeconds() uint32 {
+	if x != nil {
+		return x.OverSeconds
+	}
+	return 0
+}
+
+type NamedIngress_Address struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// address is an IP address or a host name.
+	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Ready         bool   `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedIngress_Address) Reset() {
+	*x = NamedIngress_Address{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedIngress_Address) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedIngress_Address) ProtoMessage() {}
+
+func (x *NamedIngress_Address) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedIngress_Address.ProtoReflect.Descriptor instead.
+func (*NamedIngress_Address) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{23, 0}
+}
+
+func (x *NamedIngress_Address) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *NamedIngress_Address) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
+// Challenge is an ACME HTTP-01 challenge that the ingress has a route for.
+type NamedIngress_Challenge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
+	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Port          uint32                 `protobuf:"varint,3,opt,name=port,proto3" json:"port,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedIngress_Challenge) Reset() {
+	*x = NamedIngress_Challenge{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedIngress_Challenge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedIngress_Challenge) ProtoMessage() {}
+
+func (x *NamedIngress_Challenge) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedIngress_Challenge.ProtoReflect.Descriptor instead.
+func (*NamedIngress_Challenge) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{23, 1}
+}
+
+func (x *NamedIngress_Challenge) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *NamedIngress_Challenge) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *NamedIngress_Challenge) GetPort() uint32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
 var File_hanse_v1_catalog_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_catalog_proto_rawDesc = "" +
@@ -1850,7 +2181,7 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\aVersion\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xe5\x02\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x97\x03\n" +
 	"\x06Record\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12+\n" +
 	"\aversion\x18\x02 \x01(\v2\x11.hanse.v1.VersionR\aversion\x123\n" +
@@ -1858,7 +2189,8 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\bgateways\x18\x04 \x01(\v2\x14.hanse.v1.GatewaySetH\x00R\bgateways\x12.\n" +
 	"\x06status\x18\x05 \x01(\v2\x14.hanse.v1.SiteStatusH\x00R\x06status\x122\n" +
 	"\bverdicts\x18\x06 \x01(\v2\x14.hanse.v1.VerdictSetH\x00R\bverdicts\x12<\n" +
-	"\vrevocations\x18\a \x01(\v2\x18.hanse.v1.RevocationPartH\x00R\vrevocationsB\t\n" +
+	"\vrevocations\x18\a \x01(\v2\x18.hanse.v1.RevocationPartH\x00R\vrevocations\x120\n" +
+	"\x06global\x18\b \x01(\v2\x16.hanse.v1.GlobalRecordH\x00R\x06globalB\t\n" +
 	"\acontent\"V\n" +
 	"\fSignedRecord\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
@@ -2011,7 +2343,31 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\x04Nack\x12\x19\n" +
 	"\btype_url\x18\x01 \x01(\tR\atypeUrl\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12*\n" +
-	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02atB6Z4github.com/hanse-mesh/hanse/api/gen/hanse/v1;hansev1b\x06proto3"
+	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa2\x01\n" +
+	"\fGlobalRecord\x124\n" +
+	"\tingresses\x18\x01 \x03(\v2\x16.hanse.v1.NamedIngressR\tingresses\x120\n" +
+	"\bverdicts\x18\x02 \x03(\v2\x14.hanse.v1.VerdictSetR\bverdicts\x12*\n" +
+	"\x05drain\x18\x03 \x01(\v2\x14.hanse.v1.LocalDrainR\x05drain\"\xd6\x02\n" +
+	"\fNamedIngress\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12<\n" +
+	"\taddresses\x18\x02 \x03(\v2\x1e.hanse.v1.NamedIngress.AddressR\taddresses\x12\x12\n" +
+	"\x04port\x18\x03 \x01(\rR\x04port\x12\x1a\n" +
+	"\bprotocol\x18\x04 \x01(\tR\bprotocol\x12@\n" +
+	"\n" +
+	"challenges\x18\x05 \x03(\v2 .hanse.v1.NamedIngress.ChallengeR\n" +
+	"challenges\x1a9\n" +
+	"\aAddress\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05ready\x18\x02 \x01(\bR\x05ready\x1aG\n" +
+	"\tChallenge\x12\x12\n" +
+	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
+	"\x04port\x18\x03 \x01(\rR\x04port\"\x93\x01\n" +
+	"\n" +
+	"LocalDrain\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12!\n" +
+	"\fover_seconds\x18\x03 \x01(\rR\voverSecondsB6Z4github.com/hanse-mesh/hanse/api/gen/hanse/v1;hansev1b\x06proto3"
 
 var (
 	file_hanse_v1_catalog_proto_rawDescOnce sync.Once
@@ -2025,33 +2381,38 @@ func file_hanse_v1_catalog_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_catalog_proto_rawDescData
 }
 
-var file_hanse_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_hanse_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_hanse_v1_catalog_proto_goTypes = []any{
-	(*Version)(nil),               // 0: hanse.v1.Version
-	(*Record)(nil),                // 1: hanse.v1.Record
-	(*SignedRecord)(nil),          // 2: hanse.v1.SignedRecord
-	(*Batch)(nil),                 // 3: hanse.v1.Batch
-	(*Locality)(nil),              // 4: hanse.v1.Locality
-	(*Port)(nil),                  // 5: hanse.v1.Port
-	(*Capacity)(nil),              // 6: hanse.v1.Capacity
-	(*ServiceRecord)(nil),         // 7: hanse.v1.ServiceRecord
-	(*ServiceExport)(nil),         // 8: hanse.v1.ServiceExport
-	(*PortNumbers)(nil),           // 9: hanse.v1.PortNumbers
-	(*ExportEndpoint)(nil),        // 10: hanse.v1.ExportEndpoint
-	(*Gateway)(nil),               // 11: hanse.v1.Gateway
-	(*GatewaySet)(nil),            // 12: hanse.v1.GatewaySet
-	(*SiteStatus)(nil),            // 13: hanse.v1.SiteStatus
-	(*ProblemLabel)(nil),          // 14: hanse.v1.ProblemLabel
-	(*VerdictSet)(nil),            // 15: hanse.v1.VerdictSet
-	(*Verdict)(nil),               // 16: hanse.v1.Verdict
-	(*RevocationPart)(nil),        // 17: hanse.v1.RevocationPart
-	(*RevokedWorkload)(nil),       // 18: hanse.v1.RevokedWorkload
-	(*RevokedToken)(nil),          // 19: hanse.v1.RevokedToken
-	(*ProxyStatus)(nil),           // 20: hanse.v1.ProxyStatus
-	(*Nack)(nil),                  // 21: hanse.v1.Nack
-	nil,                           // 22: hanse.v1.ServiceExport.LabelsEntry
-	nil,                           // 23: hanse.v1.ServiceExport.AnnotationsEntry
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*Version)(nil),                // 0: hanse.v1.Version
+	(*Record)(nil),                 // 1: hanse.v1.Record
+	(*SignedRecord)(nil),           // 2: hanse.v1.SignedRecord
+	(*Batch)(nil),                  // 3: hanse.v1.Batch
+	(*Locality)(nil),               // 4: hanse.v1.Locality
+	(*Port)(nil),                   // 5: hanse.v1.Port
+	(*Capacity)(nil),               // 6: hanse.v1.Capacity
+	(*ServiceRecord)(nil),          // 7: hanse.v1.ServiceRecord
+	(*ServiceExport)(nil),          // 8: hanse.v1.ServiceExport
+	(*PortNumbers)(nil),            // 9: hanse.v1.PortNumbers
+	(*ExportEndpoint)(nil),         // 10: hanse.v1.ExportEndpoint
+	(*Gateway)(nil),                // 11: hanse.v1.Gateway
+	(*GatewaySet)(nil),             // 12: hanse.v1.GatewaySet
+	(*SiteStatus)(nil),             // 13: hanse.v1.SiteStatus
+	(*ProblemLabel)(nil),           // 14: hanse.v1.ProblemLabel
+	(*VerdictSet)(nil),             // 15: hanse.v1.VerdictSet
+	(*Verdict)(nil),                // 16: hanse.v1.Verdict
+	(*RevocationPart)(nil),         // 17: hanse.v1.RevocationPart
+	(*RevokedWorkload)(nil),        // 18: hanse.v1.RevokedWorkload
+	(*RevokedToken)(nil),           // 19: hanse.v1.RevokedToken
+	(*ProxyStatus)(nil),            // 20: hanse.v1.ProxyStatus
+	(*Nack)(nil),                   // 21: hanse.v1.Nack
+	(*GlobalRecord)(nil),           // 22: hanse.v1.GlobalRecord
+	(*NamedIngress)(nil),           // 23: hanse.v1.NamedIngress
+	(*LocalDrain)(nil),             // 24: hanse.v1.LocalDrain
+	nil,                            // 25: hanse.v1.ServiceExport.LabelsEntry
+	nil,                            // 26: hanse.v1.ServiceExport.AnnotationsEntry
+	(*NamedIngress_Address)(nil),   // 27: hanse.v1.NamedIngress.Address
+	(*NamedIngress_Challenge)(nil), // 28: hanse.v1.NamedIngress.Challenge
+	(*timestamppb.Timestamp)(nil),  // 29: google.protobuf.Timestamp
 }
 var file_hanse_v1_catalog_proto_depIdxs = []int32{
 	0,  // 0: hanse.v1.Record.version:type_name -> hanse.v1.Version
@@ -2060,38 +2421,46 @@ var file_hanse_v1_catalog_proto_depIdxs = []int32{
 	13, // 3: hanse.v1.Record.status:type_name -> hanse.v1.SiteStatus
 	15, // 4: hanse.v1.Record.verdicts:type_name -> hanse.v1.VerdictSet
 	17, // 5: hanse.v1.Record.revocations:type_name -> hanse.v1.RevocationPart
-	0,  // 6: hanse.v1.Batch.from:type_name -> hanse.v1.Version
-	0,  // 7: hanse.v1.Batch.to:type_name -> hanse.v1.Version
-	2,  // 8: hanse.v1.Batch.upserts:type_name -> hanse.v1.SignedRecord
-	24, // 9: hanse.v1.Batch.produced_at:type_name -> google.protobuf.Timestamp
-	4,  // 10: hanse.v1.Capacity.locality:type_name -> hanse.v1.Locality
-	5,  // 11: hanse.v1.ServiceRecord.ports:type_name -> hanse.v1.Port
-	6,  // 12: hanse.v1.ServiceRecord.capacity:type_name -> hanse.v1.Capacity
-	6,  // 13: hanse.v1.ServiceRecord.terminated:type_name -> hanse.v1.Capacity
-	8,  // 14: hanse.v1.ServiceRecord.export:type_name -> hanse.v1.ServiceExport
-	22, // 15: hanse.v1.ServiceExport.labels:type_name -> hanse.v1.ServiceExport.LabelsEntry
-	23, // 16: hanse.v1.ServiceExport.annotations:type_name -> hanse.v1.ServiceExport.AnnotationsEntry
-	10, // 17: hanse.v1.ServiceExport.endpoints:type_name -> hanse.v1.ExportEndpoint
-	9,  // 18: hanse.v1.ServiceExport.target_ports:type_name -> hanse.v1.PortNumbers
-	4,  // 19: hanse.v1.Gateway.locality:type_name -> hanse.v1.Locality
-	11, // 20: hanse.v1.GatewaySet.gateways:type_name -> hanse.v1.Gateway
-	20, // 21: hanse.v1.SiteStatus.proxies:type_name -> hanse.v1.ProxyStatus
-	24, // 22: hanse.v1.SiteStatus.earliest_expiry:type_name -> google.protobuf.Timestamp
-	14, // 23: hanse.v1.SiteStatus.labels:type_name -> hanse.v1.ProblemLabel
-	16, // 24: hanse.v1.VerdictSet.verdicts:type_name -> hanse.v1.Verdict
-	24, // 25: hanse.v1.Verdict.since:type_name -> google.protobuf.Timestamp
-	18, // 26: hanse.v1.RevocationPart.workloads:type_name -> hanse.v1.RevokedWorkload
-	19, // 27: hanse.v1.RevocationPart.tokens:type_name -> hanse.v1.RevokedToken
-	24, // 28: hanse.v1.RevokedWorkload.at:type_name -> google.protobuf.Timestamp
-	24, // 29: hanse.v1.RevokedWorkload.until:type_name -> google.protobuf.Timestamp
-	24, // 30: hanse.v1.RevokedToken.at:type_name -> google.protobuf.Timestamp
-	21, // 31: hanse.v1.ProxyStatus.nacks:type_name -> hanse.v1.Nack
-	24, // 32: hanse.v1.Nack.at:type_name -> google.protobuf.Timestamp
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	22, // 6: hanse.v1.Record.global:type_name -> hanse.v1.GlobalRecord
+	0,  // 7: hanse.v1.Batch.from:type_name -> hanse.v1.Version
+	0,  // 8: hanse.v1.Batch.to:type_name -> hanse.v1.Version
+	2,  // 9: hanse.v1.Batch.upserts:type_name -> hanse.v1.SignedRecord
+	29, // 10: hanse.v1.Batch.produced_at:type_name -> google.protobuf.Timestamp
+	4,  // 11: hanse.v1.Capacity.locality:type_name -> hanse.v1.Locality
+	5,  // 12: hanse.v1.ServiceRecord.ports:type_name -> hanse.v1.Port
+	6,  // 13: hanse.v1.ServiceRecord.capacity:type_name -> hanse.v1.Capacity
+	6,  // 14: hanse.v1.ServiceRecord.terminated:type_name -> hanse.v1.Capacity
+	8,  // 15: hanse.v1.ServiceRecord.export:type_name -> hanse.v1.ServiceExport
+	25, // 16: hanse.v1.ServiceExport.labels:type_name -> hanse.v1.ServiceExport.LabelsEntry
+	26, // 17: hanse.v1.ServiceExport.annotations:type_name -> hanse.v1.ServiceExport.AnnotationsEntry
+	10, // 18: hanse.v1.ServiceExport.endpoints:type_name -> hanse.v1.ExportEndpoint
+	9,  // 19: hanse.v1.ServiceExport.target_ports:type_name -> hanse.v1.PortNumbers
+	4,  // 20: hanse.v1.Gateway.locality:type_name -> hanse.v1.Locality
+	11, // 21: hanse.v1.GatewaySet.gateways:type_name -> hanse.v1.Gateway
+	20, // 22: hanse.v1.SiteStatus.proxies:type_name -> hanse.v1.ProxyStatus
+	29, // 23: hanse.v1.SiteStatus.earliest_expiry:type_name -> google.protobuf.Timestamp
+	14, // 24: hanse.v1.SiteStatus.labels:type_name -> hanse.v1.ProblemLabel
+	16, // 25: hanse.v1.VerdictSet.verdicts:type_name -> hanse.v1.Verdict
+	29, // 26: hanse.v1.Verdict.since:type_name -> google.protobuf.Timestamp
+	18, // 27: hanse.v1.RevocationPart.workloads:type_name -> hanse.v1.RevokedWorkload
+	19, // 28: hanse.v1.RevocationPart.tokens:type_name -> hanse.v1.RevokedToken
+	29, // 29: hanse.v1.RevokedWorkload.at:type_name -> google.protobuf.Timestamp
+	29, // 30: hanse.v1.RevokedWorkload.until:type_name -> google.protobuf.Timestamp
+	29, // 31: hanse.v1.RevokedToken.at:type_name -> google.protobuf.Timestamp
+	21, // 32: hanse.v1.ProxyStatus.nacks:type_name -> hanse.v1.Nack
+	29, // 33: hanse.v1.Nack.at:type_name -> google.protobuf.Timestamp
+	23, // 34: hanse.v1.GlobalRecord.ingresses:type_name -> hanse.v1.NamedIngress
+	15, // 35: hanse.v1.GlobalRecord.verdicts:type_name -> hanse.v1.VerdictSet
+	24, // 36: hanse.v1.GlobalRecord.drain:type_name -> hanse.v1.LocalDrain
+	27, // 37: hanse.v1.NamedIngress.addresses:type_name -> hanse.v1.NamedIngress.Address
+	28, // 38: hanse.v1.NamedIngress.challenges:type_name -> hanse.v1.NamedIngress.Challenge
+	29, // 39: hanse.v1.LocalDrain.since:type_name -> google.protobuf.Timestamp
+	29, // 40: hanse.v1.LocalDrain.until:type_name -> google.protobuf.Timestamp
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_catalog_proto_init() }
@@ -2105,6 +2474,7 @@ func file_hanse_v1_catalog_proto_init() {
 		(*Record_Status)(nil),
 		(*Record_Verdicts)(nil),
 		(*Record_Revocations)(nil),
+		(*Record_Global)(nil),
 	}
 	file_hanse_v1_catalog_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
@@ -2113,7 +2483,7 @@ func file_hanse_v1_catalog_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_catalog_proto_rawDesc), len(file_hanse_v1_catalog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
