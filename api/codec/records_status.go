@@ -59,6 +59,7 @@ func statusWithin(s model.SiteStatus, list, text int) *hansev1.SiteStatus {
 		proxy := &hansev1.ProxyStatus{
 			Workload: atMostText(p.Workload, text), Connected: p.Connected, Ready: p.Ready, Draining: p.Draining, EnvoyVersion: atMostText(p.EnvoyVersion, text),
 			Declared: p.Declared, RestartPending: p.RestartPending, Reason: atMostText(p.Reason, text), Passing: p.Passing, Owner: atMostText(p.Owner, text),
+			Ingress: atMostText(p.Ingress, text),
 		}
 		for _, n := range atMost(p.Nacks, maxNacks) {
 			proxy.Nacks = append(proxy.Nacks, nackToProto(n, text))
@@ -84,7 +85,7 @@ func statusFromProto(p *hansev1.SiteStatus) model.SiteStatus {
 			Workload: atMostText(proxy.GetWorkload(), maxStatusText), Connected: proxy.GetConnected(), Ready: proxy.GetReady(), Draining: proxy.GetDraining(),
 			EnvoyVersion: atMostText(proxy.GetEnvoyVersion(), maxStatusText), Declared: proxy.GetDeclared(),
 			RestartPending: proxy.GetRestartPending(), Reason: atMostText(proxy.GetReason(), maxStatusText), Passing: proxy.GetPassing(),
-			Owner: atMostText(proxy.GetOwner(), maxStatusText),
+			Owner: atMostText(proxy.GetOwner(), maxStatusText), Ingress: atMostText(proxy.GetIngress(), maxStatusText),
 		}
 		for _, n := range atMost(proxy.GetNacks(), maxNacks) {
 			out.Nacks = append(out.Nacks, NackFromProto(n))

@@ -52,6 +52,9 @@ func RegistrationToProto(w model.Workload) *hansev1.Registration {
 	if w.Egress != nil {
 		r.Egress = &hansev1.EgressRegistration{Bind: w.Egress.Bind, Namespace: w.Egress.Namespace}
 	}
+	if i := w.Ingress; i != nil {
+		r.Ingress = &hansev1.IngressRegistration{Gateway: i.Gateway, Bind: i.Bind, Advertise: i.Advertise}
+	}
 	if g := w.Gateway; g != nil {
 		r.Gateway = &hansev1.GatewayRegistration{
 			Bind: g.Bind, AdvertiseAddress: g.AdvertiseAddress, AdvertisePort: uint32(g.AdvertisePort),
@@ -78,7 +81,7 @@ func WorkloadFromRegistration(r *hansev1.Registration) (model.Workload, error) {
 	if err := model.ValidateLabel("namespace", w.Namespace); err != nil {
 		return model.Workload{}, err
 	}
-	steps := []func(*model.Workload, *hansev1.Registration) error{checkLocality, readService, readInbound, readUpstreams, readOpen, readGateway, readEgress, readCapture}
+	steps := []func(*model.Workload, *hansev1.Registration) error{checkLocality, readService, readInbound, readUpstreams, readOpen, readGateway, readEgress, readCapture, readIngress}
 	for _, step := range steps {
 		if err := step(&w, r); err != nil {
 			return model.Workload{}, err
@@ -276,6 +279,27 @@ func readEgress(w *model.Workload, r *hansev1.Registration) error {
 		}
 	}
 	w.Egress = &model.WorkloadEgress{Bind: bind.String(), Namespace: e.GetNamespace()}
+	return nil
+}
+
+func readIngress(w *model.Workload, r *hansev1.Registration) error {
+	i := r.GetIngress()
+	if i == nil {
+		return nil
+	}
+	if _, err := model.ParseGateway(w.Namespace + "/" + i.GetGateway()); err != nil {
+		return fmt.Errorf("ingress.gateway: %w", err)
+	}
+	bind, err := netip.ParseAddr(i.GetBind())
+	switch {
+	case w.Role() != model.RoleSidecar || w.Serves() || len(w.Upstreams) > 0 || w.Open != nil || w.Capture != nil:
+		return errors.New("ingress is set together with gateway, egress, service, upstreams or capture: run a separate proxy for each")
+	case err != nil || bind.Zone() != "" || bind.IsMulticast():
+		return fmt.Errorf("ingress.bind %q is not an IP address to listen on: use, for example, :: or 0.0.0.0", clip(i.GetBind()))
+	case i.GetAdvertise() != "" && !reachable(i.GetAdvertise()):
+		return fmt.Errorf("ingress.advertise %q is not an IP address or host name that clients can reach: specify one without a port", clip(i.GetAdvertise()))
+	}
+	w.Ingress = &model.WorkloadIngress{Gateway: i.GetGateway(), Bind: bind.String(), Advertise: i.GetAdvertise()}
 	return nil
 }
 

@@ -99,7 +99,7 @@ type CallPair struct {
 	Service string `json:"service" doc:"The destination service as NAMESPACE/NAME. _other is the sum of all services that are not listed" example:"shop/cart"`
 	// Caller is the calling workload's service, or its namespace alone when it has none. It is empty for pods that call through the cluster's egress
 	// gateway.
-	Caller string `json:"caller,omitempty" doc:"The client's service, or its namespace if it has no service. Absent for pods without a sidecar" example:"shop/web"`
+	Caller string `json:"caller,omitempty" doc:"The client's service, or its namespace if it has no service; NAMESPACE/ingress/GATEWAY for an ingress. Absent for pods without a sidecar" example:"shop/web"`
 	// CallerIdentity is the SPIFFE ID that the callers' certificates prove, by which authorization policies judge them.
 	CallerIdentity string `json:"callerIdentity,omitempty" doc:"The client's SPIFFE ID, which authorization policies match against" example:"spiffe://eu.example.org/ns/shop/sa/web"`
 	// CallerCluster is the cluster of the callers.

@@ -154,6 +154,8 @@ type ProxyStatus struct {
 	Workload string `json:"workload"`
 	// Owner is Workload.Owner.
 	Owner string `json:"owner,omitempty" doc:"For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME"`
+	// Ingress is the path of Workload.IngressGateway.
+	Ingress string `json:"ingress,omitempty" doc:"For an ingress, its Gateway as NAMESPACE/NAME"`
 	// Declared is set for a workload that an operator has registered: it has no proxy that could be connected.
 	Declared  bool `json:"declared,omitempty"`
 	Connected bool `json:"connected"`

@@ -112,6 +112,8 @@ func callerName(w model.Workload) string {
 	switch {
 	case w.Egress != nil:
 		return w.Egress.Namespace
+	case w.Ingress != nil:
+		return model.IngressCaller(w.IngressGateway())
 	case w.Owner() != "":
 		return w.Owner()
 	case w.Service.Name == "":

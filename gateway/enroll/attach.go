@@ -107,7 +107,7 @@ type absence struct {
 // of the site would be taken out of service at once. A pod's sidecar is the exception: its configuration is that of a former membership.
 func (c *Client) missed(w model.Workload, welcomed bool, away *absence, err error) {
 	now := c.cfg.Clock.Now()
-	if isStranger(err) && (!away.accepted || c.isPod() && w.Gateway == nil && w.Egress == nil) {
+	if isStranger(err) && (!away.accepted || c.isPod() && w.Role() == model.RoleSidecar) {
 		c.reject(err)
 	}
 	if welcomed {
@@ -189,6 +189,10 @@ func (c *Client) registration(w model.Workload, s proxyState) *hansev1.AttachReq
 	}
 	r := codec.RegistrationToProto(w)
 	r.ProtocolMin, r.ProtocolMax, r.HanseVersion = model.ProtocolMin, model.ProtocolMax, c.cfg.Version
+	if w.Ingress != nil {
+		// An older agent would ignore the field, and configure a sidecar.
+		r.ProtocolMin = model.IngressProtocol
+	}
 	return &hansev1.AttachRequest{Message: &hansev1.AttachRequest_Registration{Registration: r}}
 }
 

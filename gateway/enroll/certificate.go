@@ -242,7 +242,7 @@ func (c *Client) enrollWith(ctx context.Context, key crypto.Signer) error {
 	defer func() { _ = conn.Close() }()
 	req := &hansev1.EnrollRequest{
 		TokenId: c.cfg.TokenID, Secret: c.cfg.TokenSecret, Workload: c.cfg.Workload, Csr: csr,
-		Intent: &hansev1.EnrollIntent{Service: c.cfg.Service, Gateway: c.cfg.Gateway},
+		Intent: &hansev1.EnrollIntent{Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress},
 	}
 	if c.isPod() {
 		if req.ServiceAccountToken, err = c.cfg.ServiceAccountToken(); err != nil {

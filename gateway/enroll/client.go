@@ -52,10 +52,11 @@ type Config struct {
 	// ServiceAccountToken, when it is set, reads a pod's service-account token, which takes the place of the workload token. It is called for
 	// each enrolment: such tokens are replaced while the pod lives.
 	ServiceAccountToken func() (string, error)
-	// Service and Gateway tell the agent how the workload will register: if the token does not allow that, the agent refuses it before the token is used
+	// Service, Gateway and Ingress tell the agent how the workload will register: if the token does not allow that, the agent refuses it before the token is used
 	// up.
 	Service string
 	Gateway bool
+	Ingress string
 	// Workload is the ID that the proxy asks for. It must be unique within the site.
 	Workload string
 	Key      crypto.Signer

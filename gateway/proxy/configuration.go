@@ -1,9 +1,6 @@
 package proxy
 
 import (
-	"crypto"
-	"crypto/x509"
-	"encoding/pem"
 	"maps"
 	"net/netip"
 	"slices"
@@ -11,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
@@ -21,7 +19,7 @@ type Configuration struct {
 	Relayed     xds.Resources
 	digest      string
 	certificate *xds.Resource
-	// clientSecrets are the certificates for external services, with their keys.
+	// clientSecrets are the certificates for external services and listeners, with their keys.
 	clientSecrets []*xds.Resource
 	// own are the resources that a capturing proxy makes itself.
 	own xds.Resources
@@ -93,20 +91,11 @@ func (s *State) SetSecret(r *xds.Resource) {
 // setCredentials makes Envoy's secret follow the workload's certificate.
 func (s *State) setCredentials(c identity.Credentials) error {
 	// The root is left out, because every peer has it.
-	chain, key, err := encodePair(c.Chain[:max(1, len(c.Chain)-1)], c.Key)
+	pair, err := keypair.Encode(c.Chain[:max(1, len(c.Chain)-1)], c.Key)
 	if err == nil {
-		s.SetSecret(xds.NewDefaultSecret(chain, key))
+		s.SetSecret(xds.NewDefaultSecret(pair.Chain, pair.Key))
 	}
 	return err
-}
-
-// encodePair returns a certificate chain and its private key in PEM.
-func encodePair(chain [][]byte, key crypto.PrivateKey) (chainPEM, keyPEM []byte, err error) {
-	for _, der := range chain {
-		chainPEM = append(chainPEM, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	return chainPEM, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
 // SetBootstrap records how Envoy was started: the version of its bootstrap configuration, whether it traces, and its release.

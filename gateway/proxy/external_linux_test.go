@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"io"
 	"log"
 	"net/http"
@@ -98,14 +99,15 @@ func (s shop) testMatches() {
 }
 
 func (s shop) testClientCertificates() {
-	files := clientCertificates{dir: s.t.TempDir(), state: s.client.state, good: map[string]clientCertificate{}}
+	root := s.t.TempDir()
+	files := certificates{dir: keypair.Dir(root), state: s.client.state}
 	write := func(dir, name string, only ...string) {
 		leaf, key := s.issue(&x509.Certificate{}, name)
-		chainPEM, keyPEM, err := encodePair([][]byte{leaf.Raw}, key)
+		pair, err := keypair.Encode([][]byte{leaf.Raw}, key)
 		must(0, err)
-		must(0, os.MkdirAll(filepath.Join(files.dir, dir), 0o700))
+		must(0, os.MkdirAll(filepath.Join(root, dir), 0o700))
 		for _, file := range only {
-			must(0, os.WriteFile(filepath.Join(files.dir, dir, file), map[string][]byte{"tls.crt": chainPEM, "tls.key": keyPEM}[file], 0o600))
+			must(0, os.WriteFile(filepath.Join(root, dir, file), map[string][]byte{"tls.crt": pair.Chain, "tls.key": pair.Key}[file], 0o600))
 		}
 	}
 	check := func(later time.Duration, response, problem string) {
@@ -119,9 +121,9 @@ func (s shop) testClientCertificates() {
 	}
 	// The server would also respond to a client without a certificate.
 	s.serveTLS(":8443", tls.VerifyClientCertIfGiven)
-	roots, _, err := encodePair([][]byte{s.root.Raw}, s.key)
+	roots, err := keypair.Encode([][]byte{s.root.Raw}, s.key)
 	must(0, err)
-	s.enforce(external("shop", "partner", "client", 8443, "http", fmt.Sprintf("match: {cidrs: [10.9.3.2/32]}, tls: {serverName: api.example.com, clientCertificate: own, roots: %q}", roots)))
+	s.enforce(external("shop", "partner", "client", 8443, "http", fmt.Sprintf("match: {cidrs: [10.9.3.2/32]}, tls: {serverName: api.example.com, clientCertificate: own, roots: %q}", roots.Chain)))
 	write("bank/own", "bank", "tls.crt", "tls.key")
 	check(0, "503", "shop/own is unavailable")
 	s.expect(map[string]exchange{"a new destination meanwhile": {s.client.banner, mail, fromClient}})

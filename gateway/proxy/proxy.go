@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/enroll"
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/tap"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -25,12 +26,16 @@ import (
 type Config struct {
 	// Dir holds the workload's keys, certificate and token.
 	Dir string
+	// TLSDir holds the certificates that the configuration names; it may be empty.
+	TLSDir keypair.Dir
 	// Agent is the agent's address. If it is empty, the workload token's is used.
 	Agent string
 
 	Workload, Service string
 	Gateway           bool
 	MetricsAddress    string
+	// Ingress is NAMESPACE/NAME of the Gateway that the proxy serves, or empty.
+	Ingress string
 
 	// Token is a workload token, and TokenFile a file that holds one, or will. With neither, the stored one is used.
 	Token, TokenFile string
@@ -58,6 +63,7 @@ type Core struct {
 	Client   *enroll.Client
 
 	cfg                   Config
+	certificates          *certificates
 	credentialSubscribers []func(identity.Credentials) error
 	// reporting serializes the reports of problems to the agent, so that the newest is sent last.
 	reporting sync.Mutex
@@ -66,6 +72,7 @@ type Core struct {
 // New returns a Core without a certificate. Envoy's secret is its first subscriber.
 func New(cfg Config) *Core {
 	c := &Core{State: newState(), Identity: identity.NewSource(cfg.Clock), cfg: cfg}
+	c.certificates = &certificates{dir: cfg.TLSDir, state: c.State, ingress: cfg.Ingress != ""}
 	c.OnCredentials(c.setCredentials)
 	return c
 }
@@ -104,7 +111,7 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 		return nil, err
 	}
 	cfg := enroll.Config{
-		Connect: c.Connect, Workload: c.cfg.Workload, Service: c.cfg.Service, Gateway: c.cfg.Gateway, Key: key, Keys: keys, Version: process.Version,
+		Connect: c.Connect, Workload: c.cfg.Workload, Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress, Key: key, Keys: keys, Version: process.Version,
 		MetricsAddress: c.cfg.MetricsAddress, Taps: c.cfg.Taps, OnCallers: c.cfg.OnCallers, Clock: c.cfg.Clock, Logger: c.cfg.Logger,
 		OnCertificate: func(chain, roots [][]byte) {
 			if err := c.publish(identity.Credentials{Chain: chain, Key: c.Client.Key(), Roots: roots}); err != nil {

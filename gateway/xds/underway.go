@@ -35,6 +35,7 @@ const (
 
 // UnderWayFilter is the regular expression of the statistics that CountUnderWay reads.
 const UnderWayFilter = `^http\.` + inboundPrefix + `.*\.downstream_rq_active$` +
+	`|^http\.` + edgeStat + `\.downstream_rq_active$` +
 	`|^cluster\.in\|\d+\.upstream_rq_active$` +
 	`|^cluster\.[ept]_[^.]*\.upstream_rq_active$` +
 	`|^connection_limit\.` + passthroughPrefix + `.*\.active_connections$`
@@ -52,6 +53,9 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 		// Envoy counts a session as a request of its connection to the application.
 		out.Sessions += stats["cluster.in|"+strconv.Itoa(int(p.Number))+".upstream_rq_active"]
 	}
+	if w.Ingress != nil {
+		return underWayAtIngress(stats)
+	}
 	for name, n := range stats {
 		datagrams := strings.Contains(name, "-udp_")
 		switch {
@@ -64,6 +68,17 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 		}
 	}
 	return out
+}
+
+// underWayAtIngress counts the upstream requests beyond the HTTP listeners' own as TCP sessions, for which Envoy has no gauge.
+func underWayAtIngress(stats map[string]uint64) UnderWay {
+	requests, upstream := stats["http."+edgeStat+".downstream_rq_active"], uint64(0)
+	for name, n := range stats {
+		if strings.HasPrefix(name, "cluster.") {
+			upstream += n
+		}
+	}
+	return UnderWay{Requests: requests, Sessions: max(upstream, requests) - requests}
 }
 
 // DrainStatus is a proxy's answer to operators about its drain.

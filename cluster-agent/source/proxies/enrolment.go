@@ -78,6 +78,11 @@ func (e enrolment) mayReplace(held enrolment, attached bool) error {
 
 // admits returns an error, as a status, if a registration goes beyond the enrolment's rights.
 func (e enrolment) admits(w model.Workload) error {
+	if g := w.IngressGateway(); !g.IsZero() && (e.Namespace != g.Namespace || e.ServiceAccount != model.IngressAccount(g.Name)) {
+		return status.Errorf(codes.PermissionDenied,
+			"service account %s/%s may not serve Gateway %s: enroll with a token from 'hanse token create workload --ingress %[3]s', or run the pod as %s/%s",
+			e.Namespace, e.ServiceAccount, g.Path(), g.Namespace, model.IngressAccount(g.Name))
+	}
 	if w.Namespace != e.Namespace {
 		return status.Errorf(codes.PermissionDenied,
 			"namespace %q does not match the workload's certificate, which is for namespace %q: register in that namespace, or enroll with a token for %q",
@@ -110,6 +115,9 @@ func (e enrolment) admitsIntent(i *hansev1.EnrollIntent) error {
 	}
 	if i.GetGateway() {
 		w.Gateway = &model.WorkloadGateway{}
+	}
+	if g, err := model.ParseGateway(i.GetIngress()); err == nil {
+		w.Namespace, w.Ingress = g.Namespace, &model.WorkloadIngress{Gateway: g.Name}
 	}
 	return e.admits(w)
 }

@@ -123,6 +123,8 @@ func enrolmentOfPod(pod model.Pod, keyHash []byte) (enrolment, error) {
 		e.Gateway = true
 	case pod.Namespace == model.SystemNamespace && pod.ServiceAccount == model.EgressServiceAccount:
 		e.Egress = true
+	case pod.Namespace == model.SystemNamespace && pod.ServiceAccount == model.IngressControllerAccount:
+		// It gets a certificate, and cannot register.
 	case pod.Namespace == model.SystemNamespace:
 		namespace, ok := model.EgressNamespace(pod.ServiceAccount)
 		if !ok {
@@ -241,6 +243,8 @@ func (s *Site) completeCapture(e enrolment, w model.Workload, isNew bool) error 
 func (e enrolment) admitsPod(w model.Workload) error {
 	account := e.Namespace + "/" + e.ServiceAccount
 	switch {
+	case e.Namespace == model.SystemNamespace && e.ServiceAccount == model.IngressControllerAccount:
+		return status.Errorf(codes.PermissionDenied, "service account %s cannot be used by proxies", account)
 	case w.Gateway != nil && !e.Gateway:
 		return status.Errorf(codes.PermissionDenied, "a pod with service account %s may not be a gateway: run gateways as %s/%s",
 			account, model.SystemNamespace, model.GatewayServiceAccount)

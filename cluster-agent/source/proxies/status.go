@@ -133,11 +133,15 @@ func (s *Site) Proxies() []model.ProxyStatus {
 }
 
 func (e *entry) status() model.ProxyStatus {
-	return model.ProxyStatus{
+	out := model.ProxyStatus{
 		Workload: e.workload.ID, Owner: e.workload.Owner(), Declared: e.declared, Connected: e.stream != nil, Ready: e.health().Ready, Draining: e.health().Draining,
 		Nacks: e.report.nacks, EnvoyVersion: e.report.envoyVersion,
 		RestartPending: !e.declared && e.workload.Bootstrap < model.BootstrapVersion,
 	}
+	if e.workload.Ingress != nil {
+		out.Ingress = e.workload.IngressGateway().Path()
+	}
+	return out
 }
 
 // refusal is the reason why a proxy's registration was refused, and the time.

@@ -103,6 +103,7 @@ func (p *proxyParts) leave() bool {
 	if p.opts.isSidecar() {
 		return p.leavePod()
 	}
+	p.outlastBalancers()
 	began := p.clock.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), p.opts.drainTime+noticeTime)
 	defer cancel()

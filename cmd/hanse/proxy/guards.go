@@ -33,7 +33,7 @@ func servingListener(w model.Workload) string {
 // a change of the listeners, and while the listener is missing.
 func (p *proxyParts) checkListener(ctx context.Context) (changed bool) {
 	name := servingListener(p.workload)
-	if name == "" || p.listening.Swap(true) {
+	if name == "" && !p.opts.isIngress() || p.listening.Swap(true) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, busyTime)
@@ -42,6 +42,9 @@ func (p *proxyParts) checkListener(ctx context.Context) (changed bool) {
 	if err != nil {
 		p.listening.Store(false)
 		return false
+	}
+	if p.opts.isIngress() {
+		return p.checkIngress(active)
 	}
 	reason := ""
 	if !slices.Contains(active, name) {

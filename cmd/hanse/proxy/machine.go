@@ -17,7 +17,11 @@ func (p *proxyParts) checkMachine() error {
 	}
 	files := daemon.OpenFileLimit()
 	p.connections = connectionsWith(files)
-	if files < daemon.FewFiles {
+	if limit := p.opts.connections; limit > p.connections {
+		return process.UsageError("--max-connections %d is too high: with %d open files, the maximum is %d", limit, files, p.connections)
+	} else if limit > 0 {
+		p.connections = limit
+	} else if files < daemon.FewFiles {
 		p.core.SetProblem("files", fmt.Sprintf("its Envoy may open %d files, which is enough for about %d connections; further ones are rejected. %s", files, p.connections, daemon.MoreFilesHint))
 	}
 	return p.refuseTakenPort()

@@ -61,10 +61,13 @@ type proxyOptions struct {
 	accessLog    string
 	traces       string
 	tlsDir       string
+	ingress      ingressOptions
+	connections  uint64
 }
 
 func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	o.log.Bind(f)
+	o.ingress.bind(f)
 	f.StringVar(&o.dataDir, "data-dir", "/var/lib/hanse/proxy", "directory for the key, certificate, cache and Envoy's files")
 	f.StringVar(&o.token, "token", "", "workload token from 'hanse token create workload', needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
 	f.StringVar(&o.tokenFile, "token-file", "", "file containing the workload token; the proxy waits for it to appear, and does not need it once it has a certificate")
@@ -86,7 +89,7 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.Lookup("capture").NoOptDefVal = string(capture.ModeEnabled)
 	f.StringSliceVar(&o.captureUsers, "capture-user", nil, "with --capture on a VM: the only users (names or IDs) whose programs may reach services with the workload's identity (default: all)")
 	f.StringVar(&o.podIPs, "pod-ips", "", "with --capture in a pod: its IP addresses, one for each family (default: --address)")
-	f.StringVar(&o.tlsDir, "tls-dir", "", "directory with the client certificates that ExternalServices name, as NAMESPACE/NAME/tls.crt and tls.key; reloaded when they change")
+	f.StringVar(&o.tlsDir, "tls-dir", "", "directory with the certificates that Gateways and ExternalServices name, as NAMESPACE/NAME/tls.crt and tls.key, or in the layout of certbot or lego; reloaded when they change")
 	f.StringVar(&o.check, "check", "", "health check: kind=http|tcp|grpc|command,target=HOST:PORT,path=/…,status=200-399,service=…,command=…,interval=1s,timeout=1s,healthy=1,unhealthy=1")
 	f.Var(&o.probes, "probes", "with --capture in a pod: the application's probes and lifecycle hooks, which the proxy sends for the kubelet (set by injection)")
 	f.BoolVar(&o.gateway, "gateway", false, "run an east-west gateway instead of a sidecar")
@@ -95,6 +98,7 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.BoolVar(&o.egress, "egress", false, "in Kubernetes, run an egress gateway, through which pods without a sidecar reach other clusters")
 	f.StringVar(&o.egressBind, "egress-listen", "::", "IP address on which the egress gateway listens; the agent assigns the ports")
 	f.StringVar(&o.envoy, "envoy", "", "Envoy binary, 1.38 or newer (default: envoy on PATH, else the one in the deb or rpm package)")
+	f.Uint64Var(&o.connections, "max-connections", 0, "number of connections that Envoy accepts on all listeners together; further ones are closed (default: as the open-file limit allows, up to 100000)")
 	f.IntVar(&o.concurrency, "concurrency", 0, "number of Envoy worker threads (default: one per core)")
 	f.DurationVar(&o.drainTime, "drain-time", 5*time.Second, "how long in-flight requests may take to complete after SIGTERM")
 	f.DurationVar(&o.handoverTime, "handover-time", 15*time.Minute, "outside Kubernetes: how long the old Envoy keeps its connections after a hot restart, which happens "+
@@ -129,6 +133,10 @@ func (o *proxyOptions) workload(namespace string) (model.Workload, error) {
 		return model.Workload{}, err
 	}
 	switch {
+	case o.isIngress():
+		return o.asIngress(w)
+	case o.ingress.listen != "" || o.ingress.advertise != "":
+		return w, process.UsageError("--ingress-bind and --ingress-advertise require --ingress")
 	case o.egress:
 		w.Egress, err = o.egressRegistration(namespace)
 		return w, err

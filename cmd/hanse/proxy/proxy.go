@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/relay"
 	"github.com/hanse-mesh/hanse/gateway/serve"
@@ -61,6 +62,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
     --check kind=http,target=127.0.0.1:8080,path=/healthz --export \
     --upstream service=payments,port=http,bind=127.0.0.1:9001
   hanse proxy --token-file gw.token --name gw-1 --locality eu/eu-a --address 10.0.0.8 --gateway
+  hanse proxy --token-file public.token --name public-1 --locality eu/eu-a --address 10.0.0.9 --ingress shop/public --tls-dir /etc/hanse/tls
   hanse proxy --service-account-token /var/run/hanse/identity/token --site-roots /var/run/hanse/identity/roots.pem --address 10.1.0.9 --egress`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -119,6 +121,8 @@ type proxyParts struct {
 	untold  atomic.Bool
 	// listening is true while the Envoy is known to have the serving listener.
 	listening atomic.Bool
+	// served is true once an ingress has been ready.
+	served atomic.Bool
 	// portsChanged has room for one signal that the Envoy has rejected a listener.
 	portsChanged chan struct{}
 }
@@ -195,6 +199,7 @@ func newParts(o proxyOptions, now clock.Clock, logger *slog.Logger) *proxyParts 
 	}
 	cfg := proxy.Config{
 		Dir: o.dataDir, Agent: o.agent, Workload: o.name, Service: o.service, Gateway: o.gateway, MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),
+		Ingress: o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir),
 		Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, Taps: &p.taps, OnCallers: func() { run.Signal(p.callersTold) }, Clock: now, Logger: logger,
 	}
 	if o.inPod() {
@@ -203,6 +208,9 @@ func newParts(o proxyOptions, now clock.Clock, logger *slog.Logger) *proxyParts 
 		cfg.ServiceAccountToken = func() (string, error) { return readTokenFile(o.accountToken) }
 	}
 	p.core = proxy.New(cfg)
+	if o.isIngress() {
+		p.core.SetUnready("listener", "Envoy has not loaded the Gateway yet")
+	}
 	return p
 }
 
@@ -291,7 +299,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 	err = run.Group(life,
 		func(context.Context) error { return rpc.ServeGRPC(telling, xdsServer, socket) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, p.adminHandler()) },
-		func(ctx context.Context) error { return p.core.WatchClientCertificates(ctx, p.opts.tlsDir) },
+		p.core.WatchCertificates,
 		p.relay.Run,
 		func(ctx context.Context) error {
 			defer close(ended)

@@ -1685,7 +1685,9 @@ type ProxyStatus struct {
 	// passing is set for a pod that has just started or ends, as in every rollout: that it is not ready is no fault yet.
 	Passing bool `protobuf:"varint,10,opt,name=passing,proto3" json:"passing,omitempty"`
 	// owner is NAMESPACE/NAME of the Deployment or other controller of a pod with an injected sidecar.
-	Owner         string `protobuf:"bytes,11,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner string `protobuf:"bytes,11,opt,name=owner,proto3" json:"owner,omitempty"`
+	// ingress is NAMESPACE/NAME of the Gateway that the proxy serves.
+	Ingress       string `protobuf:"bytes,12,opt,name=ingress,proto3" json:"ingress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1793,6 +1795,13 @@ func (x *ProxyStatus) GetPassing() bool {
 func (x *ProxyStatus) GetOwner() string {
 	if x != nil {
 		return x.Owner
+	}
+	return ""
+}
+
+func (x *ProxyStatus) GetIngress() string {
+	if x != nil {
+		return x.Ingress
 	}
 	return ""
 }
@@ -2326,7 +2335,7 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\apod_uid\x18\t \x01(\tR\x06podUid\"J\n" +
 	"\fRevokedToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
-	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xd1\x02\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xeb\x02\n" +
 	"\vProxyStatus\x12\x1a\n" +
 	"\bworkload\x18\x01 \x01(\tR\bworkload\x12\x1c\n" +
 	"\tconnected\x18\x02 \x01(\bR\tconnected\x12\x14\n" +
@@ -2339,7 +2348,8 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x18\n" +
 	"\apassing\x18\n" +
 	" \x01(\bR\apassing\x12\x14\n" +
-	"\x05owner\x18\v \x01(\tR\x05owner\"e\n" +
+	"\x05owner\x18\v \x01(\tR\x05owner\x12\x18\n" +
+	"\aingress\x18\f \x01(\tR\aingress\"e\n" +
 	"\x04Nack\x12\x19\n" +
 	"\btype_url\x18\x01 \x01(\tR\atypeUrl\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12*\n" +

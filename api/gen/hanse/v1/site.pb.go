@@ -115,8 +115,10 @@ func (x *EnrollRequest) GetIntent() *EnrollIntent {
 type EnrollIntent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// service is empty for a workload that only calls.
-	Service       string `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
-	Gateway       bool   `protobuf:"varint,2,opt,name=gateway,proto3" json:"gateway,omitempty"`
+	Service string `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
+	Gateway bool   `protobuf:"varint,2,opt,name=gateway,proto3" json:"gateway,omitempty"`
+	// ingress is NAMESPACE/NAME of the Gateway to serve.
+	Ingress       string `protobuf:"bytes,3,opt,name=ingress,proto3" json:"ingress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -163,6 +165,13 @@ func (x *EnrollIntent) GetGateway() bool {
 		return x.Gateway
 	}
 	return false
+}
+
+func (x *EnrollIntent) GetIngress() string {
+	if x != nil {
+		return x.Ingress
+	}
+	return ""
 }
 
 type EnrollResponse struct {
@@ -534,7 +543,9 @@ type Registration struct {
 	// proxies do not tell.
 	BootstrapVersion uint32 `protobuf:"varint,17,opt,name=bootstrap_version,json=bootstrapVersion,proto3" json:"bootstrap_version,omitempty"`
 	// capture is set for a transparent proxy. Older agents ignore it, and such a proxy does not become ready.
-	Capture       *CaptureRegistration `protobuf:"bytes,18,opt,name=capture,proto3" json:"capture,omitempty"`
+	Capture *CaptureRegistration `protobuf:"bytes,18,opt,name=capture,proto3" json:"capture,omitempty"`
+	// ingress is set for a proxy that serves a Gateway. Its protocol_min is 6, so that older agents reject it.
+	Ingress       *IngressRegistration `protobuf:"bytes,19,opt,name=ingress,proto3" json:"ingress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +706,74 @@ func (x *Registration) GetCapture() *CaptureRegistration {
 	return nil
 }
 
+func (x *Registration) GetIngress() *IngressRegistration {
+	if x != nil {
+		return x.Ingress
+	}
+	return nil
+}
+
+// IngressRegistration is a WorkloadIngress of api/model.
+type IngressRegistration struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Gateway       string                 `protobuf:"bytes,1,opt,name=gateway,proto3" json:"gateway,omitempty"`
+	Bind          string                 `protobuf:"bytes,2,opt,name=bind,proto3" json:"bind,omitempty"`
+	Advertise     string                 `protobuf:"bytes,3,opt,name=advertise,proto3" json:"advertise,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IngressRegistration) Reset() {
+	*x = IngressRegistration{}
+	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IngressRegistration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IngressRegistration) ProtoMessage() {}
+
+func (x *IngressRegistration) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IngressRegistration.ProtoReflect.Descriptor instead.
+func (*IngressRegistration) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *IngressRegistration) GetGateway() string {
+	if x != nil {
+		return x.Gateway
+	}
+	return ""
+}
+
+func (x *IngressRegistration) GetBind() string {
+	if x != nil {
+		return x.Bind
+	}
+	return ""
+}
+
+func (x *IngressRegistration) GetAdvertise() string {
+	if x != nil {
+		return x.Advertise
+	}
+	return ""
+}
+
 // CaptureRegistration holds the settings of a transparent proxy.
 type CaptureRegistration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -708,7 +787,7 @@ type CaptureRegistration struct {
 
 func (x *CaptureRegistration) Reset() {
 	*x = CaptureRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	mi := &file_hanse_v1_site_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +799,7 @@ func (x *CaptureRegistration) String() string {
 func (*CaptureRegistration) ProtoMessage() {}
 
 func (x *CaptureRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	mi := &file_hanse_v1_site_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +812,7 @@ func (x *CaptureRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureRegistration.ProtoReflect.Descriptor instead.
 func (*CaptureRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{8}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CaptureRegistration) GetPodIps() []string {
@@ -763,7 +842,7 @@ type WorkloadPort struct {
 
 func (x *WorkloadPort) Reset() {
 	*x = WorkloadPort{}
-	mi := &file_hanse_v1_site_proto_msgTypes[9]
+	mi := &file_hanse_v1_site_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +854,7 @@ func (x *WorkloadPort) String() string {
 func (*WorkloadPort) ProtoMessage() {}
 
 func (x *WorkloadPort) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[9]
+	mi := &file_hanse_v1_site_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +867,7 @@ func (x *WorkloadPort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadPort.ProtoReflect.Descriptor instead.
 func (*WorkloadPort) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{9}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WorkloadPort) GetPort() *Port {
@@ -826,7 +905,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_hanse_v1_site_proto_msgTypes[10]
+	mi := &file_hanse_v1_site_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +917,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[10]
+	mi := &file_hanse_v1_site_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +930,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{10}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Upstream) GetNamespace() string {
@@ -893,7 +972,7 @@ type OpenUpstreams struct {
 
 func (x *OpenUpstreams) Reset() {
 	*x = OpenUpstreams{}
-	mi := &file_hanse_v1_site_proto_msgTypes[11]
+	mi := &file_hanse_v1_site_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -905,7 +984,7 @@ func (x *OpenUpstreams) String() string {
 func (*OpenUpstreams) ProtoMessage() {}
 
 func (x *OpenUpstreams) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[11]
+	mi := &file_hanse_v1_site_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -918,7 +997,7 @@ func (x *OpenUpstreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenUpstreams.ProtoReflect.Descriptor instead.
 func (*OpenUpstreams) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{11}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OpenUpstreams) GetVips() bool {
@@ -946,7 +1025,7 @@ type GatewayRegistration struct {
 
 func (x *GatewayRegistration) Reset() {
 	*x = GatewayRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[12]
+	mi := &file_hanse_v1_site_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1037,7 @@ func (x *GatewayRegistration) String() string {
 func (*GatewayRegistration) ProtoMessage() {}
 
 func (x *GatewayRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[12]
+	mi := &file_hanse_v1_site_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1050,7 @@ func (x *GatewayRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayRegistration.ProtoReflect.Descriptor instead.
 func (*GatewayRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{12}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GatewayRegistration) GetBind() string {
@@ -1008,7 +1087,7 @@ type EgressRegistration struct {
 
 func (x *EgressRegistration) Reset() {
 	*x = EgressRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[13]
+	mi := &file_hanse_v1_site_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1099,7 @@ func (x *EgressRegistration) String() string {
 func (*EgressRegistration) ProtoMessage() {}
 
 func (x *EgressRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[13]
+	mi := &file_hanse_v1_site_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1112,7 @@ func (x *EgressRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EgressRegistration.ProtoReflect.Descriptor instead.
 func (*EgressRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{13}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EgressRegistration) GetBind() string {
@@ -1061,7 +1140,7 @@ type WorkloadHealth struct {
 
 func (x *WorkloadHealth) Reset() {
 	*x = WorkloadHealth{}
-	mi := &file_hanse_v1_site_proto_msgTypes[14]
+	mi := &file_hanse_v1_site_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1152,7 @@ func (x *WorkloadHealth) String() string {
 func (*WorkloadHealth) ProtoMessage() {}
 
 func (x *WorkloadHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[14]
+	mi := &file_hanse_v1_site_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1165,7 @@ func (x *WorkloadHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadHealth.ProtoReflect.Descriptor instead.
 func (*WorkloadHealth) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{14}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WorkloadHealth) GetReady() bool {
@@ -1130,7 +1209,7 @@ type ProxyReport struct {
 
 func (x *ProxyReport) Reset() {
 	*x = ProxyReport{}
-	mi := &file_hanse_v1_site_proto_msgTypes[15]
+	mi := &file_hanse_v1_site_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1221,7 @@ func (x *ProxyReport) String() string {
 func (*ProxyReport) ProtoMessage() {}
 
 func (x *ProxyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[15]
+	mi := &file_hanse_v1_site_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1234,7 @@ func (x *ProxyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyReport.ProtoReflect.Descriptor instead.
 func (*ProxyReport) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{15}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProxyReport) GetNacks() []*Nack {
@@ -1218,7 +1297,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_hanse_v1_site_proto_msgTypes[16]
+	mi := &file_hanse_v1_site_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1309,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[16]
+	mi := &file_hanse_v1_site_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1322,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{16}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Acknowledgement) GetSet() string {
@@ -1274,7 +1353,7 @@ type CallReport struct {
 
 func (x *CallReport) Reset() {
 	*x = CallReport{}
-	mi := &file_hanse_v1_site_proto_msgTypes[17]
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1365,7 @@ func (x *CallReport) String() string {
 func (*CallReport) ProtoMessage() {}
 
 func (x *CallReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[17]
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1378,7 @@ func (x *CallReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallReport.ProtoReflect.Descriptor instead.
 func (*CallReport) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{17}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CallReport) GetInstance() string {
@@ -1370,7 +1449,7 @@ type ServiceOutcome struct {
 
 func (x *ServiceOutcome) Reset() {
 	*x = ServiceOutcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1461,7 @@ func (x *ServiceOutcome) String() string {
 func (*ServiceOutcome) ProtoMessage() {}
 
 func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1474,7 @@ func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOutcome.ProtoReflect.Descriptor instead.
 func (*ServiceOutcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ServiceOutcome) GetService() string {
@@ -1464,7 +1543,7 @@ type OpenCalls struct {
 
 func (x *OpenCalls) Reset() {
 	*x = OpenCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1476,7 +1555,7 @@ func (x *OpenCalls) String() string {
 func (*OpenCalls) ProtoMessage() {}
 
 func (x *OpenCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1489,7 +1568,7 @@ func (x *OpenCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCalls.ProtoReflect.Descriptor instead.
 func (*OpenCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OpenCalls) GetServices() []*ServiceOpen {
@@ -1511,7 +1590,7 @@ type ServiceOpen struct {
 
 func (x *ServiceOpen) Reset() {
 	*x = ServiceOpen{}
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1602,7 @@ func (x *ServiceOpen) String() string {
 func (*ServiceOpen) ProtoMessage() {}
 
 func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1615,7 @@ func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOpen.ProtoReflect.Descriptor instead.
 func (*ServiceOpen) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ServiceOpen) GetService() string {
@@ -1574,7 +1653,7 @@ type PortAnswers struct {
 
 func (x *PortAnswers) Reset() {
 	*x = PortAnswers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +1665,7 @@ func (x *PortAnswers) String() string {
 func (*PortAnswers) ProtoMessage() {}
 
 func (x *PortAnswers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +1678,7 @@ func (x *PortAnswers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortAnswers.ProtoReflect.Descriptor instead.
 func (*PortAnswers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PortAnswers) GetPort() uint32 {
@@ -1652,7 +1731,7 @@ type ServiceCalls struct {
 
 func (x *ServiceCalls) Reset() {
 	*x = ServiceCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1743,7 @@ func (x *ServiceCalls) String() string {
 func (*ServiceCalls) ProtoMessage() {}
 
 func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1756,7 @@ func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceCalls.ProtoReflect.Descriptor instead.
 func (*ServiceCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ServiceCalls) GetService() string {
@@ -1803,7 +1882,7 @@ type ServiceRefusals struct {
 
 func (x *ServiceRefusals) Reset() {
 	*x = ServiceRefusals{}
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +1894,7 @@ func (x *ServiceRefusals) String() string {
 func (*ServiceRefusals) ProtoMessage() {}
 
 func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +1907,7 @@ func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRefusals.ProtoReflect.Descriptor instead.
 func (*ServiceRefusals) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ServiceRefusals) GetService() string {
@@ -1889,7 +1968,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +1980,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +1993,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AttachResponse) GetMessage() isAttachResponse_Message {
@@ -2016,7 +2095,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2028,7 +2107,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2041,7 +2120,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2064,7 +2143,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2155,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2168,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2131,7 +2210,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +2222,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2156,7 +2235,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2175,7 +2254,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2187,7 +2266,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2200,7 +2279,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2221,10 +2300,11 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\bworkload\x18\x03 \x01(\tR\bworkload\x12\x10\n" +
 	"\x03csr\x18\x04 \x01(\fR\x03csr\x122\n" +
 	"\x15service_account_token\x18\x05 \x01(\tR\x13serviceAccountToken\x12.\n" +
-	"\x06intent\x18\x06 \x01(\v2\x16.hanse.v1.EnrollIntentR\x06intent\"B\n" +
+	"\x06intent\x18\x06 \x01(\v2\x16.hanse.v1.EnrollIntentR\x06intent\"\\\n" +
 	"\fEnrollIntent\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x18\n" +
-	"\agateway\x18\x02 \x01(\bR\agateway\"g\n" +
+	"\agateway\x18\x02 \x01(\bR\agateway\x12\x18\n" +
+	"\aingress\x18\x03 \x01(\tR\aingress\"g\n" +
 	"\x0eEnrollResponse\x12\"\n" +
 	"\fcertificates\x18\x01 \x03(\fR\fcertificates\x12\x14\n" +
 	"\x05roots\x18\x02 \x03(\fR\x05roots\x12\x1b\n" +
@@ -2243,7 +2323,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x06tapped\x18\x06 \x01(\fH\x00R\x06tappedB\t\n" +
 	"\amessage\"\n" +
 	"\n" +
-	"\bWithdraw\"\xed\x05\n" +
+	"\bWithdraw\"\xa6\x06\n" +
 	"\fRegistration\x12!\n" +
 	"\fprotocol_min\x18\x01 \x01(\rR\vprotocolMin\x12!\n" +
 	"\fprotocol_max\x18\x02 \x01(\rR\vprotocolMax\x12\x1c\n" +
@@ -2263,7 +2343,12 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\rhanse_version\x18\x0f \x01(\tR\fhanseVersion\x124\n" +
 	"\x06egress\x18\x10 \x01(\v2\x1c.hanse.v1.EgressRegistrationR\x06egress\x12+\n" +
 	"\x11bootstrap_version\x18\x11 \x01(\rR\x10bootstrapVersion\x127\n" +
-	"\acapture\x18\x12 \x01(\v2\x1d.hanse.v1.CaptureRegistrationR\acapture\"R\n" +
+	"\acapture\x18\x12 \x01(\v2\x1d.hanse.v1.CaptureRegistrationR\acapture\x127\n" +
+	"\aingress\x18\x13 \x01(\v2\x1d.hanse.v1.IngressRegistrationR\aingress\"a\n" +
+	"\x13IngressRegistration\x12\x18\n" +
+	"\agateway\x18\x01 \x01(\tR\agateway\x12\x12\n" +
+	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x1c\n" +
+	"\tadvertise\x18\x03 \x01(\tR\tadvertise\"R\n" +
 	"\x13CaptureRegistration\x12\x17\n" +
 	"\apod_ips\x18\x01 \x03(\tR\x06podIps\x12\"\n" +
 	"\fdestinations\x18\x02 \x03(\tR\fdestinations\"l\n" +
@@ -2389,7 +2474,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*EnrollIntent)(nil),          // 1: hanse.v1.EnrollIntent
@@ -2399,74 +2484,76 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*AttachRequest)(nil),         // 5: hanse.v1.AttachRequest
 	(*Withdraw)(nil),              // 6: hanse.v1.Withdraw
 	(*Registration)(nil),          // 7: hanse.v1.Registration
-	(*CaptureRegistration)(nil),   // 8: hanse.v1.CaptureRegistration
-	(*WorkloadPort)(nil),          // 9: hanse.v1.WorkloadPort
-	(*Upstream)(nil),              // 10: hanse.v1.Upstream
-	(*OpenUpstreams)(nil),         // 11: hanse.v1.OpenUpstreams
-	(*GatewayRegistration)(nil),   // 12: hanse.v1.GatewayRegistration
-	(*EgressRegistration)(nil),    // 13: hanse.v1.EgressRegistration
-	(*WorkloadHealth)(nil),        // 14: hanse.v1.WorkloadHealth
-	(*ProxyReport)(nil),           // 15: hanse.v1.ProxyReport
-	(*Acknowledgement)(nil),       // 16: hanse.v1.Acknowledgement
-	(*CallReport)(nil),            // 17: hanse.v1.CallReport
-	(*ServiceOutcome)(nil),        // 18: hanse.v1.ServiceOutcome
-	(*OpenCalls)(nil),             // 19: hanse.v1.OpenCalls
-	(*ServiceOpen)(nil),           // 20: hanse.v1.ServiceOpen
-	(*PortAnswers)(nil),           // 21: hanse.v1.PortAnswers
-	(*ServiceCalls)(nil),          // 22: hanse.v1.ServiceCalls
-	(*ServiceRefusals)(nil),       // 23: hanse.v1.ServiceRefusals
-	(*AttachResponse)(nil),        // 24: hanse.v1.AttachResponse
-	(*CallsCounted)(nil),          // 25: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 26: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 27: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 28: hanse.v1.Problems
-	(*Locality)(nil),              // 29: hanse.v1.Locality
-	(*Port)(nil),                  // 30: hanse.v1.Port
-	(*Nack)(nil),                  // 31: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 33: google.protobuf.Duration
+	(*IngressRegistration)(nil),   // 8: hanse.v1.IngressRegistration
+	(*CaptureRegistration)(nil),   // 9: hanse.v1.CaptureRegistration
+	(*WorkloadPort)(nil),          // 10: hanse.v1.WorkloadPort
+	(*Upstream)(nil),              // 11: hanse.v1.Upstream
+	(*OpenUpstreams)(nil),         // 12: hanse.v1.OpenUpstreams
+	(*GatewayRegistration)(nil),   // 13: hanse.v1.GatewayRegistration
+	(*EgressRegistration)(nil),    // 14: hanse.v1.EgressRegistration
+	(*WorkloadHealth)(nil),        // 15: hanse.v1.WorkloadHealth
+	(*ProxyReport)(nil),           // 16: hanse.v1.ProxyReport
+	(*Acknowledgement)(nil),       // 17: hanse.v1.Acknowledgement
+	(*CallReport)(nil),            // 18: hanse.v1.CallReport
+	(*ServiceOutcome)(nil),        // 19: hanse.v1.ServiceOutcome
+	(*OpenCalls)(nil),             // 20: hanse.v1.OpenCalls
+	(*ServiceOpen)(nil),           // 21: hanse.v1.ServiceOpen
+	(*PortAnswers)(nil),           // 22: hanse.v1.PortAnswers
+	(*ServiceCalls)(nil),          // 23: hanse.v1.ServiceCalls
+	(*ServiceRefusals)(nil),       // 24: hanse.v1.ServiceRefusals
+	(*AttachResponse)(nil),        // 25: hanse.v1.AttachResponse
+	(*CallsCounted)(nil),          // 26: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 27: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 28: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 29: hanse.v1.Problems
+	(*Locality)(nil),              // 30: hanse.v1.Locality
+	(*Port)(nil),                  // 31: hanse.v1.Port
+	(*Nack)(nil),                  // 32: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 34: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	1,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
 	7,  // 1: hanse.v1.AttachRequest.registration:type_name -> hanse.v1.Registration
-	14, // 2: hanse.v1.AttachRequest.health:type_name -> hanse.v1.WorkloadHealth
-	15, // 3: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
+	15, // 2: hanse.v1.AttachRequest.health:type_name -> hanse.v1.WorkloadHealth
+	16, // 3: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
 	6,  // 4: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
-	17, // 5: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
-	9,  // 6: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	29, // 7: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
-	10, // 8: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
-	11, // 9: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
-	12, // 10: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
-	14, // 11: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
-	13, // 12: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
-	8,  // 13: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
-	30, // 14: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	31, // 15: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	32, // 16: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
-	16, // 17: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
-	22, // 18: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
-	23, // 19: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
-	21, // 20: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
-	19, // 21: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
-	18, // 22: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
-	20, // 23: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	26, // 24: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	28, // 25: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	25, // 26: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	27, // 27: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	33, // 28: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 29: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	3,  // 30: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	5,  // 31: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	2,  // 32: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	4,  // 33: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	24, // 34: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	32, // [32:35] is the sub-list for method output_type
-	29, // [29:32] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	18, // 5: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
+	10, // 6: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
+	30, // 7: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	11, // 8: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
+	12, // 9: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
+	13, // 10: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
+	15, // 11: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
+	14, // 12: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
+	9,  // 13: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
+	8,  // 14: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
+	31, // 15: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	32, // 16: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	33, // 17: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	17, // 18: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
+	23, // 19: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
+	24, // 20: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
+	22, // 21: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
+	20, // 22: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
+	19, // 23: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
+	21, // 24: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
+	27, // 25: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	29, // 26: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	26, // 27: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	28, // 28: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	34, // 29: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 30: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	3,  // 31: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	5,  // 32: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	2,  // 33: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	4,  // 34: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	25, // 35: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	33, // [33:36] is the sub-list for method output_type
+	30, // [30:33] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -2483,7 +2570,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachRequest_Calls)(nil),
 		(*AttachRequest_Tapped)(nil),
 	}
-	file_hanse_v1_site_proto_msgTypes[24].OneofWrappers = []any{
+	file_hanse_v1_site_proto_msgTypes[25].OneofWrappers = []any{
 		(*AttachResponse_Welcome)(nil),
 		(*AttachResponse_Problems)(nil),
 		(*AttachResponse_Counted)(nil),
@@ -2496,7 +2583,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
