@@ -9,7 +9,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -77,7 +76,7 @@ func (o Objects) Resolve() (out []*Gateway) {
 func (o Objects) gateway(class *gatewayv1.GatewayClass, source *gatewayv1.Gateway) *Gateway {
 	g := &Gateway{Source: source, Object: &policy.GatewayObject{Key: keyOf(source), Generation: source.Generation, Documents: source.Annotations[AnnotationDocuments] == "true"}}
 	g.Parameters, g.Rejected = o.gatewayParameters(class, source)
-	g.Rejected = cmp.Or(checkName(source.Name), g.readAddresses(), g.Rejected)
+	g.Rejected = cmp.Or(g.readAddresses(), g.Rejected)
 	g.Object.Clients = policy.GatewayClients{TrustedAddresses: g.Parameters.TrustedAddresses, ProxyProtocol: g.Parameters.ProxyProtocol}
 	if tls := source.Spec.TLS; tls != nil && tls.Backend != nil && tls.Backend.ClientCertificateRef != nil {
 		var secret model.ServiceKey
@@ -113,14 +112,6 @@ func (o Objects) addSets(g *Gateway) {
 }
 
 func (g *Gateway) referrer() reference { return reference{policy.RefGateway, g.Object.Key} }
-
-func checkName(gateway string) Fault {
-	name := model.IngressAccount(gateway)
-	if errs := validation.IsDNS1035Label(name); len(errs) > 0 {
-		return fault(gatewayv1.GatewayReasonInvalid, "Rename the Gateway, because its Service cannot be named %s: %s", name, errs[0])
-	}
-	return Fault{}
-}
 
 func (g *Gateway) readAddresses() Fault {
 	for i, a := range g.Source.Spec.Addresses {

@@ -46,7 +46,7 @@ type scenario struct {
 var shorthand = strings.NewReplacer("CART", `group: "", kind: Service, name: cart`, "IMPORT", "group: multicluster.x-k8s.io, kind: ServiceImport")
 
 // apply replaces the routes and policies of a cluster.
-func (s scenario) apply(t rapid.TB, in *snapshot.Inputs) (routes []Route) {
+func (s scenario) apply(t rapid.TB, in *snapshot.Inputs) (routes []*Route) {
 	var grants []Grant
 	for i, text := range s.objects {
 		words, u := strings.SplitN(shorthand.Replace(text), " ", 3), &unstructured.Unstructured{}
@@ -57,7 +57,7 @@ func (s scenario) apply(t rapid.TB, in *snapshot.Inputs) (routes []Route) {
 		}
 		if g, ok := ReadGrant(u); ok {
 			grants = append(grants, g)
-		} else if r, ok := (Kind{route: policy.Kind(words[0])}).ReadRoute(u); ok {
+		} else if r, ok := (Kind{route: policy.Kind(words[0])}).ReadRoute(u, false); ok {
 			routes = append(routes, r)
 		}
 	}
@@ -69,12 +69,12 @@ func (s scenario) apply(t rapid.TB, in *snapshot.Inputs) (routes []Route) {
 		}
 		set = set.With(documents[0])
 	}
-	in.Routes, in.Policies = Collect(in.Routes, routes, grants), new(set.Enforced())
+	in.Routes, in.Policies = State{routes, &Ingress{}}.Collect(in.Routes, grants), new(set.Enforced())
 	return routes
 }
 
 // describe has a line for the rules of each port and consumer, for each condition and for each problem.
-func describe(s *snapshot.Snapshot, routes []Route) string {
+func describe(s *snapshot.Snapshot, routes []*Route) string {
 	var out strings.Builder
 	names := map[string]string{"": "none"}
 	for _, sp := range s.Services {

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // AnnotationReport is the annotation of a Gateway's Service that holds a Report as JSON. It outlasts restarts of both processes, and affects only statuses.
@@ -35,17 +36,19 @@ type Service struct {
 	// Ready is set if it has a ready endpoint.
 	Ready bool
 
+	owner     types.UID
 	addresses []string
 	ports     []int32
 	report    Report
 }
 
-// ReadService translates a Service; nil if no Gateway's Service has such a name.
+// ReadService translates a Service; nil if no Gateway owns it.
 func ReadService(s *corev1.Service) *Service {
-	if !strings.HasSuffix(s.Name, model.IngressAccount("")) {
+	owner := metav1.GetControllerOfNoCopy(s)
+	if owner == nil || owner.Kind != policy.RefGateway {
 		return nil
 	}
-	out := &Service{addresses: slices.Clone(s.Spec.ExternalIPs)}
+	out := &Service{owner: owner.UID, addresses: slices.Clone(s.Spec.ExternalIPs)}
 	for _, in := range s.Status.LoadBalancer.Ingress {
 		out.addresses = append(out.addresses, cmp.Or(in.IP, in.Hostname))
 	}

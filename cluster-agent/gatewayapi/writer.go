@@ -1,19 +1,22 @@
 package gatewayapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
+	"maps"
+	"path"
+	"reflect"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
-	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
@@ -22,86 +25,144 @@ import (
 
 const (
 	// interval is the time between two comparisons. It also bounds the rate of writes if another controller keeps removing Hanse's entries.
-	interval = 500 * time.Millisecond
-	// retryInterval follows a failed write.
+	interval = 250 * time.Millisecond
+	// retryInterval follows a failed write, for that object only.
 	retryInterval = 10 * time.Second
 	writeTimeout  = 10 * time.Second
+	// parallelWrites is the limit of concurrent writes in each loop.
+	parallelWrites = 4
 )
 
-// Writer keeps the statuses of route objects equal to their outcomes in the snapshot that proxies are served.
+// Writer keeps the statuses of objects equal to their outcomes in the snapshot that proxies are served.
 type Writer struct {
 	Cluster model.ClusterName
 	Client  dynamic.Interface
-	// Routes returns the objects as the API server has them. Snapshot returns nil while outcomes are unknown.
-	Routes   func() []Route
+	// State returns zero, and Snapshot nil, while objects or outcomes are unknown.
+	State    func() State
 	Snapshot func() *snapshot.Snapshot
-	Clock    clock.Clock
+	// Proxies is called only if the snapshot has Gateways.
+	Proxies func(*snapshot.Snapshot) map[model.ServiceKey]Proxies
+	Clock   clock.Clock
 
-	failure atomic.Pointer[error]
+	// failures has an error of each loop.
+	failures [2]atomic.Pointer[error]
 }
 
-// Run writes statuses until ctx ends.
+// pass is the input of one comparison.
+type pass struct {
+	State
+	snapshot *snapshot.Snapshot
+	proxies  map[model.ServiceKey]Proxies
+	now      time.Time
+}
+
+// identity is one version of an object.
+type identity struct {
+	resource                       schema.GroupVersionResource
+	kind, namespace, name, version string
+}
+
+func (k Kind) identify(o interface {
+	metav1.Object
+	schema.ObjectKind
+}) identity {
+	gvk := o.GroupVersionKind()
+	return identity{k.resource(gvk.Version), gvk.Kind, o.GetNamespace(), o.GetName(), o.GetResourceVersion()}
+}
+
+// update is a merge patch for the status of an object.
+type update struct {
+	identity
+	status any
+}
+
+// Run writes statuses until ctx ends. Routes have a loop of their own, so that a Gateway's status never waits for thousands of them.
 func (w *Writer) Run(ctx context.Context) error {
-	var routes []Route
-	var outcomes []snapshot.RouteStatus
-	for pause := interval; clock.Sleep(ctx, w.Clock, pause) == nil; {
-		now, s := w.Routes(), w.Snapshot()
-		if s == nil || pause == interval && sameList(now, routes) && sameList(s.Routes, outcomes) {
-			continue
-		}
-		routes, outcomes, pause = now, s.Routes, interval
-		err := w.writeAll(ctx, routes, outcomes)
-		if w.failure.Store(&err); err != nil {
-			pause = retryInterval
-		}
-	}
+	var loops sync.WaitGroup
+	loops.Go(func() { w.loop(ctx, &w.failures[0], new(routeChecker).updates) })
+	loops.Go(func() { w.loop(ctx, &w.failures[1], pass.ingressUpdates) })
+	loops.Wait()
 	return ctx.Err()
 }
 
-func sameList[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
-
-// writeAll writes the statuses that differ, and returns the first error. It skips objects whose present generation has no outcome yet.
-func (w *Writer) writeAll(ctx context.Context, routes []Route, outcomes []snapshot.RouteStatus) (first error) {
-	byRef := make(map[model.Ref]snapshot.RouteStatus, len(outcomes))
-	for _, o := range outcomes {
-		byRef[o.Object.Ref()] = o
-	}
-	for _, r := range routes {
-		o, known := byRef[r.Object.Ref()]
-		if !known || o.Object.Generation != r.Object.Generation || !o.Object.Created.Equal(r.Object.Created) || !slices.Equal(o.Object.Parents, r.Object.Parents) {
+// loop compares after each change, and every retryInterval because writes fail and certificates expire.
+func (w *Writer) loop(ctx context.Context, failure *atomic.Pointer[error], compare func(pass) []update) {
+	var last pass
+	var sent map[identity]*attempt
+	for clock.Sleep(ctx, w.Clock, interval) == nil {
+		p := pass{State: w.State(), snapshot: w.Snapshot(), now: w.Clock.Now()}
+		if p.Ingress == nil || p.snapshot == nil {
 			continue
 		}
-		if entries := r.entries(o, w.Clock.Now()); !r.has(entries) {
-			first = cmp.Or(first, w.write(ctx, r, entries))
+		if len(p.snapshot.Ingresses) > 0 {
+			p.proxies = w.Proxies(p.snapshot)
 		}
+		if p.now.Sub(last.now) < retryInterval && p.same(last) {
+			continue
+		}
+		var err error
+		last = p
+		sent, err = w.writeAll(ctx, compare(p), sent, p.now)
+		failure.Store(&err)
 	}
-	return first
 }
 
-// write replaces status.parents, which is an atomic list. The resource version keeps it from overwriting another controller's newer entries; after a conflict,
-// the watch delivers the newer object.
-func (w *Writer) write(ctx context.Context, r Route, entries []gatewayv1.RouteParentStatus) error {
-	parents := append([]any{}, r.foreign...)
-	for _, e := range entries {
-		parents = append(parents, e)
+func (p pass) same(o pass) bool {
+	return p.Ingress == o.Ingress && sameList(p.Routes, o.Routes) && maps.Equal(p.proxies, o.proxies) &&
+		sameList(p.snapshot.Routes, o.snapshot.Routes) && sameList(p.snapshot.Ingresses, o.snapshot.Ingresses)
+}
+
+// attempt is the last write to a version of an object.
+type attempt struct {
+	status any
+	at     time.Time
+	err    error
+	// superseded is set if the object has a newer version now, which the watch will deliver.
+	superseded bool
+}
+
+// spares reports whether another write to the same version is pointless for now. An older definition drops the fields that it lacks, so a status may
+// still differ after its write.
+func (a *attempt) spares(u update, now time.Time) bool {
+	if a.err != nil || a.superseded {
+		return now.Sub(a.at) < retryInterval
 	}
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": r.version}, "status": map[string]any{"parents": parents}})
+	return reflect.DeepEqual(a.status, u.status)
+}
+
+// writeAll returns the attempt for each update, and the first error.
+func (w *Writer) writeAll(ctx context.Context, updates []update, before map[identity]*attempt, now time.Time) (map[identity]*attempt, error) {
+	var writes errgroup.Group
+	writes.SetLimit(parallelWrites)
+	out := map[identity]*attempt{}
+	for _, u := range updates {
+		a := before[u.identity]
+		if a == nil || !a.spares(u, now) {
+			a = &attempt{status: u.status, at: now}
+			writes.Go(func() error { a.superseded, a.err = w.write(ctx, u); return nil })
+		}
+		out[u.identity] = a
+	}
+	_ = writes.Wait()
+	for _, u := range updates {
+		if err := out[u.identity].err; err != nil {
+			return out, fmt.Errorf("the status of %s %s cannot be written, which does not affect its traffic: %w", u.kind, path.Join(u.namespace, u.name), err)
+		}
+	}
+	return out, nil
+}
+
+// write replaces whole lists. The resource version keeps it from overwriting another controller's newer entries.
+func (w *Writer) write(ctx context.Context, u update) (superseded bool, err error) {
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": u.version}, "status": u.status})
 	if err != nil {
-		return err
+		return false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	_, err = w.Client.Resource(r.resource).Namespace(r.Object.Namespace).Patch(ctx, r.Object.Name, types.MergePatchType, patch, metav1.PatchOptions{}, "status")
-	if err == nil || apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-		return nil
+	written, err := w.Client.Resource(u.resource).Namespace(u.namespace).Patch(ctx, u.name, types.MergePatchType, patch, metav1.PatchOptions{}, "status")
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		return true, nil
 	}
-	return fmt.Errorf("the status of %s cannot be written, which does not affect its traffic: %w", r.Object.Ref(), err)
-}
-
-// Problems returns why statuses are out of date, if they are.
-func (w *Writer) Problems() []model.SiteProblem {
-	if err := w.failure.Load(); err != nil && *err != nil {
-		return []model.SiteProblem{{Code: model.ProblemKubernetes, Subject: model.ClusterSubject(w.Cluster), Text: (*err).Error()}}
-	}
-	return nil
+	return err == nil && written.GetResourceVersion() != u.version, err
 }

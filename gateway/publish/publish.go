@@ -38,6 +38,7 @@ type Publisher struct {
 	kicked  chan struct{}
 	opened  chan struct{}
 	current atomic.Pointer[snapshot.Snapshot]
+	served  atomic.Pointer[snapshot.Snapshot]
 	// derived is the index of the federation's state in the last pass.
 	derived atomic.Uint64
 	// generator belongs to Run.
@@ -106,6 +107,9 @@ func (p *Publisher) Unwatch(class string) {
 
 // Current returns the snapshot that was published last, or nil.
 func (p *Publisher) Current() *snapshot.Snapshot { return p.current.Load() }
+
+// Served is Current once the watched classes have been given their resources, so that Newest refers to this snapshot or a later one.
+func (p *Publisher) Served() *snapshot.Snapshot { return p.served.Load() }
 
 // Derived returns the Raft index of the federation's state from which all served resources were derived; 0 before the first pass.
 func (p *Publisher) Derived() uint64 { return p.derived.Load() }
@@ -210,6 +214,7 @@ func (p *Publisher) publish() int {
 		p.cfg.Logger.Debug("nothing published: the inputs are not complete")
 		return 0
 	}
+	defer p.served.Store(next)
 	defer p.confirm(next.Index)
 	p.current.Store(next)
 	return p.generate(p.generator.Update(next))

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -30,6 +31,8 @@ type service struct {
 	failover string
 	// entry is set for the Service of this cluster's gateways only.
 	entry *entry
+	// ingress is set for the Service of a Gateway.
+	ingress *gatewayapi.Service
 }
 
 // slice holds the fields of an EndpointSlice that are used.
@@ -71,6 +74,7 @@ type namespace struct {
 	// imports is the value of mcs.AnnotationImports; nil without it.
 	imports *string
 	mode    capture.Mode
+	labels  map[string]string
 }
 
 // export holds the fields of a ServiceExport that are used.

@@ -82,6 +82,9 @@ func (x *index) serviceChanged(k objectKey, was, is *service) {
 		if s != nil {
 			x.factsChanged = x.factsChanged || x.showsFamilies(k, *s)
 			x.gatewaysChanged = x.gatewaysChanged || s.entry != nil
+			if s.ingress != nil {
+				x.routes.ingress.touch()
+			}
 		}
 	}
 }
@@ -93,6 +96,9 @@ func (x *index) sliceChanged(k objectKey, was, is *slice) {
 			x.nameSlice(s.service, k.name, s == is)
 			x.touch(s.service)
 			x.touchPods(*s)
+			if x.ingressService(s.service) != nil {
+				x.routes.ingress.touch()
+			}
 			x.factsChanged = x.factsChanged || s.service == x.systemService(EgressService) || s.service == x.systemService(NameService)
 			x.gatewaysChanged = x.gatewaysChanged || s.service == x.systemService(GatewayService)
 		}

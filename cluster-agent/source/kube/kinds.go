@@ -23,8 +23,8 @@ type kind struct {
 	optional, silent bool
 	// lapsing kinds are forgotten when the agent may not see them any more: what was seen last would do harm once it is wrong.
 	lapsing bool
-	// custom kinds have a definition that need not be installed. Without it there are no objects, and no problem.
-	custom bool
+	// custom kinds have a definition that need not be installed. Without it there are no objects, and no problem unless the kind is expected.
+	custom, expected bool
 }
 
 // holder stores the objects of one kind.

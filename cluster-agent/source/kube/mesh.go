@@ -48,6 +48,7 @@ func (x *index) podChanged(k objectKey, was, is *pod) {
 
 func (x *index) namespaceChanged(k objectKey, was, is *namespace) {
 	x.factsChanged = true
+	x.routes.ingress.touch()
 	if !x.mesh.active || is == nil || was != nil && was.mode == is.mode {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -22,7 +23,7 @@ func readService(system string) func(*corev1.Service) (service, bool) {
 		out := service{
 			kind: s.Spec.Type, headless: s.Spec.ClusterIP == corev1.ClusterIPNone,
 			affinity: string(s.Spec.SessionAffinity), ports: readPorts(s.Spec.Ports), families: readFamilies(s.Spec),
-			failover: strings.ToLower(s.Annotations[capture.AnnotationFailover]),
+			failover: strings.ToLower(s.Annotations[capture.AnnotationFailover]), ingress: gatewayapi.ReadService(s),
 		}
 		if !out.headless {
 			out.clusterIPs = s.Spec.ClusterIPs
@@ -157,7 +158,7 @@ func nodeAddresses(all []corev1.NodeAddress) string {
 }
 
 func readNamespace(n *corev1.Namespace) (namespace, bool) {
-	out := namespace{active: n.DeletionTimestamp == nil, mode: capture.Mode(n.Labels[capture.LabelMesh])}
+	out := namespace{active: n.DeletionTimestamp == nil, mode: capture.Mode(n.Labels[capture.LabelMesh]), labels: n.Labels}
 	if value, chosen := n.Annotations[mcs.AnnotationImports]; chosen {
 		out.imports = &value
 	}

@@ -1,8 +1,7 @@
 package kube
 
 import (
-	"maps"
-	"reflect"
+	"cmp"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -12,51 +11,65 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 )
 
+type routeTable = table[*unstructured.Unstructured, *gatewayapi.Route]
+
 // routes is the part of the index for Gateway API. A route is sent in one update with the Services that it names, so a new backend is never unknown.
 type routes struct {
 	// tables are in the order of gatewayapi.RouteKinds.
-	tables []*table[*unstructured.Unstructured, gatewayapi.Route]
-	grants *table[*unstructured.Unstructured, gatewayapi.Grant]
-	// changed is set when told may be out of date. That is nil until there is a route.
+	tables  []*routeTable
+	tls     *routeTable
+	grants  *table[*unstructured.Unstructured, gatewayapi.Grant]
+	ingress *ingress
+	// gatewayParents is Config.Ingress.
+	gatewayParents bool
+	// changed is set when told may be out of date. That is nil until there is a route or a Gateway.
 	changed bool
 	told    *policy.RouteObjects
 	// services are the Services that told names.
 	services map[model.ServiceKey]bool
-	// listed caches list.
-	listed []gatewayapi.Route
+	// sorted has the routes of all tables, and listed caches a copy of it.
+	sorted, listed []*gatewayapi.Route
 }
 
 func newRoutes() *routes {
-	r := &routes{}
-	r.grants = newTable(gatewayapi.ReadGrant, func(objectKey, *gatewayapi.Grant, *gatewayapi.Grant) { r.changed = true })
+	r := &routes{ingress: newIngress()}
+	r.grants = newTable(gatewayapi.ReadGrant, func(objectKey, *gatewayapi.Grant, *gatewayapi.Grant) { r.changed = true; r.ingress.touch() })
 	for _, k := range gatewayapi.RouteKinds {
-		r.tables = append(r.tables, newTable(k.ReadRoute, func(_ objectKey, was, is *gatewayapi.Route) {
-			r.listed, r.changed = nil, r.changed || was == nil || is == nil || !reflect.DeepEqual(was.Object, is.Object)
-		}))
+		r.tables = append(r.tables, r.newTable(k))
 	}
+	r.tls = r.newTable(gatewayapi.TLSRouteKind)
 	return r
 }
 
-func (r *routes) list() []gatewayapi.Route {
-	if r.listed == nil {
-		for _, t := range r.tables {
-			for _, k := range slices.SortedFunc(maps.Keys(t.held), objectKey.compare) {
-				r.listed = append(r.listed, t.held[k])
-			}
-		}
-	}
-	return r.listed
+func (r *routes) newTable(k gatewayapi.Kind) *routeTable {
+	return newTable(func(u *unstructured.Unstructured) (*gatewayapi.Route, bool) { return k.ReadRoute(u, r.gatewayParents) }, r.routeChanged)
 }
 
-// settleRoutes returns the routes if they have changed, and marks the Services that they newly name.
+func (r *routes) routeChanged(_ objectKey, was, is **gatewayapi.Route) {
+	i, _ := slices.BinarySearchFunc(r.sorted, *cmp.Or(was, is), (*gatewayapi.Route).Compare)
+	switch r.listed = nil; {
+	case was == nil:
+		r.sorted, r.changed = slices.Insert(r.sorted, i, *is), true
+	case is == nil:
+		r.sorted, r.changed = slices.Delete(r.sorted, i, i+1), true
+	default:
+		r.sorted[i], r.changed = *is, (*is).Succeeds(*was) || r.changed
+	}
+}
+
+// settleRoutes returns the routes if they have changed, and marks the Services that they newly name. They wait with the Gateways, or a route could take
+// effect before its backend's TLS policy.
 func (x *index) settleRoutes() *policy.RouteObjects {
 	r := x.routes
-	if !r.changed {
+	if !r.changed || r.ingress.waiting {
+		return nil
+	}
+	next := gatewayapi.State{Routes: r.sorted, Ingress: r.ingress.resolved}.Collect(r.told, r.grants.values())
+	if r.changed = false; next == r.told {
 		return nil
 	}
 	before := r.services
-	r.changed, r.told = false, gatewayapi.Collect(r.told, r.list(), slices.Collect(maps.Values(r.grants.held)))
-	r.services = gatewayapi.Services(r.told)
+	r.told, r.services = next, gatewayapi.Services(next)
 	for k := range r.services {
 		if !before[k] {
 			x.activateMesh()
@@ -70,20 +83,28 @@ func (s *Source) routeKinds() (out []kind) {
 	if s.cfg.Objects == nil {
 		return nil
 	}
-	add := func(k gatewayapi.Kind, held holder) {
-		source := k.Source(s.cfg.Objects, s.cfg.Client.CoreV1().RESTClient(), s.cfg.Clock)
-		out = append(out, kind{resource: k.String(), source: source, held: held, optional: true, custom: true})
-	}
 	for i, k := range gatewayapi.RouteKinds {
-		add(k, s.index.routes.tables[i])
+		out = append(out, s.objectKind(k, s.index.routes.tables[i]))
 	}
-	add(gatewayapi.GrantKind, s.index.routes.grants)
-	return out
+	return append(append(out, s.objectKind(gatewayapi.GrantKind, s.index.routes.grants)), s.ingressKinds()...)
 }
 
-// Routes returns the route objects that concern the mesh, with their present status. The list is immutable, and the same one until an object changes.
-func (s *Source) Routes() []gatewayapi.Route {
+// objectKind returns a kind of Gateway API. With an ingress, one that may not be read is waited for: proxies keep their configuration instead of getting
+// a part of it.
+func (s *Source) objectKind(k gatewayapi.Kind, held holder) kind {
+	return kind{resource: k.String(), source: k.Source(s.cfg.Objects, s.cfg.Client.CoreV1().RESTClient(), s.cfg.Clock), held: held, optional: !s.cfg.Ingress, custom: true}
+}
+
+// GatewayAPI returns the objects of Gateway API; zero until the first update.
+func (s *Source) GatewayAPI() gatewayapi.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.index.routes.list()
+	if !s.sent {
+		return gatewayapi.State{}
+	}
+	r := s.index.routes
+	if r.listed == nil {
+		r.listed = slices.Clone(r.sorted)
+	}
+	return gatewayapi.State{Routes: r.listed, Ingress: r.ingress.resolved}
 }

@@ -53,7 +53,7 @@ func startRouteAgent(t *testing.T, s *kubetest.Server) *routeAgent {
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { a.next = next; return a })
 	objects := dynamic.NewForConfigOrDie(config)
 	a.source = New(Config{Client: s.Client, MCS: mcsclient.NewForConfigOrDie(s.Config), Objects: objects, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler)})
-	a.writer = &gatewayapi.Writer{Client: objects, Routes: a.source.Routes, Snapshot: a.current.Load, Clock: clock.Real{}}
+	a.writer = &gatewayapi.Writer{Client: objects, State: a.source.GatewayAPI, Snapshot: a.current.Load, Clock: clock.Real{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	a.stop = func() { cancel(); running.Wait() }

@@ -27,13 +27,15 @@ type Client interface {
 	NetworkingV1() networkingclient.NetworkingV1Interface
 }
 
-// Config holds the settings of a Source; every field but Objects, Callers, WatchPods and DedicatedPort is required.
+// Config holds the settings of a Source; every field but Objects, Ingress, Callers, WatchPods and DedicatedPort is required.
 type Config struct {
 	// Client and MCS talk to the cluster's own API server.
 	Client Client
 	MCS    mcsclient.Interface
 	// Objects reads the routes of Gateway API; without it, there are none.
 	Objects dynamic.Interface
+	// Ingress has Gateways and their routes read too.
+	Ingress bool
 	// Cluster is the cluster's name, for its problems.
 	Cluster model.ClusterName
 	// SystemNamespace is the namespace in which the cluster's gateways run.
@@ -60,6 +62,8 @@ type Source struct {
 
 	mu    sync.Mutex
 	index *index
+	// sent is set from the first update on.
+	sent bool
 	// unseen are the kinds that have not been listed yet, troubles the requests that fail now.
 	unseen   map[string]bool
 	troubles map[request]trouble
@@ -75,7 +79,9 @@ func New(cfg Config) *Source {
 		cfg: cfg, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), endings: make(chan struct{}, 1),
 		index: newIndex(cfg.Region, cfg.SystemNamespace, cfg.Callers...), troubles: map[request]trouble{}, unseen: map[string]bool{},
 	}
-	s.index.mesh.dedicated = cfg.DedicatedPort
+	s.index.mesh.dedicated, s.index.routes.gatewayParents = cfg.DedicatedPort, cfg.Ingress
+	in := s.index.routes.ingress
+	in.configMaps.Client, in.configMaps.Changed = cfg.Client, func() { in.touch(); run.Signal(s.wake) }
 	s.forget()
 	return s
 }
@@ -85,6 +91,7 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
+	defer s.index.routes.ingress.configMaps.Wait()
 	defer cancel()
 	s.forget()
 	for _, k := range s.kinds() {
@@ -96,7 +103,7 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 			return nil
 		case <-s.wake:
 		}
-		u, ok := s.take(first)
+		u, ok := s.take(ctx, first)
 		if !ok {
 			continue
 		}
@@ -116,13 +123,20 @@ func (s *Source) forget() {
 	for _, k := range s.kinds() {
 		s.unseen[k.resource] = true
 	}
+	s.index.routes.ingress.touch()
 }
 
 // take returns the next update; false when there is nothing to send, or some kind was not seen yet.
-func (s *Source) take(full bool) (source.Update, bool) {
+func (s *Source) take(ctx context.Context, full bool) (source.Update, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.unseen) > 0 {
+		return source.Update{}, false
+	}
+	if s.cfg.Ingress {
+		s.index.settleIngress(ctx)
+	}
+	if s.sent = !full || !s.index.routes.ingress.waiting; !s.sent {
 		return source.Update{}, false
 	}
 	var u source.Update

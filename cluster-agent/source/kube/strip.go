@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
+	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -16,8 +17,9 @@ import (
 func strip(object any) {
 	switch o := object.(type) {
 	case *corev1.Service:
-		stripMeta(&o.ObjectMeta, capture.AnnotationFailover)
-		o.Spec.Selector = nil
+		owners := o.OwnerReferences
+		stripMeta(&o.ObjectMeta, capture.AnnotationFailover, gatewayapi.AnnotationReport)
+		o.OwnerReferences, o.Spec.Selector = owners, nil
 		o.Status = corev1.ServiceStatus{LoadBalancer: o.Status.LoadBalancer}
 	case *discoveryv1.EndpointSlice:
 		stripMeta(&o.ObjectMeta)
@@ -30,7 +32,7 @@ func strip(object any) {
 		o.Status = corev1.NodeStatus{Addresses: o.Status.Addresses, Conditions: o.Status.Conditions}
 	case *unstructured.Unstructured:
 		o.SetManagedFields(nil)
-		o.SetAnnotations(nil)
+		o.SetAnnotations(pick(o.GetAnnotations(), gatewayapi.AnnotationDocuments))
 	case *corev1.Pod:
 		stripPod(o)
 	case *corev1.Namespace:

@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
@@ -42,6 +43,8 @@ func troubleOf(r request, err error) (text, detail string) {
 		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, as 'hanse cluster join' does; until then the last known state is used", r.resource), ""
 	case apierrors.IsUnauthorized(err):
 		return "the API server rejects the agent's ServiceAccount token: check that the ServiceAccount still exists and that the clocks are in sync; until then the last known state is used", ""
+	case apierrors.IsNotFound(err) && r.resource == gatewayapi.GatewayKind.String():
+		return "the ingress is enabled, but the cluster has no definition of Gateways: install the CRDs of Gateway API", ""
 	case apierrors.IsNotFound(err):
 		return fmt.Sprintf("the API server does not serve %s: upgrade it, or enable the API", r.resource), ""
 	}
@@ -50,11 +53,13 @@ func troubleOf(r request, err error) (text, detail string) {
 
 // settled reports whether a kind that cannot be listed is not waited for: a cluster without the definition exports nothing.
 func settled(k kind, err error) bool {
-	return errors.Is(err, kubeclient.ErrNotServed) || k.optional && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err))
+	return errors.Is(err, kubeclient.ErrNotServed) || undefined(k, err) || k.optional && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err))
 }
 
 // silent reports whether an error is left out of the problems: what an optional kind helps with is known otherwise.
-func silent(k kind, err error) bool { return k.silent && settled(k, err) || undefined(k, err) }
+func silent(k kind, err error) bool {
+	return k.silent && settled(k, err) || undefined(k, err) && !k.expected
+}
 
 func undefined(k kind, err error) bool { return k.custom && apierrors.IsNotFound(err) }
 

@@ -86,6 +86,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.BoolVar(&o.kube.enabled, "kubernetes", false, "run as the agent of the Kubernetes cluster that this pod is in")
 	f.StringVar(&o.kube.kubeconfig, "kubeconfig", "", "kubeconfig for the cluster's API server (default: the pod's service account)")
 	f.StringSliceVar(&o.kube.egress, "egress-namespace", nil, "namespace with dedicated egress gateways, whose pods reach other clusters under the namespace's identity (repeatable)")
+	f.BoolVar(&o.kube.ingress, "ingress", false, "in Kubernetes, serve the Gateways of classes with the controllerName hanse.dev/ingress, and write their statuses")
 	f.BoolVar(&o.kube.watchPods, "watch-pods", true, "in Kubernetes, watch all pods, so that pods with an unregistered sidecar get no requests")
 	f.StringVar(&o.kube.inbound, "inbound", inboundMarked, "in Kubernetes, how mTLS reaches injected sidecars: marked (at the application's port, with an IP TTL of 190) "+
 		"or dedicated (at port 7721, for networks that rewrite the TTL)")

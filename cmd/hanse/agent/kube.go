@@ -56,12 +56,16 @@ type kubeOptions struct {
 	// egress are the namespaces with egress gateways of their own.
 	egress    []string
 	watchPods bool
+	ingress   bool
 	inbound   string
 }
 
 // validate checks the flags and returns the gateways of --gateway-address; nil without it, when their addresses come from the API server.
 func (o kubeOptions) validate(region string) ([]model.Gateway, error) {
 	if !o.enabled {
+		if o.ingress {
+			return nil, process.UsageError("--ingress requires --kubernetes: an agent of VMs serves Gateway documents without it")
+		}
 		if o.kubeconfig != "" || len(o.gateways)+len(o.egress) > 0 {
 			return nil, process.UsageError("--kubeconfig, --gateway-address and --egress-namespace require --kubernetes")
 		}
@@ -144,7 +148,7 @@ func assembleKube(client kubeClient, multi mcsclient.Interface, objects dynamic.
 	k.lease = &standby.Lease{Api: client.CoordinationV1().Leases(k.namespace), Self: podName(), Clock: c, Logger: logger}
 	k.secrets = standby.NewSecretStore(client.CoreV1().Secrets(k.namespace), o.dataDir, c, logger)
 	k.source = kube.New(kube.Config{Client: client, MCS: multi, Objects: objects, Cluster: model.ClusterName(o.cluster), SystemNamespace: k.namespace, Region: o.region, Callers: o.kube.egress, WatchPods: o.kube.watchPods,
-		DedicatedPort: o.kube.inbound == inboundDedicated, Clock: c, Logger: logger})
+		Ingress: o.kube.ingress, DedicatedPort: o.kube.inbound == inboundDedicated, Clock: c, Logger: logger})
 	k.endpoint = standby.Endpoint{Api: client.DiscoveryV1(), Namespace: k.namespace, Addresses: podAddresses(), Clock: c, Logger: logger}
 	k.names = &check.Watch{Resolver: net.DefaultResolver, Clock: c}
 	k.events, k.pod = apply.NewEvents(client, podName(), c, logger), ownPod()
@@ -222,7 +226,8 @@ func (a *agentParts) assembleImporter(ctx context.Context) error {
 	a.kube.importer = &control.Importer{
 		Core: a.core, Facts: a.kube.source.Facts, FactsChanged: a.kube.source.Changed(), Writer: a.kube.applier, Clock: a.clock, Logger: a.logger,
 	}
-	a.kube.routes = &gatewayapi.Writer{Cluster: a.member.Cluster, Client: a.kube.objects, Routes: a.kube.source.Routes, Snapshot: a.settledSnapshot, Clock: a.clock}
+	a.kube.routes = &gatewayapi.Writer{Cluster: a.member.Cluster, Client: a.kube.objects, State: a.kube.source.GatewayAPI, Snapshot: a.settledSnapshot,
+		Proxies: a.gatewayProxies, Clock: a.clock}
 	a.kube.policies = policies.New(policies.Config{
 		Cluster: a.member.Cluster, Client: a.kube.objects, Federation: policyFederation{a}, Clock: a.clock, Logger: a.logger,
 	})
@@ -231,7 +236,7 @@ func (a *agentParts) assembleImporter(ctx context.Context) error {
 
 // settledSnapshot returns the published snapshot; nil until it includes the federation's state, without which every ServiceImport seems to be missing.
 func (a *agentParts) settledSnapshot() *snapshot.Snapshot {
-	if s := a.publisher.Current(); s != nil && s.Index > 0 {
+	if s := a.publisher.Served(); s != nil && s.Index > 0 {
 		return s
 	}
 	return nil
