@@ -4,7 +4,7 @@ GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
 
-.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
+.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api e2e-kube-ingress bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
 
 help: ## Show the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -180,6 +180,10 @@ e2e-gateway-api: ## Run Gateway API's mesh conformance suite, and routes to a Se
 	CGO_ENABLED=0 $(GO) test -C e2e/kube/conformance -c -o $(CURDIR)/bin/conformance/suite
 	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ ./echo
 	@HANSE_CONFORMANCE=$(CURDIR)/bin/conformance $(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestGatewayAPI)'
+
+e2e-kube-ingress: ## Run Gateway API's conformance suite for Gateways, and an ingress through outages, in two real Kubernetes clusters, as root
+	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ sigs.k8s.io/gateway-api/conformance/echo-basic
+	@$(MAKE) --no-print-directory e2e-gateway-api RUN='$(or $(RUN),TestIngress)'
 
 bench-mesh: ## Measure an injected sidecar beside a pod without one and a bare Envoy, as root (SHORT=1 without 10,000 Services)
 	@HANSE_BENCH_MESH=1 $(MAKE) --no-print-directory e2e-kube RUN=TestSidecarCost

@@ -26,6 +26,15 @@ func gatewayStage(t *testing.T) *stage {
 	return s
 }
 
+// suiteCommand returns the command line for one test of the compiled suite.
+func suiteCommand(test, report string) []string {
+	const project = "https://github.com/hanse-mesh/hanse"
+	return []string{
+		filepath.Join(os.Getenv(conformancePrograms), "suite"), "-test.v", "-test.run=" + test, "--report-output=" + report,
+		"--organization=hanse-mesh", "--project=hanse", "--version=development", "--url=" + project, "--contact=" + project + "/issues",
+	}
+}
+
 // The mesh tests of Gateway API's conformance suite pass with injected sidecars.
 func TestGatewayAPIConformance(t *testing.T) {
 	s, programs := gatewayStage(t), os.Getenv(conformancePrograms)
@@ -35,9 +44,8 @@ func TestGatewayAPIConformance(t *testing.T) {
 	must(t, s.first.Import(s.ctx, image.Image{
 		Name: "registry.k8s.io/gateway-api/echo-advanced:v1.5.1", Layers: [][]image.File{append(image.Base(), files...)}, Entrypoint: []string{"/usr/bin/server"},
 	}))
-	const project = "https://github.com/hanse-mesh/hanse"
-	suite := exec.CommandContext(s.ctx, filepath.Join(programs, "suite"), "-test.v", "--report-output="+report,
-		"--organization=hanse-mesh", "--project=hanse", "--version=development", "--url="+project, "--contact="+project+"/issues")
+	argv := suiteCommand("TestConformance", report)
+	suite := exec.CommandContext(s.ctx, argv[0], argv[1:]...)
 	suite.Env = append(os.Environ(), "KUBECONFIG="+s.first.KubeconfigFile())
 	output, failed := suite.CombinedOutput()
 	log := filepath.Join(world.dir, "gateway-api.log")

@@ -24,3 +24,14 @@ func TestConformance(t *testing.T) {
 	o.TimeoutConfig.MaxTimeToConsistency = time.Minute
 	conformance.RunConformanceWithOptions(t, o)
 }
+
+// Every test passes whose features the GatewayClass lists in its status.
+func TestIngress(t *testing.T) {
+	o := conformance.DefaultOptions(t)
+	o.ConformanceProfiles = []suite.ConformanceProfileName{
+		suite.GatewayHTTPConformanceProfileName, suite.GatewayGRPCConformanceProfileName, suite.GatewayTLSConformanceProfileName, suite.GatewayTCPConformanceProfileName,
+	}
+	// At the default interval, listing all pods takes much of a small machine.
+	o.TimeoutConfig.MaxTimeToConsistency, o.TimeoutConfig.DefaultPollInterval = time.Minute, 500*time.Millisecond
+	conformance.RunConformanceWithOptions(t, o)
+}

@@ -76,5 +76,11 @@ func (a Addresses) balancer(n int) [2]netip.Addr {
 	}
 }
 
+// reservedBalancer is the number of the addresses that a Service gets only by asking.
+const reservedBalancer = 250
+
+// Reserved returns the only address that a Service can request with loadBalancerIP.
+func (a Addresses) Reserved() netip.Addr { return a.balancer(reservedBalancer)[0] }
+
 // both joins one value per family as Kubernetes' flags want it.
 func both[T fmt.Stringer](pair [2]T) string { return pair[0].String() + "," + pair[1].String() }

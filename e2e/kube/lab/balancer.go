@@ -42,15 +42,18 @@ type balancers struct {
 	given map[string]int
 }
 
-// serve writes the status of a Service that has none. A Service keeps its addresses while it and the lab live.
+// serve writes the status of a Service that has none, or not the requested address. A Service keeps its addresses while it and the lab live.
 func (b *balancers) serve(ctx context.Context, s *corev1.Service) error {
-	if s.Spec.Type != corev1.ServiceTypeLoadBalancer || len(s.Status.LoadBalancer.Ingress) > 0 {
+	has, reserved := s.Status.LoadBalancer.Ingress, s.Spec.LoadBalancerIP == b.cluster.Addresses.Reserved().String()
+	if s.Spec.Type != corev1.ServiceTypeLoadBalancer || len(has) > 0 && (!reserved || has[0].IP == s.Spec.LoadBalancerIP) {
 		return nil
 	}
 	b.mu.Lock()
 	name := s.Namespace + "/" + s.Name
 	n := b.given[name]
-	if n == 0 {
+	if reserved {
+		n = reservedBalancer
+	} else if n == 0 {
 		n = len(b.given) + 1
 		b.given[name] = n
 	}
@@ -61,6 +64,7 @@ func (b *balancers) serve(ctx context.Context, s *corev1.Service) error {
 		return err
 	}
 	fresh := s.DeepCopy()
+	fresh.Status.LoadBalancer.Ingress = nil
 	for _, family := range s.Spec.IPFamilies {
 		address := pair[0]
 		if family == corev1.IPv6Protocol {

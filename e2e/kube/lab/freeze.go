@@ -49,3 +49,8 @@ func thaw(name string) {
 	defer cancel()
 	_ = freeze(ctx, name, false)
 }
+
+// SetFrozen stops all of the federation's nodes, or lets them continue.
+func (f *Federation) SetFrozen(ctx context.Context, frozen bool) error {
+	return freeze(ctx, f.sandbox.cgroup(), frozen)
+}

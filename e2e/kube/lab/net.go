@@ -76,6 +76,11 @@ END`, a.Services[0], a.Services[1], a.Pods[0], a.Pods[1]))
 	return err
 }
 
+// Command returns a command that runs on the node, which reaches the wide-area network.
+func (c *Cluster) Command(ctx context.Context, argv ...string) *exec.Cmd {
+	return c.sandbox.command(ctx, argv...)
+}
+
 // Dial connects from the node to an address on the wide-area network and returns how long that took.
 func (c *Cluster) Dial(ctx context.Context, address string, timeout time.Duration) (time.Duration, error) {
 	host, port, err := net.SplitHostPort(address)
