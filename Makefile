@@ -4,7 +4,7 @@ GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
 
-.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api e2e-kube-ingress bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
+.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-ingress bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api e2e-kube-ingress bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
 
 help: ## Show the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -104,6 +104,10 @@ bench-peers: build ## Compare with etcd, bare Envoys and istiod (ISTIOD=PATH), a
 
 bench-proxies: build ## Measure what an agent costs with 200 proxies and 1,000 services, with and without 1,000 policies (BENCH="-clients 50")
 	@$(PEERS) -rows proxies -rounds 1 $(BENCH)
+
+bench-ingress: build ## Measure an ingress with thousands of routes and beside a bare Envoy, then take one through changes and failures (needs nginx and wrk)
+	@$(PEERS) -rows ingress -rounds 5 $(BENCH)
+	@$(call E2E,) ./e2e/ingress
 
 bench-soak: build ## Run churn and kills for 30 minutes, and fail if memory, descriptors or goroutines grow (LASTS=5m)
 	@$(PEERS) -soak $(or $(LASTS),30m) $(BENCH)

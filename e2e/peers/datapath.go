@@ -28,27 +28,7 @@ http {
 // dataPath compares the CPU time that Envoys spend on a request from wrk to nginx.
 func (b *bench) dataPath(ctx context.Context) ([]trial, error) {
 	rows := []string{"CPU per request through two Envoys", "… to a service that another cluster offers too", "… and a gateway between them"}
-	s, err := b.startNodes(ctx, 1)
-	if err != nil {
-		return nil, err
-	}
-	nginx := s.Ports.Address()
-	if err := os.WriteFile(s.Data("nginx.conf"), fmt.Appendf(nil, nginxConfig, nginx, strings.Repeat("x", 1024)), 0o600); err != nil {
-		return nil, err
-	}
-	program, err := exec.LookPath("nginx")
-	if err != nil {
-		// Debian's is not on the PATH of ordinary users.
-		program = "/usr/sbin/nginx"
-	}
-	if err := s.Start("nginx", program, "-e", "stderr", "-p", s.Dir, "-c", "nginx.conf"); err != nil {
-		return nil, err
-	}
-	baseline, err := startBare(s.Federation, nginx)
-	if err != nil {
-		return nil, err
-	}
-	paths, err := startSidecars(ctx, s, nginx)
+	_, baseline, paths, err := b.startPaths(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +49,32 @@ func (b *bench) dataPath(ctx context.Context) ([]trial, error) {
 		trials = append(trials, measure(p, hanse, rows[i]))
 	}
 	return trials, nil
+}
+
+// startPaths starts nginx behind two bare Envoys, and behind the sidecars of startSidecars.
+func (b *bench) startPaths(ctx context.Context) (*store, path, []path, error) {
+	s, err := b.startNodes(ctx, 1)
+	if err != nil {
+		return nil, path{}, nil, err
+	}
+	nginx := s.Ports.Address()
+	if err := os.WriteFile(s.Data("nginx.conf"), fmt.Appendf(nil, nginxConfig, nginx, strings.Repeat("x", 1024)), 0o600); err != nil {
+		return nil, path{}, nil, err
+	}
+	program, err := exec.LookPath("nginx")
+	if err != nil {
+		// Debian's is not on the PATH of ordinary users.
+		program = "/usr/sbin/nginx"
+	}
+	if err := s.Start("nginx", program, "-e", "stderr", "-p", s.Dir, "-c", "nginx.conf"); err != nil {
+		return nil, path{}, nil, err
+	}
+	baseline, err := startBare(s.Federation, nginx)
+	if err != nil {
+		return nil, path{}, nil, err
+	}
+	paths, err := startSidecars(ctx, s, nginx)
+	return s, baseline, paths, err
 }
 
 // path is an address that leads to nginx through some Envoys.

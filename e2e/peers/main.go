@@ -47,7 +47,7 @@ type trial func(context.Context) error
 // groups prepare the trials of a group of rows.
 var groups = map[string]func(*bench, context.Context) ([]trial, error){
 	"fanout": (*bench).fanout, "writes": (*bench).writes, "datapath": (*bench).dataPath, "proxies": (*bench).proxies, "clusters": (*bench).clusters,
-	"reports": (*bench).reports,
+	"reports": (*bench).reports, "ingress": (*bench).ingress,
 }
 
 func main() {
@@ -58,7 +58,7 @@ func main() {
 	flag.StringVar(&b.istiod, "istiod", "", "the pilot-discovery binary; without it, its cells are left out")
 	flag.StringVar(&b.apiserver, "apiserver", "", "the kube-apiserver binary")
 	flag.StringVar(&b.before, "before", "", "reports: the hanse binary of an earlier version to compare with")
-	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, proxies, reports, clusters")
+	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, ingress, proxies, reports, clusters")
 	page := flag.String("page", "", "page whose table is replaced")
 	soak := flag.Duration("soak", 0, "run the soak test for this long instead")
 	flag.StringVar(&b.profiles, "profiles", "", "directory for CPU and allocation profiles of Hanse's processes")
@@ -120,7 +120,7 @@ func (b *bench) compare(ctx context.Context, rows []string, page string) error {
 	for _, name := range rows {
 		prepare, known := groups[name]
 		if !known {
-			return fmt.Errorf("-rows %q: use fanout, writes, datapath, proxies, reports or clusters", name)
+			return fmt.Errorf("-rows %q: use fanout, writes, datapath, ingress, proxies, reports or clusters", name)
 		}
 		trials, err := prepare(b, ctx)
 		for i := 0; err == nil && i < b.rounds*len(trials); i++ {
@@ -233,7 +233,7 @@ func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 	return send(client, req)
 }
 
-// send returns the body of a response. Any status but 200 is an error.
+// send returns the body of a response. Any status but 200 and 201 is an error.
 func send(client *http.Client, req *http.Request) ([]byte, error) {
 	resp, err := client.Do(req)
 	if err != nil {
@@ -241,7 +241,7 @@ func send(client *http.Client, req *http.Request) ([]byte, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(resp.Body)
-	if resp.StatusCode != http.StatusOK {
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusCreated {
 		return nil, fmt.Errorf("%s %s: %s: %s", req.Method, req.URL, resp.Status, body)
 	}
 	return body, err

@@ -28,6 +28,8 @@ type store struct {
 	*local.Federation
 	system, leaderMetric string
 	replicas             []*replica
+	// rest is the address of the first node's REST API.
+	rest string
 	// others are further processes and connections that end with the store.
 	others  []string
 	closers []func()
@@ -87,6 +89,7 @@ func (b *bench) startNodes(ctx context.Context, n int) (*store, error) {
 	}
 	s := &store{Federation: f, system: hanse, leaderMetric: "hanse_raft_is_leader"}
 	first := f.NewNode("node-0", "near")
+	s.rest = first.REST
 	joins, err := f.Found(ctx, first)
 	if err != nil {
 		return nil, err
