@@ -9,6 +9,8 @@ type QueryKind string
 const (
 	// QueryExplain asks why calls of a service go where they go; the answer is an explanation.
 	QueryExplain QueryKind = "explain"
+	// QueryExplainURL asks how the site's ingresses route a URL.
+	QueryExplainURL QueryKind = "explain-url"
 	// QueryAcknowledged asks which proxies have applied a change: AcknowledgedRequest, SiteAcknowledgement.
 	QueryAcknowledged QueryKind = "acknowledged"
 	// QueryGateways asks for the state of other clusters' gateways as the agent sees them: no request, a list of GatewayFinding.

@@ -49,7 +49,7 @@ func (e Exposure) Bypass(d Document) (text string, certain bool) {
 			t = p.Spec.Target
 		}
 	}
-	if len(t.Namespaces) == 0 {
+	if len(t.Namespaces) == 0 || t.AtIngress() {
 		return "", false
 	}
 	var places []string

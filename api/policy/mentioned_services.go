@@ -91,7 +91,11 @@ func (r *resolver) similar(namespaces []string, name string) string {
 
 // services resolves the services, namespaces and ports of the document.
 func (r *resolver) services() {
-	if t, ok := r.doc.Target(); ok {
+	if t, ok := r.doc.Target(); t.AtIngress() {
+		for i, name := range t.Gateways {
+			r.gateway(fmt.Sprintf("spec.target.gateways[%d]", i), t.Namespaces, name, t.Ports)
+		}
+	} else if ok {
 		r.target(t)
 	}
 	if route, ok := r.doc.Route(); ok {
@@ -167,7 +171,9 @@ func (r *resolver) target(t Target) {
 func (r *resolver) route(s HTTPRouteSpec) {
 	var namespaces []string
 	for i, parent := range s.ParentRefs {
-		if !parent.IsGateway() {
+		if parent.IsGateway() {
+			r.gateway(fmt.Sprintf("spec.parentRefs[%d]", i), []string{parent.Namespace}, parent.Name, parent.target().Ports)
+		} else {
 			r.routed(fmt.Sprintf("spec.parentRefs[%d]", i), parent.Service(), true, "the route has no effect, unless the service is local to a cluster")
 		}
 		namespaces = append(namespaces, parent.Namespace)
@@ -185,6 +191,31 @@ func (r *resolver) route(s HTTPRouteSpec) {
 					r.backend(fmt.Sprintf("spec.rules[%d].filters[%d].requestMirror.backendRef", i, j), m.BackendRef.in(namespace).Service(), false)
 				}
 			}
+		}
+	}
+}
+
+// gateway resolves a Gateway, and the names or port numbers of some of its listeners. Only documents are known here.
+func (r *resolver) gateway(field string, namespaces []string, name string, listeners []string) {
+	var others, known []string
+	for _, g := range Of[Gateway](r.Policies) {
+		if k := g.Key(); !matches(namespaces, k.Namespace) || name != Any && name != k.Name {
+			others = append(others, k.Path())
+			continue
+		}
+		for _, l := range g.Spec.Listeners {
+			known = append(known, l.Name, strconv.Itoa(int(l.Port)))
+		}
+	}
+	if len(known) == 0 {
+		path := strings.Join(namespaces, ",") + "/" + name
+		meant := suggest(path, distinct(others))
+		r.add(RefTarget, meant == "", "%s: Gateway %q is not known%s", field, path, cmp.Or(meant, ". Ignore this if it is a Kubernetes object or will be created later"))
+		return
+	}
+	for _, l := range listeners {
+		if l != Any && !slices.Contains(known, l) {
+			r.add(RefPort, false, "%s: the Gateway has no listener %q: its names and ports are %s", field, l, model.Few(distinct(known), 10))
 		}
 	}
 }

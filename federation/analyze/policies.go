@@ -31,7 +31,7 @@ type routed struct {
 }
 
 // sessions reports whether the route divides TCP sessions, and not calls.
-func (r routed) sessions() bool { return r.ref.Kind == string(policy.KindTCPRoute) }
+func (r routed) sessions() bool { return policy.Kind(r.ref.Kind).RoutesConnections() }
 
 // fails tells what becomes of callers whose share leads nowhere.
 func (r routed) fails() string {

@@ -18,7 +18,7 @@ func (a *analysis) routes() {
 	all := a.allRoutes()
 	byParent := map[model.ServiceKey][]routed{}
 	for _, r := range all {
-		for _, p := range r.spec.ParentRefs {
+		for _, p := range r.spec.ServiceParents() {
 			if s := a.services[p.Service()]; s != nil && len(portsNamed(s, p, r.sessions())) > 0 {
 				byParent[p.Service()] = append(byParent[p.Service()], r)
 			}
@@ -62,7 +62,7 @@ func (a *analysis) weights(r routed, i int, rule policy.HTTPRouteRule) {
 // parent returns the service whose calls a route is about, or nil when there is nothing to say of it.
 func (a *analysis) parent(r routed, i int, ref policy.ParentReference) *service {
 	s, at := a.services[ref.Service()], fmt.Sprintf("spec.parentRefs[%d]", i)
-	if s == nil {
+	if s == nil || ref.IsGateway() {
 		return nil
 	}
 	if len(portsNamed(s, ref, r.sessions())) == 0 {

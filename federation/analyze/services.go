@@ -137,7 +137,7 @@ func (s *service) take(ports []model.Port) {
 
 // guess adds the services that a document names and nothing else tells of. Any, as a name, then stands for all services that there may be.
 func (a *analysis) guess(d policy.Document) {
-	if !aboutRequests(d.Kind) {
+	if t, _ := d.Target(); t.AtIngress() || !aboutRequests(d.Kind) {
 		return
 	}
 targets:

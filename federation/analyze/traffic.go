@@ -39,7 +39,7 @@ func (a *analysis) traffic() {
 	st := &steering{analysis: a, limited: map[model.ServiceKey][]limitedRule{}, selects: map[block]bool{}, counts: map[block]bool{}, first: map[block]string{}}
 	for _, r := range a.allRoutes() {
 		for i, rule := range r.spec.Rules {
-			for _, parent := range r.spec.ParentRefs {
+			for _, parent := range r.spec.ServiceParents() {
 				if request, attempt := rule.Limits(); request+attempt > 0 {
 					st.limited[parent.Service()] = append(st.limited[parent.Service()], limitedRule{r.ref, i, rule, parent})
 				}

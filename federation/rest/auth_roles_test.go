@@ -61,6 +61,7 @@ var decisions = map[string]decision{
 	"POST /v1/keys/clusters/{name}":             {least: access.Administer},
 	"GET /v1/trust-domains":                     {least: access.Read},
 	"GET /v1/trust-domains/{domain}":            {least: access.Read},
+	"GET /v1/explain/url":                       {least: access.Read},
 	"GET /v1/explain":                           {least: access.Read},
 	"GET /v1/acknowledged":                      {least: access.Read},
 	"GET /v1/calls":                             {least: access.Read},

@@ -67,6 +67,8 @@ func (s *service) recent(ctx context.Context, in *explainInput) *RecentCalls {
 func (s *service) registerExplain(api huma.API) {
 	huma.Register(api, described(ofAgents(operation("Agents", "explain", http.MethodGet, "/v1/explain", "Explain how requests to a service are routed")),
 		"Shows the state, policies and probe results that determine a proxy's endpoints, weights and access, and how routing would change under other conditions."), s.explain)
+	huma.Register(api, described(ofAgents(operation("Agents", "explain-url", http.MethodGet, "/v1/explain/url", "Explain how an ingress routes a URL")),
+		"Shows the listener, policies and route rule for a GET request without headers."), s.explainURL)
 }
 
 func (s *service) explain(ctx context.Context, in *explainInput) (*struct{ Body Explanation }, error) {

@@ -71,7 +71,7 @@ func takesAll(route policy.Document, service policy.RolloutService) bool {
 	case *policy.GRPCRoute:
 		spec = r.HTTP().Spec
 	}
-	return spec.CoversAll() && slices.ContainsFunc(spec.ParentRefs, func(r policy.ParentReference) bool {
+	return spec.CoversAll() && slices.ContainsFunc(spec.ServiceParents(), func(r policy.ParentReference) bool {
 		return r.Service() == service.Key() && r.SectionName == "" && (r.Port == 0 || r.Port == service.Port)
 	})
 }
@@ -86,7 +86,7 @@ func open(route policy.Document) (parents []policy.ParentReference, rules [][]po
 			next.Spec.Rules[i].BackendRefs = slices.Clone(next.Spec.Rules[i].BackendRefs)
 			rules = append(rules, next.Spec.Rules[i].BackendRefs)
 		}
-		return next.Spec.ParentRefs, rules, policy.Document{Kind: route.Kind, Policy: &next}, nil
+		return next.HTTP().Spec.ServiceParents(), rules, policy.Document{Kind: route.Kind, Policy: &next}, nil
 	case *policy.GRPCRoute:
 		next := *r
 		next.Spec.Rules = slices.Clone(r.Spec.Rules)
@@ -94,7 +94,7 @@ func open(route policy.Document) (parents []policy.ParentReference, rules [][]po
 			next.Spec.Rules[i].BackendRefs = slices.Clone(next.Spec.Rules[i].BackendRefs)
 			rules = append(rules, next.Spec.Rules[i].BackendRefs)
 		}
-		return next.Spec.ParentRefs, rules, policy.Document{Kind: route.Kind, Policy: &next}, nil
+		return next.HTTP().Spec.ServiceParents(), rules, policy.Document{Kind: route.Kind, Policy: &next}, nil
 	}
 	return nil, nil, route, errors.New("there is no route")
 }

@@ -27,14 +27,24 @@ func (x *explainer) routes() []RouteRule {
 		namespace = snapshot.ClientNamespace(x.caller)
 	}
 	rules, problems := snapshot.Rules(x.in.Facts, x.q.Service, x.port.Port, x.port.Request.Home != 0, namespace)
+	if x.caller != nil && x.caller.Ingress != nil {
+		if i := slices.IndexFunc(rules, func(r snapshot.CallRule) bool { return r.Rule.Name != policy.RolloutRule }); i >= 0 {
+			x.of.Problems = append(x.of.Problems, fmt.Sprintf("an ingress ignores %s %s, whose parent is the service: add its rules to a route of the Gateway", rules[i].Kind, rules[i].Route))
+		}
+		return nil
+	}
 	for _, p := range problems {
 		x.of.Problems = append(x.of.Problems, p.Text)
 	}
 	var out []RouteRule
 	for _, r := range rules {
-		out = append(out, RouteRule{Route: string(r.Kind) + " " + r.Route, Rule: r.Number, Calls: r.Match.String(), GoTo: x.goTo(r)})
+		out = append(out, x.routeRule(r))
 	}
 	return out
+}
+
+func (x *explainer) routeRule(r snapshot.CallRule) RouteRule {
+	return RouteRule{Route: string(r.Kind) + " " + r.Route, Rule: r.Number, Calls: r.Match.String(), GoTo: x.goTo(r)}
 }
 
 // goTo tells what becomes of a rule's calls.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -36,6 +37,11 @@ type Backend struct {
 	// Protocol is the one that an ingress speaks to a port that declares none, and TLS is set if it must connect with the application's own TLS.
 	Protocol model.Protocol
 	TLS      *policy.BackendTLS
+}
+
+// Port returns the backend's service and port number; false if it does not resolve.
+func (b Backend) Port() (model.ServiceKey, uint16, bool) {
+	return model.ServedAs(strings.TrimSuffix(b.SNI, capture.LocalSuffix))
 }
 
 // audience is the clients of a port that share a list of rules: those in a namespace with consumer routes, or all others.

@@ -55,7 +55,7 @@ func (r *router) splitBackends(rule *CallRule) {
 
 // adapt sets how an ingress connects to a backend, where that differs from other clients.
 func (r *router) adapt(to *Backend) {
-	service, _, _ := model.ServedAs((&ServicePort{SNI: to.SNI}).ServerName())
+	service, _, _ := to.Port()
 	for _, sp := range r.callable(service) {
 		if sp.SNI != to.SNI || sp.External != nil {
 			continue

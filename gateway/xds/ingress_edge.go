@@ -46,7 +46,8 @@ func edgeListener(name string, at address, chains []*listenerv3.FilterChain, enc
 
 // edgeManager returns the settings of an ingress's HTTP listeners. It has all filters, disabled until a route configures them.
 func edgeManager(routes string) *hcmv3.HttpConnectionManager {
-	m := withSteering(callsManager(edgeStat))
+	// Not callsManager: its custom methods are outside Envoy's threat model.
+	m := withSteering(httpManager(edgeStat))
 	m.RouteSpecifier = rds(routes)
 	m.RequestHeadersTimeout, m.StreamIdleTimeout, m.MaxRequestHeadersKb = duration(edgeHeadersTimeout), duration(edgeStreamIdle), u32(edgeHeadersKB)
 	m.CommonHttpProtocolOptions = &corev3.HttpProtocolOptions{MaxHeadersCount: u32(edgeHeaderCount), IdleTimeout: duration(edgeConnectionIdle)}

@@ -22,6 +22,7 @@ func TestIngressRoutes(t *testing.T) {
 			{matches: [{path: {value: /gone}}], backendRefs: [{name: gone, port: 80}]},
 			{matches: [{path: {type: RegularExpression, value: '/v4/advisory/[0-9a-z-]{36}/clone'}}, {path: {type: RegularExpression, value: '/a%2Fb'}}], backendRefs: [{name: next, port: 80}]}]`),
 	)
+	e.envoy.refuses = true // It warns of the missing certificate.
 	const shop = "shop.example"
 	e.want(e.get, visit{sni: shop, host: "SHOP.example.:443"}, "200 cart")
 	e.want(e.get, visit{path: "/x?y"}, "301 https://shop.example/x?y")
@@ -82,7 +83,9 @@ func TestIngressPolicies(t *testing.T) {
 		edgeRoute("TLSRoute", "db", "", "hostnames: [db.example], rules: [{backendRefs: [{name: cart, port: 5432}]}]"),
 		gatewayWith("clients: {trustedAddresses: [127.0.0.2]}", plainListener, "{name: db, protocol: TCP, port: $RAW}", "{name: tls, protocol: TLS, port: $SECURE, tls: {certificateRefs: [{name: site}]}}"),
 		edgePolicy("AuthorizationPolicy", "action: Allow, rules: [{from: [{addresses: [127.0.1.0/24], notAddresses: [127.0.1.7]}]}]"))
-	behind := func(client string) visit { return visit{from: "127.0.0.2", headers: []string{"X-Forwarded-For: " + client}} }
+	behind := func(client string) visit {
+		return visit{from: "127.0.0.2", headers: []string{"X-Forwarded-For: " + client}}
+	}
 	for client, want := range map[string][2]string{"127.0.1.1": {"200 cart", "banner"}, "127.0.1.7": {"403", "closed"}, "127.0.2.1": {"403", "closed"}} {
 		e.want(e.get, visit{from: client, headers: []string{"X-Forwarded-For: 127.0.1.1"}}, want[0])
 		e.want(e.get, behind(client), want[0])
@@ -93,7 +96,7 @@ func TestIngressPolicies(t *testing.T) {
 
 	issuer := newTokenIssuer(t, "https://login.example", "one")
 	e.keys = map[string]string{"login": issuer.keys()}
-	e.apply("{kind: JWTProvider, name: login, spec: {issuer: 'https://login.example', audiences: [shop], jwksURL: 'https://login.example/keys'}}",
+	e.apply("{kind: JWTProvider, name: login, spec: {issuer: 'https://login.example', audiences: [shop], jwksUrl: 'https://login.example/keys'}}",
 		edgePolicy("AuthorizationPolicy", "action: Deny, rules: [{to: [{headers: [{name: host, values: [admin.example]}]}], notTokens: [{provider: login}]}]"))
 	e.want(e.get, visit{}, "200 cart")
 	e.want(e.get, visit{host: "ADMIN.example.:80"}, "403")

@@ -40,6 +40,22 @@ func (a *agentParts) explain(q explain.Question) (explain.Explanation, error) {
 	return e, nil
 }
 
+func (a *agentParts) explainURL(request []byte) ([]explain.IngressPath, error) {
+	var q explain.URLQuestion
+	if err := readQuestion(request, &q); err != nil {
+		return nil, err
+	}
+	s := a.publisher.Current()
+	if s == nil {
+		return nil, errors.New("the agent has not read its registry yet: try again")
+	}
+	paths, err := explain.URL(s, q, a.clock.Now(), a.site.Troubles())
+	if err != nil {
+		return nil, &model.QueryError{Code: model.QueryInvalid, Message: err.Error()}
+	}
+	return paths, nil
+}
+
 // plainProblems returns what keeps pods without an Envoy of their own from calling another cluster's service, although the site's Envoys could.
 func plainProblems(service model.ServiceKey, namespaces []string, imports []snapshot.Import) []string {
 	var out []string

@@ -26,6 +26,8 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 			return nil, err
 		}
 		return json.Marshal(e)
+	case model.QueryExplainURL:
+		return answered(a.explainURL(request))
 	case model.QueryAcknowledged:
 		var q model.AcknowledgedRequest
 		if err := readQuestion(request, &q); err != nil {

@@ -30,38 +30,51 @@ The output starts with where requests go now and, if something blocks them, how 
 
 func newExplainCommand(opts *client.Options) *cobra.Command {
 	var out output.Output
+	var from string
 	cmd := &cobra.Command{
-		Use:   "explain CLUSTER[/PROXY] NAMESPACE/NAME[:PORT]",
+		Use:   "explain CLUSTER[/PROXY] NAMESPACE/NAME[:PORT]|URL",
 		Short: "Explain how a client's requests to a service are routed, and why",
 		Long: `Explains how requests to a service are routed, as seen by the client's agent. CLUSTER/PROXY selects the client
-workload's proxy; CLUSTER alone means any client in that cluster. PORT is a name or a number.
+workload's proxy; CLUSTER alone means any client in that cluster. PORT is a name or a number. With a URL, it follows a
+GET request through the cluster's ingress to each backend.
 ` + explainLong + `
 
 FOUND BY HANSE CHECK lists the findings that affect these requests; run 'hanse check' for their remedies.
 
 If the federation is unreachable, query the site's agent directly with 'hanse agent explain'.`,
-		Example: "  hanse explain eu/web-1 shop/payments\n  hanse explain eu shop/payments:http -o json",
-		Args:    twoArgs("the client as CLUSTER or CLUSTER/PROXY, and the service as NAMESPACE/NAME[:PORT]"),
+		Example: "  hanse explain eu/web-1 shop/payments\n  hanse explain eu shop/payments:http -o json\n  hanse explain eu https://shop.example.org/cart",
+		Args:    twoArgs("the client as CLUSTER or CLUSTER/PROXY, and the service as NAMESPACE/NAME[:PORT] or a URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cluster, proxy, _ := strings.Cut(args[0], "/")
-			query, err := explainQuery(proxy, args[1])
-			if err != nil {
-				return err
+			if strings.Contains(args[1], "://") {
+				return explainURL(cmd, opts, &out, cluster, args[1], from)
 			}
-			query.Set("cluster", cluster)
-			c, err := opts.Client()
-			if err != nil {
-				return err
+			if from != "" {
+				return process.UsageError("--client applies only to a URL")
 			}
-			var e rest.Explanation
-			if err := c.Call(cmd.Context(), http.MethodGet, "/v1/explain?"+query.Encode(), nil, &e); err != nil {
+			e, err := explainService(cmd, opts, cluster, proxy, args[1])
+			if err != nil {
 				return err
 			}
 			return out.Print(cmd, e, func(w io.Writer) { printExplanation(w, e.Explanation, recentLine(e), e.Findings...) })
 		},
 	}
+	cmd.Flags().StringVar(&from, "client", "", "with a URL, the client's IP address (default: one that no policy names)")
 	out.Bind(cmd)
 	return cmd
+}
+
+func explainService(cmd *cobra.Command, opts *client.Options, cluster, proxy, service string) (e rest.Explanation, err error) {
+	query, err := explainQuery(proxy, service)
+	if err != nil {
+		return e, err
+	}
+	query.Set("cluster", cluster)
+	c, err := opts.Client()
+	if err == nil {
+		err = c.Call(cmd.Context(), http.MethodGet, "/v1/explain?"+query.Encode(), nil, &e)
+	}
+	return e, err
 }
 
 func newAgentExplainCommand() *cobra.Command {

@@ -56,8 +56,9 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 	list := func(names []string) string { return strings.Join(names, ",") }
 	one := func(titles string, cells ...any) (string, [][]any) { return titles, [][]any{cells} }
 	if route, ok := d.Route(); ok {
+		parents := strings.TrimSpace(joined(route.ParentRefs, ", ", policy.ParentReference.String) + " " + list(route.Hostnames))
 		for _, r := range route.Rules {
-			rows = append(rows, []any{joined(route.ParentRefs, ", ", policy.ParentReference.String), r.MatchText(), r.TargetText()})
+			rows = append(rows, []any{parents, r.MatchText(), r.TargetText()})
 		}
 		return "CALLS TO,MATCH,GO", rows
 	}
@@ -87,6 +88,11 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 		return one("SELECTS,MODE,LIMITS", targetText(s.Target), cmp.Or(s.Mode, policy.ModeEnforce), joined(s.Limits, ", ", policy.CallLimit.String))
 	case policy.TrafficPolicySpec:
 		return one("CALLERS,SELECTS,SETS", cmp.Or(list(s.From), policy.Any), targetText(s.Target), list(s.Blocks()))
+	case policy.GatewaySpec:
+		for _, l := range s.Listeners {
+			rows = append(rows, []any{s.Namespace + "/" + cmp.Or(s.Name, d.Name()), l.Name, l.Protocol, l.Port, cmp.Or(l.Hostname, policy.Any)})
+		}
+		return "GATEWAY,LISTENER,PROTOCOL,PORT,HOST", rows
 	case policy.RolloutSpec:
 		return one("FROM,TO,STEPS", versionText(s.Present()), versionText(s.Next()), joined(s.Steps, ", ", func(step policy.RolloutStep) string { return fmt.Sprint(step.Weight, "%") }))
 	case policy.ExternalServiceSpec:
@@ -161,6 +167,9 @@ func versionText(r policy.BackendReference) string {
 // targetText returns the service ports that a policy is about, as CLUSTERS: NAMESPACES/SERVICES:PORTS without the parts that say "all".
 func targetText(t policy.Target) string {
 	text := selector(strings.Join(t.Namespaces, ","), t.Services)
+	if t.AtIngress() {
+		text = "Gateway " + selector(strings.Join(t.Namespaces, ","), t.Gateways)
+	}
 	if len(t.Clusters) > 0 {
 		text = strings.Join(t.Clusters, ",") + ": " + text
 	}

@@ -93,7 +93,7 @@ func (c *converter) add(place object, content any) {
 
 // untranslated has the notes about Istio's kinds that are not converted.
 var untranslated = map[string]Note{
-	"Gateway":       {Effect: Omitted, Text: "Hanse has no ingress gateways: keep an ingress controller"},
+	"Gateway":       {Effect: Omitted, Text: "Hanse's ingress uses Gateway API: translate it with ingress2gateway"},
 	"Sidecar":       {Effect: Looser, Text: "sidecars find their destinations themselves, and do not restrict egress"},
 	"WorkloadEntry": {Effect: Omitted, Text: "run 'hanse proxy' on the machine"},
 	"WorkloadGroup": {Effect: Omitted, Text: "run 'hanse proxy' on the machines"},

@@ -28,7 +28,7 @@ type router struct {
 func (c *converter) virtualService(o *object) {
 	gateways, hosts := o.spec.get("gateways"), o.spec.get("hosts").items()
 	if !forSidecars(gateways) {
-		o.spec.drop(Omitted, "applies only to gateways, and Hanse has no ingress gateways")
+		o.spec.drop(Omitted, "applies only to gateways: translate it with ingress2gateway")
 		return
 	}
 	for _, g := range filter(gateways.items(), func(g *node) bool { return g.text() != "mesh" }) {

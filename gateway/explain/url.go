@@ -1,0 +1,192 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/trust/authz"
+)
+
+// URLQuestion describes a GET request from outside the federation, without headers or a token.
+type URLQuestion struct {
+	URL string `json:"url"`
+	// Client is its IP address; empty for one that no policy names.
+	Client string `json:"client,omitempty"`
+}
+
+// IngressPath is the path of such a request through one Gateway.
+type IngressPath struct {
+	Gateway  string `json:"gateway" doc:"NAMESPACE/NAME"`
+	Listener string `json:"listener"`
+	Summary  string `json:"summary" doc:"What the configuration does with the request"`
+	// Proxy and Backends are the arguments for the explanations of the rest of the path.
+	Proxy    string      `json:"proxy,omitempty" doc:"One of the Gateway's ready proxies"`
+	Backends []string    `json:"backends,omitempty" doc:"The services that get the request, as NAMESPACE/NAME:PORT"`
+	Routes   []RouteRule `json:"routes,omitempty" doc:"The rules for the URL in their order. All but the last need another method or a header"`
+	Policies []string    `json:"policies,omitempty" doc:"The effects of the policies that target the Gateway"`
+	Problems []string    `json:"problems,omitempty"`
+}
+
+// visit is a parsed URLQuestion.
+type visit struct {
+	url    *url.URL
+	host   string
+	port   int32
+	client netip.Prefix
+	now    time.Time
+}
+
+func (q URLQuestion) parse(now time.Time) (visit, error) {
+	u, err := url.Parse(q.URL)
+	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"http", "https", "tcp"}, u.Scheme) {
+		return visit{}, fmt.Errorf("%.100q is not a URL such as https://shop.example.org/cart or tcp://db.example.org:5432", q.URL)
+	}
+	port, err := strconv.ParseUint(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]), 10, 16)
+	if err != nil {
+		return visit{}, fmt.Errorf("%.100q needs a port from 1 to 65535", q.URL)
+	}
+	client := policy.AddressRange(cmp.Or(q.Client, "0.0.0.0/0"))
+	if !client.IsValid() {
+		return visit{}, fmt.Errorf("client %.100q is not an IP address", q.Client)
+	}
+	// An ingress resolves dot segments too.
+	return visit{u.ResolveReference(u), strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), int32(port), client, now}, nil
+}
+
+// URL returns the path of a request through each Gateway that has a listener for it. reported are the problems of proxies.
+func URL(s *snapshot.Snapshot, q URLQuestion, now time.Time, reported []model.SiteProblem) ([]IngressPath, error) {
+	v, err := q.parse(now)
+	if err != nil {
+		return nil, err
+	}
+	out := []IngressPath{}
+	for _, in := range s.Ingresses {
+		l := in.ListenerFor(v.port, v.host)
+		if l == nil {
+			continue
+		}
+		p := IngressPath{Gateway: in.Gateway.Key.Path(), Listener: l.ID()}
+		for _, w := range s.Workloads {
+			if w.IngressGateway() != in.Gateway.Key {
+				continue
+			}
+			if p.note(reported, model.ProxySubject(s.Cluster, w.ID)); w.Available() {
+				p.Proxy = cmp.Or(p.Proxy, w.ID)
+			}
+		}
+		if p.Summary = p.follow(s, in, l, v); p.Proxy == "" {
+			p.Summary = "the Gateway has no ready proxy in this cluster; with one, " + p.Summary
+		}
+		out = append(out, p)
+	}
+	return out, nil
+}
+
+// follow fills in the path behind a listener, and returns its summary.
+func (p *IngressPath) follow(s *snapshot.Snapshot, in *snapshot.Ingress, l *snapshot.IngressListener, v visit) string {
+	rule := p.match(l.HostFor(v.host), v)
+	switch denial := p.judge(in.Access[slices.Index(in.Listeners, l)], v); {
+	case l.Invalid != "":
+		return "the listener rejects it: " + l.Invalid
+	case l.Protocol != policy.ListenerTCP && v.url.Scheme != "tcp" && l.Encrypted() != (v.url.Scheme == "https"):
+		return "the connection fails, because the listener's protocol is " + l.Protocol
+	case rule == nil && l.IsHTTP():
+		return "no route matches, so the response is 404"
+	case rule == nil:
+		return "no route matches, so the connection is closed"
+	case denial != "":
+		return denial
+	}
+	for i, to := range rule.Backends {
+		if k, port, ok := to.Port(); ok && rule.Rule.BackendRefs[i].Share() > 0 {
+			p.Backends = append(p.Backends, fmt.Sprint(k.Path(), ":", port))
+		}
+	}
+	p.note(s.Problems, model.PolicySubject(string(rule.Kind), rule.Route))
+	last := p.Routes[len(p.Routes)-1]
+	return fmt.Sprintf("rule %d of %s matches: %s", last.Rule, last.Route, last.GoTo)
+}
+
+func (p *IngressPath) note(problems []model.SiteProblem, subject string) {
+	for _, problem := range problems {
+		if problem.Subject == subject {
+			p.Problems = append(p.Problems, problem.Text)
+		}
+	}
+}
+
+// match lists the rules for the URL, and returns the one that takes the request, or nil.
+func (p *IngressPath) match(host *snapshot.IngressHost, v visit) *snapshot.CallRule {
+	x := explainer{in: Input{Now: v.now}}
+	x.q.Service.Namespace, _, _ = strings.Cut(p.Gateway, "/")
+	for _, r := range host.Rules {
+		if !matchesURL(r.Match, v.url) {
+			continue
+		}
+		if p.Routes = append(p.Routes, x.routeRule(r)); len(r.Match.Headers) == 0 && cmp.Or(r.Match.Method, "GET") == "GET" {
+			return &r
+		}
+	}
+	return nil
+}
+
+func matchesURL(m policy.HTTPRouteMatch, u *url.URL) bool {
+	pairs := strings.Split(u.RawQuery, "&")
+	for _, want := range m.QueryParams {
+		i := slices.IndexFunc(pairs, func(pair string) bool { return strings.HasPrefix(pair, want.Name+"=") })
+		if i < 0 || !matchesText(want.Type, want.Value, pairs[i][len(want.Name)+1:]) {
+			return false
+		}
+	}
+	kind, path := m.PathMatch()
+	return matchesText(kind, path, cmp.Or(u.EscapedPath(), "/"))
+}
+
+func matchesText(kind, pattern, text string) bool {
+	switch kind {
+	case policy.MatchPathPrefix:
+		return pattern == "/" || strings.HasPrefix(text+"/", pattern+"/")
+	case policy.MatchMethodName:
+		return strings.Count(text, "/") == 2 && strings.HasSuffix(text, "/"+pattern)
+	case policy.MatchRegularExpression:
+		matched, _ := regexp.MatchString("^(?:"+pattern+")$", text) // It was validated.
+		return matched
+	}
+	return pattern == text
+}
+
+// judge lists the effects of the Gateway's policies, and returns why they deny the request; empty if they do not.
+func (p *IngressPath) judge(a snapshot.Access, v visit) (denial string) {
+	verdict := a.JudgeAddress(v.client, &authz.Request{Method: "GET", Path: v.url.RequestURI(), Headers: map[string]string{"host": v.url.Host}})
+	request := "a GET request without a token from " + v.client.Addr().String()
+	if v.client.Bits() == 0 {
+		request = "a GET request without a token from an address that no policy names"
+	}
+	switch {
+	case !verdict.Allowed && verdict.Policy == "":
+		return "no AuthorizationPolicy allows " + request + ", so it is denied"
+	case !verdict.Allowed:
+		return "AuthorizationPolicy " + verdict.Policy + " denies " + request
+	case verdict.Policy != "":
+		p.Policies = append(p.Policies, "AuthorizationPolicy "+verdict.Policy+" allows "+request)
+	case len(a.Deny) > 0:
+		p.Policies = append(p.Policies, "no AuthorizationPolicy denies "+request)
+	}
+	for _, name := range verdict.Asked {
+		p.Policies = append(p.Policies, "ExternalAuthorizer "+name+" must allow it")
+	}
+	if n := len(a.Limits.Enforced); n > 0 {
+		p.Policies = append(p.Policies, fmt.Sprintf("rate limits on this port: %d; see 'hanse get ratelimits'", n))
+	}
+	return ""
+}

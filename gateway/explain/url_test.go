@@ -1,0 +1,45 @@
+package explain_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/explain"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+func TestURL(t *testing.T) {
+	documents, err := policy.ParseDocuments("test", []byte(`
+{kind: Gateway, name: public, spec: {namespace: shop, listeners: [{name: web, protocol: HTTP, port: 80, hostname: '*.example'}]}}
+---
+{kind: HTTPRoute, name: site, spec: {parentRefs: [{kind: Gateway, namespace: shop, name: public}], rules: [
+  {matches: [{path: {value: /cart}}], backendRefs: [{name: cart}]},
+  {matches: [{path: {value: /cart}, method: POST}, {queryParams: [{name: v, value: '2'}]}], backendRefs: [{name: gone}]}]}}
+---
+{kind: AuthorizationPolicy, name: block, spec: {target: {namespaces: [shop], gateways: [public]}, action: Deny, rules: [{from: [{addresses: [192.0.2.0/24]}]}]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := snapshot.Build(snapshot.Inputs{Cluster: "eu", Policies: new(policy.NewSet(documents...).Enforced()), Workloads: []model.Workload{
+		{ID: "edge", Namespace: "shop", Ingress: &model.WorkloadIngress{Gateway: "public"}, Health: model.WorkloadHealth{Ready: true}},
+		{ID: "cart", Service: model.ServiceKey{Namespace: "shop", Name: "cart"}, Ports: []model.WorkloadPort{{Port: model.Port{Number: 8080, Protocol: model.ProtocolHTTP}}}},
+	}})
+	for q, want := range map[explain.URLQuestion]string{
+		{URL: "http://A.example./x/../cart/1"}:              "edge [shop/cart:8080]",
+		{URL: "http://a.example/carts"}:                     "the response is 404",
+		{URL: "http://a.example?v=2"}:                       "backend gone.shop is not reachable",
+		{URL: "http://a.example/cart", Client: "192.0.2.7"}: "AuthorizationPolicy block denies",
+		{URL: "https://a.example:80/cart"}:                  "protocol is HTTP",
+		{URL: "http://example/cart"}:                        "[] <nil>",
+		{URL: "tcp://a.example"}:                            "needs a port",
+		{URL: "http://a.example", Client: "me"}:             "not an IP address",
+	} {
+		if got := fmt.Sprint(explain.URL(s, q, time.Time{}, nil)); !strings.Contains(got, want) {
+			t.Errorf("%+v: got %s, want %q", q, got, want)
+		}
+	}
+}
