@@ -3,6 +3,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -42,6 +43,8 @@ func tenureOf(s coordinationv1.LeaseSpec) string {
 // Lease makes sure that one agent of a cluster publishes and writes. Whoever holds it goes on while the API server is away: nobody else can
 // take it then. It is for one goroutine.
 type Lease struct {
+	// Name defaults to LeaseName.
+	Name   string
 	Api    leases
 	Self   string
 	Clock  clock.Clock
@@ -59,6 +62,8 @@ type Lease struct {
 	complaint string
 }
 
+func (l *Lease) name() string { return cmp.Or(l.Name, LeaseName) }
+
 // Acquire returns when this process holds the lease. say is called with what it waits for, and with true if that is as it should be: another
 // agent works.
 func (l *Lease) Acquire(ctx context.Context, say func(what string, standby bool)) error {
@@ -66,7 +71,7 @@ func (l *Lease) Acquire(ctx context.Context, say func(what string, standby bool)
 		holder, err := l.try(ctx)
 		switch {
 		case err != nil:
-			say("cannot acquire the Lease "+LeaseName+": "+WithRemedy(err), false)
+			say("cannot acquire the Lease "+l.name()+": "+WithRemedy(err), false)
 			l.complain(err)
 		case holder == l.Self:
 			l.complaint = ""
@@ -91,7 +96,7 @@ func (l *Lease) Keep(ctx context.Context) error {
 		case err != nil:
 			l.complain(err)
 		case holder != l.Self:
-			return fmt.Errorf("the agent in pod %s has taken over the Lease %s: this agent exits and returns to standby, because only one agent per cluster is active", holder, LeaseName)
+			return fmt.Errorf("the agent in pod %s has taken over the Lease %s: this agent exits and returns to standby, because only one agent per cluster is active", holder, l.name())
 		default:
 			l.complaint = ""
 			if l.Renewed != nil {
@@ -105,9 +110,9 @@ func (l *Lease) Keep(ctx context.Context) error {
 func (l *Lease) try(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
-	held, err := l.Api.Get(ctx, LeaseName, metav1.GetOptions{})
+	held, err := l.Api.Get(ctx, l.name(), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		held, err = l.Api.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: LeaseName}, Spec: l.spec(0)}, metav1.CreateOptions{})
+		held, err = l.Api.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: l.name()}, Spec: l.spec(0)}, metav1.CreateOptions{})
 	}
 	if err != nil {
 		// Nobody could renew it either: whoever held it has its whole duration again.
@@ -147,14 +152,14 @@ func (l *Lease) Release(ctx context.Context, last func(context.Context)) {
 	last(ctx)
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
-	held, err := l.Api.Get(ctx, LeaseName, metav1.GetOptions{})
+	held, err := l.Api.Get(ctx, l.name(), metav1.GetOptions{})
 	if err != nil || deref(held.Spec.HolderIdentity) != l.Self {
 		return
 	}
 	nobody := ""
 	held.Spec.HolderIdentity = &nobody
 	if _, err := l.Api.Update(ctx, held, metav1.UpdateOptions{}); err != nil {
-		l.Logger.Warn("the Lease was not given back; a successor waits until it ends", "lease", LeaseName, "error", err)
+		l.Logger.Warn("the Lease was not given back; a successor waits until it ends", "lease", l.name(), "error", err)
 	}
 }
 
@@ -162,7 +167,7 @@ func (l *Lease) Release(ctx context.Context, last func(context.Context)) {
 func (l *Lease) complain(err error) {
 	if l.complaint != err.Error() {
 		l.complaint = err.Error()
-		l.Logger.Warn("the Lease cannot be renewed; who holds it goes on", "lease", LeaseName, "error", err)
+		l.Logger.Warn("the Lease cannot be renewed; who holds it goes on", "lease", l.name(), "error", err)
 	}
 }
 

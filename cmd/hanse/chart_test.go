@@ -20,6 +20,7 @@ func chart(t *testing.T) []*unstructured.Unstructured {
 	t.Helper()
 	objects, err := helm.Render(helm.Options{KubeVersion: "v1.36.3", Values: map[string]any{
 		"cluster": "eu", "region": "eu", "server": map[string]any{"enabled": true}, "agent": map[string]any{"servers": []any{"n1.example.org:7700"}},
+		"ingress": map[string]any{"enabled": true},
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +48,7 @@ func TestTheChartsContainersAreGoodUsage(t *testing.T) {
 			t.Run(c.Name, func(t *testing.T) { goodUsage(t, c) })
 		}
 	}
-	if seen != 5 {
+	if seen != 6 {
 		t.Errorf("%d containers", seen)
 	}
 }
@@ -119,7 +120,7 @@ func TestTheChartsNamesAreThoseOfTheAgent(t *testing.T) {
 			t.Errorf("the agent may not write %s", name)
 		}
 	}
-	for _, account := range []string{model.GatewayServiceAccount, model.EgressServiceAccount} {
+	for _, account := range []string{model.GatewayServiceAccount, model.EgressServiceAccount, model.IngressControllerAccount} {
 		if !slices.Contains(accounts, account) {
 			t.Errorf("nobody runs as %s", account)
 		}

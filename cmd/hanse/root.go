@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/cmd/hanse/dns"
+	"github.com/hanse-mesh/hanse/cmd/hanse/ingress"
 	"github.com/hanse-mesh/hanse/cmd/hanse/proxy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/server"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -83,7 +84,7 @@ func addCommands(root *cobra.Command, opts *client.Options) {
 	agentRole, proxyRole := agent.NewCommand(), proxy.NewCommand()
 	agentRole.AddCommand(cli.NewAgentCommands()...)
 	proxyRole.AddCommand(cli.NewProxyCommands()...)
-	add(cli.GroupRole, newInitCommand(), newJoinCommand(), server.NewCommand(), agentRole, proxyRole, capture.NewCommand(), dns.NewCommand(), newDemoCommand())
+	add(cli.GroupRole, newInitCommand(), newJoinCommand(), server.NewCommand(), agentRole, proxyRole, capture.NewCommand(), dns.NewCommand(), ingress.NewCommand(), newDemoCommand())
 	root.AddCommand(cli.NewOperatorCommands(opts, &server.Refounding{})...)
 	add(cli.GroupSite, cli.NewTrustCommand(), cli.NewGatewayCommand())
 	add(cli.GroupOwn, cli.NewInjectCommand(), cli.NewConvertCommand(), cli.NewCompletionCommand())

@@ -95,6 +95,9 @@ func TestRightsAreNarrow(t *testing.T) {
 		if slices.Contains(slices.Concat(r.APIGroups, r.Resources, r.ResourceNames, r.Verbs), "*") || len(r.NonResourceURLs) > 0 {
 			t.Errorf("%s: a wildcard in %+v", g.subject, r)
 		}
+		if strings.HasSuffix(g.subject, "/ingress-controller") && slices.Equal(r.Verbs, []string{"list", "watch"}) {
+			continue // It alone reads users' Secrets.
+		}
 		people := strings.HasPrefix(g.subject, "everybody")
 		for _, verb := range r.Verbs {
 			if slices.Contains(forbidden, verb) && !people {

@@ -80,7 +80,7 @@ func everyWorkload(t *testing.T, each func(t *testing.T, w workload)) {
 			t.Run(name+"/"+w.name, func(t *testing.T) { each(t, w) })
 		}
 	}
-	if seen != 4+7+1 {
+	if seen != 4+8+1 {
 		t.Errorf("looked at %d workloads", seen)
 	}
 }
@@ -100,7 +100,7 @@ func TestNoPodHasPrivileges(t *testing.T) {
 		if *pod.EnableServiceLinks {
 			t.Error("Kubernetes adds variables that are taken for flags")
 		}
-		if mounted := *pod.AutomountServiceAccountToken; mounted != (w.name == "hanse-agent" || w.name == "hanse-dns") {
+		if mounted := *pod.AutomountServiceAccountToken; mounted != (w.name == "hanse-agent" || w.name == "hanse-dns" || w.name == "hanse-ingress-controller") {
 			t.Errorf("has a token for the API server: %t", mounted)
 		}
 		for _, v := range pod.Volumes {
@@ -235,7 +235,7 @@ func TestProxiesProveThemselvesToTheAgent(t *testing.T) {
 				}
 			}
 		}
-		if !w.proxy() {
+		if !w.proxy() && w.name != "hanse-ingress-controller" {
 			if len(tokens) > 0 {
 				t.Error("has a token that it does not need")
 			}

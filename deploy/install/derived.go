@@ -41,6 +41,17 @@ var agentMade = []made{
 	{name: "Secret", resource: schema.GroupVersionResource{Version: "v1", Resource: "secrets"}, namespace: helm.Namespace, selector: ownSelector},
 	{name: "ConfigMap", resource: schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}, selector: ownSelector},
 	{name: "Lease", resource: schema.GroupVersionResource{Group: "coordination.k8s.io", Version: "v1", Resource: "leases"}, namespace: helm.Namespace, selector: ownSelector},
+	ofGateways("Service", "", "services"),
+	ofGateways("Deployment", "apps", "deployments"),
+	ofGateways("PodDisruptionBudget", "policy", "poddisruptionbudgets"),
+	ofGateways("ServiceAccount", "", "serviceaccounts"),
+}
+
+// ingressController is the name of the controller's objects, and the label's value on those that it makes.
+const ingressController = "hanse-ingress-controller"
+
+func ofGateways(kind, group, resource string) made {
+	return made{name: kind + " (ingress)", resource: schema.GroupVersionResource{Group: group, Version: "v1", Resource: resource}, selector: labelManagedBy + "=" + ingressController}
 }
 
 // derived is one object that the agent has made.

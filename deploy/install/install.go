@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -83,7 +85,7 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 	if f.Version, err = i.version(ctx); err != nil {
 		return f, err
 	}
-	if f.APIs, err = i.policies(ctx); err != nil {
+	if f.APIs, err = i.served(ctx); err != nil {
 		return f, err
 	}
 	// Who lacks one right lacks several: they are named together.
@@ -129,23 +131,26 @@ func (i *Installer) version(ctx context.Context) (string, error) {
 	return number, nil
 }
 
-// policies says whether the API server has ValidatingAdmissionPolicies.
-func (i *Installer) policies(ctx context.Context) ([]string, error) {
-	const group = "admissionregistration.k8s.io/v1"
-	data, err := i.Cluster.CoreV1().RESTClient().Get().AbsPath("/apis/" + group).Do(ctx).Raw()
-	if err != nil {
-		return nil, fmt.Errorf("query the API server for %s: %w", group, err)
-	}
-	var list metav1.APIResourceList
-	if err := json.Unmarshal(data, &list); err != nil {
-		return nil, fmt.Errorf("read the API server's resources of %s: %w", group, err)
-	}
-	for _, r := range list.APIResources {
-		if r.Kind == "ValidatingAdmissionPolicy" {
-			return []string{group + "/" + r.Kind}, nil
+// served returns those of optionalAPIs that the API server has.
+func (i *Installer) served(ctx context.Context) (out []string, _ error) {
+	for _, api := range optionalAPIs {
+		group := path.Dir(api)
+		data, err := i.Cluster.CoreV1().RESTClient().Get().AbsPath("/apis/" + group).Do(ctx).Raw()
+		if apierrors.IsNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("query the API server for %s: %w", group, err)
+		}
+		var list metav1.APIResourceList
+		if err := json.Unmarshal(data, &list); err != nil {
+			return nil, fmt.Errorf("read the API server's resources of %s: %w", group, err)
+		}
+		if slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Kind == path.Base(api) }) {
+			out = append(out, api)
 		}
 	}
-	return nil, nil
+	return out, nil
 }
 
 // get reads an object; one that is not there is nil.

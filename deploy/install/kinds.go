@@ -3,6 +3,7 @@ package install
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -33,6 +34,7 @@ var installed = []kind{
 	{name: "CustomResourceDefinition", group: "apiextensions.k8s.io", resource: "customresourcedefinitions", clusterScoped: true},
 	{name: "ServiceAccount", resource: "serviceaccounts"},
 	{name: "Secret", resource: "secrets"},
+	{name: "ConfigMap", resource: "configmaps"},
 	{name: "ClusterRole", group: "rbac.authorization.k8s.io", resource: "clusterroles", clusterScoped: true},
 	{name: "ClusterRoleBinding", group: "rbac.authorization.k8s.io", resource: "clusterrolebindings", clusterScoped: true},
 	{name: "Role", group: "rbac.authorization.k8s.io", resource: "roles"},
@@ -46,22 +48,24 @@ var installed = []kind{
 	{name: "DaemonSet", group: "apps", resource: "daemonsets", namespace: helm.CaptureNamespace},
 	{name: "Deployment", group: "apps", resource: "deployments"},
 	{name: "StatefulSet", group: "apps", resource: "statefulsets"},
+	{name: "GatewayClass", group: "gateway.networking.k8s.io", resource: "gatewayclasses", clusterScoped: true},
 }
 
 // kinds are those of installed that the cluster knows.
 func (f Found) kinds() []kind {
-	if len(f.APIs) > 0 {
-		return installed
-	}
-	return slices.DeleteFunc(slices.Clone(installed), func(k kind) bool { return isPolicy(k.name) })
+	return slices.DeleteFunc(slices.Clone(installed), func(k kind) bool { return f.lacks(k.name) })
 }
 
-// isPolicy reports whether a kind is one of those that API servers may lack.
-func isPolicy(kind string) bool { return strings.HasPrefix(kind, "ValidatingAdmissionPolicy") }
+// optionalAPIs are the kinds that API servers may lack.
+var optionalAPIs = []string{"admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy", "gateway.networking.k8s.io/v1/GatewayClass"}
+
+// lacks reports whether the cluster does not serve a kind. A policy's binding comes with the policy.
+func (f Found) lacks(kind string) bool {
+	return slices.ContainsFunc(optionalAPIs, func(api string) bool { return strings.HasPrefix(kind, path.Base(api)) && !slices.Contains(f.APIs, api) })
+}
 
 // others are kinds that are only read or edited.
 var others = []kind{
-	{name: "ConfigMap", resource: "configmaps"},
 	{name: "Pod", resource: "pods"},
 	{name: "DNS", group: "operator.openshift.io", resource: "dnses", clusterScoped: true},
 	{name: "PersistentVolumeClaim", resource: "persistentvolumeclaims"},

@@ -83,9 +83,7 @@ func (f Found) Manifests(values map[string]any) ([]*unstructured.Unstructured, e
 	if err != nil {
 		return nil, err
 	}
-	if len(f.APIs) == 0 {
-		objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return isPolicy(o.GetKind()) })
-	}
+	objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return f.lacks(o.GetKind()) })
 	return append([]*unstructured.Unstructured{namespace()}, objects...), nil
 }
 
@@ -129,11 +127,25 @@ func (i *Installer) Plan(ctx context.Context, found Found, values map[string]any
 	if err != nil {
 		return Plan{}, err
 	}
+	if err := found.checkIngress(values, stale); err != nil {
+		return Plan{}, err
+	}
 	p.Steps = append(p.Steps, stale...)
 	if err := i.check(ctx, p.toApply()); err != nil {
 		return Plan{}, err
 	}
 	return p, i.mayGrant(ctx, p)
+}
+
+// checkIngress rejects an ingress without Gateway API, and its removal by a forgotten flag, which would close the listeners of all Gateways.
+func (f Found) checkIngress(values map[string]any, stale []Step) error {
+	switch enabled, given, _ := unstructured.NestedBool(values, "ingress", "enabled"); {
+	case enabled && f.lacks("GatewayClass"):
+		return fmt.Errorf("%w: the ingress requires the Gateway API CRDs: install them first", helm.ErrValues)
+	case !given && slices.ContainsFunc(stale, func(s Step) bool { return s.Name == ingressController }):
+		return fmt.Errorf("%w: the ingress is installed: pass --ingress to keep it, or --ingress=false to stop serving all Gateways", ErrTaken)
+	}
+	return nil
 }
 
 // placesExist refuses objects for namespaces of the users that are not there.

@@ -198,8 +198,8 @@ func TestDefinitionsOfPoliciesAreNeverReplacedByOlderOnes(t *testing.T) {
 
 // Every kind that the chart can make is known here.
 func TestKinds(t *testing.T) {
-	objects, err := helm.Render(helm.Options{KubeVersion: "v1.36.3", APIs: []string{"admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"},
-		Values: map[string]any{"cluster": "eu", "region": "eu", "server": map[string]any{"enabled": true}, "agent": map[string]any{"joinToken": "hanse-cluster-1.x"},
+	objects, err := helm.Render(helm.Options{KubeVersion: "v1.36.3", APIs: optionalAPIs,
+		Values: map[string]any{"ingress": map[string]any{"enabled": true}, "cluster": "eu", "region": "eu", "server": map[string]any{"enabled": true}, "agent": map[string]any{"joinToken": "hanse-cluster-1.x"},
 			"egress": map[string]any{"namespaces": []any{"shop"}}, "networkPolicy": map[string]any{"enabled": true, "namespaces": []any{"shop"}},
 			"dns": map[string]any{"coreDNSPlugin": map[string]any{"enabled": true}}, "injection": map[string]any{"capture": "auto"}}})
 	if err != nil {

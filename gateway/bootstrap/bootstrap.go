@@ -37,6 +37,8 @@ type Config struct {
 	Memory uint64
 	// Traced lets the Envoy send traces of calls to its proxy.
 	Traced bool
+	// Public exempts the admin interface from MaxConnections, which anyone can exhaust at an ingress.
+	Public bool
 }
 
 // DefaultMaxConnections is the limit of connections on a machine that sets no lower one itself.
@@ -75,7 +77,7 @@ func Build(c Config) ([]byte, error) {
 			Locality: &corev3.Locality{Region: c.Locality.Region, Zone: cmp.Or(c.Locality.Zone, noZone)},
 			Metadata: metadata(c),
 		},
-		Admin:            &bootstrapv3.Admin{Address: pipe(c.AdminSocket, adminMode)},
+		Admin:            &bootstrapv3.Admin{Address: pipe(c.AdminSocket, adminMode), IgnoreGlobalConnLimit: c.Public},
 		StaticResources:  &bootstrapv3.Bootstrap_StaticResources{Clusters: []*clusterv3.Cluster{static}},
 		DynamicResources: dynamicResources(),
 		OverloadManager:  overload,

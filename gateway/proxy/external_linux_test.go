@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"io"
 	"log"
 	"net/http"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 )
 
 // external returns an ExternalService with one port.
@@ -102,7 +103,7 @@ func (s shop) testClientCertificates() {
 	root := s.t.TempDir()
 	files := certificates{dir: keypair.Dir(root), state: s.client.state}
 	write := func(dir, name string, only ...string) {
-		leaf, key := s.issue(&x509.Certificate{}, name)
+		leaf, key := s.issue(&x509.Certificate{NotBefore: time.Now().Add(-time.Minute)}, name)
 		pair, err := keypair.Encode([][]byte{leaf.Raw}, key)
 		must(0, err)
 		must(0, os.MkdirAll(filepath.Join(root, dir), 0o700))

@@ -79,6 +79,7 @@ var rules = []rule{
 	{path: "gateway/enroll", ours: []string{"api/...", "gateway/ledger", "gateway/tap", "internal/..."}},
 	{path: "gateway/proxy", ours: []string{"api/model", "trust/...", "gateway/enroll", "gateway/envoy", "gateway/keypair", "gateway/learn", "gateway/tap", "gateway/xds", "internal/..."}},
 	{path: "gateway/keypair", ours: []string{"api/model", "trust/authz", "trust/identity", "internal/..."}},
+	{path: "gateway/keypair/keypairtest", ours: []string{"gateway/keypair"}},
 	{path: "gateway/ledger", pure: true},
 	{path: "gateway/accesslog", pure: true, ours: []string{"api/model"}},
 	{path: "gateway/meter", pure: true, ours: []string{"api/model", "gateway/accesslog", "gateway/capture"}},
@@ -102,6 +103,7 @@ var rules = []rule{
 	{path: "cluster-agent/mcs", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/mcs/apply", ours: []string{"api/model", "cluster-agent/mcs", "internal/..."}},
 	{path: "cluster-agent/gatewayapi", ours: []string{"api/model", "api/policy", "gateway/snapshot", "internal/..."}},
+	{path: "cluster-agent/ingress", ours: []string{"api/model", "cluster-agent/gatewayapi", "gateway/capture", "gateway/keypair", "internal/..."}},
 	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/gatewayapi", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/..."}},
 	{path: "cluster-agent/tenure", pure: true, ours: []string{"api/model"}},
@@ -153,6 +155,7 @@ var rules = []rule{
 	{path: "cmd/hanse/server", ours: []string{"api/...", "trust/...", "gateway/...", "federation/...", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/output", "internal/..."}},
 	{path: "cmd/hanse/agent", ours: []string{"api/...", "trust/...", "gateway/...", "cluster-agent/...", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/proxy", ours: []string{"api/...", "trust/...", "gateway/...", "cluster-agent/vmcapture", "cmd/hanse/daemon", "internal/..."}},
+	{path: "cmd/hanse/ingress", ours: []string{"api/model", "cluster-agent/ingress", "cluster-agent/standby", "gateway/keypair", "gateway/proxy", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/capture", ours: []string{"api/...", "gateway/capture/...", "cluster-agent/...", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/dns", ours: []string{"api/...", "cluster-agent/dns/...", "cmd/hanse/daemon", "internal/..."}},
 	// Commands, deployment tools and test suites may import everything.
@@ -180,7 +183,7 @@ var exclusive = map[string][]string{
 	"github.com/google/nftables":      {"gateway/capture/nft"},
 	"helm.sh/helm":                    {"deploy/helm"},
 	// Kubernetes' client is heavy and does I/O.
-	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
+	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"sigs.k8s.io/mcs-api/pkg/client": {"cluster-agent/source/kube", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"github.com/miekg/dns":           {"cluster-agent/dns", "cluster-agent/vmcapture", "cmd/hanse", "e2e"},
 	"github.com/vishvananda/netns":   {"e2e/wan"},

@@ -32,6 +32,8 @@ type clusterJoin struct {
 	wait                time.Duration
 	keepCoreDNS, dryRun bool
 	out                 output.Output
+	// ingressGiven tells --ingress=false from no flag.
+	ingress, ingressGiven bool
 }
 
 func newClusterJoinCommand(opts *client.Options) *cobra.Command {
@@ -59,6 +61,7 @@ prints the manifests, without a token.`,
   hanse cluster join --kubeconfig eu.kubeconfig --name eu --region eu --dry-run > manifests.yaml`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			j.ingressGiven = cmd.Flags().Changed("ingress")
 			if err := j.check(cmd.InOrStdin()); err != nil {
 				return err
 			}
@@ -80,6 +83,7 @@ func (j *clusterJoin) bind(cmd *cobra.Command) {
 	f.StringVar(&j.image, "image", "", "hanse image (default: the image for this version)")
 	f.StringVar(&j.proxyImage, "proxy-image", "", "hanse image with Envoy, for sidecars, gateways and egress gateways (default: the image for this version)")
 	f.StringSliceVar(&j.egress, "egress-namespace", nil, "namespace whose pods reach other clusters under the namespace's identity instead of the cluster's (repeatable)")
+	f.BoolVar(&j.ingress, "ingress", false, "serve Gateways of the class hanse: install the ingress controller, which can read all Secrets (requires the Gateway API CRDs)")
 	f.StringVar(&j.values, "values", "", "YAML file with Helm chart values; flags take precedence")
 	f.DurationVar(&j.wait, "wait", 5*time.Minute, "how long to wait until everything is ready; 0s does not wait")
 	f.BoolVar(&j.keepCoreDNS, "keep-coredns", false, "do not change the cluster's DNS configuration")

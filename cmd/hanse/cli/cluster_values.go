@@ -36,6 +36,9 @@ func (j *clusterJoin) chartValues(mint bool) (map[string]any, error) {
 	if len(j.egress) > 0 {
 		set(values, anyOf(j.egress), "egress", "namespaces")
 	}
+	if j.ingress || j.ingressGiven {
+		set(values, j.ingress, "ingress", "enabled")
+	}
 	if mint {
 		set(values, UnmadeToken, "agent", "joinToken")
 	} else if j.token != "" {

@@ -10,20 +10,22 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // ingressOptions holds the flags of a proxy that serves a Gateway.
 type ingressOptions struct {
-	gateway, listen, advertise string
-	shutdownDelay              time.Duration
+	gateway, listen, advertise, controller string
+	shutdownDelay                          time.Duration
 }
 
 func (o *ingressOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.gateway, "ingress", "", "run an ingress for this Gateway, as NAMESPACE/NAME, instead of a sidecar")
 	f.StringVar(&o.listen, "ingress-bind", "", "IP address of the ingress's listeners; the Gateway sets the ports (default: all addresses)")
 	f.StringVar(&o.advertise, "ingress-advertise", "", "IP address or host name at which clients reach the ingress (default: --address, or in a pod those of the Gateway's Service)")
+	f.StringVar(&o.controller, "ingress-controller", "", "in a pod: host:port of the ingress controller, whose certificates and keys replace the content of --tls-dir")
 	f.DurationVar(&o.shutdownDelay, "ingress-shutdown-delay", 30*time.Second, "how long an ingress accepts connections after SIGTERM while it reports not ready; --drain-time follows")
 }
 
@@ -37,6 +39,8 @@ func (o *proxyOptions) asIngress(w model.Workload) (model.Workload, error) {
 		return w, process.UsageError("--ingress: %w", err)
 	case o.gateway || o.egress || o.service != "" || len(o.ports) > 0 || len(o.upstreams) > 0 || w.Open != nil || w.Capture != nil:
 		return w, process.UsageError("--ingress cannot be combined with --gateway, --egress, --service, --port, --upstream, --vips, --open-http or --capture: routes name its backends")
+	case o.ingress.controller != "" && (o.tlsDir == "" || !o.inPod()):
+		return w, process.UsageError("--ingress-controller requires --service-account-token, and a memory volume as --tls-dir")
 	case o.ingress.shutdownDelay < 0 || o.ingress.shutdownDelay > time.Hour:
 		return w, process.UsageError("--ingress-shutdown-delay %s is not between 0s and 1h", o.ingress.shutdownDelay)
 	}
@@ -90,13 +94,33 @@ func (p *proxyParts) ingressUnready(active []string) string {
 
 // awaitedKey describes a key that is on its way to Envoy. One that is missing or broken is not awaited.
 func (p *proxyParts) awaitedKey(rejecting bool) string {
+	fetching := p.opts.ingress.controller != "" && !keypair.Dir(p.opts.tlsDir).Fetched()
 	p.core.ReloadCertificates()
 	for _, c := range p.core.Certificates() {
+		if fetching {
+			return "the ingress controller has not sent certificate " + c.Name + " yet"
+		}
 		if c.Secret != "" && !rejecting && !p.cache.Holds(selfClass, xds.SecretType, c.Secret) {
 			return "Envoy has not loaded certificate " + c.Name + " yet"
 		}
 	}
 	return ""
+}
+
+// fetchKeys fills --tls-dir from the ingress controller, if there is one.
+func (p *proxyParts) fetchKeys(ctx context.Context) error {
+	client := keypair.Client{Address: p.opts.ingress.controller, Identity: p.core.Identity, Dir: keypair.Dir(p.opts.tlsDir), Clock: p.clock, Report: func(err error) {
+		problem := ""
+		if err != nil {
+			problem = "new and renewed certificates cannot be fetched from the ingress controller: " + err.Error()
+		}
+		p.core.SetProblem("ingress controller", problem)
+		p.core.ReloadCertificates()
+	}}
+	if client.Address != "" {
+		client.Run(ctx)
+	}
+	return nil
 }
 
 // outlastBalancers keeps a terminating ingress serving until load balancers and DNS caches have noticed that it is not ready.

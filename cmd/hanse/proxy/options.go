@@ -135,8 +135,8 @@ func (o *proxyOptions) workload(namespace string) (model.Workload, error) {
 	switch {
 	case o.isIngress():
 		return o.asIngress(w)
-	case o.ingress.listen != "" || o.ingress.advertise != "":
-		return w, process.UsageError("--ingress-bind and --ingress-advertise require --ingress")
+	case o.ingress.listen != "" || o.ingress.advertise != "" || o.ingress.controller != "":
+		return w, process.UsageError("--ingress-bind, --ingress-advertise and --ingress-controller require --ingress")
 	case o.egress:
 		w.Egress, err = o.egressRegistration(namespace)
 		return w, err

@@ -234,7 +234,7 @@ func (p *proxyParts) assemble(binary string) error {
 	config, err := bootstrap.Build(bootstrap.Config{
 		NodeID: p.opts.name, Cluster: p.core.Identity.ID().TrustDomain().Name(),
 		XDSSocket: xdsSocket, AdminSocket: adminSocket, Locality: p.workload.Locality,
-		MaxConnections: p.connections, Memory: daemon.MemoryLimit(), Traced: p.opts.traces != "",
+		MaxConnections: p.connections, Memory: daemon.MemoryLimit(), Traced: p.opts.traces != "", Public: p.opts.isIngress(),
 	})
 	if err != nil {
 		return err
@@ -300,6 +300,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 		func(context.Context) error { return rpc.ServeGRPC(telling, xdsServer, socket) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, p.adminHandler()) },
 		p.core.WatchCertificates,
+		p.fetchKeys,
 		p.relay.Run,
 		func(ctx context.Context) error {
 			defer close(ended)

@@ -124,6 +124,44 @@ egress:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}
 
+# Gateway API ingress: the GatewayClass hanse, if its CRD is installed, and the controller that deploys each Gateway's proxies. The controller can read all Secrets.
+ingress:
+  enabled: false
+  # Install an admission policy that limits the controller to the Gateways' objects and to proxyImage (Kubernetes 1.30 and later).
+  guard: true
+  # Defaults for the keys of a Gateway's parametersRef, for example {replicas: 3, shutdownDelay: 60s}.
+  parameters: {}
+  controller:
+    replicas: 2
+    extraArgs: []
+    podAnnotations: {}
+    podLabels: {}
+    env: []
+    nodeSelector: {}
+    tolerations: []
+    affinity: {}
+    # Default: spread across zones and nodes, best effort.
+    topologySpreadConstraints: null
+    priorityClassName: ""
+    resources:
+      requests: {cpu: 20m, memory: 64Mi}
+      limits: {memory: 512Mi}
+  # The pods of all Gateways.
+  proxy:
+    extraArgs: []
+    podAnnotations: {}
+    podLabels: {}
+    env: []
+    nodeSelector: {}
+    tolerations: []
+    affinity: {}
+    # Default: spread across zones and nodes, best effort.
+    topologySpreadConstraints: null
+    priorityClassName: ""
+    resources:
+      requests: {cpu: 100m, memory: 128Mi}
+      limits: {memory: 1Gi}
+
 # The DNS server for clusterset.local, to which the cluster's DNS forwards.
 dns:
   enabled: true

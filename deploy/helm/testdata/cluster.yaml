@@ -542,6 +542,15 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - externaldns.k8s.io
+  resources:
+  - dnsendpoints
+  verbs:
+  - list
+  - create
+  - patch
+  - delete
+- apiGroups:
   - coordination.k8s.io
   resources:
   - leases

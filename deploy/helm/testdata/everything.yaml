@@ -126,6 +126,21 @@ automountServiceAccountToken: false
 kind: ServiceAccount
 metadata:
   labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: ingress-controller
+  namespace: hanse-system
+---
+apiVersion: v1
+automountServiceAccountToken: false
+kind: ServiceAccount
+metadata:
+  labels:
     app.kubernetes.io/component: server
     app.kubernetes.io/instance: hanse
     app.kubernetes.io/managed-by: Helm
@@ -152,6 +167,24 @@ metadata:
 stringData:
   token: hanse-cluster-1.example
 type: Opaque
+---
+apiVersion: v1
+data:
+  replicas: "3"
+  shutdownDelay: 60s
+  trustedAddresses: '["10.0.0.0/8"]'
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress
+  namespace: hanse-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -317,6 +350,34 @@ rules:
   verbs:
   - patch
 - apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - gatewayclasses
+  - gateways
+  - listenersets
+  - tlsroutes
+  - backendtlspolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - gatewayclasses/status
+  - gateways/status
+  - listenersets/status
+  - tlsroutes/status
+  - backendtlspolicies/status
+  verbs:
+  - patch
+- apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - events.k8s.io
   resources:
   - events
@@ -465,6 +526,73 @@ rules:
   verbs:
   - list
   - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+rules:
+- apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - gatewayclasses
+  - gateways
+  - listenersets
+  - referencegrants
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  - configmaps
+  - secrets
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - ""
+  resources:
+  - services
+  - serviceaccounts
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - apps
+  resources:
+  - deployments
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -676,6 +804,27 @@ subjects:
   namespace: hanse-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: hanse-ingress-controller
+subjects:
+- kind: ServiceAccount
+  name: ingress-controller
+  namespace: hanse-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   labels:
@@ -747,6 +896,15 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - externaldns.k8s.io
+  resources:
+  - dnsendpoints
+  verbs:
+  - list
+  - create
+  - patch
+  - delete
+- apiGroups:
   - coordination.k8s.io
   resources:
   - leases
@@ -767,6 +925,36 @@ rules:
   - events
   verbs:
   - create
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+rules:
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  verbs:
+  - create
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - hanse-ingress-controller
+  resources:
+  - leases
+  verbs:
+  - get
+  - update
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -832,6 +1020,28 @@ roleRef:
 subjects:
 - kind: ServiceAccount
   name: agent
+  namespace: hanse-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: hanse-ingress-controller
+subjects:
+- kind: ServiceAccount
+  name: ingress-controller
   namespace: hanse-system
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -920,6 +1130,73 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:hanse-system:ingress-controller'
+    name: controller
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      - apps
+      - policy
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - services
+      - serviceaccounts
+      - deployments
+      - poddisruptionbudgets
+  validations:
+  - expression: request.name.matches('-hanse(-[0-9a-f]{16})?$') && [dyn(object), dyn(oldObject)].all(o,
+      o == null || o.metadata.?ownerReferences.orValue([]).exists(r, r.kind == 'Gateway'
+      && r.apiVersion.startsWith('gateway.networking.k8s.io/')))
+    message: the ingress controller may write only objects that are named after a
+      Gateway and owned by one
+  - expression: 'variables.written in ['''', ''serviceaccounts''] || (variables.written
+      == ''services'' ? dyn(object).spec.selector : dyn(object).spec.selector.matchLabels)[?''hanse.dev/ingress''].orValue('''')
+      == request.name'
+    message: the ingress controller may select only a Gateway's pods
+  - expression: variables.written != 'services' || dyn(object).spec.type != 'ExternalName'
+      && dyn(object).spec.?externalIPs.orValue([]).all(ip, oldObject != null && ip
+      in dyn(oldObject).spec.?externalIPs.orValue([]))
+    message: the ingress controller may not set externalIPs or externalName
+  - expression: variables.pods.all(p, p.?serviceAccountName.orValue('') == request.name
+      && !has(p.initContainers) && p.containers.all(c, c.image == 'ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef'
+      && !has(c.command) && !has(c.lifecycle) && c.args[0] == 'proxy'))
+    message: the ingress controller may run only Hanse's proxy, as the Gateway's service
+      account
+  - expression: variables.pods.all(p, !p.?hostNetwork.orValue(false) && !p.?hostPID.orValue(false)
+      && !p.?hostIPC.orValue(false) && p.volumes.all(v, has(v.emptyDir) || has(v.projected)
+      && v.projected.sources.all(s, !has(s.secret))) && p.containers.all(c, c.securityContext.runAsNonRoot
+      && !c.securityContext.allowPrivilegeEscalation && !has(c.securityContext.capabilities.add)
+      && c.?ports.orValue([]).all(port, !has(port.hostPort))))
+    message: the ingress controller may not give pods privileges, host access or other
+      volumes
+  variables:
+  - expression: 'request.operation == ''DELETE'' ? '''' : request.resource.resource'
+    name: written
+  - expression: 'variables.written == ''deployments'' ? [dyn(object).spec.template.spec]
+      : []'
+    name: pods
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
     app.kubernetes.io/component: agent
     app.kubernetes.io/instance: hanse
     app.kubernetes.io/managed-by: Helm
@@ -973,6 +1250,23 @@ metadata:
   name: hanse-agent
 spec:
   policyName: hanse-agent
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+spec:
+  policyName: hanse-ingress-controller
   validationActions:
   - Deny
 ---
@@ -1120,6 +1414,27 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/component: gateway
+      app.kubernetes.io/name: hanse
+  unhealthyPodEvictionPolicy: AlwaysAllow
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: ingress-controller
       app.kubernetes.io/name: hanse
   unhealthyPodEvictionPolicy: AlwaysAllow
 ---
@@ -1327,6 +1642,39 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+spec:
+  ingress:
+  - ports:
+    - endPort: 7731
+      port: 7730
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: app.kubernetes.io/name
+      operator: In
+      values:
+      - hanse
+    - key: app.kubernetes.io/component
+      operator: In
+      values:
+      - ingress-controller
+      - namespace-ingress-controller
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
     app.kubernetes.io/component: agent
     app.kubernetes.io/instance: hanse
     app.kubernetes.io/managed-by: Helm
@@ -1517,6 +1865,30 @@ spec:
     app.kubernetes.io/component: gateway
     app.kubernetes.io/name: hanse
   type: LoadBalancer
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+spec:
+  ipFamilyPolicy: PreferDualStack
+  ports:
+  - name: keys
+    port: 7730
+    protocol: TCP
+    targetPort: keys
+  selector:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/name: hanse
 ---
 apiVersion: v1
 kind: Service
@@ -1850,6 +2222,7 @@ spec:
         - --egress-namespace=shop
         - --egress-namespace=bank
         - --inbound=dedicated
+        - --ingress
         - --token-file=/var/run/hanse/join/token
         - --listen=:7710
         - --advertise=hanse-agent.hanse-system.svc:7710
@@ -2726,6 +3099,155 @@ spec:
               name: hanse-roots
 ---
 apiVersion: apps/v1
+kind: Deployment
+metadata:
+  labels:
+    app.kubernetes.io/component: ingress-controller
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: hanse-0.1.0
+  name: hanse-ingress-controller
+  namespace: hanse-system
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: ingress-controller
+      app.kubernetes.io/name: hanse
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+    type: RollingUpdate
+  template:
+    metadata:
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "true"
+      labels:
+        app.kubernetes.io/component: ingress-controller
+        app.kubernetes.io/name: hanse
+    spec:
+      automountServiceAccountToken: true
+      containers:
+      - args:
+        - ingress-controller
+        - --pod=$(POD_NAME)
+        - --health-listen=[$(POD_IP)]:7731
+        - --log-level=debug
+        - --log-format=json
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.namespace
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: HANSE_POD_TEMPLATE
+          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
+        image: registry.example.org:5000/hanse:v2
+        imagePullPolicy: Always
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /healthz
+            port: health
+          periodSeconds: 20
+          timeoutSeconds: 5
+        name: ingress-controller
+        ports:
+        - containerPort: 7730
+          name: keys
+          protocol: TCP
+        - containerPort: 7731
+          name: health
+          protocol: TCP
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: health
+          periodSeconds: 2
+          timeoutSeconds: 2
+        resources:
+          limits:
+            memory: 512Mi
+          requests:
+            cpu: 20m
+            memory: 64Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          privileged: false
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+        startupProbe:
+          failureThreshold: 60
+          httpGet:
+            path: /healthz
+            port: health
+          periodSeconds: 2
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/hanse
+          name: data
+        - mountPath: /var/run/hanse/identity
+          name: identity
+          readOnly: true
+      enableServiceLinks: false
+      imagePullSecrets:
+      - name: registry
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: ingress-controller
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/component: ingress-controller
+            app.kubernetes.io/name: hanse
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/component: ingress-controller
+            app.kubernetes.io/name: hanse
+        maxSkew: 1
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - emptyDir:
+          medium: Memory
+        name: data
+      - name: identity
+        projected:
+          defaultMode: 288
+          sources:
+          - serviceAccountToken:
+              audience: hanse
+              expirationSeconds: 3600
+              path: token
+          - configMap:
+              items:
+              - key: roots.pem
+                path: roots.pem
+              name: hanse-roots
+---
+apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   labels:
@@ -2928,6 +3450,8 @@ metadata:
   name: hanse
   namespace: hanse-system
 spec:
+  namespaceSelector:
+    any: true
   podMetricsEndpoints:
   - interval: 15s
     port: health

@@ -1,5 +1,5 @@
 {{/* hanse.selector: what never changes of a component's labels. Takes (dict "root" $ "component" NAME), as most of these do; "of" is the
-  namespace that it is there for, if it is for one. */}}
+  namespace that it is there for, if it is for one. "values" replaces the values under the component's name. */}}
 {{- define "hanse.selector" -}}
 app.kubernetes.io/name: hanse
 {{- if .of }}
@@ -52,7 +52,7 @@ labels:
 
 {{/* hanse.podMeta: labels and annotations of a component's pods. A new version of the chart alone starts none anew. */}}
 {{- define "hanse.podMeta" -}}
-{{- $v := index .root.Values .component -}}
+{{- $v := .values | default (index .root.Values .component) -}}
 labels:
   {{- include "hanse.selector" . | nindent 2 }}
   {{- with $v.podLabels }}
@@ -66,7 +66,7 @@ annotations:
 
 {{/* hanse.pod: what all pods have in common. "api" is whether the component talks to the API server; "sysctls" are the pod's. */}}
 {{- define "hanse.pod" -}}
-{{- $v := index .root.Values .component -}}
+{{- $v := .values | default (index .root.Values .component) -}}
 serviceAccountName: {{ include "hanse.whose" . }}
 automountServiceAccountToken: {{ .api | default false }}
 # Variables such as HANSE_AGENT_PORT, which Kubernetes would make from the Services, would be taken for flags.
@@ -138,7 +138,7 @@ securityContext:
   capabilities:
     drop: [ALL]
 resources:
-  {{- toYaml (index .root.Values .component).resources | nindent 2 }}
+  {{- toYaml (.values | default (index .root.Values .component)).resources | nindent 2 }}
 # The health port is bound to the pod's address: the kubelet asks there, and every other port of the loopback stays the process's own.
 startupProbe:
   httpGet: {path: /healthz, port: health}
@@ -167,21 +167,21 @@ readinessProbe:
 - name: POD_IP
   valueFrom:
     fieldRef: {fieldPath: status.podIP}
-{{- with (index .root.Values .component).env }}
+{{- with (.values | default (index .root.Values .component)).env }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}
 
 {{/* hanse.replicas: a Deployment's number of pods; nothing if an autoscaler decides. */}}
 {{- define "hanse.replicas" -}}
-{{- with (index .root.Values .component).replicas }}
+{{- with (.values | default (index .root.Values .component)).replicas }}
 replicas: {{ . }}
 {{- end }}
 {{- end }}
 
 {{/* hanse.extraArgs: the operator's own flags. */}}
 {{- define "hanse.extraArgs" -}}
-{{- range (index .root.Values .component).extraArgs }}
+{{- range (.values | default (index .root.Values .component)).extraArgs }}
 - {{ . | quote }}
 {{- end }}
 {{- end }}

@@ -32,14 +32,7 @@ spec:
             - --site-roots=/var/run/hanse/identity/roots.pem
             - --drain-time={{ $v.drainSeconds }}s
             - --health-listen=[$(POD_IP)]:7720
-            - --log-level={{ .root.Values.logLevel }}
-            - --log-format=json
-            {{- if and (hasKey .root.Values "accessLog") (ne .root.Values.accessLog "-") }}
-            - --access-log={{ .root.Values.accessLog }}
-            {{- end }}
-            {{- with .root.Values.traces }}
-            - --traces={{ . }}
-            {{- end }}
+            {{- include "hanse.outputArgs" . | nindent 12 }}
             {{- include "hanse.extraArgs" . | nindent 12 }}
           env:
             {{- include "hanse.podEnv" . | nindent 12 }}
@@ -54,15 +47,31 @@ spec:
       volumes:
         - name: data
           emptyDir: {}
-        # Who this proxy is, shown to the agent alone: the API server refuses a token with this audience. The roots are the agent's; until
-        # it has written them the pod waits to be started.
-        - name: identity
-          projected:
-            defaultMode: 0440
-            sources:
-              - serviceAccountToken: {audience: hanse, expirationSeconds: 3600, path: token}
-              - configMap:
-                  name: hanse-roots
-                  items:
-                    - {key: roots.pem, path: roots.pem}
+        {{- include "hanse.identityVolume" . | nindent 8 }}
+{{- end }}
+
+{{/* hanse.outputArgs: a proxy's flags for logs and traces. */}}
+{{- define "hanse.outputArgs" -}}
+- --log-level={{ .root.Values.logLevel }}
+- --log-format=json
+{{- if and (hasKey .root.Values "accessLog") (ne .root.Values.accessLog "-") }}
+- --access-log={{ .root.Values.accessLog }}
+{{- end }}
+{{- with .root.Values.traces }}
+- --traces={{ . }}
+{{- end }}
+{{- end }}
+
+{{- define "hanse.identityVolume" -}}
+# Who this proxy is, shown to the agent alone: the API server refuses a token with this audience. The roots are the agent's; until
+# it has written them the pod waits to be started.
+- name: identity
+  projected:
+    defaultMode: 0440
+    sources:
+      - serviceAccountToken: {audience: hanse, expirationSeconds: 3600, path: token}
+      - configMap:
+          name: hanse-roots
+          items:
+            - {key: roots.pem, path: roots.pem}
 {{- end }}

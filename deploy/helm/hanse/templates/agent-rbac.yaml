@@ -69,6 +69,18 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [httproutes/status, grpcroutes/status, tcproutes/status]
     verbs: [patch]
+  {{- if include "hanse.ingress" . }}
+  # Gateways, with their parameters and CA certificates.
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [gatewayclasses, gateways, listenersets, tlsroutes, backendtlspolicies]
+    verbs: [list, watch]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [gatewayclasses/status, gateways/status, listenersets/status, tlsroutes/status, backendtlspolicies/status]
+    verbs: [patch]
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [list, watch]
+  {{- end }}
   # Warnings at imports and exports that somebody else changes.
   - apiGroups: [events.k8s.io]
     resources: [events]
@@ -141,6 +153,10 @@ rules:
     resourceNames: [hanse-agent]
     verbs: [get]
   {{- end }}
+  # The addresses of GlobalNames, for external-dns.
+  - apiGroups: [externaldns.k8s.io]
+    resources: [dnsendpoints]
+    verbs: [list, create, patch, delete]
   # One agent writes at a time.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

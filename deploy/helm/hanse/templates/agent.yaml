@@ -39,6 +39,9 @@ spec:
             {{- if eq (toString .Values.inbound) "dedicated" }}
             - --inbound=dedicated
             {{- end }}
+            {{- if include "hanse.ingress" . }}
+            - --ingress
+            {{- end }}
             - --token-file=/var/run/hanse/join/token
             - --listen=:7710
             - --advertise=hanse-agent.{{ .Release.Namespace }}.svc:7710

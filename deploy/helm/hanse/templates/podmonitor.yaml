@@ -9,6 +9,10 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
+  {{- if include "hanse.ingress" . }}
+  # A Gateway's pods run in its namespace.
+  namespaceSelector: {any: true}
+  {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: hanse
