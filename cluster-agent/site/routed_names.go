@@ -27,7 +27,11 @@ func (c *Core) routedNames(offered []mcs.Remote, families []string) (out []mcs.R
 // routeEnds returns the parts of routes on which routedBy and routedNames depend, so that a step of a rollout does not recompute all imports.
 func routeEnds(p *policy.Enforced) (out []any) {
 	for kind, route := range p.Set().Routes() {
-		out = append(out, kind, route.Spec.ParentRefs)
+		parents := route.Spec.ServiceParents()
+		if len(parents) == 0 {
+			continue
+		}
+		out = append(out, kind, parents)
 		for _, rule := range route.Spec.Rules {
 			for _, b := range rule.BackendRefs {
 				out = append(out, b.Ref())

@@ -26,10 +26,10 @@ func (r ingressRoutes) build(b *builder) string {
 	in := use(b, ingressInput{r.gateway})
 	c := &routev3.RouteConfiguration{
 		Name: strings.TrimSuffix(fmt.Sprint(IngressPrefix, r.port, "|", r.listener), "|"), IgnorePortInHostMatching: true, MostSpecificHeaderMutationsWins: true,
-		RequestHeadersToAdd:     []*corev3.HeaderValueOption{setHeader("x-forwarded-for", clientAddress), setHeader("x-real-ip", clientAddress)},
+		RequestHeadersToAdd:     []*corev3.HeaderValueOption{setHeader("x-forwarded-for", clientAddress), setHeader("x-real-ip", clientAddress), setHeader(retryOnHeader, retryOnIfSafe)},
 		ResponseHeadersToRemove: []string{notReachedHeader, "x-envoy-upstream-service-time"},
 	}
-	var hosts [][]byte
+	var hosts []*Resource
 	var misdirected []string
 	var access snapshot.Access
 	for i, l := range in.Listeners {
@@ -52,10 +52,17 @@ func (r ingressRoutes) build(b *builder) string {
 		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: "misdirected|", Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
 	}
 	r.guard(b, c, access)
-	body := pack(c)
-	body.Value = slices.Concat(append(hosts, body.GetValue())...)
-	b.add(RouteType, packed(c.GetName(), body))
+	b.add(RouteType, concatenated(c.GetName(), append(hosts, resource("", c))))
 	return c.GetName()
+}
+
+// concatenated merges route configurations as extend does, without decoding or hashing them again.
+func concatenated(name string, parts []*Resource) *Resource {
+	bodies, versions := make([][]byte, len(parts)), make([]string, len(parts))
+	for i, part := range parts {
+		bodies[i], versions[i] = part.Body.GetValue(), part.Version
+	}
+	return NewResource(name, digest(versions...), &anypb.Any{TypeUrl: RouteType, Value: slices.Concat(bodies...)})
 }
 
 // guard adds the policies of the Gateway. They belong to the whole configuration, so that all its hosts share the buckets of rate limits.
@@ -69,7 +76,7 @@ func (r ingressRoutes) guard(b *builder, c *routev3.RouteConfiguration, a snapsh
 	c.TypedPerFilterConfig, c.RequestHeadersToRemove = asking(verified(limited(filters, name, a.Limits), a), name, a), removedTokens(a)
 }
 
-// ingressHost is a virtual host with the clusters of its backends. It returns the host as a marshalled route configuration, to be concatenated with others.
+// ingressHost is a virtual host with the clusters of its backends. It returns the host as a route configuration for concatenated.
 type ingressHost struct {
 	host        hostInput
 	port        int32
@@ -77,14 +84,14 @@ type ingressHost struct {
 	client
 }
 
-func (h ingressHost) build(b *builder) []byte {
-	host := &routev3.VirtualHost{Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true}
+func (h ingressHost) build(b *builder) *Resource {
+	host := &routev3.VirtualHost{Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true, RetryPolicy: callRetry}
 	for _, rule := range use(b, h.host).Rules {
 		sp := b.rulePort(rule, h.certificate, h.client)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
 			sp.Port.Protocol = model.ProtocolHTTP
 		}
-		for _, route := range steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule) {
+		for _, route := range compact(steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule), sp) {
 			// Logs and counters attribute a request to the service that its route is named after.
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)
@@ -92,7 +99,7 @@ func (h ingressHost) build(b *builder) []byte {
 			host.Routes = append(host.Routes, route)
 		}
 	}
-	return pack(&routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}}).GetValue()
+	return resource("", &routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}})
 }
 
 // byClientAddress applies a backend's client IP affinity to a route.

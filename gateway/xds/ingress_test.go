@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func TestIngressRoutes(t *testing.T) {
@@ -146,4 +149,22 @@ func TestIngressChangesKeepWebsockets(t *testing.T) {
 	if line, err := bufio.NewReader(conn).ReadString('\n'); line != "echo still\n" || !proto.Equal(before, ownPart()) {
 		t.Errorf("the websocket got %q, %v; its listener is unchanged: %t", line, err, proto.Equal(before, ownPart()))
 	}
+}
+
+func TestIngressRetriesOnlySafeMethods(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener), toCart)
+	// The application breaks the connection at each first attempt.
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(attemptHeader) == "1" {
+			panic(http.ErrAbortHandler)
+		}
+		_, _ = io.WriteString(w, "retried"+r.Header.Get(retryOnHeader)+".")
+	}))
+	defer app.Close()
+	e.in.Workloads = slices.Clone(e.in.Workloads)
+	e.in.Workloads[1].Ports = []model.WorkloadPort{{Port: httpPort(80), Target: app.Listener.Addr().String()}}
+	e.apply(edgeRoute("HTTPRoute", "once", "", "rules: [{matches: [{path: {value: /once}}], retry: {attempts: 0}, backendRefs: [{name: cart, port: 80}]}]"))
+	e.want(e.get, visit{}, "200 retried.")
+	e.want(e.get, visit{path: "/once"}, "503")
+	eventually(t, "a POST", expect(http.DefaultClient, "POST", "http://"+loopback(e.plain), 503, ""))
 }

@@ -133,3 +133,11 @@ func (p *proxyParts) outlastBalancers() {
 	p.applyHealth(context.Background())
 	<-p.clock.After(p.opts.ingress.shutdownDelay)
 }
+
+// envoyArgs returns further flags for Envoy. Its search for unknown fields only logs them, and takes a third of the time to load an ingress's routes.
+func (o *proxyOptions) envoyArgs() []string {
+	if o.isIngress() {
+		return []string{"--ignore-unknown-dynamic-fields"}
+	}
+	return nil
+}

@@ -264,6 +264,7 @@ func (p *proxyParts) assemble(binary string) error {
 		Binary: binary, Checker: p.checked, Dir: dir, Bootstrap: config, AdminSocket: adminSocket, LogPath: filepath.Join(dir, "envoy.log"),
 		Keeps: func(running []byte) bool { return bootstrap.SameNode(running, config) }, Runs: p.envoyStarts,
 		HandoverTime: p.opts.handover(), Kept: func(err error) { p.core.SetProblem("hot restart", err.Error()) },
+		ExtraArgs: p.opts.envoyArgs(),
 		// Zero would be the default of the package, not what the operator asked for.
 		Concurrency: p.opts.concurrency, DrainTime: max(p.opts.drainTime, time.Millisecond), Clock: p.clock, Logger: p.logger,
 	})
