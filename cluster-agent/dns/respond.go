@@ -37,6 +37,10 @@ type Reply struct {
 // Respond turns the bytes of a query into the reply. It never fails: a malformed query is answered with FORMERR, or not at all. turn is any
 // number that grows from query to query.
 func Respond(z *Zone, query []byte, by Transport, turn uint32) Reply {
+	return respond(query, by, func(m *wire.Msg, limit int) { z.answer(m, limit, turn) })
+}
+
+func respond(query []byte, by Transport, answer func(m *wire.Msg, limit int)) Reply {
 	// A response to a response would never end.
 	if len(query) < headerSize || query[2]&0x80 != 0 {
 		return Reply{}
@@ -55,7 +59,7 @@ func Respond(z *Zone, query []byte, by Transport, turn uint32) Reply {
 	if opt := q.IsEdns0(); opt != nil && opt.Version() != 0 {
 		m.Rcode = wire.RcodeBadVers
 	} else {
-		z.answer(m, limit, turn)
+		answer(m, limit)
 	}
 	fit(m, &q, limit, by)
 	out, err := m.Pack()

@@ -24,7 +24,7 @@ func Equal(a, b model.Record) bool {
 	case a.Revocations != nil && b.Revocations != nil:
 		return a.Revocations.Number == b.Revocations.Number
 	default:
-		return slices.Equal(a.Gateways, b.Gateways) && reflect.DeepEqual(a.Status, b.Status)
+		return slices.Equal(a.Gateways, b.Gateways) && reflect.DeepEqual(a.Status, b.Status) && reflect.DeepEqual(a.Global, b.Global)
 	}
 }
 

@@ -132,7 +132,7 @@ const (
 
 // weigh returns the importance of the change from a to b for importers.
 func weigh(a, b model.Record) weight {
-	if a.Status != nil && b.Status != nil || a.Verdicts != nil && b.Verdicts != nil {
+	if a.Status != nil && b.Status != nil || a.Verdicts != nil && b.Verdicts != nil || a.Global != nil && b.Global != nil {
 		return large
 	}
 	if a.Service == nil || b.Service == nil || !sameShape(a.Service, b.Service) {

@@ -44,6 +44,8 @@ type Core struct {
 	// deriving guards memory, the cache by which a snapshot costs what has changed since the last one.
 	deriving sync.Mutex
 	memory   snapshot.Memory
+	// writing is held during Save, so that an older state cannot replace a newer one.
+	writing sync.Mutex
 
 	// wake, saving and heard are signals with a capacity of one: wake is for who steps the core, saving for who writes the disk, heard for
 	// who keeps a Kubernetes cluster's ServiceImports.
@@ -87,6 +89,7 @@ type Core struct {
 	failback    route.Failback
 	admissions  snapshot.Admissions
 	beliefs     beliefs
+	global      globalState
 	// stale are the clusters whose records nobody has confirmed for too long; confirmed is the newest confirmation that the disk knows of.
 	stale     map[model.ClusterName]bool
 	confirmed time.Time

@@ -22,6 +22,7 @@ func (c *Core) Build() *snapshot.Snapshot {
 	s := c.memory.Build(in)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.global.built = s
 	if c.view == nil {
 		// Who is admitted is not known yet, which withdraws nobody.
 		return s
@@ -49,7 +50,7 @@ func (c *Core) Inputs() (snapshot.Inputs, bool) {
 		Gateways: map[model.ClusterName][]route.GatewayPoint{},
 		Members:  map[model.ClusterName]model.Cluster{c.cfg.Member.Cluster: c.own()},
 		VIPs:     c.vips, EgressPorts: c.egressPorts, System: c.cfg.SystemRoots,
-		Ramps: c.failback.Ramps(), Withdrawn: c.admissions.Withdrawn(),
+		Ramps: c.failback.Ramps(), Withdrawn: c.admissions.Withdrawn(), Drains: c.global.shares, Shared: c.global.shared,
 	}
 	in.Workloads, in.Pods = c.facts.current()
 	in.OwnExports, in.Callers, in.Capture, in.Routes = c.facts.offers(), c.facts.callers, c.facts.capture, c.facts.routes
@@ -114,6 +115,11 @@ func (c *Core) records(to []model.Record, status model.SiteStatus) ([]model.Reco
 		return nil, false
 	}
 	out := c.facts.ledger.Records(c.terms())
+	if !c.global.known {
+		// The site became complete during this step. Without its record, the cluster would leave DNS.
+		now := c.cfg.Clock.Now()
+		c.stepNames(c.globalRecords(now), now)
+	}
 	if refused, idle := c.facts.refuse(out.Refusals), c.facts.idle(noneReady(out.Records)); refused || idle {
 		c.news()
 	}
@@ -124,7 +130,7 @@ func (c *Core) records(to []model.Record, status model.SiteStatus) ([]model.Reco
 	}
 	status.SetProblems(slices.Concat(status.Problems, out.Problems, c.problems()))
 	c.reported = status.Problems
-	return append(c.withRevocations(append(to, out.Records...)), model.Record{Cluster: c.cfg.Member.Cluster, Status: &status}), true
+	return append(c.withGlobal(c.withRevocations(append(to, out.Records...))), model.Record{Cluster: c.cfg.Member.Cluster, Status: &status}), true
 }
 
 // terms are the membership and the rules that limit what this site may publish; c.mu is held.

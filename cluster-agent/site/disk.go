@@ -65,7 +65,8 @@ type coreCache struct {
 	Egress []egressOnDisk `json:"egress,omitempty"`
 	Told   bool           `json:"told,omitempty"`
 	// Keys are the last good keys of JWT providers, by URL.
-	Keys map[string]string `json:"keys,omitempty"`
+	Keys   map[string]string `json:"keys,omitempty"`
+	Drains drainsOnDisk      `json:"drains,omitzero"`
 }
 
 // heldBundle is one believed bundle on disk.
@@ -159,6 +160,7 @@ func (c *Core) loadCache() error {
 		c.revocations[name] = &held
 	}
 	c.loadKeys(cached.Keys)
+	c.global.drainsOnDisk, c.global.shares = cached.Drains, cached.Drains.Ramps.Shares(c.cfg.Clock.Now())
 	if len(cached.State) > 0 {
 		var p hansev1.State
 		if err := proto.Unmarshal(cached.State, &p); err != nil {
@@ -191,7 +193,7 @@ func (c *Core) loadCache() error {
 // freezeCache returns what writes the cache as it is now; that takes a while, and needs no lock. c.mu is held.
 func (c *Core) freezeCache() func(io.Writer) error {
 	egress, vips, view, imports, failback, admissions := c.egress, c.vips, c.viewProto, c.imports.Freeze(), c.failback, c.admissions
-	cached := coreCache{VIPs: make(map[string]string, len(vips)), Told: c.heardOnce, Keys: c.goodKeys(), Revocations: c.othersRevocations()}
+	cached := coreCache{VIPs: make(map[string]string, len(vips)), Told: c.heardOnce, Keys: c.goodKeys(), Revocations: c.othersRevocations(), Drains: c.global.drainsOnDisk}
 	return func(w io.Writer) (err error) {
 		for k, port := range egress {
 			cached.Egress = append(cached.Egress, egressOnDisk{k, port})

@@ -78,6 +78,7 @@ func (c *Core) Step(woken bool, now time.Time) time.Time {
 	settled := c.settle(now)
 	aged, next := c.age(now)
 	woken, next = woken || aged, clock.Sooner(next, settled)
+	shifted := c.stepGlobal(now)
 	next = clock.Sooner(next, c.publish(&c.loop.done, now))
 	if woken {
 		c.out.Prober.SetTargets(c.targets())
@@ -85,7 +86,7 @@ func (c *Core) Step(woken bool, now time.Time) time.Time {
 	}
 	judged, until := c.judge(now)
 	climbed, at := c.climb(now)
-	if woken || judged || climbed {
+	if woken || judged || climbed || shifted {
 		c.out.Publisher.Kick()
 	}
 	return clock.Sooner(clock.Sooner(clock.Sooner(next, until), at), c.saveWhenDue(&c.loop.disk, now))

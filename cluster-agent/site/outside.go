@@ -12,6 +12,8 @@ type Outside struct {
 	Prober    Prober
 	Publisher Publisher
 	Witness   Witness
+	// IngressProber, when it is set, probes the ingresses of GlobalNames.
+	IngressProber Prober
 	// Status returns the part of the site's status record that the core does not know; the core adds its own Problems.
 	Status func() model.SiteStatus
 	// Authorities, when it is set, is told the CAs by which federation nodes are believed, with each state that the core takes.

@@ -59,6 +59,8 @@ func (c *Core) keep(ctx context.Context) error {
 
 // Save writes what has changed. A full disk is reported and does not stop the agent.
 func (c *Core) Save() {
+	c.writing.Lock()
+	defer c.writing.Unlock()
 	began := c.cfg.Clock.Now()
 	c.mu.Lock()
 	frozen := map[string]func(io.Writer) error{}

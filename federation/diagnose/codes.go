@@ -59,7 +59,7 @@ var kinds = []kind{
 	removalUndone, stateOlder, diskFailing,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
 	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, markLost, sidecarBlocked,
-	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded,
+	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
 	nothingReady, portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
 	policyNotEnforced, policyIneffective, policyBypassed, policyEscaped, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
 }
@@ -130,6 +130,8 @@ var (
 	gatewayUnreachable = kind{"gateway-unreachable", Warning, Gateways, "check that the gateway is running, then test its address from the agent hosts of the listed clusters: look for a firewall or a wrong advertised address"}
 	clusterIsolated    = kind{"cluster-isolated", Error, Gateways, "check the cluster's outbound connectivity, such as its firewall and internet route. Its own gateways may still be reachable"}
 	gatewayDraining    = kind{"gateway-draining", Warning, Gateways, "if the gateway was drained, run 'hanse proxy undrain' on its host; otherwise check why its Envoy is not ready"}
+	clusterDrained     = kind{"cluster-drained", Info, Gateways, "after maintenance, run 'hanse cluster undrain'"}
+	globalName         = kind{"global-name", Warning, Gateways, "fix the cluster's ingress, or remove the cluster from the GlobalName; 'hanse resolve' shows the present answer"}
 	gatewaysOut        = kind{"no-gateway-in-rotation", Error, Gateways, "undrain a gateway ('hanse proxy undrain'), or start another"}
 	gatewayUnpublished = kind{"gateway-not-published", Error, Gateways, "fix the reported problem in the gateway's flags"}
 	pathDegraded       = kind{"path-degraded", Warning, Gateways, "check the network between the two clusters; requests use other clusters where possible"}

@@ -58,6 +58,7 @@ func Diagnose(r Report) []Finding {
 	d.expected()
 	d.proxies()
 	d.gateways()
+	d.drains()
 	d.services()
 	d.policies()
 	d.revocations()

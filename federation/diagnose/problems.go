@@ -12,6 +12,7 @@ import (
 var plain = map[model.ProblemCode]kind{
 	model.ProblemWorkloadNotExported: workloadUnexported,
 	model.ProblemGatewayNotPublished: gatewayUnpublished,
+	model.ProblemGlobalName:          globalName,
 	model.ProblemUpstreamWrong:       upstreamWrong,
 	model.ProblemUpstreamDenied:      callerDenied,
 	model.ProblemProxyTrouble:        proxyTrouble,

@@ -59,6 +59,7 @@ func TestEveryCodeIsAFinding(t *testing.T) {
 		model.ProblemRemovalKept:         {"cluster/us", "removal-undone cluster/us"},
 		model.ProblemStateOlder:          {"cluster/eu", "state-older cluster/eu"},
 		model.ProblemMarkLost:            {"cluster/eu", "mark-lost cluster/eu"},
+		model.ProblemGlobalName:          {"GlobalName/shop", "global-name GlobalName/shop"},
 		model.ProblemNetworkPolicy:       {"namespace/eu/shop", "sidecar-blocked namespace/eu/shop"},
 		model.ProblemDiskFailing:         {"cluster/eu", "agent-disk-failing cluster/eu"},
 		model.ProblemSidecarMissing:      {"pods/eu/shop/cart", "sidecar-missing pods/eu/shop/cart"},

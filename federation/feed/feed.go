@@ -46,7 +46,7 @@ type toldOrigin struct {
 	// instance is the process that published the state. Two may have said different things under one version.
 	instance   string
 	producedAt time.Time
-	// keys are the records that the agent holds. Without services or verdicts among them it does not know the origin at all.
+	// keys are the records that the agent holds. Without services or verdicts among them it does not know the origin at all. A GlobalRecord counts as verdicts.
 	keys               map[string]bool
 	services, verdicts int
 }
@@ -201,7 +201,7 @@ func (t *toldOrigin) add(key string) {
 }
 
 func (t *toldOrigin) count(key string, by int) {
-	if _, ok := model.CutVerdictKey(key); ok {
+	if _, ok := model.CutVerdictKey(key); ok || key == model.GlobalKey {
 		t.verdicts += by
 	} else if key != model.GatewaysKey {
 		t.services += by

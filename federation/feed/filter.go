@@ -22,6 +22,8 @@ type Filter struct {
 	Revision int
 	// Refused are the keys of refused records, with the reasons.
 	Refused map[string]string
+	// Global is set if the importer can read a GlobalRecord.
+	Global bool
 }
 
 // Sees lists the clusters of which the rules let the importer see something. Verdicts on their gateways are its concern, whoever made
@@ -62,9 +64,11 @@ func (f Filter) verdicts(key string) bool {
 // keep reports whether a record goes to the importer; gateways says whether those do, which is when there is a service behind them. The
 // status of a cluster goes to none.
 func (f Filter) keep(key string, gateways bool) bool {
-	if key == model.GatewaysKey {
-		_, refused := f.Refused[key]
+	switch _, refused := f.Refused[key]; key {
+	case model.GatewaysKey:
 		return gateways && !refused
+	case model.GlobalKey:
+		return f.Global && !refused
 	}
 	return f.service(key) || f.verdicts(key)
 }

@@ -214,6 +214,7 @@ func (w *writer) update(origin model.ClusterName, force bool) feed.Update {
 	}
 	refused, _ := w.server.refusals.watch(origin)
 	f := feed.Filter{Origin: cluster, Importer: w.cluster, Rules: w.rules.exports, Takes: w.rules.takes, Sees: w.sees, Revision: w.revision, Refused: refused}
+	f.Global = w.protocol >= model.GlobalProtocol
 	if force {
 		return w.imports.Restate(f, true)
 	}

@@ -88,7 +88,7 @@ func (f *failure) outcome(w World, s view.Service, calls []model.PairCalls) (out
 	then := map[model.ClusterName]float64{}
 	for _, caller := range slices.Sorted(maps.Keys(rates)) {
 		for _, p := range f.spread[caller] {
-			if f.takes(caller, p.at) {
+			if f.takes(caller, p.at) && !f.clientsStay {
 				continue
 			}
 			rate := rates[caller] * p.weight
@@ -122,7 +122,7 @@ func (f *failure) callers(s view.Service) map[model.ClusterName]float64 {
 	out, regions := map[model.ClusterName]float64{}, map[string]bool{}
 	for _, o := range s.Offers {
 		for _, c := range append(slices.Clone(o.ImportedBy), o.Cluster) {
-			if region := f.members[c].Region; !regions[region] && f.remains(c) > 0 {
+			if region := f.members[c].Region; !regions[region] && (f.clientsStay || f.remains(c) > 0) {
 				regions[region] = true
 				out[c] = 0
 			}

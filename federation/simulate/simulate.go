@@ -50,13 +50,7 @@ func assumptions() []string {
 
 // Fail returns what would be if places failed, each written as region/REGION, zone/REGION/ZONE or cluster/NAME. The error is an UnknownPlace.
 func Fail(w World, places []string) (Simulation, error) {
-	f := failure{members: map[model.ClusterName]model.Cluster{}, gateways: map[model.ClusterName][]view.Gateway{}}
-	for _, c := range w.Clusters {
-		f.members[c.Name] = c.Cluster
-	}
-	for _, g := range w.Gateways {
-		f.gateways[g.Cluster] = append(f.gateways[g.Cluster], g)
-	}
+	f := newFailure(w)
 	known := placesOf(w)
 	for _, text := range places {
 		p, there := known[text]
@@ -108,6 +102,19 @@ type failure struct {
 	members  map[model.ClusterName]model.Cluster
 	gateways map[model.ClusterName][]view.Gateway
 	spread   map[model.ClusterName][]part
+	// clientsStay is set for a drain.
+	clientsStay bool
+}
+
+func newFailure(w World) failure {
+	f := failure{members: map[model.ClusterName]model.Cluster{}, gateways: map[model.ClusterName][]view.Gateway{}}
+	for _, c := range w.Clusters {
+		f.members[c.Name] = c.Cluster
+	}
+	for _, g := range w.Gateways {
+		f.gateways[g.Cluster] = append(f.gateways[g.Cluster], g)
+	}
+	return f
 }
 
 // takes reports whether what a cluster has in a locality fails.

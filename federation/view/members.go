@@ -15,6 +15,7 @@ func (v *View) Clusters() []Cluster {
 		if origin, ok := published[c.Name]; ok {
 			one.Feed = v.feed(origin)
 			one.Gateways, one.Status = v.Site(c.Name)
+			one.LocalDrain = v.Global(c.Name).Drain
 		}
 		out = append(out, one)
 	}

@@ -26,6 +26,8 @@ type Cluster struct {
 	// Refused lists its records that are not accepted, with the reasons.
 	Refused []string `json:"refused,omitempty"`
 	Lost    bool     `json:"lost,omitempty" doc:"The cluster is down or cut off: its agent is silent, and no cluster can reach its gateways"`
+	// LocalDrain may have expired.
+	LocalDrain *model.Drain `json:"localDrain,omitempty" doc:"A drain that was started at the cluster's agent"`
 }
 
 // Feed describes the records of a cluster that the answering node holds. They are always complete.

@@ -97,6 +97,11 @@ func (x *explainer) remoteFacts(cluster model.ClusterName) []string {
 
 // rampFacts adds the present share of capacity that has died and is coming back.
 func (x *explainer) rampFacts(to []string, cluster model.ClusterName, l model.Locality, terminated bool) []string {
+	if percent, drained := x.port.Request.Drains[cluster]; drained && percent == route.HeldDown {
+		to = append(to, fmt.Sprintf("%s is in a drained cluster: it is used only as a last resort", l))
+	} else if drained {
+		to = append(to, fmt.Sprintf("%s is in a cluster that is being drained or undrained: it currently receives up to %d %% of its share", l, percent))
+	}
 	percent, limited := x.port.Request.Ramps[route.RampKey{Service: x.q.Service, Cluster: cluster, Locality: l, Terminated: terminated}]
 	switch {
 	case !limited:

@@ -193,6 +193,9 @@ func (x *explainer) capacityChanges() []counterfactual {
 			out = append(out, counterfactual{fmt.Sprintf("the exports of cluster %s were fresh", cluster), freshen(cluster)})
 		}
 	}
+	if len(r.Drains) > 0 {
+		out = append(out, counterfactual{"no cluster were drained", func(r *route.Request) { r.Drains = nil }})
+	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(r.Ramps)), func(k route.RampKey) bool { return k.Service == r.Service }) {
 		out = append(out, counterfactual{"recovered endpoints had their full share", func(r *route.Request) { r.Ramps = nil }})
 	}

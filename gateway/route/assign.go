@@ -49,6 +49,8 @@ type Request struct {
 	Home Home
 	// Ramps holds percentages from 1 to 100, or HeldDown; an absent key is 100.
 	Ramps map[RampKey]uint32
+	// Drains holds the same for whole clusters that are drained, or return from a drain. The lower percentage applies.
+	Drains map[model.ClusterName]uint32
 	// Guarded is set when local workloads without an Envoy must be reached through Enforcers, the cluster's own gateways.
 	Guarded   bool
 	Enforcers []LocalEndpoint

@@ -98,10 +98,14 @@ func (r *Request) addReady(s *source, l model.Locality, ready float64) {
 
 // ramp returns the percentage of its share that the capacity of a locality may take.
 func (r *Request) ramp(c model.ClusterName, l model.Locality, terminated bool) uint32 {
-	if percent, limited := r.Ramps[RampKey{Service: r.Service, Cluster: c, Locality: l, Terminated: terminated}]; limited {
-		return percent
+	limit, drained := r.Drains[c]
+	if !drained {
+		limit = whole
 	}
-	return whole
+	if percent, limited := r.Ramps[RampKey{Service: r.Service, Cluster: c, Locality: l, Terminated: terminated}]; limited {
+		return min(percent, limit)
+	}
+	return limit
 }
 
 // overprovisioning returns the factor by which a tier's ready capacity counts.

@@ -34,6 +34,7 @@ func (b *builder) build() *Snapshot {
 	if len(b.in.Withdrawn) > 0 {
 		s.Withdrawn = b.in.Withdrawn
 	}
+	s.Shared = b.in.Shared
 	reached := b.reaches()
 	b.policyProblems(reached)
 	b.bypassProblems(reached)

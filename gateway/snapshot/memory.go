@@ -93,6 +93,7 @@ type routes struct {
 	failover   []policy.FailoverPolicy
 	gateways   map[model.ClusterName][]route.GatewayPoint
 	ramps      map[route.RampKey]uint32
+	drains     map[model.ClusterName]uint32
 }
 
 // places are the addresses at which callers find service ports: virtual IPs, and ports of egress gateways.
@@ -117,7 +118,7 @@ type routeChanges struct {
 
 func (r routes) since(before routes) routeChanges {
 	m := routeChanges{
-		all:      !slices.Equal(r.localities, before.localities) || !reflect.DeepEqual(r.failover, before.failover),
+		all:      !slices.Equal(r.localities, before.localities) || !reflect.DeepEqual(r.failover, before.failover) || !maps.Equal(r.drains, before.drains),
 		clusters: map[model.ClusterName]bool{}, services: map[model.ServiceKey]bool{},
 	}
 	differ(r.gateways, before.gateways, slices.Equal, func(c model.ClusterName) { m.clusters[c] = true })
@@ -162,7 +163,7 @@ func (m *Memory) builder(in Inputs) *builder {
 		r.keys = in.Policies.Keys
 	}
 	to := routes{
-		localities: m.routes.localities, failover: in.Failover, gateways: sortedGateways(in.Gateways), ramps: in.Ramps,
+		localities: m.routes.localities, failover: in.Failover, gateways: sortedGateways(in.Gateways), ramps: in.Ramps, drains: in.Drains,
 	}
 	if !sameList(in.Workloads, m.sources.workloads) {
 		to.localities = localities(in.Workloads)

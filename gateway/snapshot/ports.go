@@ -114,7 +114,7 @@ func (b *builder) requests(k model.ServiceKey) []route.Request {
 	routes := &b.memory.routes
 	out := make([]route.Request, len(routes.localities))
 	for i, l := range routes.localities {
-		out[i] = route.Request{Service: k, Cluster: b.in.Cluster, From: l, Gateways: routes.gateways, Ramps: b.in.Ramps}
+		out[i] = route.Request{Service: k, Cluster: b.in.Cluster, From: l, Gateways: routes.gateways, Ramps: b.in.Ramps, Drains: b.in.Drains}
 		out[i].Follow(b.in.Failover, b.in.Members)
 	}
 	return out

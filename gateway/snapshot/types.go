@@ -62,6 +62,10 @@ type Inputs struct {
 	VIPs map[model.ServiceKey]netip.Addr
 	// Ramps limits recovering capacity while it fails back, in percent of its share or route.HeldDown; an absent key is 100.
 	Ramps map[route.RampKey]uint32
+	// Drains limits whole clusters in the same way.
+	Drains map[model.ClusterName]uint32
+	// Shared is keyed by Gateway.
+	Shared map[model.ServiceKey]SharedIngress
 	// Withdrawn comes from Admissions.Withdrawn.
 	Withdrawn map[Listener]uint64
 }
@@ -88,6 +92,8 @@ type Snapshot struct {
 	Federation  string
 	Cluster     model.ClusterName
 	TrustDomain string
+	// Shared is Inputs.Shared.
+	Shared map[model.ServiceKey]SharedIngress
 	// Services are the callable service ports, keyed and sorted by SNI.
 	Services []*ServicePort
 	// Workloads are the site's proxies, keyed and sorted by ID.

@@ -110,12 +110,14 @@ var rules = []rule{
 	{path: "cluster-agent/outlier", pure: true, ours: []string{"api/model", "api/policy", "internal/chance"}},
 	{path: "cluster-agent/uplink", ours: []string{"api/...", "cluster-agent/source", "cluster-agent/tenure", "internal/..."}},
 	{path: "cluster-agent/probe", ours: []string{"api/model", "cluster-agent/verdict", "internal/..."}},
+	{path: "cluster-agent/global", pure: true, ours: []string{"api/...", "cluster-agent/verdict", "gateway/snapshot"}},
+	{path: "cluster-agent/global/dnsendpoint", ours: []string{"api/model", "internal/..."}},
 	{path: "cluster-agent/verdict", pure: true, ours: []string{"api/..."}},
 	{path: "cluster-agent/vip", pure: true, ours: []string{"api/model"}},
 	// site makes all decisions of an agent. Of packages that do I/O it uses types and names, not what they do.
 	{path: "cluster-agent/site", ours: []string{
 		"api/...", "trust/authz", "trust/bundle", "trust/identity", "trust/jwt", "trust/records", "federation/catalog", "federation/state", "gateway/capture", "gateway/explain", "gateway/route", "gateway/snapshot",
-		"cluster-agent/export", "cluster-agent/mcs", "cluster-agent/source", "cluster-agent/verdict", "cluster-agent/vip", "internal/...",
+		"cluster-agent/export", "cluster-agent/global", "cluster-agent/mcs", "cluster-agent/source", "cluster-agent/verdict", "cluster-agent/vip", "internal/...",
 	}},
 	{path: "cluster-agent/site/coretest", ours: []string{"gateway/explain", "cluster-agent/site", "cluster-agent/site/sitetest", "internal/..."}},
 	{path: "cluster-agent/site/sitetest", ours: []string{
@@ -127,6 +129,7 @@ var rules = []rule{
 	{path: "cluster-agent/vmcapture", ours: []string{"api/model", "gateway/capture/...", "cluster-agent/dns/...", "internal/..."}},
 	{path: "cluster-agent/dns", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/dns/check", ours: []string{"api/model", "internal/..."}},
+	{path: "cluster-agent/dns/public", ours: []string{"api/model", "cluster-agent/dns", "internal/..."}},
 	{path: "cluster-agent/dns/serve", ours: []string{"api/model", "cluster-agent/dns", "internal/..."}},
 
 	{path: "ui", ours: []string{"internal/accept"}},
@@ -183,7 +186,7 @@ var exclusive = map[string][]string{
 	"github.com/google/nftables":      {"gateway/capture/nft"},
 	"helm.sh/helm":                    {"deploy/helm"},
 	// Kubernetes' client is heavy and does I/O.
-	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
+	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/global/dnsendpoint", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/global", "e2e/kube"},
 	"sigs.k8s.io/mcs-api/pkg/client": {"cluster-agent/source/kube", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"github.com/miekg/dns":           {"cluster-agent/dns", "cluster-agent/vmcapture", "cmd/hanse", "e2e"},
 	"github.com/vishvananda/netns":   {"e2e/wan"},

@@ -56,7 +56,7 @@ func CheckRecord(origin model.Cluster, rules []policy.ExportRule, rec model.Reco
 
 func contents(rec model.Record) int {
 	n := 0
-	for _, set := range [...]bool{rec.Service != nil, rec.Status != nil, rec.Verdicts != nil, rec.Revocations != nil, len(rec.Gateways) > 0} {
+	for _, set := range [...]bool{rec.Service != nil, rec.Status != nil, rec.Verdicts != nil, rec.Revocations != nil, rec.Global != nil, len(rec.Gateways) > 0} {
 		if set {
 			n++
 		}

@@ -30,6 +30,8 @@ type Config struct {
 	// UDP and TCP are the sockets for queries. Run closes them.
 	UDP []net.PacketConn
 	TCP []net.Listener
+	// Respond, if set, replaces the zone clusterset.local.
+	Respond func(query []byte, by dns.Transport, from net.Addr) dns.Reply
 	// Answered is called for each reply, by many goroutines at once; it may be nil.
 	Answered func(by dns.Transport, r dns.Reply)
 	Logger   *slog.Logger
@@ -54,6 +56,11 @@ func New(cfg Config) *Server {
 	}
 	s := &Server{cfg: cfg, facts: newFacts(cfg)}
 	s.publish = s.zone.Store
+	if cfg.Respond == nil {
+		s.cfg.Respond = func(query []byte, by dns.Transport, _ net.Addr) dns.Reply {
+			return dns.Respond(s.zone.Load(), query, by, s.turn.Add(1))
+		}
+	}
 	return s
 }
 
@@ -114,8 +121,8 @@ func (s *Server) Stats() Stats {
 }
 
 // respond answers one query; nil means silence.
-func (s *Server) respond(query []byte, by dns.Transport) []byte {
-	r := dns.Respond(s.zone.Load(), query, by, s.turn.Add(1))
+func (s *Server) respond(query []byte, by dns.Transport, from net.Addr) []byte {
+	r := s.cfg.Respond(query, by, from)
 	if r.Message != nil {
 		s.cfg.Answered(by, r)
 	}

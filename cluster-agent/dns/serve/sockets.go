@@ -41,7 +41,7 @@ func (s *Server) serveUDP(ctx context.Context, conn net.PacketConn) error {
 		if err != nil {
 			return fmt.Errorf("read queries at %s/udp: %w", conn.LocalAddr(), err)
 		}
-		if reply := s.respond(buffer[:n], dns.UDP); reply != nil {
+		if reply := s.respond(buffer[:n], dns.UDP, from); reply != nil {
 			// A caller who cannot be reached asks again, or does not exist.
 			_, _ = conn.WriteTo(reply, from)
 		}
@@ -111,7 +111,7 @@ func (s *Server) converse(ctx context.Context, conn net.Conn) {
 		if _, err := io.ReadFull(conn, buffer[:n]); err != nil {
 			return
 		}
-		reply := s.respond(buffer[:n], dns.TCP)
+		reply := s.respond(buffer[:n], dns.TCP, conn.RemoteAddr())
 		if reply == nil {
 			return
 		}

@@ -159,7 +159,7 @@ func runMember(ctx context.Context, o agentOptions, injector *webhook.Server, lo
 	}
 	return run.Group(ctx,
 		func(ctx context.Context) error {
-			return process.ServeHTTP(ctx, health, process.HealthHandler(a.notReady, a.registry, a.notes))
+			return process.ServeHTTP(ctx, health, a.healthHandler())
 		},
 		a.warn,
 		func(ctx context.Context) error { return a.live(ctx, siteListener) },
@@ -196,6 +196,7 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 		a.core.Run,
 		a.uplink.Run,
 		a.prober.Run,
+		a.ingressProber.Run,
 		a.publisher.Run,
 		a.renewMember,
 		a.replaceKey,
@@ -205,6 +206,7 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, a.admin().Handler()) },
 	}
 	if a.kube != nil {
+		tasks = append(tasks, a.kube.dnsEndpoint.Run)
 		tasks = append(tasks, a.kube.secrets.Run, a.kube.applier.Run, a.kube.importer.Run, a.kube.policies.Run, a.kube.routes.Run, a.kube.watchNames, a.surveyNetwork, a.publishTrust, func(ctx context.Context) error {
 			return a.kube.endpoint.Keep(ctx, siteListener.Addr().(*net.TCPAddr).Port)
 		})

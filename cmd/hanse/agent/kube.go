@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/anchors"
 	"github.com/hanse-mesh/hanse/cluster-agent/dns/check"
 	"github.com/hanse-mesh/hanse/cluster-agent/gatewayapi"
+	"github.com/hanse-mesh/hanse/cluster-agent/global/dnsendpoint"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs/apply"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs/control"
 	"github.com/hanse-mesh/hanse/cluster-agent/netpol/survey"
@@ -119,6 +120,8 @@ type kubeParts struct {
 	names *check.Watch
 	// network knows the NetworkPolicies that block sidecars.
 	network survey.Survey
+	// dnsEndpoint hands GlobalNames to external-dns.
+	dnsEndpoint *dnsendpoint.Writer
 }
 
 // newKubeParts makes the clients of the API server and the parts that need only them.
@@ -222,6 +225,9 @@ func (a *agentParts) assembleImporter(ctx context.Context) error {
 		if err := clock.Sleep(ctx, a.clock, standby.SecretRetry); err != nil {
 			return err
 		}
+	}
+	a.kube.dnsEndpoint = &dnsendpoint.Writer{
+		Client: a.kube.objects.Resource(dnsendpoint.Resource).Namespace(a.kube.namespace), Cluster: a.member.Cluster, Answers: a.core.DNSEndpointAnswers, Clock: a.clock,
 	}
 	a.kube.importer = &control.Importer{
 		Core: a.core, Facts: a.kube.source.Facts, FactsChanged: a.kube.source.Changed(), Writer: a.kube.applier, Clock: a.clock, Logger: a.logger,

@@ -66,6 +66,8 @@ type agentParts struct {
 	uplink     *uplink.Uplink
 	prober     *probe.Prober
 	witness    *witness.Witness
+	// ingressProber is separate from prober, so that slow ingresses cannot delay the verdicts on gateways.
+	ingressProber *probe.Prober
 	// kube is nil at a site that is no Kubernetes cluster.
 	kube *kubeParts
 	// webhook is nil without sidecar injection.
@@ -108,7 +110,8 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	})
 	a.assembleServing()
 	a.prober = probe.New(probe.Config{Dial: dialGateway, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
-	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Authorities: a.followAuthorities, Member: a.followMember})
+	a.ingressProber = probe.New(probe.Config{Dial: dialIngress, Greet: greetIngress, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger.With("probe", "ingress")})
+	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, IngressProber: a.ingressProber, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Authorities: a.followAuthorities, Member: a.followMember})
 	a.measure()
 	if a.kube != nil {
 		return a.assembleImporter(ctx)
@@ -161,6 +164,8 @@ func (a *agentParts) runSource(ctx context.Context) error {
 				select {
 				case <-ctx.Done():
 					return ctx.Err()
+				case <-a.ingressProber.Changed():
+					a.core.Touch()
 				case <-a.prober.Changed():
 					a.core.Touch()
 				}

@@ -33,6 +33,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 		problems = append(problems, kubernetesProblems(a.member.Cluster, a.kube.source.Problems(), a.kube.names.Problem())...)
 		problems = append(problems, a.kube.routes.Problems()...)
 		problems = append(problems, a.kube.network.Problems()...)
+		problems = append(problems, a.kube.dnsEndpoint.Problems()...)
 		problems = append(problems, a.kube.source.Unregistered(a.site.Registered)...)
 		problems = append(problems, a.kube.source.SidecarProblems(inject.LabelValue(process.Version), a.site.PlainClients())...)
 	}

@@ -1,4 +1,4 @@
-// Package dns wires the name server of a Kubernetes cluster.
+// Package dns wires the name servers: that of a Kubernetes cluster, and that for GlobalNames.
 package dns
 
 import (
@@ -24,6 +24,7 @@ import (
 type dnsOptions struct {
 	log          daemon.LogOptions
 	kube         kubeclient.Access
+	zone         zoneOptions
 	listen       string
 	healthListen string
 	drainTime    time.Duration
@@ -34,7 +35,7 @@ func NewCommand() *cobra.Command {
 	var o dnsOptions
 	cmd := &cobra.Command{
 		Use:   "dns",
-		Short: "Run the DNS server for clusterset.local in a Kubernetes cluster",
+		Short: "Run the DNS server for clusterset.local, or for GlobalNames",
 		Long: `Serves the DNS names of the Multi-Cluster Services API from the cluster's ServiceImports and EndpointSlices. If the API
 server is unreachable, it keeps serving the last known records.
 
@@ -54,10 +55,14 @@ where ADDRESS is the ClusterIP of the Service hanse-dns (kubectl -n hanse-system
 Alternatively, CoreDNS can serve the names itself from the same objects: add 'multicluster clusterset.local' to its
 'kubernetes cluster.local clusterset.local' block, and allow it to list and watch ServiceImports.
 
+With --zone, it is instead an authoritative server for the GlobalNames in that zone, at any kind of site. It gets the
+answers from the site's agent, and keeps serving the last ones without it, also after a restart.
+
 Ports: 8053 for queries (UDP, TCP), 8054 for health and metrics (loopback).`,
 		Example: `  hanse dns                                                         # in a pod
   hanse dns --kubeconfig admin.kubeconfig --listen 127.0.0.1:5353   # elsewhere
-  dig @127.0.0.1 -p 5353 payments.shop.svc.clusterset.local`,
+  dig @127.0.0.1 -p 5353 payments.shop.svc.clusterset.local
+  hanse dns --zone global.example.org --name-server ns1.example.org,ns2.example.org --listen 192.0.2.53:53`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return daemon.Run(cmd, o.validate, o.log, func(ctx context.Context, logger *slog.Logger) error { return runDNS(ctx, o, logger) })
@@ -67,6 +72,7 @@ Ports: 8053 for queries (UDP, TCP), 8054 for health and metrics (loopback).`,
 	f := cmd.Flags()
 	o.log.Bind(f)
 	o.kube.Bind(f)
+	o.zone.bind(f)
 	f.StringVar(&o.listen, "listen", ":8053", "address to listen on for queries, over UDP and TCP")
 	f.StringVar(&o.healthListen, "health-listen", "127.0.0.1:8054", "address for /healthz, /readyz and /metrics (plain HTTP)")
 	f.DurationVar(&o.drainTime, "drain-time", 5*time.Second, "how long to keep serving after SIGTERM, while clients still send queries")
@@ -83,17 +89,40 @@ func (o *dnsOptions) validate() error {
 	if o.drainTime < 0 || o.drainTime > maxDNSDrain {
 		return process.UsageError("--drain-time %s is not between 0s and %s", o.drainTime, maxDNSDrain)
 	}
-	return nil
+	return o.zone.validate()
+}
+
+// nameServer is a server of either kind.
+type nameServer interface {
+	Run(context.Context) error
+	NotReady() []string
+	Notes() []string
+	Stats() serve.Stats
+}
+
+// source makes a server once its sockets are open.
+type source func(serve.Config) nameServer
+
+func (o *dnsOptions) source(logger *slog.Logger) (source, error) {
+	if o.zone.name != "" {
+		return o.zone.source(logger)
+	}
+	config, err := o.kube.Config("dns", logger)
+	if err != nil {
+		return nil, err
+	}
+	core, mcs, err := kubeclient.For(config)
+	logger.Info("names come from Kubernetes", "api_server", config.Host)
+	return func(cfg serve.Config) nameServer {
+		cfg.Client, cfg.MCS = core, mcs
+		return serve.New(cfg)
+	}, err
 }
 
 // runDNS wires the DNS server. Until it has read the cluster's objects it answers SERVFAIL, which makes callers try again.
 func runDNS(ctx context.Context, o dnsOptions, logger *slog.Logger) error {
 	daemon.SpareMemory()
-	config, err := o.kube.Config("dns", logger)
-	if err != nil {
-		return err
-	}
-	core, mcs, err := kubeclient.For(config)
+	newServer, err := o.source(logger)
 	if err != nil {
 		return err
 	}
@@ -106,8 +135,8 @@ func runDNS(ctx context.Context, o dnsOptions, logger *slog.Logger) error {
 		return err
 	}
 	registry := process.NewRegistry()
-	server := serve.New(serve.Config{
-		Client: core, MCS: mcs, UDP: []net.PacketConn{udp}, TCP: []net.Listener{tcp}, Answered: countAnswers(registry), Logger: logger,
+	server := newServer(serve.Config{
+		UDP: []net.PacketConn{udp}, TCP: []net.Listener{tcp}, Answered: countAnswers(registry), Logger: logger,
 	})
 	measureDNS(registry, server.Stats)
 	var draining atomic.Bool
@@ -117,7 +146,7 @@ func runDNS(ctx context.Context, o dnsOptions, logger *slog.Logger) error {
 		}
 		return server.NotReady()
 	}
-	logger.Info("DNS server starts", "listen", tcp.Addr().String(), "api_server", config.Host)
+	logger.Info("DNS server starts", "listen", tcp.Addr().String())
 	return run.Group(context.WithoutCancel(ctx),
 		server.Run,
 		func(ctx context.Context) error {
@@ -161,7 +190,7 @@ func listenDNS(address string) (net.PacketConn, net.Listener, error) {
 func measureDNS(r prometheus.Registerer, stats func() serve.Stats) {
 	process.Gauge(r, "dns_services", "services with a DNS name", func() float64 { return float64(stats().Services) })
 	process.Gauge(r, "dns_tcp_connections", "open client TCP connections", func() float64 { return float64(stats().Connections) })
-	process.Gauge(r, "dns_failing_watches", "kinds that currently cannot be read from the API server; the last known records are served", func() float64 {
+	process.Gauge(r, "dns_failing_watches", "kinds that currently cannot be read from the API server, or with --zone 1 while updates fail; the last known records are served", func() float64 {
 		return float64(stats().Failing)
 	})
 }

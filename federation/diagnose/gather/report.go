@@ -97,7 +97,7 @@ func ReportClusters(views []NodeView) ([]diagnose.Cluster, error) {
 			}
 			joined.Refused = append(joined.Refused, c.Refused...)
 			if c.Feed != nil && (joined.Feed == nil || c.Feed.AgeSeconds < joined.Feed.AgeSeconds) {
-				joined.Feed, joined.Gateways, joined.Status = c.Feed, c.Gateways, c.Status
+				joined.Feed, joined.Gateways, joined.Status, joined.LocalDrain = c.Feed, c.Gateways, c.Status, c.LocalDrain
 			}
 		}
 	}
