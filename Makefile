@@ -125,6 +125,9 @@ e2e-ordinary: build ## Make ordinary applications' calls with and without Hanse,
 	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)" HANSE_ORDINARY_SHORT="$(SHORT)" HANSE_ORDINARY_WRITE="$(CURDIR)/.run/ordinary.md") -run 'TestOrdinary/calls/$(CASE)' ./e2e/ordinary
 	@echo "the table is in .run/ordinary.md"
 
+e2e-global: build ## Test GlobalNames, cluster drains and shared certificates with three sites; needs unbound, pebble and lego (RUN=drain for one part)
+	@$(call E2E,) -run 'TestGlobal/$(RUN)' ./e2e/global
+
 e2e-upgrade: build ## Upgrade a running federation of each release to this build, process by process, under load (FROM=commit for one release, KEEP=1 keeps logs and data, ORDER=reverse begins with the proxies)
 	@for release in $(or $(FROM),$$(cat api/released/commit api/released/earlier)); do echo "upgrading from $$release" && \
 	$(call E2E,HANSE_RELEASE="$$release" KEEP="$(KEEP)" ORDER="$(ORDER)") ./e2e/upgrade || exit; done

@@ -91,7 +91,8 @@ type Cluster struct {
 	Total    int `json:"total" doc:"All workloads of these services"`
 	Gateways int `json:"gateways"`
 	// Agent is nil until its agent has published something.
-	Agent *Agent `json:"agent,omitempty" doc:"Last status reported by the cluster's agent; absent if it has never reported"`
+	Agent *Agent       `json:"agent,omitempty" doc:"Last status reported by the cluster's agent; absent if it has never reported"`
+	Drain *model.Drain `json:"drain,omitempty" doc:"Absent if the cluster is not drained"`
 }
 
 // Agent sums up what a cluster's agent tells of itself and its proxies.
@@ -171,6 +172,7 @@ func clusters(r diagnose.Report, findings []diagnose.Finding, reach reachability
 	for _, c := range r.Clusters.Value() {
 		out = append(out, Cluster{Name: c.Name, Region: c.Region, State: ClusterOK, Worst: OK, Gateways: len(c.Gateways), Agent: agentOf(c, ages)})
 		at[c.Name] = &out[len(out)-1]
+		at[c.Name].Drain = c.Drain(r.Policies.Value(), r.At)
 	}
 	for _, s := range r.Services.Value() {
 		for _, o := range s.Offers {

@@ -43,6 +43,11 @@ type Server struct {
 // bearable is the load that a workload is taken to bear: gateway/route expects as much of a ready endpoint before it calls others.
 const bearable = 1.4
 
+// Overloaded reports whether a cluster would lack capacity, whatever the result.
+func (o Outcome) Overloaded() bool {
+	return slices.ContainsFunc(o.Servers, func(s Server) bool { return s.Load > bearable })
+}
+
 // services judges each service of which something fails.
 func (f *failure) services(w World) []Outcome {
 	calls := map[string][]model.PairCalls{}
@@ -111,7 +116,7 @@ func (f *failure) outcome(w World, s view.Service, calls []model.PairCalls) (out
 	}
 	out.Stranded = slices.Compact(out.Stranded)
 	out.Servers = f.servers(s, now, then)
-	if out.Result == Served && slices.ContainsFunc(out.Servers, func(s Server) bool { return s.Load > bearable }) {
+	if out.Result == Served && out.Overloaded() {
 		out.Result = Lacking
 	}
 	return out, called

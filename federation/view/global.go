@@ -10,6 +10,10 @@ import (
 // Global returns a cluster's record for GlobalNames and drains; an empty one if it has none.
 func (v *View) Global(name model.ClusterName) model.GlobalRecord {
 	records, _ := v.Catalog.Records(name)
+	return v.global(records)
+}
+
+func (v *View) global(records map[string]model.SignedRecord) model.GlobalRecord {
 	if r, ok := records[model.GlobalKey]; ok {
 		if rec, err := v.decode(r); err == nil && rec.Global != nil {
 			return *rec.Global

@@ -14,8 +14,9 @@ func (v *View) Clusters() []Cluster {
 		one := Cluster{Cluster: c, Connected: connected[c.Name], Refused: v.Live.Refused(c.Name), Lost: v.isLost(c.Name)}
 		if origin, ok := published[c.Name]; ok {
 			one.Feed = v.feed(origin)
-			one.Gateways, one.Status = v.Site(c.Name)
-			one.LocalDrain = v.Global(c.Name).Drain
+			records, _ := v.Catalog.Records(c.Name)
+			one.Gateways, one.Status = v.site(records)
+			one.LocalDrain = v.global(records).Drain
 		}
 		out = append(out, one)
 	}
@@ -44,6 +45,10 @@ func (v *View) feed(o catalog.Origin) *Feed {
 // Site returns the gateways and the status of a cluster.
 func (v *View) Site(name model.ClusterName) ([]model.Gateway, *model.SiteStatus) {
 	records, _ := v.Catalog.Records(name)
+	return v.site(records)
+}
+
+func (v *View) site(records map[string]model.SignedRecord) ([]model.Gateway, *model.SiteStatus) {
 	var gateways []model.Gateway
 	var status *model.SiteStatus
 	if r, ok := records[model.GatewaysKey]; ok {

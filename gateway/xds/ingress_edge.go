@@ -61,6 +61,7 @@ func edgeManager(routes string) *hcmv3.HttpConnectionManager {
 	}}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(rbacFilter, &rbacfilterv3.RBAC{}))
 	policyFilters{true, true, true}.add(m)
+	m.HttpFilters = slices.Insert(m.HttpFilters, 0, closesConnections())
 	for _, f := range m.HttpFilters[:len(m.HttpFilters)-1] {
 		f.Disabled = true
 	}

@@ -52,6 +52,7 @@ func (r ingressRoutes) build(b *builder) string {
 		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: "misdirected|", Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
 	}
 	r.guard(b, c, access)
+	b.closeWhenDrained(c, r.gateway)
 	b.add(RouteType, concatenated(c.GetName(), append(hosts, resource("", c))))
 	return c.GetName()
 }
@@ -86,6 +87,7 @@ type ingressHost struct {
 
 func (h ingressHost) build(b *builder) *Resource {
 	host := &routev3.VirtualHost{Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true, RetryPolicy: callRetry}
+	host.Routes = b.challengeRoutes(h.host)
 	for _, rule := range use(b, h.host).Rules {
 		sp := b.rulePort(rule, h.certificate, h.client)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {

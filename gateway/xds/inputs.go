@@ -208,6 +208,7 @@ func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
 	}
 	changedCapture(prev, next, out)
 	changedIngresses(prev, next, out)
+	changedShared(prev, next, out)
 	return out
 }
 

@@ -46,6 +46,7 @@ var rules = []rule{
 	{path: "federation/graph", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph/render", pure: true, ours: []string{"api/model", "federation/graph"}},
 	{path: "federation/history", ours: []string{"api/model", "federation/graph", "internal/..."}},
+	{path: "federation/drain", pure: true, ours: []string{"api/...", "federation/simulate", "federation/view"}},
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "federation/view", "api/policy", "gateway/route"}},
 	{path: "federation/diagnose/gather", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/analyze", "federation/diagnose", "federation/rest", "internal/..."}},
 	{path: "federation/node", ours: []string{"api/...", "federation/state", "trust/ca", "trust/identity", "trust/rpc", "trust/token", "internal/..."}},
@@ -63,7 +64,7 @@ var rules = []rule{
 	{path: "federation/gossip", ours: []string{"api/...", "federation/catalog", "federation/overlay", "federation/spread", "internal/..."}},
 	{path: "federation/consensus", ours: []string{"api/...", "federation/state", "internal/..."}},
 	{path: "federation/server", ours: []string{"api/...", "federation/catalog", "federation/feed", "federation/node", "federation/state", "trust/bundle", "trust/authz", "trust/records", "trust/token", "internal/..."}},
-	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
+	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},

@@ -15,7 +15,7 @@ import (
 func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Command {
 	read := []*cobra.Command{
 		newStatusCommand(opts), newGetCommand(opts), newDescribeCommand(opts), newEventsCommand(opts), newExplainCommand(opts), newTopCommand(opts), newGraphCommand(opts),
-		newTapCommand(opts), newWaitCommand(opts), newCheckCommand(opts), newSimulateCommand(opts), newSysdumpCommand(opts), newUICommand(opts),
+		newTapCommand(opts), newWaitCommand(opts), newCheckCommand(opts), newSimulateCommand(opts), newResolveCommand(opts), newSysdumpCommand(opts), newUICommand(opts),
 	}
 	write := []*cobra.Command{
 		newApplyCommand(opts), newDiffCommand(opts), newDeleteCommand(opts), newLeaveCommand(opts), newFailbackCommand(opts),

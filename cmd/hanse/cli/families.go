@@ -28,6 +28,8 @@ func newClusterCommand(opts *client.Options) *cobra.Command {
 	cmd.AddCommand(
 		listCommand(opts, "clusters", "List the member clusters", "  hanse cluster list\n  hanse cluster list --watch"),
 		newClusterRemoveCommand(opts),
+		newClusterDrainCommand(opts),
+		newClusterUndrainCommand(opts),
 		newClusterJoinCommand(opts),
 		newClusterLeaveCommand(opts),
 	)

@@ -68,6 +68,11 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 			rows = append(rows, []any{selector(s.Namespace, s.Services), orderText(o)})
 		}
 		return "SELECTS,SAYS", rows
+	case policy.GlobalNameSpec:
+		steps := joined(s.Steps, " → ", func(s policy.FailoverStep) string { return list(slices.Concat(s.Clusters, s.Regions)) })
+		return one("HOSTNAME,GATEWAY,STEPS", s.Hostname, s.Gateway.Key().Path(), steps)
+	case policy.ClusterDrainSpec:
+		return one("CLUSTER,SINCE,UNTIL", s.Cluster, cmp.Or(s.Since, "-"), cmp.Or(s.Until, "-"))
 	case policy.ExportRuleSpec:
 		return one("SELECTS,SAYS", selector(list(s.Namespaces), s.Services), list(s.From)+" → "+list(s.To))
 	case policy.ImportRuleSpec:

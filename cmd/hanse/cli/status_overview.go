@@ -32,6 +32,11 @@ func printOverview(w io.Writer, o rest.Overview) {
 			fmt.Fprintf(w, "%-10s%s\n", line[0], line[1])
 		}
 	}
+	for _, c := range o.Clusters {
+		if c.Drain != nil {
+			fmt.Fprintf(w, "%-10scluster %s%s\n", "drained", c.Name, drainEnd(c.Drain))
+		}
+	}
 	for _, s := range o.FailingServices[:min(len(o.FailingServices), mostFailing)] {
 		fmt.Fprintf(w, "%-10s%.1f/s to %s, mostly from %s: hanse explain %s %s\n", "failing", s.Failing, oneLine(s.Service), s.From, s.From, oneLine(s.Service))
 	}
