@@ -35,7 +35,7 @@ func (v *View) sites() []site {
 				one.status = rec.Status
 			case rec.Verdicts != nil:
 				one.verdicts = append(one.verdicts, *rec.Verdicts)
-			default:
+			case key == model.GatewaysKey:
 				one.gateways = rec.Gateways
 			}
 		}
