@@ -48,7 +48,7 @@ func (w World) Answer(n policy.GlobalName) (out model.GlobalAnswer, problems []m
 	best := slices.MinFunc(all, candidate.compare)
 	for _, c := range all {
 		if c.Cluster == w.Self.Name && c.health == down {
-			problems = append(problems, missing(n, c.Cluster, c.Address+" is "+c.Reason))
+			problems = append(problems, problem(model.ProblemGlobalName, n, "cannot use %s of cluster %s: it is %s", c.Address, c.Cluster, c.Reason))
 		}
 		c.Answered = c.health != absent && c.compare(best) == 0
 		switch {

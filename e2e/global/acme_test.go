@@ -90,7 +90,7 @@ func (w *world) firstCertificates(t *testing.T) {
 	w.resolves(t, w.sites...)
 	w.lego(t, w.eu, "run")
 	w.resolves(t, w.eu)
-	w.says(t, "cannot use cluster us", "check", "--only", "global-name")
+	w.says(t, "of cluster us: it is unreachable", "check", "--only", "global-name")
 	w.lego(t, w.us, "run")
 	w.lego(t, w.ap, "run")
 	w.resolves(t, w.sites...)
@@ -114,7 +114,7 @@ func (w *world) renewal(t *testing.T) {
 // keysStayPut searches the files of all processes, a backup and a sysdump.
 func (w *world) keysStayPut(t *testing.T) {
 	w.hanse(t, "snapshot", "save", w.Data("backup"))
-	w.hanse(t, "sysdump", "--file", w.Data("sysdump.tar.gz"))
+	w.hanse(t, "sysdump", "--file", w.Data("sysdump.tar.gz"), "--data-dir", w.Data("ingress-eu")+","+w.Data(w.eu.AgentName()), "--log", w.Log("ingress-eu"))
 	var found []string
 	must(t, fs.WalkDir(os.DirFS(w.Dir), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
@@ -124,7 +124,11 @@ func (w *world) keysStayPut(t *testing.T) {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
+		if path == "backup" {
+			data = bytes.SplitN(data, []byte("\n"), 3)[2]
+		}
 		if z, plain := gzip.NewReader(bytes.NewReader(data)); plain == nil {
+			z.Multistream(false)
 			data, err = io.ReadAll(z)
 		}
 		if slices.ContainsFunc(w.keys, func(key string) bool { return bytes.Contains(data, []byte(key)) }) {

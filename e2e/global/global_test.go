@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -21,6 +22,7 @@ func TestGlobal(t *testing.T) {
 	t.Run("capacity", w.capacity)
 	t.Run("no quorum", w.drainWithoutQuorum)
 	t.Run("silent control plane", w.silence)
+	t.Run("kubernetes", w.kubernetes)
 	t.Run("killed cluster", w.kill)
 }
 
@@ -37,7 +39,7 @@ func (w *world) steps(t *testing.T) {
 	t.Logf("a frozen ingress left all answers after %v", time.Since(began))
 	w.Processes.Thaw("ingress-us")
 	eventually(t, func() error { return w.agree(name, w.us) })
-	w.hanse(t, "delete", "globalname/standby", "--yes")
+	w.hanse(t, "delete", "globalname/standby")
 	w.resolves(t, w.sites...)
 }
 
@@ -55,6 +57,11 @@ func (w *world) drain(t *testing.T) {
 		must(t, err)
 	}
 	echo()
+	for range 5 {
+		if forecast := w.hanse(t, "cluster", "drain", "eu", "--dry-run", "--force", "-o", "json"); strings.Contains(forecast, "nowhere") {
+			t.Fatalf("all services can move, but: %s", forecast)
+		}
+	}
 	w.says(t, "draining until", "cluster", "drain", "eu", "--over", "3s", "--for", "1h", "--force")
 	w.resolves(t, w.us, w.ap)
 	w.says(t, "drained   cluster eu", "status")
@@ -146,7 +153,7 @@ func (w *world) silence(t *testing.T) {
 		must(t, w.StartNode(n, ""))
 	}
 	steady(50)
-	w.says(t, hostname+" at ap, eu", "resolve", "shop")
+	w.says(t, hostname+" at ap, eu, us:", "resolve", "shop")
 }
 
 // kill ends all of us, with its name server and the node in its region.

@@ -218,7 +218,6 @@ func (w *world) says(t *testing.T, text string, args ...string) {
 		if all := fmt.Sprintln(out, err); !strings.Contains(all, text) {
 			return fmt.Errorf("%v does not say %q: %s", args, text, all)
 		}
-		t.Logf("%v:\n%s\n%v", args, out, err)
 		return nil
 	})
 }

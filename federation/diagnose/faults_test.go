@@ -152,6 +152,14 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemPlainClients, Subject: "pods/eu/shop/cart", Text: "shop/cart has received plain text from jobs/report"}))),
 		Info, "plain-clients", "pods/eu/shop/cart", []string{"jobs/report", "strict"}, 0,
 	},
+	"a forgotten drain": {
+		with(cluster("eu", func(c *Cluster) { c.LocalDrain = &model.Drain{Since: time.Unix(1, 0), Local: true} })),
+		Warning, "cluster-drained", "cluster/eu", []string{"more than a day", "--local", "undrain"}, 0,
+	},
+	"an ingress that is missing from a GlobalName": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemGlobalName, Subject: "GlobalName/shop", Text: "shop.test cannot use cluster eu"}))),
+		Warning, "global-name", "GlobalName/shop", []string{"cluster eu", "hanse resolve"}, 0,
+	},
 	"a network that rewrites TTLs": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemMarkLost, Subject: "cluster/eu", Text: "reached the agent with 64"}))),
 		Warning, "mark-lost", "cluster/eu", []string{"with 64", "inbound: dedicated"}, 0,

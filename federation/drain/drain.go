@@ -39,7 +39,7 @@ type Drainage struct {
 	Unknown   []string           `json:"unknown,omitempty" doc:"The clusters whose agents are too old, do not respond or have incomplete traffic data, with the reasons"`
 	Pending   []string           `json:"pending,omitempty" doc:"The steps of the drain that are not complete"`
 	Traffic   []RemainingTraffic `json:"traffic,omitempty" doc:"What the cluster served or let in during the last ten seconds, busiest first"`
-	Done      bool               `json:"done" doc:"The cluster is drained, nothing is unknown or pending, and all remaining traffic is internal"`
+	Done      bool               `json:"done" doc:"The cluster is drained, nothing is pending, only other, lost clusters are unknown, and all remaining traffic is internal"`
 }
 
 // RemainingTraffic is the traffic from one client to one service that depends on the cluster.
@@ -57,6 +57,7 @@ func Judge(f Facts, cluster view.Cluster) Drainage {
 	out := Drainage{Cluster: cluster.Name, Drain: cluster.Drain(f.Policies, f.Now)}
 	var drained []model.ClusterName
 	var others []view.Cluster
+	known := true
 	for _, c := range f.Clusters {
 		if c.Drain(f.Policies, f.Now) != nil {
 			drained = append(drained, c.Name)
@@ -65,6 +66,7 @@ func Judge(f Facts, cluster view.Cluster) Drainage {
 		}
 		if why := f.Sites[c.Name].Unknown; why != "" {
 			out.Unknown = append(out.Unknown, fmt.Sprintf("cluster %s: %s", c.Name, why))
+			known = known && c.Lost && c.Name != cluster.Name
 		}
 	}
 	for _, n := range policy.Of[policy.GlobalName](f.Policies) {
@@ -76,7 +78,7 @@ func Judge(f Facts, cluster view.Cluster) Drainage {
 	out.Traffic = f.traffic(cluster.Name, out.Services)
 	if out.Drain != nil {
 		out.Pending = f.pending(cluster, out.Drain)
-		out.Done = len(out.Unknown)+len(out.Pending) == 0 && !slices.ContainsFunc(out.Traffic, func(t RemainingTraffic) bool { return !t.Internal })
+		out.Done = known && len(out.Pending) == 0 && !slices.ContainsFunc(out.Traffic, func(t RemainingTraffic) bool { return !t.Internal })
 	}
 	return out
 }

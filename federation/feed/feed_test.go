@@ -427,3 +427,18 @@ func TestTheLastServicesRemovalIsToldBeforeTheDrop(t *testing.T) {
 		}
 	}
 }
+
+// oneRecord is a catalog whose origins have nothing but a GlobalRecord.
+type oneRecord struct{ Source }
+
+func (oneRecord) Since(model.ClusterName, model.Version) (model.Batch, bool) {
+	return model.Batch{Full: true, Upserts: []model.SignedRecord{{Key: model.GlobalKey}}}, true
+}
+
+func TestTheGlobalRecordNeedsNoExportRuleButANewAgent(t *testing.T) {
+	for _, reads := range []bool{false, true} {
+		if u := New(oneRecord{}).Follow(Filter{Global: reads}); (u.Batch != nil) != reads {
+			t.Errorf("an agent with Global %v gets %+v", reads, u)
+		}
+	}
+}

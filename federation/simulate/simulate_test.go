@@ -196,3 +196,13 @@ func TestALostClusterServesNobody(t *testing.T) {
 		t.Errorf("a lost region fails again: %+v", again)
 	}
 }
+
+func TestADrainedClusterKeepsItsClients(t *testing.T) {
+	w := three(service("web", map[model.ClusterName]uint32{"eu": 4, "us": 1, "ap": 4}), service("elsewhere", map[model.ClusterName]uint32{"ap": 1}))
+	w.Calls = []model.PairCalls{called("web", "eu", "eu", 100)}
+	for want, drained := range map[Result][]model.ClusterName{Served: nil, Lacking: {"ap"}, Nowhere: {"ap", "us"}} {
+		if got := Drain(w, "eu", drained); len(got) != 1 || got[0].Result != want {
+			t.Errorf("with %v drained: got %+v, want %s", drained, got, want)
+		}
+	}
+}

@@ -36,6 +36,7 @@ func alter(t *rapid.T, in Inputs) Inputs {
 	case 6:
 		k := route.RampKey{Service: genKey.Draw(t, "service"), Cluster: model.ClusterName(rapid.SampledFrom([]string{"a", "b"}).Draw(t, "cluster")), Locality: euA}
 		in.Ramps = map[route.RampKey]uint32{k: rapid.Uint32Range(0, 100).Draw(t, "percent")}
+		in.Drains = rapid.MapOfN(rapid.Just(k.Cluster), rapid.Uint32Range(0, 50), 0, 1).Draw(t, "drains")
 	case 7:
 		order := policy.RegionOrder{From: "*", To: []string{"us"}, Only: rapid.Bool().Draw(t, "only")}
 		if rapid.Bool().Draw(t, "steps") {
