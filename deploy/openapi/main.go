@@ -102,6 +102,7 @@ func forClient(document []byte) ([]byte, error) {
 var pointers = map[string][]string{
 	"CallLimit": {"key", "match"}, "LimitKey": {"claim"}, "ExternalServiceSpec": {"match"},
 	"HTTPRouteFilter": {"cors"}, "HTTPRouteRule": {"fault", "sessionPersistence"}, "SessionPersistence": {"cookieConfig"},
+	"GatewaySpec": {"clients"}, "GatewayListener": {"allowedRoutes", "tls"},
 }
 
 func object(v any) map[string]any {

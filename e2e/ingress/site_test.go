@@ -118,7 +118,7 @@ func (s *site) startStreams(t *testing.T) {
 	t.Cleanup(func() { rpc.Stop(); web.Close(); own.Close() })
 	token, err := s.WorkloadToken(t.Context(), "us", "--namespace", "shop", "--service", "streams")
 	must(t, err)
-	must(t, s.StartProxy("streams", s.Ports.Address(), token, "--service", "streams", "--export", "--inbound-port", portOf(s.Ports.Address()),
+	must(t, s.StartProxy("streams", s.Ports.Address(), token, "--service", "streams", "--export", "--locality", "us/us-a", "--inbound-port", portOf(s.Ports.Address()),
 		"--port", "name=http,number=80,protocol=http,target="+web.Listener.Addr().String(),
 		"--port", "name=rpc,number=81,protocol=tcp,target="+second.Listener.Addr().String(),
 		"--port", "name=own,number=443,protocol=tcp,target="+own.Listener.Addr().String()))
