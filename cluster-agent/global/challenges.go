@@ -19,11 +19,9 @@ func challenges(in *snapshot.Ingress, hosts []string) (out []model.Challenge) {
 		if l.Protocol != policy.ListenerHTTP {
 			continue
 		}
-		for _, h := range l.Hosts {
-			for _, host := range hosts {
-				if covers(h.Name, host) {
-					out = appendChallenges(out, h.Rules, model.Challenge{Host: host, Port: uint16(l.Port)})
-				}
+		for _, host := range hosts {
+			if h := l.HostFor(host); h != nil && in.ListenerFor(l.Port, host) == l {
+				out = appendChallenges(out, h.Rules, model.Challenge{Host: host, Port: uint16(l.Port)})
 			}
 		}
 	}

@@ -61,20 +61,18 @@ func (s Site) ingress(n policy.GlobalName) (model.NamedIngress, error) {
 
 func probedListener(g *policy.GatewayObject, spec policy.GlobalNameSpec) (policy.ListenerObject, error) {
 	host, section := spec.Hosts()[0], spec.Gateway.SectionName
+	var in snapshot.Ingress
+	for _, l := range g.Listeners {
+		in.Listeners = append(in.Listeners, &snapshot.IngressListener{ListenerObject: l})
+	}
 	for _, protocol := range []string{policy.ListenerHTTPS, policy.ListenerHTTP, policy.ListenerTLS, policy.ListenerTCP} {
-		for _, l := range g.Listeners {
-			if l.Protocol == protocol && covers(l.Hostname, host) && (section == "" || section == l.Name) {
-				return l, nil
+		for _, l := range in.Listeners {
+			if l.Protocol == protocol && in.ListenerFor(l.Port, host) == l && (section == "" || section == l.Name) {
+				return l.ListenerObject, nil
 			}
 		}
 	}
 	return policy.ListenerObject{}, fmt.Errorf("has no %s for %s there", strings.TrimSpace("listener "+section), host)
-}
-
-// covers reports whether a host name matches that of a listener or route, which may be empty or a wildcard.
-func covers(pattern, host string) bool {
-	suffix, wildcard := strings.CutPrefix(pattern, "*")
-	return pattern == "" || pattern == host || wildcard && strings.HasSuffix(host, suffix)
 }
 
 // addresses returns those of the Gateway's Service, which lead to any of its proxies, and those that proxies advertise. Ready ones come first.

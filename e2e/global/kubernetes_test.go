@@ -88,11 +88,16 @@ func (w *world) kubernetes(t *testing.T) {
 	// One object has the addresses of both clusters (kubernetes-sigs/external-dns#1441).
 	w.says(t, "is the CRD of external-dns installed", "agent", "status", "--data-dir", w.Data(kube.AgentName()))
 	api.Define([]byte(endpointsCRD), "v1alpha1")
-	awaitTargets(t, client, w.eu.ip, kube.ip)
+	awaitEntries(t, client, entry(sharedName, w.eu.ip, kube.ip))
 	w.Processes.Kill("ingress-kube")
-	awaitTargets(t, client, w.eu.ip)
+	awaitEntries(t, client, entry(sharedName, w.eu.ip))
+	// A name without any address keeps its last ones. The second name shows when the object has been written.
+	const plain = "{kind: GlobalName, name: %s, spec: {hostname: %s, dnsEndpoint: true, gateway: {namespace: shop, name: %s}, steps: [{clusters: [eu, kube]}]}}"
+	must(t, w.Apply(t.Context(), fmt.Sprintf(plain+"\n---\n"+plain, "both", sharedName, "missing", "second", alias, "public")))
+	awaitEntries(t, client, entry(alias, w.eu.ip), entry(sharedName, w.eu.ip))
+	w.hanse(t, "delete", "globalname/second")
 	w.hanse(t, "delete", "globalname/both")
-	awaitTargets(t, client)
+	awaitEntries(t, client)
 	w.Processes.Kill(kube.AgentName())
 	w.hanse(t, "leave", "kube", "--yes")
 }
@@ -118,12 +123,16 @@ func (w *world) responds(t *testing.T, status int, s *site, url string, headers 
 	})
 }
 
-func awaitTargets(t *testing.T, client dynamic.Interface, targets ...string) {
+func entry(name string, targets ...string) string {
+	return fmt.Sprintf("map[dnsName:%s recordTTL:30 recordType:A targets:%v]", name, targets)
+}
+
+func awaitEntries(t *testing.T, client dynamic.Interface, entries ...string) {
 	t.Helper()
-	want := fmt.Sprintf("map[endpoints:[map[dnsName:%s recordTTL:30 recordType:A targets:%v]]]", sharedName, targets)
+	want := fmt.Sprintf("map[endpoints:%v]", entries)
 	eventually(t, func() error {
 		u, err := client.Resource(dnsendpoint.Resource).Namespace(model.SystemNamespace).Get(t.Context(), dnsendpoint.Name, metav1.GetOptions{})
-		if targets == nil && apierrors.IsNotFound(err) {
+		if entries == nil && apierrors.IsNotFound(err) {
 			return nil
 		}
 		if err == nil && fmt.Sprint(u.Object["spec"]) != want {

@@ -141,7 +141,7 @@ func (b *bench) ask(name string, qtype uint16) *wire.Msg {
 		b.t.Fatal(err)
 	}
 	m := new(wire.Msg)
-	if err := m.Unpack(b.server.respond(packed, dns.TCP)); err != nil {
+	if err := m.Unpack(b.server.respond(packed, dns.TCP, nil)); err != nil {
 		b.t.Fatal(err)
 	}
 	return m

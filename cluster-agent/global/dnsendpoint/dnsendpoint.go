@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -39,7 +38,7 @@ type Writer struct {
 	Answers func() ([]model.GlobalAnswer, bool)
 	Clock   clock.Clock
 
-	written []any
+	written []model.GlobalAnswer
 	at      time.Time
 	failure atomic.Pointer[error]
 }
@@ -69,39 +68,56 @@ func (w *Writer) Problems() []model.SiteProblem {
 
 func (w *Writer) sync(ctx context.Context) error {
 	answers, known := w.Answers()
-	wanted, now := endpoints(answers), w.Clock.Now()
-	if !known || !w.at.IsZero() && reflect.DeepEqual(wanted, w.written) && (wanted == nil || now.Sub(w.at) < repair) {
+	now := w.Clock.Now()
+	same := slices.EqualFunc(answers, w.written, func(a, b model.GlobalAnswer) bool {
+		return a.Hostname == b.Hostname && a.TTLSeconds == b.TTLSeconds && slices.Equal(a.Answered(), b.Answered())
+	})
+	if !known || same && !w.at.IsZero() && (len(answers) == 0 || now.Sub(w.at) < repair) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if err := w.write(ctx, wanted); err != nil {
-		// The cleanup after a start is no problem of a cluster that may never have had the object.
-		if wanted == nil && w.written == nil {
-			return nil
-		}
+	// The cleanup after a start is tried once: most clusters have never had the object.
+	if err := w.write(ctx, answers); err != nil && len(answers)+len(w.written) > 0 {
 		return err
 	}
-	w.written, w.at = wanted, now
+	w.written, w.at = answers, now
 	return nil
 }
 
-func (w *Writer) write(ctx context.Context, endpoints []any) error {
-	if endpoints == nil {
-		err := w.Client.Delete(ctx, Name, metav1.DeleteOptions{})
-		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) && w.written == nil {
-			return nil
+// kept returns the object's entries for the names without an address. Otherwise external-dns would delete them, and resolvers would cache that.
+func (w *Writer) kept(ctx context.Context, answers []model.GlobalAnswer) ([]any, error) {
+	list, err := w.Client.List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + Name})
+	if err != nil || len(list.Items) == 0 {
+		return nil, err
+	}
+	entries, _, _ := unstructured.NestedSlice(list.Items[0].Object, "spec", "endpoints")
+	return slices.DeleteFunc(entries, func(entry any) bool {
+		fields, _ := entry.(map[string]any)
+		return !slices.ContainsFunc(answers, func(a model.GlobalAnswer) bool { return fields["dnsName"] == a.Hostname && a.Answered() == nil })
+	}), nil
+}
+
+func (w *Writer) write(ctx context.Context, answers []model.GlobalAnswer) error {
+	if len(answers) == 0 {
+		if err := w.Client.Delete(ctx, Name, metav1.DeleteOptions{}); !apierrors.IsNotFound(err) {
+			return err
 		}
+		return nil
+	}
+	kept, err := w.kept(ctx, answers)
+	if err != nil {
 		return err
 	}
-	_, err := w.Client.Apply(ctx, Name, &unstructured.Unstructured{Object: map[string]any{
+	_, err = w.Client.Apply(ctx, Name, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": Resource.GroupVersion().String(), "kind": "DNSEndpoint",
-		"metadata": map[string]any{"name": Name}, "spec": map[string]any{"endpoints": endpoints},
+		"metadata": map[string]any{"name": Name}, "spec": map[string]any{"endpoints": append(endpoints(answers), kept...)},
 	}}, metav1.ApplyOptions{FieldManager: "hanse-agent", Force: true})
 	return err
 }
 
-func endpoints(answers []model.GlobalAnswer) (out []any) {
+func endpoints(answers []model.GlobalAnswer) []any {
+	out := []any{}
 	for _, a := range answers {
 		addresses := slices.Compact(slices.SortedFunc(slices.Values(a.Answered()), netip.Addr.Compare))
 		for _, recordType := range []string{"A", "AAAA"} {
