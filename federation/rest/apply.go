@@ -69,7 +69,7 @@ func (s *service) registerApply(api huma.API) {
 		})
 	var kinds []any
 	for _, k := range policy.Kinds() {
-		kinds = append(kinds, map[string]any{"$ref": schemaPrefix + schemaName(k)})
+		kinds = append(kinds, map[string]any{"$ref": schemaPrefix + schemaOfKind(k)})
 	}
 	// The library only shows extensions. Documents are held against their own schema, with better words.
 	s.schemas.SchemaFromRef(schemaPrefix + "Apply").Properties["documents"].Items = &huma.Schema{Extensions: map[string]any{

@@ -33,8 +33,8 @@ type (
 	Rollout        = Document[policy.RolloutSpec]
 )
 
-// schemaName returns the name of a kind's schema. Gateway is the released name of the schema for east-west gateways.
-func schemaName(k policy.Kind) string {
+// schemaOfKind returns the name of a kind's schema. Gateway is the released name of the schema for east-west gateways.
+func schemaOfKind(k policy.Kind) string {
 	if k == policy.KindGateway {
 		return "IngressGateway"
 	}
@@ -50,9 +50,9 @@ func (s *service) describeKind(k policy.Descriptor) (document, list *huma.Schema
 	one.Properties["labels"] = labelsSchema(one.Properties["labels"].Description)
 	one.PrecomputeMessages()
 	all := huma.SchemaFromType(s.schemas, reflect.TypeFor[List[any]]())
-	document, list = &huma.Schema{Ref: schemaPrefix + schemaName(k.Kind)}, &huma.Schema{Ref: schemaPrefix + "List" + schemaName(k.Kind)}
+	document, list = &huma.Schema{Ref: schemaPrefix + schemaOfKind(k.Kind)}, &huma.Schema{Ref: schemaPrefix + "List" + schemaOfKind(k.Kind)}
 	all.Properties["items"].Items = document
-	s.schemas.Map()[schemaName(k.Kind)], s.schemas.Map()["List"+schemaName(k.Kind)] = one, all
+	s.schemas.Map()[schemaOfKind(k.Kind)], s.schemas.Map()["List"+schemaOfKind(k.Kind)] = one, all
 	return document, list
 }
 
@@ -152,7 +152,7 @@ func (t documentText) complete(fields map[string]any) *Fault {
 func (s *service) schemaFaults(at string, kind policy.Kind, fields map[string]any) []*Fault {
 	path, found := huma.NewPathBuffer(nil, 0), huma.ValidateResult{}
 	path.Push(at)
-	huma.Validate(s.schemas, s.schemas.SchemaFromRef(schemaPrefix+schemaName(kind)), path, huma.ModeWriteToServer, fields, &found)
+	huma.Validate(s.schemas, s.schemas.SchemaFromRef(schemaPrefix+schemaOfKind(kind)), path, huma.ModeWriteToServer, fields, &found)
 	var faults []*Fault
 	for _, err := range found.Errors {
 		f := asFault(err)
