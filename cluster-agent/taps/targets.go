@@ -30,9 +30,9 @@ func targetsOf(spec model.TapSpec, in snapshot.Inputs, s *snapshot.Snapshot) (na
 	terminated := slices.ContainsFunc(s.Terminated, func(t *snapshot.Terminated) bool { k, _, _ := model.ServedAs(t.SNI); return k == key })
 	for _, w := range in.Workloads {
 		pod := in.Capture.Pods.At(w.ID)
-		serves := w.Service == key || w.Gateway != nil && terminated ||
+		serves := w.Service == key || w.Gateway != nil && terminated || w.Ingress != nil && key == model.ServiceKey{Namespace: w.Namespace, Name: w.ServiceAccount} ||
 			pod != nil && slices.ContainsFunc(pod.Ports, func(p capture.Port) bool { return p.Service == key })
-		calls := callable && (w.Open != nil || w.Capture != nil || w.Egress != nil) ||
+		calls := callable && (w.Open != nil || w.Capture != nil || w.Egress != nil || w.Ingress != nil) ||
 			slices.ContainsFunc(w.Upstreams, func(u model.Upstream) bool { return u.Service == key })
 		if serves || calls {
 			out = append(out, target{w, serves})

@@ -30,8 +30,8 @@ func newDemoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a small, temporary federation on this machine",
-		Long: `Starts a shop on this machine: a federation node, three sites with one gateway each, and six services with traffic.
-It suggests commands to try, and incidents. It takes about ten seconds, and requires Envoy but not root. Everything
+		Long: `Starts a shop on this machine: a federation node, three sites with one gateway each, an ingress, and six services with
+traffic. It suggests commands to try, and incidents. It takes about ten seconds, and requires Envoy but not root. Everything
 listens on free ports on 127.0.0.1 and is stored in a temporary directory; your contexts and credentials are not touched.
 
 Ctrl-C, SIGTERM or closing the terminal stops all processes and removes the directory. If a run is killed, the next run
@@ -123,7 +123,7 @@ func runShop(ctx context.Context, out io.Writer, shop *local.Shop, hanse string)
 		return err
 	}
 	defer func() { _ = incidents.Close() }()
-	explainDemo(out, shop.Small, hanse, page)
+	explainDemo(out, shop, hanse, page)
 	shop.SendRequests(ctx)
 	fmt.Fprintln(out, "\nStopping all processes.")
 	return nil
@@ -140,14 +140,14 @@ func ownCommand(self string) string {
 	return self
 }
 
-func explainDemo(out io.Writer, s *local.Small, hanse, page string) {
+func explainDemo(out io.Writer, s *local.Shop, hanse, page string) {
 	socket := cli.Quoted(filepath.Join(s.Data(s.Node.Name), process.AdminSocketName))
 	fmt.Fprintf(out, `
-The service web in eu sends requests to cart, which runs in eu and us, and through checkout and payments to ledger
-in ap. Try these from another terminal:
+Visitors reach web and cart through an ingress in eu. web sends requests to cart, which runs in eu and us, and through
+checkout and payments to ledger in ap. Try these from another terminal:
 
-  # Send a request as web: the cart in web's own site responds.
-  curl http://%s/
+  # Send a request as a visitor: the cart in the ingress's own site responds.
+  curl http://%s/cart
 
   # Drain that cart and repeat the request: us responds, through the gateways. 'undrain' reverts this.
   %s proxy drain --data-dir %s
@@ -166,5 +166,5 @@ For other commands, such as 'hanse graph', 'hanse top' or 'hanse apply':
   export HANSE_SOCKET=%s
 
 Logs are in %s. Ctrl-C stops everything.
-`, s.Web.Upstreams[local.Cart], hanse, cli.Quoted(s.Data(s.CartEU.Name)), hanse, socket, hanse, cli.Quoted(s.Dir), hanse, socket, page, socket, s.Logs())
+`, s.Ingress.Address, hanse, cli.Quoted(s.Data(s.CartEU.Name)), hanse, socket, hanse, cli.Quoted(s.Dir), hanse, socket, page, socket, s.Logs())
 }

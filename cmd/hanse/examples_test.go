@@ -174,7 +174,7 @@ func lasts(args []string) bool {
 		return false
 	}
 	switch cmd.CommandPath() {
-	case "hanse server", "hanse agent", "hanse proxy", "hanse dns", "hanse demo", "hanse wait",
+	case "hanse server", "hanse agent", "hanse proxy", "hanse dns", "hanse ingress-controller", "hanse demo", "hanse wait",
 		"hanse keys rotate gossip", "hanse keys rotate node", "hanse keys rotate cluster":
 		return true
 	case "hanse capture pod", "hanse capture node", "hanse capture vm":

@@ -21,6 +21,7 @@ var circumstantial = map[string]string{
 	"hanse_policy_dry_run_refusals_total": "no policy is in dry-run mode",
 	"hanse_policy_unanswered_total":       "no policy asks an external authorizer",
 	"hanse_pair_outcomes_total":           "no request fails",
+	"hanse_tls_not_after_seconds":         "no policy names a certificate",
 	"hanse_problems":                      "nothing is wrong",
 	"hanse_audit_export_pending":          "no node exports the audit log",
 	"hanse_audit_export_lost_total":       "no node exports the audit log",

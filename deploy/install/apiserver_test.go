@@ -1,6 +1,7 @@
 package install
 
 import (
+	"errors"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -44,6 +45,7 @@ func TestRealAPIServer(t *testing.T) {
 	t.Run("guard", func(t *testing.T) { guard(t, s) })
 	t.Run("pods", func(t *testing.T) { podsAreLetIn(t, s, first) })
 	t.Run("gateways", func(t *testing.T) { gatewaysAreFound(t, s, i) })
+	t.Run("ingress", func(t *testing.T) { ingressComesAndGoes(t, s, i) })
 	t.Run("names", func(t *testing.T) {
 		tellClusters(t, func(t *testing.T) *Installer {
 			for _, name := range configMaps {
@@ -54,6 +56,33 @@ func TestRealAPIServer(t *testing.T) {
 			return i
 		})
 	})
+}
+
+func ingressComesAndGoes(t *testing.T, s *kubetest.Server, i *Installer) {
+	join := func(ingress map[string]any) error {
+		found, err := i.Look(t.Context())
+		if err != nil {
+			return err
+		}
+		v := values()
+		v["ingress"] = ingress
+		p, err := i.Plan(t.Context(), found, v)
+		if err != nil {
+			return err
+		}
+		return i.Apply(t.Context(), p)
+	}
+	expect := func(err, want error, installed bool) {
+		t.Helper()
+		if class, _ := i.get(t.Context(), "GatewayClass", "", "hanse"); !errors.Is(err, want) || (class != nil && class.GetDeletionTimestamp() == nil) != installed {
+			t.Errorf("got %v, want %v; the class is %v", err, want, class)
+		}
+	}
+	expect(join(map[string]any{"enabled": true}), helm.ErrValues, false)
+	s.Define(kubetest.GatewayAPI(t, "standard", "gatewayclasses"), "v1")
+	s.Await("the ingress is installed", func() error { return join(map[string]any{"enabled": true}) })
+	expect(join(map[string]any{}), ErrTaken, true)
+	expect(join(map[string]any{"enabled": false}), nil, false)
 }
 
 // gatewaysAreFound gives the gateways' Service what AWS's controller gives one without annotations: a classic load balancer.

@@ -10,11 +10,12 @@ import (
 	"time"
 )
 
-// Shop is a Small with a third site, four more services, and incidents:
+// Shop is a Small with a third site, four more services, an ingress, and incidents:
 //
-//	web → cart, web → checkout → payments → ledger, report → ledger
+//	ingress → web → cart, ingress → cart, web → checkout → payments → ledger, report → ledger
 type Shop struct {
 	*Small
+	Ingress                  Entrance
 	checkout, ledger, report *Workload
 	payments                 []*Workload
 
@@ -42,8 +43,15 @@ func RaiseShop(ctx context.Context, f *Federation, tell func(string)) (*Shop, er
 	if err := s.raise(ctx, tell, []*Site{f.NewSite("ap")}, slices.Concat(s.payments, []*Workload{s.ledger, s.checkout, s.report})); err != nil {
 		return nil, err
 	}
+	var err error
+	if s.Ingress, err = f.RaiseEntrance(ctx, s.EU, shopRules); err != nil {
+		return nil, err
+	}
+	tell("an ingress accepts visitors")
 	return s, s.awaitAnswer(ctx, checkout)
 }
+
+const shopRules = "[{backendRefs: [{name: web, port: 8080}]}, {matches: [{path: {value: /cart}}], backendRefs: [{name: cart, port: 8080}]}]"
 
 // checkout is web's second upstream.
 const checkout = "checkout.shop:http"
@@ -53,9 +61,10 @@ func (s *Shop) SendRequests(ctx context.Context) {
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	urls := []string{"http://" + s.Web.Upstreams[Cart], "http://" + s.Web.Upstreams[checkout], "http://" + s.Web.Upstreams[Cart], s.report.Next, "http://" + s.Web.Upstreams[checkout]}
+	urls = append(urls, "http://"+s.Ingress.Address)
 	var requests sync.WaitGroup
 	defer requests.Wait()
-	tick := time.NewTicker(100 * time.Millisecond)
+	tick := time.NewTicker(time.Second / 2 / time.Duration(len(urls)))
 	defer tick.Stop()
 	for i := 0; ; i++ {
 		select {

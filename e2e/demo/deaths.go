@@ -57,6 +57,7 @@ func (s *story) killLocalWorkloads(ctx context.Context) error {
 	s.say("%s", after.Recovery("us"))
 	_ = s.check("calls go on, answered from us (the policy's first choice)", elsewhere(after, "us"))
 	_ = s.check("at most 1 % of the calls fail, none that starts later than 3 s after", bounded(after))
+	_ = s.check("visitors of the ingress in eu are answered from us, too", s.visitorsServedFrom(ctx, "us"))
 
 	back := time.Now()
 	for _, name := range []string{"cart-eu-1", "cart-eu-2"} {
@@ -160,6 +161,7 @@ func (s *story) killControlPlane(ctx context.Context) error {
 	l.stop()
 	s.say("%.0f s without control plane: %s", time.Since(fault).Seconds(), during)
 	_ = s.check("no call fails", noneFailed(during))
+	_ = s.check("visitors are still served", s.visitorsServedFrom(ctx, "eu"))
 	return nil
 }
 

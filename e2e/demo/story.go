@@ -35,6 +35,7 @@ func (s *story) tell(ctx context.Context) {
 		{"Three sites join with one-time tokens", s.joinSites},
 		{"Gateways and workloads, each with an Envoy of its own", s.startEverything},
 		{"Calls across regions, by name, over mutual TLS", s.callAcross},
+		{"Visitors come in through an ingress", s.openIngress},
 		{"One more workload joins late, with a token", s.joinLate},
 		{"What must be refused is refused", s.refuse},
 		{"The local workloads die", s.killLocalWorkloads},
@@ -170,7 +171,7 @@ func (s *story) page(ctx context.Context) string {
 
 // introduce says what will happen, and how long that takes.
 func (s *story) introduce() {
-	fmt.Printf(`Three regions on this machine, as some 35 real processes with 12 Envoys: they join, call each other, and refuse what must be refused. Then
+	fmt.Printf(`Three regions on this machine, as some 35 real processes with 13 Envoys: they join, call each other, and refuse what must be refused. Then
 workloads die, a region, and every node and agent, while calls go on. That takes about three minutes. Ctrl-C ends everything.
 `)
 	if why := s.machine.tooBusy(time.Now()); why != "" {

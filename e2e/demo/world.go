@@ -20,6 +20,7 @@ type world struct {
 	*local.Federation
 	regions map[string]*region
 	order   []string
+	ingress local.Entrance
 
 	mu        sync.Mutex
 	workloads map[string]*local.Workload

@@ -119,8 +119,14 @@ func (b *builder) addCalls(c model.PairCalls) {
 		return
 	}
 	client, server := b.client(c.CallPair), b.server(c.CallPair)
-	from, to := b.node(client), b.service(server)
-	from.State = worse(from.State, OK)
+	from := b.node(client)
+	if from.State = worse(from.State, OK); from.Kind == Ingress {
+		from.inbound.add(c)
+	}
+	if unrouted(c.CallPair) {
+		return
+	}
+	to := b.service(server)
 	to.inbound.add(c)
 	if !b.query.Selects(client.name) && !b.query.Selects(server.name) || from == to && b.by == ByNamespace {
 		return
@@ -146,6 +152,9 @@ func (b *builder) addCalls(c model.PairCalls) {
 }
 
 func (b *builder) addOutcome(o model.OutcomeCount) {
+	if from := b.at[b.client(o.CallPair)]; from != nil && from.Kind == Ingress {
+		from.inbound.addOutcome(o)
+	}
 	to := b.at[b.server(o.CallPair)]
 	if to == nil {
 		return

@@ -57,6 +57,7 @@ const (
 	Service   Kind = "service"
 	External  Kind = "external"
 	Client    Kind = "client"
+	Ingress   Kind = "ingress"
 	Namespace Kind = "namespace"
 	Other     Kind = "other"
 )
@@ -76,7 +77,7 @@ const (
 // Node is a service, a client that serves nothing, or a group of them.
 type Node struct {
 	ID        string            `json:"id" doc:"Unique within the graph, and the same in every response with the same grouping" example:"eu/shop/cart"`
-	Kind      Kind              `json:"kind" enum:"service,external,client,namespace,other" doc:"client: workloads that serve no service; other: the sum of the services that agents do not list"`
+	Kind      Kind              `json:"kind" enum:"service,external,client,ingress,namespace,other" doc:"client: workloads that serve no service; ingress: the proxies of a Gateway, named ingress/GATEWAY; other: the sum of the services that agents do not list"`
 	Namespace string            `json:"namespace,omitempty"`
 	Name      string            `json:"name,omitempty" doc:"Absent for a namespace, and for clients of which at most the namespace is known"`
 	Cluster   model.ClusterName `json:"cluster,omitempty" doc:"Absent for groups and external services, and if requests reached no cluster or an unknown one"`

@@ -272,3 +272,9 @@ func TestAClientWithoutAServiceIsNamedByItsServiceAccount(t *testing.T) {
 	job.CallerIdentity, pods.CallerIdentity = "spiffe://kube.test/ns/shop/sa/report", "spiffe://kube.test/ns/shop/sa/"+model.EgressServiceAccount
 	expect(t, of(facts(job, pods), everything).Edges, func(e graph.Edge) string { return e.From + " " + string(e.Encryption) }, "kube/shop partial", "kube/shop/sa/report mtls")
 }
+
+func TestIngressReceivesWhatItForwardsAndWhatItDoesNot(t *testing.T) {
+	g := of(facts(calls("eu/shop/ingress/public", "us/shop/cart", 100, 0), calls("eu/shop/ingress/public", "/shop/public-hanse", 50, 0)), everything)
+	expect(t, g.Nodes, func(n graph.Node) string { return fmt.Sprintln(n.ID, n.Kind, n.Traffic.Requests) }, "eu/shop/ingress/public ingress 15", "us/shop/cart service 10")
+	expect(t, g.Edges, rates, "eu/shop/ingress/public > us/shop/cart 10 0 ok")
+}

@@ -2,6 +2,7 @@ package graph
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -89,6 +90,12 @@ func (x *index) client(p model.CallPair) place {
 		at.name = service
 	}
 	return at
+}
+
+// unrouted reports whether a pair has the requests for which an ingress had no backend. It reports them under its own Service's name.
+func unrouted(p model.CallPair) bool {
+	namespace, gateway, ok := strings.Cut(p.Caller, "/ingress/")
+	return ok && p.Service == namespace+"/"+model.IngressAccount(gateway)
 }
 
 // server returns the node that a pair's requests were for. Requests that reached no cluster belong to the service's only one, if it has just one.

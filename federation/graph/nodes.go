@@ -26,6 +26,9 @@ func blank(at place, by Grouping) Node {
 	}
 	n := Node{Kind: Client, ID: at.name + "/"}
 	n.Namespace, n.Name, _ = strings.Cut(at.name, "/")
+	if model.IsIngressCaller(at.name) {
+		n.Kind = Ingress
+	}
 	switch {
 	case by == ByCluster:
 		n.ID, n.Cluster = string(at.cluster)+"/"+at.name, at.cluster

@@ -101,6 +101,7 @@ type Agent struct {
 	Version      string  `json:"version,omitempty" doc:"Absent if the agent has not reported it"`
 	Proxies      int     `json:"proxies"`
 	ProxiesReady int     `json:"proxiesReady" doc:"Proxies that are connected and ready"`
+	Ingresses    int     `json:"ingresses,omitempty" doc:"Proxies that serve a Gateway. Included in proxies"`
 }
 
 // Findings returns the errors and warnings in what one node knows, the worst first. What it has not looked at is no fault.
@@ -221,7 +222,7 @@ func agentOf(c diagnose.Cluster, ages map[model.ClusterName]time.Duration) *Agen
 	}
 	out := &Agent{HeardSeconds: age.Seconds()}
 	if c.Status != nil {
-		out.Version, out.Proxies = c.Status.AgentVersion, len(c.Status.Proxies)
+		out.Version, out.Proxies, out.Ingresses = c.Status.AgentVersion, len(c.Status.Proxies), Ingresses(c.Status.Proxies)
 		for _, p := range c.Status.Proxies {
 			if p.Connected && p.Ready {
 				out.ProxiesReady++
@@ -229,6 +230,16 @@ func agentOf(c diagnose.Cluster, ages map[model.ClusterName]time.Duration) *Agen
 		}
 	}
 	return out
+}
+
+// Ingresses counts the proxies that serve a Gateway.
+func Ingresses(proxies []model.ProxyStatus) (n int) {
+	for _, p := range proxies {
+		if p.Ingress != "" {
+			n++
+		}
+	}
+	return n
 }
 
 // ClusterState is how a cluster as a whole fares.

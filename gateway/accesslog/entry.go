@@ -26,7 +26,7 @@ type Entry struct {
 	CallerCluster string `json:"caller_cluster,omitempty"`
 	Server        string `json:"server,omitempty"`
 	ServerCluster string `json:"server_cluster,omitempty"`
-	// Address is that of the connection on which the call arrived.
+	// Address is that of the connection on which the call arrived. At an ingress it is the client's IP address.
 	Address string `json:"address,omitempty"`
 	Method  string `json:"method,omitempty"`
 	// Path is without the query string.

@@ -94,7 +94,7 @@ func ParseCounter(name string) (Counter, bool) {
 		delete(s, details)
 	}
 	// Like Envoy's clusters, a client counts for the backend that a route has chosen.
-	to := s.text(called)
+	to, _ := s.destination()
 	if !c.Inbound && s.text(cluster) != "" {
 		to = s.text(cluster)
 	}
@@ -110,9 +110,9 @@ func ParseCounter(name string) (Counter, bool) {
 	}
 	switch {
 	case c.Inbound:
-	case isLocal(s):
+	case isLocal(s) || s.stoppedAtIngress():
 		c.Local = errorsOf(s)
-		if c.Local.Requests = 1; grpcFailures[s.text(grpc)] != "" && c.Local.ClientErrors == 0 {
+		if c.Local.Requests = 1; grpcFailures[s.text(grpc)] != "" && c.Local.ClientErrors == 0 && (c.Reason.Fails() || !s.atIngress()) {
 			c.Local.ServerErrors = 1
 		}
 	case breaksOff(s, c.Reason):

@@ -35,10 +35,17 @@ func (r *Reader) Read(s Said, began time.Time) (*Entry, bool) {
 	e := Describe(r.Own, s)
 	e.Time = began.UTC()
 	setting, asked := r.Settings[e.setting]
+	if _, own := s.destination(); own && !asked && len(r.Settings) > 0 {
+		// An ingress logs its own responses as soon as it logs any backend.
+		setting, asked = Setting{DefaultPercent, DefaultSlow}, true
+	}
 	if !asked {
 		return nil, false
 	}
 	key := e.Request + "|" + e.Address
+	if s.atIngress() {
+		key = e.Request // An attempt has the load balancer's address.
+	}
 	if s.text(kind) == "UpstreamEnd" {
 		r.remember(key, began, r.tried(s, s.text(host), e.Reason))
 		return nil, false
@@ -82,7 +89,8 @@ func Describe(own string, s Said) *Entry {
 // served fills in which service was called, and on which side of the call the Envoy is.
 func (e *Entry) served(s Said) {
 	to, _, _ := strings.Cut(s.text(cluster), "|")
-	for _, name := range []string{s.text(sni), s.text(called), to} {
+	named, _ := s.destination()
+	for _, name := range []string{s.text(sni), named, to} {
 		key, port, ok := model.ServedAs(name)
 		if !ok {
 			continue

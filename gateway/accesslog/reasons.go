@@ -15,6 +15,10 @@ func reasonOf(s Said) (model.OutcomeReason, string) {
 		// To Envoy, each end of an upgraded connection is a reset.
 		return "", ""
 	}
+	if s.atIngress() && s[details] == "route_not_found" {
+		// Anyone can request any URL, so this is no failure of the mesh.
+		code = model.OutcomeInvalid
+	}
 	return code, text
 }
 

@@ -79,7 +79,7 @@ func (c *Client) poll(ctx context.Context) error {
 	}
 	request.Header.Set("If-None-Match", c.version)
 	transport := &http.Transport{
-		DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSClientConfig: c.Identity.ClientTLS(isController), TLSHandshakeTimeout: connectTimeout, DisableKeepAlives: true,
+		DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSClientConfig: c.Identity.ClientTLS(c.isController), TLSHandshakeTimeout: connectTimeout, DisableKeepAlives: true,
 	}
 	transport.TLSClientConfig.NextProtos = nil
 	response, err := transport.RoundTrip(request)
@@ -104,8 +104,8 @@ func (c *Client) poll(ctx context.Context) error {
 	return err
 }
 
-func isController(id spiffeid.ID) error {
-	if id.String() != model.WorkloadID(id.TrustDomain().Name(), model.SystemNamespace, model.IngressControllerAccount) {
+func (c *Client) isController(id spiffeid.ID) error {
+	if id.String() != model.WorkloadID(c.Identity.ID().TrustDomain().Name(), model.SystemNamespace, model.IngressControllerAccount) {
 		return fmt.Errorf("%s is not the ingress controller", id)
 	}
 	return nil

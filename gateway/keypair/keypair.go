@@ -59,7 +59,8 @@ func (p *Pair) Warning(now time.Time) string {
 }
 
 func parse(text PEM) (*Pair, error) {
-	pair, err := tls.X509KeyPair(text.Chain, text.Key)
+	mark := []byte("\ufeff") // Windows editors begin each file of a concatenated chain with it.
+	pair, err := tls.X509KeyPair(bytes.ReplaceAll(text.Chain, mark, nil), bytes.ReplaceAll(text.Key, mark, nil))
 	if err != nil {
 		return nil, err
 	}

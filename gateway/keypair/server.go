@@ -68,7 +68,7 @@ func (s *Server) poll(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		bundle, changed := s.bundles[model.ServiceKey{Namespace: namespace, Name: account}], s.changed
 		s.mu.Unlock()
-		if err != nil || bundle == nil {
+		if err != nil || !id.MemberOf(s.identity.ID().TrustDomain()) || bundle == nil {
 			http.Error(w, "no Gateway has the identity "+id.String(), http.StatusForbidden)
 			return
 		}

@@ -12,6 +12,9 @@ import (
 // openHTTP is the name in statistics of the listener that accepts calls to all HTTP services.
 const openHTTP = "open_http"
 
+// edge is that of the HTTP listeners of an ingress.
+const edge = "edge"
+
 // retried is the counter of attempts that failed, after which Envoy tried elsewhere.
 const retried = "upstream_rq_retry"
 
@@ -25,7 +28,9 @@ func http2Callers(name string) (stat string, ok bool) {
 }
 
 // mayCarryGRPC reports whether some call to a service port may have been a gRPC call.
-func (c Counters) mayCarryGRPC(stat string) bool { return c.http2[stat] || c.http2[openHTTP] }
+func (c Counters) mayCarryGRPC(stat string) bool {
+	return c.http2[stat] || c.http2[openHTTP] || c.http2[edge]
+}
 
 // failures are the errors of one reading that a service port's endpoints have answered with.
 type failures struct {

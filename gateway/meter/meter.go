@@ -24,8 +24,8 @@ const Path = "/stats?usedonly&histogram_buckets=detailed&filter=%s"
 const (
 	Calls = `^cluster\.[pt]_[^.]+\.(zone\.[^.]+\.[^.]+\.)?upstream_(rq_(completed|10[023]|4xx|5xx|503|504|time|total|retry|active|tx_reset|cancelled|pending_failure_eject|pending_overflow)|` +
 		`cx_(http[12]_total|connect_fail|connect_attempts_exceeded|none_healthy|destroy_local_with_active_rq|[rt]x_bytes_total))$|` +
-		`^tcp\.to_[pt]_[^.]+\.downstream_cx_total$|^http\.(to_[pt]_[^.]+|open_http)\.downstream_cx_http2_total$`
-	Refusals = `^http\.from_[pt]_[^.]+\.rbac\..*denied$|^(filter_chain|http\.)\.ext_authz\.from_[pt]_[^.]+\.(policy|trial)\.[^.]+\.(denied|error)$`
+		`^tcp\.to_[pt]_[^.]+\.downstream_cx_total$|^http\.(to_[pt]_[^.]+|open_http|edge)\.downstream_cx_http2_total$`
+	Refusals = `^http\.(from_[pt]_[^.]+|edge)\.rbac\..*denied$|^(filter_chain|http\.)\.ext_authz\.from_[pt]_[^.]+\.(policy|trial)\.[^.]+\.(denied|error)$`
 	Both     = Calls + "|" + Refusals
 	// Answers is for the counters of the calls to the application beside the Envoy.
 	Answers = `^cluster\.in\|[0-9]+\.upstream_(rq_(completed|10[023]|5xx)|cx_http2_total)$`
@@ -53,6 +53,8 @@ func Name(sni string) string {
 type Meter struct {
 	// Outdated is set for an Envoy that an older release has started. It has no counters of outcomes, so its cancellations are estimated.
 	Outdated bool
+	// Own is the service under which an ingress reports its denials.
+	Own model.ServiceKey
 
 	last     Counters
 	hosts    hosts
@@ -182,6 +184,7 @@ func portOf(stat string) string {
 
 // onlyCluster returns the cluster to which a route limits the calls, if it is a single one.
 func onlyCluster(stat string) model.ClusterName {
+	stat, _, _ = strings.Cut(stat, "|+") // An ingress's variants for a protocol or TLS.
 	_, clusters, _ := strings.Cut(strings.Replace(stat, capture.LocalSuffix, "", 1), "|")
 	if strings.Contains(clusters, ",") {
 		return ""
@@ -228,6 +231,9 @@ func (m *Meter) count(d differences, sessions map[string]bool, name string, n ui
 		}
 	case "http":
 		stat = strings.TrimPrefix(stat, inbound)
+		if stat == edge && strings.HasPrefix(what, "rbac.") {
+			stat = Name(model.PassthroughSNI(m.Own, 0))
+		}
 		r, rule, single := refusal(strings.TrimPrefix(what, "rbac."), n)
 		if !single {
 			of(m.rules, stat).all = of(m.rules, stat).all.Plus(r)

@@ -74,6 +74,7 @@ type certificates struct {
 	state   *State
 	ingress bool
 
+	// mu is taken before the state's lock, so subscribers to the configuration must not ask for certificates.
 	mu sync.Mutex
 	// needed are the names in the configuration with this digest.
 	needed  []string

@@ -29,6 +29,8 @@ type Configuration struct {
 	traced bool
 	// minor is Envoy's minor release.
 	minor int
+	// ingress is the Gateway that Envoy serves, if any.
+	ingress model.ServiceKey
 	// inClusterName makes an egress gateway use the cluster's identity for all pods, whatever their addresses.
 	inClusterName bool
 	ports         *xds.OwnListeners
@@ -50,7 +52,7 @@ func (c Configuration) Resources() xds.Resources {
 	out[xds.SecretType] = secrets
 	if c.bootstrap > 1 {
 		// The agent does not know how Envoy was started, and Envoy rejects listeners whose socket options differ from those of its first ones.
-		out[xds.ListenerType] = c.ports.Of(out[xds.ListenerType], xds.Started{Bootstrap: c.bootstrap, Minor: c.minor, Traced: c.traced})
+		out[xds.ListenerType] = c.ports.Of(out[xds.ListenerType], xds.Started{Bootstrap: c.bootstrap, Minor: c.minor, Traced: c.traced, Ingress: c.ingress})
 	}
 	for typeURL, list := range c.own {
 		out[typeURL] = xds.Sorted(slices.Concat(out[typeURL], list))

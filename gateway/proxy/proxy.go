@@ -73,6 +73,7 @@ type Core struct {
 func New(cfg Config) *Core {
 	c := &Core{State: newState(), Identity: identity.NewSource(cfg.Clock), cfg: cfg}
 	c.certificates = &certificates{dir: cfg.TLSDir, state: c.State, ingress: cfg.Ingress != ""}
+	c.current.ingress, _ = model.ParseGateway(cfg.Ingress) // Zero for other roles.
 	c.OnCredentials(c.setCredentials)
 	return c
 }

@@ -39,17 +39,17 @@ const mostMillis = 1<<32 - 1
 //
 // It stands in all listeners, since to add it later would close connections. Connections that a gateway only forwards are left out: their ends are
 // logged, and a gateway's listener has thousands of them.
-func logCalls(l *listenerv3.Listener) {
+func logCalls(l *listenerv3.Listener, httpFormat, tcpFormat string) {
 	for _, chain := range l.GetFilterChains() {
 		for _, f := range chain.GetFilters() {
 			config := f.GetTypedConfig()
 			switch {
 			case config.MessageIs(&hcmv3.HttpConnectionManager{}):
-				rewrite(config, &hcmv3.HttpConnectionManager{}, logHTTP)
+				rewrite(config, &hcmv3.HttpConnectionManager{}, func(m *hcmv3.HttpConnectionManager) { logHTTP(m, httpFormat) })
 			case config.MessageIs(&tcpproxyv3.TcpProxy{}) && !forwarded(l, chain):
 				rewrite(config, &tcpproxyv3.TcpProxy{}, func(p *tcpproxyv3.TcpProxy) {
 					if name := logName(p.GetStatPrefix()); name != "" {
-						p.AccessLog = []*accesslogv3.AccessLog{told(name, slowOrPicked(name)...)}
+						p.AccessLog = []*accesslogv3.AccessLog{told(name, tcpFormat, slowOrPicked(name)...)}
 					}
 				})
 			}
@@ -57,17 +57,17 @@ func logCalls(l *listenerv3.Listener) {
 	}
 }
 
-func logHTTP(m *hcmv3.HttpConnectionManager) {
+func logHTTP(m *hcmv3.HttpConnectionManager, format string) {
 	name := logName(m.GetStatPrefix())
 	if name == "" {
 		return
 	}
 	failed := []*accesslogv3.AccessLogFilter{withStatus(accesslogv3.ComparisonFilter_GE, 500), responseFlags()}
-	m.AccessLog = []*accesslogv3.AccessLog{told(name, append(append(failed, refusals()...), slowOrPicked(name)...)...)}
+	m.AccessLog = []*accesslogv3.AccessLog{told(name, format, append(append(failed, refusals()...), slowOrPicked(name)...)...)}
 	for _, f := range m.GetHttpFilters() {
 		if f.GetTypedConfig().MessageIs(&routerv3.Router{}) {
 			// Of a call's attempts, Envoy tells only here which hosts have failed it.
-			rewrite(f.GetTypedConfig(), &routerv3.Router{}, func(r *routerv3.Router) { r.UpstreamLog = []*accesslogv3.AccessLog{told(name, failed...)} })
+			rewrite(f.GetTypedConfig(), &routerv3.Router{}, func(r *routerv3.Router) { r.UpstreamLog = []*accesslogv3.AccessLog{told(name, format, failed...)} })
 		}
 	}
 }
@@ -81,7 +81,7 @@ func logName(stat string) string {
 			return port
 		}
 	}
-	if stat == openRoutesStat || stat == handedOverStat {
+	if stat == openRoutesStat || stat == handedOverStat || stat == edgeStat {
 		return sharedLog
 	}
 	return ""
@@ -91,7 +91,7 @@ func logName(stat string) string {
 const sharedLog = "all"
 
 // told returns the log of calls that fit one of the filters.
-func told(name string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
+func told(name, format string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
 	return &accesslogv3.AccessLog{
 		Name: "envoy.access_loggers.open_telemetry",
 		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_AndFilter{AndFilter: &accesslogv3.AndFilter{
@@ -103,7 +103,7 @@ func told(name string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.Acces
 		ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: pack(&opentelemetryv3.OpenTelemetryAccessLogConfig{
 			GrpcService: toProxy(), LogName: "calls", DisableBuiltinLabels: true,
 			// One text takes a fifth of the memory of an attribute for each operator.
-			Body: &commonv1.AnyValue{Value: &commonv1.AnyValue_StringValue{StringValue: saidFormat()}},
+			Body: &commonv1.AnyValue{Value: &commonv1.AnyValue_StringValue{StringValue: format}},
 		})},
 	}
 }

@@ -26,20 +26,20 @@ const (
 )
 
 // countOutcomes has a listener count the requests and TCP connections that do not succeed, by their reasons. It must follow logCalls, which replaces a
-// filter's logs.
-func countOutcomes(l *listenerv3.Listener, minor int) {
+// filter's logs. atEdge names the service at an ingress's HTTP listener.
+func countOutcomes(l *listenerv3.Listener, minor int, atEdge string) {
 	for _, chain := range l.GetFilterChains() {
 		for _, f := range chain.GetFilters() {
 			switch config := f.GetTypedConfig(); {
 			case config.MessageIs(&hcmv3.HttpConnectionManager{}):
 				rewrite(config, &hcmv3.HttpConnectionManager{}, func(m *hcmv3.HttpConnectionManager) {
-					if at, ok := countedAs(l, m.GetStatPrefix()); ok {
+					if at, ok := countedAs(l, m.GetStatPrefix(), atEdge); ok {
 						m.AccessLog = append(m.AccessLog, outcomeLog(at, minor, unsuccessful()))
 					}
 				})
 			case config.MessageIs(&tcpproxyv3.TcpProxy{}):
 				rewrite(config, &tcpproxyv3.TcpProxy{}, func(p *tcpproxyv3.TcpProxy) {
-					if at, ok := countedAs(l, p.GetStatPrefix()); ok {
+					if at, ok := countedAs(l, p.GetStatPrefix(), atEdge); ok {
 						at.TCP = true
 						p.AccessLog = append(p.AccessLog, outcomeLog(at, minor, failedConnections(at.Inbound)))
 					}
@@ -50,10 +50,12 @@ func countOutcomes(l *listenerv3.Listener, minor int) {
 }
 
 // countedAs describes a listener's filter by its name in statistics. It returns false for one that is no end of a request to a service.
-func countedAs(l *listenerv3.Listener, stat string) (accesslog.Listener, bool) {
+func countedAs(l *listenerv3.Listener, stat, atEdge string) (accesslog.Listener, bool) {
 	switch stat {
 	case openRoutesStat:
 		return accesslog.Listener{Called: accesslog.CalledHost()}, true
+	case edgeStat:
+		return accesslog.Listener{Called: atEdge}, true
 	case handedOverStat:
 		return accesslog.Listener{Called: "%REQ(" + portHeader + ")%"}, true
 	}

@@ -5,6 +5,9 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/accesslog"
 )
 
 // OwnListeners adds to listeners what belongs to the running Envoy: the options of their sockets, and the access logs that its proxy reads. Envoy refuses
@@ -23,6 +26,8 @@ type Started struct {
 	Bootstrap uint32
 	Minor     int
 	Traced    bool
+	// Ingress is the Gateway that it serves, if any.
+	Ingress model.ServiceKey
 }
 
 // Of returns the changed listeners, in the same order.
@@ -49,12 +54,18 @@ func ownListener(r *Resource, envoy Started) *Resource {
 		return r
 	}
 	exclusive(&l)
-	logCalls(&l)
+	called, httpFormat, tcpFormat := "", accesslog.Format(), accesslog.Format()
+	if g := envoy.Ingress; !g.IsZero() {
+		own := model.ServiceKey{Namespace: g.Namespace, Name: model.IngressAccount(g.Name)}
+		called = accesslog.CalledAtIngress(model.PassthroughSNI(own, uint16(l.GetAddress().GetSocketAddress().GetPortValue())))
+		httpFormat, tcpFormat = accesslog.IngressFormat(called), accesslog.IngressFormat("")
+	}
+	logCalls(&l, httpFormat, tcpFormat)
 	if envoy.Bootstrap >= bootstrapWithOutcomes {
-		countOutcomes(&l, envoy.Minor)
+		countOutcomes(&l, envoy.Minor, called)
 	}
 	if envoy.Traced {
-		traceCalls(&l)
+		traceCalls(&l, httpFormat)
 	}
 	return resource(r.Name, &l, r.Version)
 }

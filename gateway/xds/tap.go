@@ -48,7 +48,7 @@ func appendSource(list []accesslog.Source, stat, routes string) []accesslog.Sour
 
 // forwarded reports whether a filter chain passes TLS connections on unopened, as a gateway's does.
 func forwarded(l *listenerv3.Listener, chain *listenerv3.FilterChain) bool {
-	return chain.GetTransportSocket() == nil && l.GetTrafficDirection() == corev3.TrafficDirection_INBOUND
+	return chain.GetTransportSocket() == nil && l.GetTrafficDirection() == corev3.TrafficDirection_INBOUND && !strings.HasPrefix(l.GetName(), IngressPrefix)
 }
 
 // TapSwitches returns the runtime values with which some filters log every request. Runtime values change no listener, so they close no connection.

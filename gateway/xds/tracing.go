@@ -1,8 +1,6 @@
 package xds
 
 import (
-	"strings"
-
 	mutationrulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -26,17 +24,17 @@ const wantedHeader = "x-client-trace-id"
 
 // traceCalls has a listener send spans of HTTP calls to the Envoy's proxy. Only Envoys that were started for it get this: it adds a header to calls, by
 // which applications that trace themselves decide.
-func traceCalls(l *listenerv3.Listener) {
+func traceCalls(l *listenerv3.Listener, format string) {
 	for _, chain := range l.GetFilterChains() {
 		for _, f := range chain.GetFilters() {
 			if f.GetTypedConfig().MessageIs(&hcmv3.HttpConnectionManager{}) {
-				rewrite(f.GetTypedConfig(), &hcmv3.HttpConnectionManager{}, traceHTTP)
+				rewrite(f.GetTypedConfig(), &hcmv3.HttpConnectionManager{}, func(m *hcmv3.HttpConnectionManager) { traceHTTP(m, format) })
 			}
 		}
 	}
 }
 
-func traceHTTP(m *hcmv3.HttpConnectionManager) {
+func traceHTTP(m *hcmv3.HttpConnectionManager, format string) {
 	if logName(m.GetStatPrefix()) == "" {
 		return
 	}
@@ -47,7 +45,7 @@ func traceHTTP(m *hcmv3.HttpConnectionManager) {
 		SpawnUpstreamSpan: wrapperspb.Bool(true),
 		// The proxy writes paths itself, without query strings.
 		MaxPathTagLength: u32(1),
-		CustomTags:       []*tracingv3.CustomTag{{Tag: accesslog.SpanTag, Type: &tracingv3.CustomTag_Value{Value: saidFormat()}}},
+		CustomTags:       []*tracingv3.CustomTag{{Tag: accesslog.SpanTag, Type: &tracingv3.CustomTag_Value{Value: format}}},
 		Provider: &tracev3.Tracing_Http{Name: "envoy.tracers.opentelemetry", ConfigType: &tracev3.Tracing_Http_TypedConfig{TypedConfig: pack(&tracev3.OpenTelemetryConfig{
 			GrpcService: toProxy(), ServiceName: "hanse",
 		})}},
@@ -60,13 +58,4 @@ func traceHTTP(m *hcmv3.HttpConnectionManager) {
 	}))
 	// Envoy would otherwise write its decision into the caller's own request number.
 	m.RequestIdExtension = &hcmv3.RequestIDExtension{TypedConfig: pack(&uuidv3.UuidRequestIdConfig{PackTraceReason: wrapperspb.Bool(false)})}
-}
-
-// saidFormat is the text of all operators.
-func saidFormat() string {
-	formats := make([]string, len(accesslog.Operators))
-	for i, o := range accesslog.Operators {
-		formats[i] = o.Format
-	}
-	return strings.Join(formats, accesslog.Separator)
 }

@@ -9,6 +9,7 @@ import (
 	restapi "github.com/hanse-mesh/hanse/api/client"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
+	"github.com/hanse-mesh/hanse/federation/overview"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
@@ -54,12 +55,20 @@ func clusterLayout() typedLayout[rest.ClusterView] {
 				if c.Lost {
 					connected = 0
 				}
-				proxies = fmt.Sprintf("%d of %d", connected, len(c.Status.Proxies))
+				proxies = fmt.Sprintf("%d of %d", connected, len(c.Status.Proxies)) + ingressNote(c.Status.Proxies)
 				agent = c.Status.AgentVersion
 			}
 			return []any{c.Name, c.Region, c.TrustDomain, age, records, len(c.Gateways), proxies, strings.Join(c.ExportNamespaces, ","),
 				version, instance, agent, timeText(c.JoinedAt)}
 		}))
+}
+
+// ingressNote says how many proxies are ingresses, if any are.
+func ingressNote(list []model.ProxyStatus) string {
+	if n := overview.Ingresses(list); n > 0 {
+		return fmt.Sprintf(" (%d ingress)", n)
+	}
+	return ""
 }
 
 func connectedProxies(list []model.ProxyStatus) int {

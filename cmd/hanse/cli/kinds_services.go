@@ -63,7 +63,7 @@ func verdictLayout() typedLayout[rest.VerdictView] {
 
 func workloadLayout() typedLayout[rest.WorkloadView] {
 	return layoutOf(
-		[]string{"CLUSTER", "WORKLOAD", "CONNECTED", "READY", "REFUSED", "FEED AGE"}, []string{"ENVOY", "OWNER"},
+		[]string{"CLUSTER", "WORKLOAD", "CONNECTED", "READY", "REFUSED", "FEED AGE"}, []string{"ENVOY", "OWNER", "INGRESS"},
 		func(w rest.WorkloadView) string { return string(w.Cluster) + "/" + w.Workload },
 		oneRow(func(w rest.WorkloadView) []any {
 			var refused []string
@@ -74,7 +74,7 @@ func workloadLayout() typedLayout[rest.WorkloadView] {
 			if w.Declared {
 				connected = "no proxy"
 			}
-			return []any{w.Cluster, w.Workload, connected, output.YesNo(w.Ready), strings.Join(refused, "; "), ageText(w.AgeSeconds, false), w.EnvoyVersion, w.Owner}
+			return []any{w.Cluster, w.Workload, connected, output.YesNo(w.Ready), strings.Join(refused, "; "), ageText(w.AgeSeconds, false), w.EnvoyVersion, w.Owner, w.Ingress}
 		}))
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -173,6 +174,10 @@ func tapLine(r model.TappedRequest, withService bool) string {
 	}
 	if withService {
 		what = r.Service + " " + what
+	}
+	// Only an ingress reports an address without a port.
+	if visitor, err := netip.ParseAddr(r.Client.Address); err == nil {
+		what += " from " + visitor.String()
 	}
 	if r.Detail != "" {
 		what += "  " + r.Detail

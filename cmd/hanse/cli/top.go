@@ -31,7 +31,7 @@ func newTopCommand(opts *client.Options) *cobra.Command {
 client cluster and serving cluster. Rates are averaged over the last ten seconds or the last minute; --window total
 shows totals since the agents started.
 
-  CALLER     The client's service or Deployment, or else NAMESPACE/sa/SERVICE-ACCOUNT.
+  CALLER     The client's service or Deployment, NAMESPACE/ingress/GATEWAY, or else NAMESPACE/sa/SERVICE-ACCOUNT.
   SERVED BY  The serving cluster. "-" means none, or unknown because an older release started the Envoy.
   ERRORS     5xx responses and refused TCP connections.
   CANCELLED  Requests that the client cancelled before the response started (client timeout or disconnect).

@@ -45,6 +45,7 @@ func (p *proxyParts) countCalls(ctx context.Context) error {
 		filter = meter.Refusals + "|" + meter.Outcomes
 	}
 	c := counting{path: fmt.Sprintf(meter.Path, url.QueryEscape(filter))}
+	c.meter.Own = model.ServiceKey{Namespace: p.workload.Namespace, Name: p.workload.ServiceAccount}
 	lead := countLead + rand.N(countJitter) //nolint:gosec // It only spreads the load.
 	var cost time.Duration
 	var awaited chan struct{}

@@ -58,10 +58,10 @@ func (o *proxyOptions) asIngress(w model.Workload) (model.Workload, error) {
 // checkIngress is checkListener for an ingress, given Envoy's active listeners.
 func (p *proxyParts) checkIngress(active []string) (changed bool) {
 	reason := p.ingressUnready(active)
-	if reason == "" {
-		p.served.Store(true)
-	} else {
+	if reason != "" {
 		p.listening.Store(false)
+	} else if len(active) > 0 {
+		p.served.Store(true)
 	}
 	return p.core.SetUnready("listener", reason)
 }

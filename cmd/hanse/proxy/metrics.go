@@ -21,7 +21,7 @@ func (p *proxyParts) measure() {
 	process.Gauge(p.registry, "certificate_life_seconds", "time from the issue of the workload's certificate to its expiry", func() float64 { return p.core.Identity.Life().Seconds() })
 }
 
-var certificateEnd = process.GaugeFamily("tls_certificate_not_after_seconds", "Unix time at which a Gateway's or ExternalService's certificate expires; 0 without a usable pair", "certificate")
+var certificateEnd = process.GaugeFamily("tls_not_after_seconds", "Unix time at which a Gateway's or ExternalService's certificate expires; 0 without a usable pair", "certificate")
 
 func (p *proxyParts) writeCertificates(t *process.Table) {
 	t.Begin(certificateEnd)

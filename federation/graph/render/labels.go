@@ -44,6 +44,9 @@ func remarks(n graph.Node) []string {
 	if n.Kind == graph.External {
 		out = append(out, "external")
 	}
+	if n.Kind == graph.Ingress {
+		out = append(out, "receives "+figures(graph.Edge{Traffic: n.Traffic}))
+	}
 	if n.Ready < n.Total {
 		out = append(out, fmt.Sprintf("%d of %d ready", n.Ready, n.Total))
 	}

@@ -27,7 +27,7 @@ export function placedName(n: GraphNode): string {
 
 export function kindOf(n: GraphNode): string {
   const service = n.exported ? 'Exported service' : 'Service, not exported'
-  const kinds = { service, external: 'External service', client: 'Client', namespace: `Namespace with ${many(n.services ?? 0, 'service')}`, other: 'Services that agents sum up' }
+  const kinds = { service, external: 'External service', client: 'Client', ingress: 'Ingress', namespace: `Namespace with ${many(n.services ?? 0, 'service')}`, other: 'Services that agents sum up' }
   return kinds[n.kind]
 }
 

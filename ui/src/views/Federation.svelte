@@ -105,7 +105,7 @@
     {#snippet row(c: Cluster)}
       <td><a href={at(['map'], { cluster: c.name })}>{c.name}</a></td><td>{c.region}</td><td><Word of={stateOf(c)} /></td>
       <td class="number">{c.agent ? `${span(c.agent.heardSeconds + live.age)} ago` : 'never'}</td>
-      <td class="number">{c.agent ? `${c.agent.proxiesReady} of ${c.agent.proxies}` : 'unknown'}</td><td>{c.agent?.version ?? 'unknown'}</td>
+      <td class="number">{c.agent ? `${c.agent.proxiesReady} of ${c.agent.proxies}` : 'unknown'}{c.agent?.ingresses ? ` (${c.agent.ingresses} ingress)` : ''}</td><td>{c.agent?.version ?? 'unknown'}</td>
       {#if admin}
         <td>
           <Confirm

@@ -71,9 +71,9 @@
     {/if}
   </dl>
   <p class="row">
-    {#if n.name}<a href={at(['graph'], { service: fullName(n), ...when })}>Focus on it</a>{/if}
+    {#if n.name && n.kind !== 'ingress'}<a href={at(['graph'], { service: fullName(n), ...when })}>Focus on it</a>{/if}
     {#if n.namespace}<a href={at(['graph'], { namespace: n.namespace, ...when })}>Show namespace</a>{/if}
-    {#if n.name && n.kind !== 'client'}<a href={serviceAddress(fullName(n))}>Open service</a>{/if}
+    {#if n.name && n.kind !== 'client' && n.kind !== 'ingress'}<a href={serviceAddress(fullName(n))}>Open service</a>{/if}
   </p>
   {@render neighbors('Inbound', graph.edges.filter(e => e.to === n.id), 'from')}
   {@render neighbors('Outbound', graph.edges.filter(e => e.from === n.id), 'to')}
