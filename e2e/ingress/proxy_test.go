@@ -48,7 +48,7 @@ const doorDocuments = `
 ---
 {kind: AuthorizationPolicy, name: blocked, spec: {target: {namespaces: [shop], gateways: [door]}, action: Deny, rules: [{from: [{addresses: [192.0.2.66]}]}]}}
 ---
-{kind: RateLimit, name: one, spec: {target: {namespaces: [shop], gateways: [door], ports: ["%[3]s"]}, limits: [{requests: 1, every: 1h}]}}
+{kind: RateLimit, name: one, spec: {target: {namespaces: [shop], gateways: [door], ports: ["%[3]s"]}, limits: [{per: Workload, requests: 1, every: 1h}]}}
 ---
 {kind: TrafficPolicy, name: logs, spec: {target: {namespaces: [shop], services: [cart]}, log: {percent: 100}}}`
 
@@ -168,9 +168,6 @@ func (d *door) counts(t *testing.T) {
 		}
 		return text, err
 	}, "AuthorizationPolicy blocked")
-	for _, c := range []string{"graph", "top", "status", "check"} {
-		t.Log(d.Run(t.Context(), c))
-	} // DEBUG
 }
 
 func (d *door) rateLimit(t *testing.T) {
