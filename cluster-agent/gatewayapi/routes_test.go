@@ -45,19 +45,34 @@ type scenario struct {
 
 var shorthand = strings.NewReplacer("CART", `group: "", kind: Service, name: cart`, "IMPORT", "group: multicluster.x-k8s.io, kind: ServiceImport")
 
+// parseObject returns the i-th oldest object of a scenario.
+func parseObject(t rapid.TB, i int, text string) *unstructured.Unstructured {
+	words, u := strings.SplitN(shorthand.Replace(text), " ", 3), &unstructured.Unstructured{}
+	namespace, name, _ := strings.Cut(words[1], "/")
+	text = fmt.Sprintf("{kind: %s, metadata: {namespace: %s, name: %s, creationTimestamp: '2026-01-01T00:00:0%dZ'}, spec: {%s}}", words[0], namespace, name, i, words[2])
+	if err := yaml.Unmarshal([]byte(text), u); err != nil {
+		t.Fatal(err)
+	}
+	return u
+}
+
+func expectTexts(t *testing.T, got string, all []string) {
+	t.Helper()
+	for _, want := range all {
+		if text, absent := strings.CutPrefix(want, "!"); strings.Contains(got, text) == absent {
+			t.Fatalf("want %q in:%s", want, got)
+		}
+	}
+}
+
 // apply replaces the routes and policies of a cluster.
 func (s scenario) apply(t rapid.TB, in *snapshot.Inputs) (routes []*Route) {
 	var grants []Grant
 	for i, text := range s.objects {
-		words, u := strings.SplitN(shorthand.Replace(text), " ", 3), &unstructured.Unstructured{}
-		namespace, name, _ := strings.Cut(words[1], "/")
-		text = fmt.Sprintf("{kind: %s, metadata: {namespace: %s, name: %s, creationTimestamp: '2026-01-01T00:00:0%dZ'}, spec: {%s}}", words[0], namespace, name, i, words[2])
-		if err := yaml.Unmarshal([]byte(text), u); err != nil {
-			t.Fatal(err)
-		}
+		u := parseObject(t, i, text)
 		if g, ok := ReadGrant(u); ok {
 			grants = append(grants, g)
-		} else if r, ok := (Kind{route: policy.Kind(words[0])}).ReadRoute(u, false); ok {
+		} else if r, ok := (Kind{route: policy.Kind(u.GetKind())}).ReadRoute(u, false); ok {
 			routes = append(routes, r)
 		}
 	}
@@ -166,12 +181,7 @@ func TestRoutes(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			in := cluster()
 			routes := s.apply(t, &in)
-			got := describe(snapshot.Build(in), routes)
-			for _, want := range s.want {
-				if text, absent := strings.CutPrefix(want, "!"); strings.Contains(got, text) == absent {
-					t.Fatalf("want %q in:%s", want, got)
-				}
-			}
+			expectTexts(t, describe(snapshot.Build(in), routes), s.want)
 		})
 	}
 }

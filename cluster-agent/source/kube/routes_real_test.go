@@ -37,6 +37,7 @@ type routeAgent struct {
 	patches atomic.Int32
 	// initial are the rules after the first update.
 	initial string
+	first   source.Update
 	stop    func()
 }
 
@@ -47,13 +48,14 @@ func (a *routeAgent) RoundTrip(r *http.Request) (*http.Response, error) {
 	return a.next.RoundTrip(r)
 }
 
-func startRouteAgent(t *testing.T, s *kubetest.Server) *routeAgent {
+func startRouteAgent(t *testing.T, s *kubetest.Server, ingress bool) *routeAgent {
 	a, config := &routeAgent{}, rest.CopyConfig(s.Config)
 	config.Impersonate.UserName = "agent"
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { a.next = next; return a })
 	objects := dynamic.NewForConfigOrDie(config)
-	a.source = New(Config{Client: s.Client, MCS: mcsclient.NewForConfigOrDie(s.Config), Objects: objects, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler)})
+	a.source = New(Config{Client: s.Client, MCS: mcsclient.NewForConfigOrDie(s.Config), Objects: objects, Ingress: ingress, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler)})
 	a.writer = &gatewayapi.Writer{Client: objects, State: a.source.GatewayAPI, Snapshot: a.current.Load, Clock: clock.Real{}}
+	a.writer.Proxies = func(*snapshot.Snapshot) map[model.ServiceKey]gatewayapi.Proxies { return nil }
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	a.stop = func() { cancel(); running.Wait() }
@@ -65,7 +67,8 @@ func startRouteAgent(t *testing.T, s *kubetest.Server) *routeAgent {
 	}
 	running.Go(func() { _ = a.source.Run(ctx, updates); close(updates) })
 	running.Go(func() { _ = a.writer.Run(ctx) })
-	take(<-updates)
+	a.first = <-updates
+	take(a.first)
 	a.initial = a.rules()
 	running.Go(func() {
 		for u := range updates {
@@ -170,7 +173,7 @@ func TestRoutesAtARealAPIServer(t *testing.T) {
 		s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Name: "http", Port: 80}}}}
 		mustDo[any](t)(u.Client.CoreV1().Services(namespace).Create(t.Context(), s, metav1.CreateOptions{}))
 	}
-	a := startRouteAgent(t, u.Server)
+	a := startRouteAgent(t, u.Server, false)
 	if got := a.problems(); got != "[]" {
 		t.Errorf("without definitions, missing rights are reported: %s", got)
 	}
@@ -200,7 +203,7 @@ func TestRoutesAtARealAPIServer(t *testing.T) {
 	}
 
 	a.stop()
-	restarted := startRouteAgent(t, u.Server)
+	restarted := startRouteAgent(t, u.Server, false)
 	if restarted.initial != a.rules() {
 		t.Errorf("a restarted agent begins with the rules %q, want %q", restarted.initial, a.rules())
 	}
