@@ -82,6 +82,7 @@ func TestShop(t *testing.T) {
 		{"Only reviews may request ratings", s.authorize},
 		{"Split the requests for reviews 90 to 10", s.split},
 		{"Export reviews, and remove its pods in c1", s.failOver},
+		{"Let visitors in through a Gateway", s.ingress},
 		{"The call graph", s.graph},
 	} {
 		fmt.Printf("\n%d. %s\n", i+1, step.title)
@@ -198,11 +199,24 @@ func (s shop) failOver(t *testing.T) {
 	expect("after", s.second)
 }
 
+func (s shop) ingress(t *testing.T) {
+	s.installIngress(t)
+	s.run(t, gatewayManifest("Gateway", "public", "gatewayClassName: hanse, listeners: [{name: http, port: 80, protocol: HTTP}]")+
+		gatewayManifest("HTTPRoute", "front", "parentRefs: [{name: public}], rules: [{backendRefs: [{name: front, port: 9080}]}]"))
+	address, identity := s.publicAddress(t), "spiffe://c1.lab.test/ns/shop/sa/"+publicProxies
+	s.await(t, func() error {
+		page, err := s.second.Command(s.ctx, "curl", "-sS", "--noproxy", "*", "--max-time", "10", address).CombinedOutput()
+		return errors.Join(err, containing(string(page), identity))
+	})
+	show("a visitor outside of c1 requested http://%s, and front saw %q", address, identity)
+}
+
 func (s shop) graph(t *testing.T) {
 	var table []byte
 	s.await(t, func() (err error) {
 		table, err = world.lab.Federation.CLI(s.ctx, "top", "--window", "total")
 		for _, edge := range []string{
+			`shop/front +shop/public\S* +c1 +c1 `,
 			`shop/reviews +shop/front-v1 +c1 +c1 `, `shop/reviews +shop/front-v1 +c1 +c2 `, `shop/ratings +shop/reviews-v1 +c1 +c1 `, `shop/ratings +shop/reviews-v1 +c2 +c2 `,
 		} {
 			if !regexp.MustCompile(edge).Match(table) {
