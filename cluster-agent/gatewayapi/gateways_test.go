@@ -161,9 +161,9 @@ var gatewayScenarios = []scenario{
 		[]string{"old Programmed=True", "new Accepted=False ListenersNotValid", "new/good Conflicted=True HostnameConflict"}},
 	{"client CA", []string{gateway("tls: {frontend: {default: {validation: {caCertificateRefs: [{kind: ConfigMap, name: ca}]}}}}", plainListener, https("good", "")), "ConfigMap shop/ca ca.crt: text"}, "",
 		[]string{"http Programmed=True", "good Accepted=False NoValidCACertificate", "good Programmed=False", "has no PEM certificate"}},
-	{"invalid listeners", []string{gateway("", "{name: udp, port: 53, protocol: UDP}",
+	{"invalid listeners", []string{gateway("", "{name: udp, port: 53, protocol: UDP}", "{name: health, port: 7720, protocol: TCP}",
 		"{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: Selector, selector: {matchExpressions: [{key: a, operator: Like}]}}}}")}, "",
-		[]string{"public Accepted=False ListenersNotValid", "UnsupportedProtocol", "http Accepted=False UnsupportedValue", "!Programmed=True"}},
+		[]string{"public Accepted=False ListenersNotValid", "UnsupportedProtocol", "PortUnavailable", "http Accepted=False UnsupportedValue", "!Programmed=True"}},
 	{"another address", []string{gateway("addresses: [{value: 192.0.2.2}]")}, "", []string{"AddressNotUsable", "addresses=[]"}},
 	{"backend TLS", []string{
 		gateway(""), "HTTPRoute shop/r parentRefs: [{name: public}], rules: [{backendRefs: [{name: cart, port: 80}, {IMPORT, name: cart, port: 80}]}]", backendPolicy("old", "CART"),

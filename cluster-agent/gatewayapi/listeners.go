@@ -11,6 +11,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
+// healthPort is the port of --health-listen in the chart's ingress pods.
+const healthPort = 7720
+
 // listenerFaults are the first faults of a listener's conditions Accepted and ResolvedRefs that follow from the objects alone.
 type listenerFaults struct{ rejected, unresolved Fault }
 
@@ -29,6 +32,9 @@ func (o Objects) addListener(g *Gateway, owner reference, source gatewayv1.Liste
 	}
 	if !l.Supported() {
 		l.rejected = fault(gatewayv1.ListenerReasonUnsupportedProtocol, "Protocol %s is not supported: use HTTP, HTTPS, TLS or TCP", l.Protocol)
+	} else if l.Port == healthPort {
+		// Without a protocol, neither Envoy nor the Service gets the port.
+		l.Protocol, l.rejected = "", fault(gatewayv1.ListenerReasonPortUnavailable, "Port %d serves the proxy's probes and metrics: use another", l.Port)
 	}
 	o.allowRoutes(&l, ptr.Deref(source.AllowedRoutes, gatewayv1.AllowedRoutes{}))
 	tls := ptr.Deref(source.TLS, gatewayv1.ListenerTLSConfig{})
