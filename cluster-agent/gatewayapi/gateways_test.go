@@ -157,8 +157,9 @@ var gatewayScenarios = []scenario{
 		listenerSet("shop/ours", https("b", "namespace: bank, name: b")), listenerSet("web/theirs", https("c", "")),
 		"ReferenceGrant bank/g from: [{group: gateway.networking.k8s.io, kind: Gateway, namespace: shop}], to: [{kind: Secret}]",
 	}, "", []string{"keys=[bank/a]", "ours/b ResolvedRefs=False RefNotPermitted", "theirs Accepted=False NotAllowed", "d ResolvedRefs=False InvalidCertificateRef", "public ResolvedRefs=False RefNotPermitted"}},
-	{"conflict", []string{gateway("allowedListeners: {namespaces: {from: All}}"), listenerSet("shop/old", https("good", "")), listenerSet("bank/new", https("good", ""))}, "",
-		[]string{"old Programmed=True", "new Accepted=False ListenersNotValid", "new/good Conflicted=True HostnameConflict"}},
+	{"conflict", []string{gateway("allowedListeners: {namespaces: {from: All}}"), listenerSet("shop/old", https("good", "")+
+		", {name: tcp, port: 80, protocol: TCP}, {name: web, hostname: a.test, port: 80, protocol: HTTP}"), listenerSet("bank/new", https("good", ""))}, "",
+		[]string{"old Programmed=True", "old/tcp Conflicted=True", "old/web Programmed=True", "new Accepted=False ListenersNotValid", "new/good Conflicted=True HostnameConflict"}},
 	{"client CA", []string{gateway("tls: {frontend: {default: {validation: {caCertificateRefs: [{kind: ConfigMap, name: ca}]}}}}", plainListener, https("good", "")), "ConfigMap shop/ca ca.crt: text"}, "",
 		[]string{"http Programmed=True", "good Accepted=False NoValidCACertificate", "good Programmed=False", "has no PEM certificate"}},
 	{"invalid listeners", []string{gateway("", "{name: udp, port: 53, protocol: UDP}", "{name: health, port: 7720, protocol: TCP}",

@@ -3,7 +3,6 @@ package gatewayapi
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -96,17 +95,12 @@ func (g gatewayPass) rivals(l *snapshot.IngressListener) []metav1.Condition {
 		return []metav1.Condition{condition(gatewayv1.ListenerConditionConflicted, true, f.Reason, f.Message)}
 	}
 	for _, o := range g.served.Listeners {
-		if o != l && o.Port == l.Port && l.Encrypted() && o.Distinct() && (covers(l.Host(), o.Host()) || covers(o.Host(), l.Host())) {
+		if o != l && o.Port == l.Port && l.Encrypted() && o.Distinct() && (snapshot.CoversHost(l.Host(), o.Host()) || snapshot.CoversHost(o.Host(), l.Host())) {
 			return []metav1.Condition{condition(gatewayv1.ListenerConditionOverlappingTLSConfig, true, gatewayv1.ListenerReasonOverlappingHostnames,
 				"The host name overlaps with that of listener "+o.ID())}
 		}
 	}
 	return nil
-}
-
-func covers(wildcard, host string) bool {
-	suffix, ok := strings.CutPrefix(wildcard, "*")
-	return ok && strings.HasSuffix(host, suffix)
 }
 
 func (g servedGateway) certificate(name string) (c CertificateReport, known bool) {

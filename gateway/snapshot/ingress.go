@@ -69,22 +69,30 @@ func (r *router) addGateways(in *Inputs, policies policy.Set) {
 func (r *router) addGateway(g *policy.GatewayObject, document string) {
 	d := &ingressDraft{Ingress: &Ingress{Gateway: g, Document: document}}
 	r.gateways[gatewayParent{policy.RefGateway, g.Key}] = d
+	var rivals []*IngressListener
 	for _, object := range g.Listeners {
 		l := &IngressListener{ListenerObject: object}
-		for _, earlier := range d.Listeners {
-			// Listeners of one object have no precedence over each other.
-			switch reason := l.Conflict(earlier.GatewayListener); {
-			case reason == "":
-			case earlier.Set == l.Set:
-				l.Conflicted, l.Rival, earlier.Conflicted, earlier.Rival = reason, earlier.ID(), reason, l.ID()
-			case earlier.Conflicted == "":
-				l.Conflicted, l.Rival = reason, earlier.ID()
-			}
-		}
+		rivals = l.contend(rivals)
 		if d.Listeners, d.rules = append(d.Listeners, l), append(d.rules, map[string][]rankedRule{}); !l.Set.IsZero() {
 			r.gateways[gatewayParent{policy.RefListenerSet, l.Set}] = d
 		}
 	}
+}
+
+// contend marks the conflicts of a listener with earlier ones, and returns the rivals of the next. Listeners of one object have no precedence over each
+// other, but one that loses to an earlier object is no rival for the others.
+func (l *IngressListener) contend(rivals []*IngressListener) []*IngressListener {
+	for _, earlier := range rivals {
+		switch reason := l.Conflict(earlier.GatewayListener); {
+		case reason == "":
+		case earlier.Set == l.Set:
+			l.Conflicted, l.Rival, earlier.Conflicted, earlier.Rival = reason, earlier.ID(), reason, l.ID()
+		case earlier.Conflicted == "":
+			l.Conflicted, l.Rival = reason, earlier.ID()
+			return rivals
+		}
+	}
+	return append(rivals, l)
 }
 
 // ingresses attaches all routes to their Gateways, and completes the statuses of the objects. It must follow followRollouts.

@@ -42,8 +42,8 @@ func widening(name string) iter.Seq[string] {
 	}
 }
 
-// coversHost reports whether a host name or wildcard matches all that another one does.
-func coversHost(wide, name string) bool {
+// CoversHost reports whether a host name or wildcard matches all that another one does.
+func CoversHost(wide, name string) bool {
 	suffix, wildcard := strings.CutPrefix(wide, "*")
 	return wide == name || wildcard && strings.HasSuffix(name, suffix)
 }
@@ -54,10 +54,10 @@ func intersect(listener string, route []string) (out []string) {
 		return []string{listener}
 	}
 	for _, name := range route {
-		if coversHost(name, listener) {
+		if CoversHost(name, listener) {
 			name = listener
 		}
-		if coversHost(listener, name) && !slices.Contains(out, name) {
+		if CoversHost(listener, name) && !slices.Contains(out, name) {
 			out = append(out, name)
 		}
 	}
