@@ -39,7 +39,7 @@ func RaiseShop(ctx context.Context, f *Federation, tell func(string)) (*Shop, er
 		report:   service("report-ap", "report", "ap", "ledger"),
 		payments: []*Workload{service("payments-us-1", "payments", "us", "ledger"), service("payments-us-2", "payments", "us", "ledger")},
 	}
-	s.Web.Upstreams[checkout] = f.Ports.Address()
+	s.Web.Upstreams[checkout], s.Web.Export = f.Ports.Address(), true
 	if err := s.raise(ctx, tell, []*Site{f.NewSite("ap")}, slices.Concat(s.payments, []*Workload{s.ledger, s.checkout, s.report})); err != nil {
 		return nil, err
 	}
