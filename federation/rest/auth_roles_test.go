@@ -118,6 +118,24 @@ var decisions = map[string]decision{
 	"GET /v1/jwt-providers/{name}":              {least: access.Read},
 	"PUT /v1/jwt-providers/{name}":              {least: access.WritePolicy, body: `{"spec":{"issuer":"https://login.example.org","jwksUrl":"https://login.example.org/jwks"}}`, everywhere: true},
 	"DELETE /v1/jwt-providers/{name}":           {least: access.WritePolicy, everywhere: true},
+	"GET /v1/clusters/{name}/drainage":          {least: access.Read},
+	"GET /v1/global-names/{name}/resolution":    {least: access.Read},
+	"GET /v1/ingress-gateways":                  {least: access.Read},
+	"GET /v1/ingress-gateways/{name}":           {least: access.Read},
+	"PUT /v1/ingress-gateways/{name}":           {least: access.WritePolicy, body: `{"spec":{"namespace":"shop","listeners":[{"name":"a","port":80,"protocol":"HTTP"}]}}`, elsewhere: `{"spec":{"namespace":"bank","listeners":[{"name":"a","port":80,"protocol":"HTTP"}]}}`},
+	"DELETE /v1/ingress-gateways/{name}":        {least: access.WritePolicy},
+	"GET /v1/tls-routes":                        {least: access.Read},
+	"GET /v1/tls-routes/{name}":                 {least: access.Read},
+	"PUT /v1/tls-routes/{name}":                 {least: access.WritePolicy, body: `{"spec":{"parentRefs":[{"kind":"Gateway","namespace":"shop","name":"a"}],"rules":[{"backendRefs":[{"name":"b","port":1}]}]}}`, elsewhere: `{"spec":{"parentRefs":[{"kind":"Gateway","namespace":"bank","name":"a"}],"rules":[{"backendRefs":[{"name":"b","port":1}]}]}}`},
+	"DELETE /v1/tls-routes/{name}":              {least: access.WritePolicy},
+	"GET /v1/global-names":                      {least: access.Read},
+	"GET /v1/global-names/{name}":               {least: access.Read},
+	"PUT /v1/global-names/{name}":               {least: access.WritePolicy, body: `{"spec":{"hostname":"a.test","gateway":{"namespace":"shop","name":"a"},"steps":[{"clusters":["eu"]}]}}`, everywhere: true},
+	"DELETE /v1/global-names/{name}":            {least: access.WritePolicy, everywhere: true},
+	"GET /v1/cluster-drains":                    {least: access.Read},
+	"GET /v1/cluster-drains/{name}":             {least: access.Read},
+	"PUT /v1/cluster-drains/{name}":             {least: access.WritePolicy, body: `{"spec":{"cluster":"eu"}}`, everywhere: true},
+	"DELETE /v1/cluster-drains/{name}":          {least: access.WritePolicy, everywhere: true},
 	"GET /v1/external-authorizers":              {least: access.Read},
 	"GET /v1/external-authorizers/{name}":       {least: access.Read},
 	"PUT /v1/external-authorizers/{name}":       {least: access.WritePolicy, body: `{"spec":{"service":{"namespace":"a","name":"b","port":"c"},"protocol":"GRPC"}}`, everywhere: true},
@@ -214,7 +232,7 @@ func TestEveryRouteHasItsRole(t *testing.T) {
 			g := newGroup(t)
 			t.Cleanup(g.started("lead"))
 			who := callers(g)[name]
-			for _, path := range []string{"failover-policies", "export-rules", "import-rules", "authorization-policies", "rate-limits", "http-routes", "grpc-routes", "traffic-policies", "tcp-routes", "rollouts", "jwt-providers", "external-services", "external-authorizers", "role-bindings", "identity-providers"} {
+			for _, path := range []string{"failover-policies", "export-rules", "import-rules", "authorization-policies", "rate-limits", "http-routes", "grpc-routes", "traffic-policies", "tcp-routes", "rollouts", "jwt-providers", "external-services", "external-authorizers", "ingress-gateways", "tls-routes", "global-names", "cluster-drains", "role-bindings", "identity-providers"} {
 				g.do("lead", http.MethodPut, "/v1/"+path+"/x1", decisions["PUT /v1/"+path+"/{name}"].body).ok(http.StatusOK, nil)
 			}
 			// In the order of their methods: what one deletes was there before.
