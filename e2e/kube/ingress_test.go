@@ -32,7 +32,8 @@ type frontDoor struct {
 func TestIngressAcrossClusters(t *testing.T) {
 	s := ingressStage(t, 20*time.Minute)
 	s.label(t, capture.ModeEnabled)
-	must(t, s.apply(s.second, app{name: "far"}.pod()+httpService("far", "far")+app{name: "visitor", labels: withoutSidecar}.pod()+httpService("both", "visitor")))
+	far := manifest("v1", "Service", "far", "spec: {selector: {app: far}, ports: [{name: http, port: 80, targetPort: 8080}, {name: tcp, port: 81, targetPort: 8080}]}")
+	must(t, s.apply(s.second, app{name: "far"}.pod()+far+app{name: "visitor", labels: withoutSidecar}.pod()+httpService("both", "visitor")))
 	must(t, s.exportNamed(s.second, "far"))
 	must(t, s.each(func(m *member) error { return s.exportNamed(m, "both") }))
 	s.run(t, app{name: "meshed"}.pod()+httpService("meshed", "meshed")+app{name: "near", labels: withoutSidecar}.pod()+httpService("both", "near"))
@@ -117,7 +118,7 @@ func (d *frontDoor) backends(t *testing.T) {
   {matches: [{path: {value: /split}}], backendRefs: [{name: meshed, port: 80}, {IMPORT, name: far, port: 80}]},
   {matches: [{path: {value: /absent}}], backendRefs: [{name: far, port: 80}]},
   {matches: [{path: {value: /login}}], filters: [{type: ExtensionRef, extensionRef: {group: shop.test, kind: Login, name: a}}], backendRefs: [{name: meshed, port: 80}]}`)
-	d.run(t, gatewayManifest("TCPRoute", "far", "parentRefs: [{name: public}], rules: [{backendRefs: [{IMPORT, name: far, port: 80}]}]"))
+	d.run(t, gatewayManifest("TCPRoute", "far", "parentRefs: [{name: public}], rules: [{backendRefs: [{IMPORT, name: far, port: 81}]}]"))
 	identity := fmt.Sprintf("spiffe://%s/ns/%s/sa/%s", d.first.TrustDomain(), d.namespace, publicProxies)
 	for _, c := range [][2]string{
 		{"/far", `"instance":"far"`}, {"/far", identity}, {"/meshed", identity}, {"/split", `"instance":"far"`}, {"/split", `"instance":"meshed"`},

@@ -216,7 +216,7 @@ func (s shop) graph(t *testing.T) {
 	s.await(t, func() (err error) {
 		table, err = world.lab.Federation.CLI(s.ctx, "top", "--window", "total")
 		for _, edge := range []string{
-			`shop/front +shop/public\S* +c1 +c1 `,
+			`shop/front +shop/ingress/public +c1 +c1 `,
 			`shop/reviews +shop/front-v1 +c1 +c1 `, `shop/reviews +shop/front-v1 +c1 +c2 `, `shop/ratings +shop/reviews-v1 +c1 +c1 `, `shop/ratings +shop/reviews-v1 +c2 +c2 `,
 		} {
 			if !regexp.MustCompile(edge).Match(table) {
