@@ -56,7 +56,7 @@ func (d Document) Requires() string {
 // extended reports whether the rule has a field or a value that agents without featureRoutes reject.
 func (r HTTPRouteRule) extended() bool {
 	newer := func(f HTTPRouteFilter) bool {
-		return f.CORS != nil || f.RequestRedirect != nil && f.RequestRedirect.loops()
+		return f.CORS != nil || f.path().lastGroup() > 0 || f.RequestRedirect != nil && f.RequestRedirect.loops()
 	}
 	return r.Fault != nil || r.SessionPersistence != nil || slices.ContainsFunc(r.Filters, newer) || slices.ContainsFunc(r.Matches, HTTPRouteMatch.long) ||
 		slices.ContainsFunc(r.backends(), func(b BackendReference) bool { return b.Group == "core" })

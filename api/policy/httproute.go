@@ -154,7 +154,7 @@ const (
 // HTTPPathModifier replaces a path or the part of it that a PathPrefix matches; the query stays.
 type HTTPPathModifier struct {
 	Type               string `json:"type" enum:"ReplaceFullPath,ReplacePrefixMatch" doc:"Modifier type, which selects the field to set"`
-	ReplaceFullPath    string `json:"replaceFullPath,omitempty" maxLength:"1024" doc:"The new path"`
+	ReplaceFullPath    string `json:"replaceFullPath,omitempty" maxLength:"1024" doc:"The new path. In a URLRewrite, a backslash and a digit insert that capture group of a RegularExpression match"`
 	ReplacePrefixMatch string `json:"replacePrefixMatch,omitempty" maxLength:"1024" doc:"Replacement for the matched prefix. All matches of the rule must be of type PathPrefix"`
 }
 

@@ -10,6 +10,7 @@ import (
 // checkFilters checks that the rule's filters go with each other, and with its backends and matches.
 func (r HTTPRouteRule) checkFilters(c *checker) {
 	onceEach(c, r.Filters)
+	r.checkGroups(c)
 	if r.Filter(FilterRedirect) != nil {
 		c.failIf(len(r.BackendRefs) > 0, " has both backendRefs and a redirect: remove one of them")
 		for _, other := range []string{FilterRewrite, FilterRequestHeaders, FilterMirror} {
@@ -176,7 +177,7 @@ func (m HTTPPathModifier) check(c *checker) {
 	case c.failIf(m.Type == ReplaceFullPath && m.ReplacePrefixMatch != "" || m.Type == ReplacePrefixMatch && m.ReplaceFullPath != "",
 		" sets a field that does not belong to type %s: remove it", m.Type):
 	case m.Type == ReplaceFullPath:
-		c.add(checkPath(".replaceFullPath", m.ReplaceFullPath))
+		c.add(checkPath(".replaceFullPath", groupReference.ReplaceAllString(m.ReplaceFullPath, "($1)")))
 	case m.ReplacePrefixMatch != "":
 		c.add(checkPath(".replacePrefixMatch", m.ReplacePrefixMatch))
 	}

@@ -28,9 +28,8 @@ func TestBadRoutesAreRefused(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"no parent":           {`{"name":"r","spec":{"parentRefs":[],"rules":[{}]}}`, "spec.parentRefs is empty"},
 		"no rules":            {aRoute(""), "spec.rules has 0 rules: specify 1 to 16"},
-		"a gateway":           {`{"name":"r","spec":{"parentRefs":[{"kind":"Gateway","namespace":"shop","name":"pay"}],"rules":[{}]}}`, `spec.parentRefs[0].kind: "Gateway" is not supported`},
+		"a listener set":      {`{"name":"r","spec":{"parentRefs":[{"kind":"ListenerSet","namespace":"shop","name":"pay"}],"rules":[{}]}}`, `spec.parentRefs[0].kind: "ListenerSet" is not supported`},
 		"no namespace":        {`{"name":"r","spec":{"parentRefs":[{"kind":"Service","name":"pay"}],"rules":[{}]}}`, "spec.parentRefs[0].namespace is missing"},
-		"hostnames":           {`{"name":"r","spec":{"hostnames":["a"]}}`, "spec.hostnames: unknown field"},
 		"a path's query":      {aRoute(`{"matches":[{"path":{"value":"/a?b"}}]}`), `spec.rules[0].matches[0].path.value: "/a?b" is not a path`},
 		"a path with dots":    {aRoute(`{"matches":[{"path":{"value":"/a/.."}}]}`), "is not a path"},
 		"an unknown match":    {aRoute(`{"matches":[{"path":{"type":"Regex","value":"/"}}]}`), `path.type: "Regex" is not known`},

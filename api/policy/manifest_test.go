@@ -54,7 +54,6 @@ func TestManifestsBecomeDocuments(t *testing.T) {
 func TestManifestErrors(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"kind: Service,", "kind: Service, namespace: web,", "f:15: document 1: items[0].spec.parentRefs[0].namespace: this consumer route is only for callers in namespace shop"},
-		{"kind: Service,", "", "refers to a Gateway"},
 		{"    namespace:", "    namespce:", "f:13: document 1: items[0].metadata.namespce: unknown field"},
 		{"    name: cart", "    name: Cart", `metadata.name: "Cart" is not a valid name`},
 		{"metadata: {name: all}, ", "", "metadata.name: is missing"},

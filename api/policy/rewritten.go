@@ -115,7 +115,7 @@ func (r HTTPRouteRule) rewritten(m HTTPRouteMatch, path string) string {
 	}
 	by, replacesPrefix := r.PrefixReplacement()
 	if !replacesPrefix {
-		return f.URLRewrite.Path.ReplaceFullPath
+		return f.URLRewrite.Path.fullPath(m, path)
 	}
 	_, prefix := m.PathMatch()
 	return cmp.Or(strings.TrimSuffix(by, "/")+strings.TrimPrefix(path, strings.TrimSuffix(prefix, "/")), "/")

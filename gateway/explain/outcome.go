@@ -36,7 +36,7 @@ func (x *explainer) callerFaults() []string {
 		}
 		return out
 	}
-	if x.caller.Gateway == nil && x.caller.Egress == nil && !x.calls() {
+	if x.caller.Role() == model.RoleSidecar && !x.calls() {
 		out = append(out, fmt.Sprintf("proxy %s does not expose the service to its workload: start it with an --upstream for the service, or with --open-http or --vips", x.q.Proxy))
 	}
 	if x.caller.Egress != nil && !x.calls() {

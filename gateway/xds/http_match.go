@@ -83,8 +83,8 @@ func valueIs(m policy.HTTPValueMatch) *matcherv3.StringMatcher {
 }
 
 // wholePath replaces a call's path, but not its query.
-func wholePath(by string) *matcherv3.RegexMatchAndSubstitute {
-	return &matcherv3.RegexMatchAndSubstitute{Pattern: &matcherv3.RegexMatcher{Regex: "^/.*$"}, Substitution: by}
+func wholePath(by *policy.HTTPPathModifier, m policy.HTTPRouteMatch) *matcherv3.RegexMatchAndSubstitute {
+	return &matcherv3.RegexMatchAndSubstitute{Pattern: &matcherv3.RegexMatcher{Regex: by.Replaced(m)}, Substitution: by.ReplaceFullPath}
 }
 
 // millionths returns a fraction as Envoy takes it.

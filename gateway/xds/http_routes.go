@@ -126,7 +126,7 @@ func forward(r *snapshot.CallRule, path pathCase, shares []*routev3.WeightedClus
 			a.HostRewriteSpecifier = &routev3.RouteAction_HostRewriteLiteral{HostRewriteLiteral: host}
 		}
 		if p := f.URLRewrite.Path; p != nil && p.Type == policy.ReplaceFullPath {
-			a.RegexRewrite = wholePath(p.ReplaceFullPath)
+			a.RegexRewrite = wholePath(p, r.Match)
 		}
 	}
 	retryAs(a, r.Rule.Retry)

@@ -22,6 +22,8 @@ func TestIngressRoutes(t *testing.T) {
 		edgeRoute("HTTPRoute", "redirect", "http", "rules: [{filters: [{type: RequestRedirect, requestRedirect: {scheme: https, statusCode: 301}}]}]"),
 		edgeRoute("HTTPRoute", "acme", "http", "hostnames: [shop.example], rules: [{matches: [{path: {type: Exact, value: /.well-known/acme-challenge/x}}], backendRefs: [{name: next, port: 81}]}]"),
 		edgeRoute("HTTPRoute", "site", "all", `rules: [{backendRefs: [{name: cart, port: 80}]},
+			{matches: [{path: {type: RegularExpression, value: '/api(/|$)(.*)'}}], backendRefs: [{name: cart, port: 80}],
+			 filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: '/\2'}}}]},
 			{matches: [{path: {value: /gone}}], backendRefs: [{name: gone, port: 80}]},
 			{matches: [{path: {type: RegularExpression, value: '/v4/advisory/[0-9a-z-]{36}/clone'}}, {path: {type: RegularExpression, value: '/a%2Fb'}}], backendRefs: [{name: next, port: 80}]}]`),
 	)
@@ -35,6 +37,7 @@ func TestIngressRoutes(t *testing.T) {
 	e.want(e.get, visit{sni: shop, host: "other.test"}, "404 hanse: no route")
 	e.want(e.get, visit{sni: "admin.example"}, "404 hanse: no route")
 	e.want(e.get, visit{sni: shop, path: "/x/../gone"}, "500 hanse: the route's backend")
+	e.want(e.get, visit{sni: shop, path: "/api/headers?x"}, "X-Forwarded-Proto: https")
 	e.want(e.get, visit{sni: shop, path: "/a%2Fb"}, "200 next")
 	e.want(e.get, visit{sni: shop, path: "/v4/advisory/" + strings.Repeat("a", 36) + "/clone"}, "200 next")
 	e.want(e.get, visit{sni: shop, headers: []string{"Cookie: " + strings.Repeat("a", edgeHeadersKB<<10)}}, "431")
