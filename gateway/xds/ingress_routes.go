@@ -2,7 +2,6 @@ package xds
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -48,7 +47,7 @@ func (r ingressRoutes) build(b *builder) string {
 	}
 	if len(misdirected) > 0 {
 		// Browsers reuse a connection for all names of its certificate, and open another one after this response.
-		elsewhere := answered(anyPath(), http.StatusMisdirectedRequest, "hanse: another listener serves this host: open a new connection\n")
+		elsewhere := answered(anyPath(), 421, "hanse: another listener serves this host: open a new connection\n")
 		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: "misdirected|", Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
 	}
 	r.guard(b, c, access)
