@@ -155,6 +155,21 @@ func (e CallsWindow) Valid() bool {
 	}
 }
 
+// Defines values for CertificateReferenceKind.
+const (
+	CertificateReferenceKindSecret CertificateReferenceKind = "Secret"
+)
+
+// Valid indicates whether the value is a known member of the CertificateReferenceKind enum.
+func (e CertificateReferenceKind) Valid() bool {
+	switch e {
+	case CertificateReferenceKindSecret:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for ClusterState.
 const (
 	ClusterStateNew       ClusterState = "new"
@@ -194,6 +209,21 @@ func (e ClusterWorst) Valid() bool {
 	case ClusterWorstOk:
 		return true
 	case ClusterWorstWarning:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for ClusterDrainKind.
+const (
+	ClusterDrainKindClusterDrain ClusterDrainKind = "ClusterDrain"
+)
+
+// Valid indicates whether the value is a known member of the ClusterDrainKind enum.
+func (e ClusterDrainKind) Valid() bool {
+	switch e {
+	case ClusterDrainKindClusterDrain:
 		return true
 	default:
 		return false
@@ -458,6 +488,78 @@ func (e GRPCRouteKind) Valid() bool {
 	}
 }
 
+// Defines values for GatewayListenerProtocol.
+const (
+	GatewayListenerProtocolHTTP  GatewayListenerProtocol = "HTTP"
+	GatewayListenerProtocolHTTPS GatewayListenerProtocol = "HTTPS"
+	GatewayListenerProtocolTCP   GatewayListenerProtocol = "TCP"
+	GatewayListenerProtocolTLS   GatewayListenerProtocol = "TLS"
+)
+
+// Valid indicates whether the value is a known member of the GatewayListenerProtocol enum.
+func (e GatewayListenerProtocol) Valid() bool {
+	switch e {
+	case GatewayListenerProtocolHTTP:
+		return true
+	case GatewayListenerProtocolHTTPS:
+		return true
+	case GatewayListenerProtocolTCP:
+		return true
+	case GatewayListenerProtocolTLS:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for GatewayListenerTLSMode.
+const (
+	GatewayListenerTLSModePassthrough GatewayListenerTLSMode = "Passthrough"
+	GatewayListenerTLSModeTerminate   GatewayListenerTLSMode = "Terminate"
+)
+
+// Valid indicates whether the value is a known member of the GatewayListenerTLSMode enum.
+func (e GatewayListenerTLSMode) Valid() bool {
+	switch e {
+	case GatewayListenerTLSModePassthrough:
+		return true
+	case GatewayListenerTLSModeTerminate:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for GlobalNameKind.
+const (
+	GlobalNameKindGlobalName GlobalNameKind = "GlobalName"
+)
+
+// Valid indicates whether the value is a known member of the GlobalNameKind enum.
+func (e GlobalNameKind) Valid() bool {
+	switch e {
+	case GlobalNameKindGlobalName:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for GlobalNameSpecPrefer.
+const (
+	GlobalNameSpecPreferRegion GlobalNameSpecPrefer = "Region"
+)
+
+// Valid indicates whether the value is a known member of the GlobalNameSpecPrefer enum.
+func (e GlobalNameSpecPrefer) Valid() bool {
+	switch e {
+	case GlobalNameSpecPreferRegion:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for GossipKeyStatusStep.
 const (
 	GossipKeyStatusStepAdding    GossipKeyStatusStep = "adding"
@@ -612,6 +714,7 @@ func (e GraphEdgeState) Valid() bool {
 const (
 	GraphNodeKindClient    GraphNodeKind = "client"
 	GraphNodeKindExternal  GraphNodeKind = "external"
+	GraphNodeKindIngress   GraphNodeKind = "ingress"
 	GraphNodeKindNamespace GraphNodeKind = "namespace"
 	GraphNodeKindOther     GraphNodeKind = "other"
 	GraphNodeKindService   GraphNodeKind = "service"
@@ -623,6 +726,8 @@ func (e GraphNodeKind) Valid() bool {
 	case GraphNodeKindClient:
 		return true
 	case GraphNodeKindExternal:
+		return true
+	case GraphNodeKindIngress:
 		return true
 	case GraphNodeKindNamespace:
 		return true
@@ -950,6 +1055,21 @@ func (e ImportRuleKind) Valid() bool {
 	}
 }
 
+// Defines values for IngressGatewayKind.
+const (
+	IngressGatewayKindGateway IngressGatewayKind = "Gateway"
+)
+
+// Valid indicates whether the value is a known member of the IngressGatewayKind enum.
+func (e IngressGatewayKind) Valid() bool {
+	switch e {
+	case IngressGatewayKindGateway:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for JWTProviderKind.
 const (
 	JWTProviderKindJWTProvider JWTProviderKind = "JWTProvider"
@@ -1069,6 +1189,7 @@ func (e OverviewState) Valid() bool {
 
 // Defines values for ParentReferenceKind.
 const (
+	ParentReferenceKindGateway       ParentReferenceKind = "Gateway"
 	ParentReferenceKindService       ParentReferenceKind = "Service"
 	ParentReferenceKindServiceImport ParentReferenceKind = "ServiceImport"
 )
@@ -1076,6 +1197,8 @@ const (
 // Valid indicates whether the value is a known member of the ParentReferenceKind enum.
 func (e ParentReferenceKind) Valid() bool {
 	switch e {
+	case ParentReferenceKindGateway:
+		return true
 	case ParentReferenceKindService:
 		return true
 	case ParentReferenceKindServiceImport:
@@ -1316,6 +1439,48 @@ func (e RolloutRouteKind) Valid() bool {
 	}
 }
 
+// Defines values for RouteGroupKindKind.
+const (
+	RouteGroupKindKindGRPCRoute RouteGroupKindKind = "GRPCRoute"
+	RouteGroupKindKindHTTPRoute RouteGroupKindKind = "HTTPRoute"
+	RouteGroupKindKindTCPRoute  RouteGroupKindKind = "TCPRoute"
+	RouteGroupKindKindTLSRoute  RouteGroupKindKind = "TLSRoute"
+)
+
+// Valid indicates whether the value is a known member of the RouteGroupKindKind enum.
+func (e RouteGroupKindKind) Valid() bool {
+	switch e {
+	case RouteGroupKindKindGRPCRoute:
+		return true
+	case RouteGroupKindKindHTTPRoute:
+		return true
+	case RouteGroupKindKindTCPRoute:
+		return true
+	case RouteGroupKindKindTLSRoute:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for RouteNamespacesFrom.
+const (
+	RouteNamespacesFromAll  RouteNamespacesFrom = "All"
+	RouteNamespacesFromSame RouteNamespacesFrom = "Same"
+)
+
+// Valid indicates whether the value is a known member of the RouteNamespacesFrom enum.
+func (e RouteNamespacesFrom) Valid() bool {
+	switch e {
+	case RouteNamespacesFromAll:
+		return true
+	case RouteNamespacesFromSame:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for SessionPersistenceType.
 const (
 	SessionPersistenceTypeCookie SessionPersistenceType = "Cookie"
@@ -1385,6 +1550,21 @@ const (
 func (e TCPRouteKind) Valid() bool {
 	switch e {
 	case TCPRouteKindTCPRoute:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for TLSRouteKind.
+const (
+	TLSRouteKindTLSRoute TLSRouteKind = "TLSRoute"
+)
+
+// Valid indicates whether the value is a known member of the TLSRouteKind enum.
+func (e TLSRouteKind) Valid() bool {
+	switch e {
+	case TLSRouteKindTLSRoute:
 		return true
 	default:
 		return false
@@ -1659,11 +1839,14 @@ func (e ListTokensParamsKind) Valid() bool {
 const (
 	WatchParamsKindAuthorizationPolicy WatchParamsKind = "AuthorizationPolicy"
 	WatchParamsKindCluster             WatchParamsKind = "Cluster"
+	WatchParamsKindClusterDrain        WatchParamsKind = "ClusterDrain"
 	WatchParamsKindExportRule          WatchParamsKind = "ExportRule"
 	WatchParamsKindExternalAuthorizer  WatchParamsKind = "ExternalAuthorizer"
 	WatchParamsKindExternalService     WatchParamsKind = "ExternalService"
 	WatchParamsKindFailoverPolicy      WatchParamsKind = "FailoverPolicy"
 	WatchParamsKindGRPCRoute           WatchParamsKind = "GRPCRoute"
+	WatchParamsKindGateway             WatchParamsKind = "Gateway"
+	WatchParamsKindGlobalName          WatchParamsKind = "GlobalName"
 	WatchParamsKindHTTPRoute           WatchParamsKind = "HTTPRoute"
 	WatchParamsKindIdentityProvider    WatchParamsKind = "IdentityProvider"
 	WatchParamsKindImportRule          WatchParamsKind = "ImportRule"
@@ -1673,6 +1856,7 @@ const (
 	WatchParamsKindRoleBinding         WatchParamsKind = "RoleBinding"
 	WatchParamsKindRollout             WatchParamsKind = "Rollout"
 	WatchParamsKindTCPRoute            WatchParamsKind = "TCPRoute"
+	WatchParamsKindTLSRoute            WatchParamsKind = "TLSRoute"
 	WatchParamsKindToken               WatchParamsKind = "Token"
 	WatchParamsKindTrafficPolicy       WatchParamsKind = "TrafficPolicy"
 	WatchParamsKindTrustDomain         WatchParamsKind = "TrustDomain"
@@ -1685,6 +1869,8 @@ func (e WatchParamsKind) Valid() bool {
 		return true
 	case WatchParamsKindCluster:
 		return true
+	case WatchParamsKindClusterDrain:
+		return true
 	case WatchParamsKindExportRule:
 		return true
 	case WatchParamsKindExternalAuthorizer:
@@ -1694,6 +1880,10 @@ func (e WatchParamsKind) Valid() bool {
 	case WatchParamsKindFailoverPolicy:
 		return true
 	case WatchParamsKindGRPCRoute:
+		return true
+	case WatchParamsKindGateway:
+		return true
+	case WatchParamsKindGlobalName:
 		return true
 	case WatchParamsKindHTTPRoute:
 		return true
@@ -1712,6 +1902,8 @@ func (e WatchParamsKind) Valid() bool {
 	case WatchParamsKindRollout:
 		return true
 	case WatchParamsKindTCPRoute:
+		return true
+	case WatchParamsKindTLSRoute:
 		return true
 	case WatchParamsKindToken:
 		return true
@@ -1743,7 +1935,10 @@ type Actor struct {
 type Agent struct {
 	// HeardSeconds Seconds since the agent last confirmed its published data
 	HeardSeconds float64 `json:"heardSeconds"`
-	Proxies      int64   `json:"proxies"`
+
+	// Ingresses Proxies that serve a Gateway. Included in proxies
+	Ingresses int64 `json:"ingresses,omitempty"`
+	Proxies   int64 `json:"proxies"`
 
 	// ProxiesReady Proxies that are connected and ready
 	ProxiesReady int64 `json:"proxiesReady"`
@@ -1759,6 +1954,13 @@ type AgentClock struct {
 	Instance     string              `json:"instance"`
 	Now          time.Time           `json:"now"`
 	Version      string              `json:"version"`
+}
+
+// AllowedRoutes defines model for AllowedRoutes.
+type AllowedRoutes struct {
+	// Kinds Default: all kinds that the protocol takes
+	Kinds      []RouteGroupKind `json:"kinds,omitempty"`
+	Namespaces RouteNamespaces  `json:"namespaces,omitempty"`
 }
 
 // Applied defines model for Applied.
@@ -1996,7 +2198,7 @@ type CallLimit struct {
 	// Match The requests that the limit counts. Default: all requests
 	Match *LimitMatch `json:"match,omitempty"`
 
-	// Per Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
+	// Per Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace, and a Gateway's clients are counted by their address. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
 	Per CallLimitPer `json:"per"`
 
 	// Requests Number of requests allowed per interval
@@ -2005,7 +2207,7 @@ type CallLimit struct {
 	Requests int64 `json:"requests"`
 }
 
-// CallLimitPer Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
+// CallLimitPer Scope of the limit. Workload counts all requests to one workload. Caller counts each client identity's requests to one workload; pods without a sidecar share the identity of their cluster or namespace, and a Gateway's clients are counted by their address. Cluster divides the limit equally among the cluster's ready workloads, so with uneven load some requests are rejected before the total is reached. The workloads behind a gateway count as one workload, except with Cluster, where each counts. Federation-wide limits are not supported yet
 type CallLimitPer string
 
 // CallShare defines model for CallShare.
@@ -2017,6 +2219,9 @@ type CallShare struct {
 
 // CallerMatch defines model for CallerMatch.
 type CallerMatch struct {
+	// Addresses IP addresses or CIDR ranges of clients. Requires target.gateways
+	Addresses []string `json:"addresses,omitempty"`
+
 	// Clusters Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway
 	Clusters []string `json:"clusters,omitempty"`
 
@@ -2027,6 +2232,9 @@ type CallerMatch struct {
 
 	// Namespaces Namespaces. They match in any cluster unless clusters is set
 	Namespaces []string `json:"namespaces,omitempty"`
+
+	// NotAddresses IP addresses or CIDR ranges that the client must not have. Requires target.gateways
+	NotAddresses []string `json:"notAddresses,omitempty"`
 
 	// NotClusters Clusters that the client must not be in
 	NotClusters []string `json:"notClusters,omitempty"`
@@ -2110,6 +2318,26 @@ type CertificateExpiry struct {
 	Of          string  `json:"of"`
 }
 
+// CertificateReference defines model for CertificateReference.
+type CertificateReference struct {
+	// Group The API group of kind. Optional
+	Group string `json:"group,omitempty"`
+
+	// Kind Optional
+	Kind CertificateReferenceKind `json:"kind,omitempty"`
+
+	// Name The certificate's name
+	//
+	// Example: shop-tls
+	Name string `json:"name"`
+
+	// Namespace Defaults to the Gateway's namespace
+	Namespace string `json:"namespace,omitempty"`
+}
+
+// CertificateReferenceKind Optional
+type CertificateReferenceKind string
+
 // CertifiedAuthorities defines model for CertifiedAuthorities.
 type CertifiedAuthorities struct {
 	// Nodes The certificates signed by the root
@@ -2171,6 +2399,7 @@ type ClaimMatch struct {
 // Cluster defines model for Cluster.
 type Cluster struct {
 	Agent    Agent  `json:"agent,omitempty"`
+	Drain    Drain  `json:"drain,omitempty"`
 	Gateways int64  `json:"gateways"`
 	Name     string `json:"name"`
 
@@ -2209,6 +2438,49 @@ type ClusterAcknowledgement struct {
 	Waiting      []ProxyAcknowledgement `json:"waiting"`
 }
 
+// ClusterDrain defines model for ClusterDrain.
+type ClusterDrain struct {
+	// Kind Optional if the path determines the kind
+	Kind ClusterDrainKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string           `json:"name,omitempty"`
+	Spec ClusterDrainSpec `json:"spec"`
+}
+
+// ClusterDrainKind Optional if the path determines the kind
+type ClusterDrainKind string
+
+// ClusterDrainSpec defines model for ClusterDrainSpec.
+type ClusterDrainSpec struct {
+	// Cluster The cluster to drain
+	//
+	// Example: eu
+	Cluster string `json:"cluster"`
+
+	// Over The time in which traffic moves away, and later back. Default 30s
+	//
+	// Example: 1m
+	Over string `json:"over,omitempty"`
+
+	// Since When the drain was started, for 'hanse check'. It does not delay the drain
+	//
+	// Example: 2026-01-31T12:00:00Z
+	Since string `json:"since,omitempty"`
+
+	// Until When the drain ends, by each agent's clock. By default it lasts until the document is deleted
+	//
+	// Example: 2026-01-31T14:00:00Z
+	Until string `json:"until,omitempty"`
+}
+
 // ClusterView defines model for ClusterView.
 type ClusterView struct {
 	Connected        bool      `json:"connected"`
@@ -2217,6 +2489,7 @@ type ClusterView struct {
 	Gateways         []Gateway `json:"gateways,omitempty"`
 	Incarnation      int64     `json:"incarnation"`
 	JoinedAt         time.Time `json:"joinedAt"`
+	LocalDrain       Drain     `json:"localDrain,omitempty"`
 
 	// Lost The cluster is down or cut off: its agent is silent, and no cluster can reach its gateways
 	Lost        bool       `json:"lost,omitempty"`
@@ -2295,6 +2568,45 @@ type CreatedToken struct {
 
 	// Text The secret token. It is shown only once. Absent in a dry run
 	Text string `json:"text,omitempty"`
+}
+
+// Drain defines model for Drain.
+type Drain struct {
+	// Local The drain was started at the cluster's agent, and can only be ended there
+	Local bool `json:"local,omitempty"`
+
+	// OverSeconds The time in which traffic moves away, and later back
+	OverSeconds int32 `json:"overSeconds"`
+
+	// Since When the drain was started. Absent if unknown
+	Since time.Time `json:"since,omitempty"`
+
+	// Until When the drain ends by itself. Absent if it does not
+	Until time.Time `json:"until,omitempty"`
+}
+
+// Drainage defines model for Drainage.
+type Drainage struct {
+	Cluster string `json:"cluster"`
+
+	// Done The cluster is drained, nothing is pending, only other, lost clusters are unknown, and all remaining traffic is internal
+	Done  bool  `json:"done"`
+	Drain Drain `json:"drain,omitempty"`
+
+	// Hostnames GlobalNames that no other cluster has a ready ingress for
+	Hostnames []string `json:"hostnames,omitempty"`
+
+	// Pending The steps of the drain that are not complete
+	Pending []string `json:"pending,omitempty"`
+
+	// Services The cluster's exported services without it and the other drained clusters. Requests with the result nowhere stay in the cluster
+	Services []Outcome `json:"services"`
+
+	// Traffic What the cluster served or let in during the last ten seconds, busiest first
+	Traffic []RemainingTraffic `json:"traffic,omitempty"`
+
+	// Unknown The clusters whose agents are too old, do not respond or have incomplete traffic data, with the reasons
+	Unknown []string `json:"unknown,omitempty"`
 }
 
 // Endpoint defines model for Endpoint.
@@ -2801,7 +3113,12 @@ type GRPCRouteRule struct {
 
 // GRPCRouteSpec defines model for GRPCRouteSpec.
 type GRPCRouteSpec struct {
-	// ParentRefs The service ports that the route applies to
+	// Hostnames Host names or wildcards to match at a Gateway. Default: those of the listener
+	//
+	// Example: ["shop.example.org"]
+	Hostnames []string `json:"hostnames,omitempty"`
+
+	// ParentRefs The service ports or Gateways that the route applies to
 	ParentRefs []ParentReference `json:"parentRefs"`
 
 	// Rules Routing rules. The most specific match among all routes for a port takes precedence: service and method, then the longest service, then a method, then the most headers, then the oldest route. Unmatched requests fail with gRPC status UNIMPLEMENTED
@@ -2815,6 +3132,17 @@ type Gateway struct {
 	Locality Locality `json:"locality"`
 	Name     string   `json:"name"`
 	Port     int32    `json:"port"`
+}
+
+// GatewayClients defines model for GatewayClients.
+type GatewayClients struct {
+	// ProxyProtocol Takes the client's address from an optional PROXY protocol header instead of X-Forwarded-For
+	ProxyProtocol bool `json:"proxyProtocol,omitempty"`
+
+	// TrustedAddresses IP addresses or CIDR ranges of the load balancers. Only these can state a client's address and scheme
+	//
+	// Example: ["10.0.0.0/8"]
+	TrustedAddresses []string `json:"trustedAddresses"`
 }
 
 // GatewayFinding defines model for GatewayFinding.
@@ -2835,6 +3163,68 @@ type GatewayFinding struct {
 	Suspicious     bool      `json:"suspicious,omitempty"`
 }
 
+// GatewayListener defines model for GatewayListener.
+type GatewayListener struct {
+	// AllowedRoutes Limits the routes that can attach
+	AllowedRoutes *AllowedRoutes `json:"allowedRoutes,omitempty"`
+
+	// Hostname A host name, or a wildcard such as *.example.org. Default: all hosts that no other listener on the port matches
+	Hostname string `json:"hostname,omitempty"`
+
+	// Name The listener's name, for a route's sectionName
+	//
+	// Example: http
+	Name string `json:"name"`
+
+	// Port Port number
+	//
+	// Example: 80
+	Port int32 `json:"port"`
+
+	// Protocol HTTP and HTTPS take HTTPRoutes and GRPCRoutes, TLS takes TLSRoutes, and TCP takes a TCPRoute
+	Protocol GatewayListenerProtocol `json:"protocol"`
+
+	// Tls Required for HTTPS and TLS
+	Tls *GatewayListenerTLS `json:"tls,omitempty"`
+}
+
+// GatewayListenerProtocol HTTP and HTTPS take HTTPRoutes and GRPCRoutes, TLS takes TLSRoutes, and TCP takes a TCPRoute
+type GatewayListenerProtocol string
+
+// GatewayListenerTLS defines model for GatewayListenerTLS.
+type GatewayListenerTLS struct {
+	// CertificateRefs The certificates for Terminate, each in NAMESPACE/NAME/tls.crt and tls.key of the proxy's --tls-dir
+	CertificateRefs []CertificateReference `json:"certificateRefs,omitempty"`
+
+	// Mode Default Terminate. Passthrough requires protocol TLS
+	Mode GatewayListenerTLSMode `json:"mode,omitempty"`
+}
+
+// GatewayListenerTLSMode Default Terminate. Passthrough requires protocol TLS
+type GatewayListenerTLSMode string
+
+// GatewaySpec defines model for GatewaySpec.
+type GatewaySpec struct {
+	// Clients How to find a client's address behind a load balancer. By default it is the connection's source address
+	Clients *GatewayClients `json:"clients,omitempty"`
+
+	// GatewayClassName Has no effect in a document
+	GatewayClassName string `json:"gatewayClassName,omitempty"`
+
+	// Listeners The ports and host names to accept
+	Listeners []GatewayListener `json:"listeners"`
+
+	// Name The name that routes and proxies refer to. Defaults to the document's name
+	//
+	// Example: public
+	Name string `json:"name,omitempty"`
+
+	// Namespace The Gateway's namespace
+	//
+	// Example: shop
+	Namespace string `json:"namespace"`
+}
+
 // GatewayView defines model for GatewayView.
 type GatewayView struct {
 	Address string `json:"address"`
@@ -2853,6 +3243,89 @@ type GatewayView struct {
 	// Stale Whether the cluster has been silent long enough that other clusters are preferred
 	Stale bool `json:"stale"`
 }
+
+// GlobalAddress defines model for GlobalAddress.
+type GlobalAddress struct {
+	// Address An IP address. Absent if the cluster has none
+	Address string `json:"address,omitempty"`
+
+	// Answered The address is in the answer
+	Answered bool   `json:"answered"`
+	Cluster  string `json:"cluster"`
+
+	// Reason Why the address is in the answer or not
+	Reason string `json:"reason"`
+
+	// Weight The cluster's weight, if each response has the addresses of only one cluster
+	Weight int32 `json:"weight,omitempty"`
+}
+
+// GlobalName defines model for GlobalName.
+type GlobalName struct {
+	// Kind Optional if the path determines the kind
+	Kind GlobalNameKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string         `json:"name,omitempty"`
+	Spec GlobalNameSpec `json:"spec"`
+}
+
+// GlobalNameKind Optional if the path determines the kind
+type GlobalNameKind string
+
+// GlobalNameGateway defines model for GlobalNameGateway.
+type GlobalNameGateway struct {
+	// Name The Gateway's name
+	//
+	// Example: public
+	Name string `json:"name"`
+
+	// Namespace The Gateway's namespace
+	//
+	// Example: shop
+	Namespace string `json:"namespace"`
+
+	// SectionName The listener to probe. Default: one that accepts the host name, preferring HTTPS, then HTTP
+	SectionName string `json:"sectionName,omitempty"`
+}
+
+// GlobalNameSpec defines model for GlobalNameSpec.
+type GlobalNameSpec struct {
+	// Aliases Names that point to hostname by CNAME. Probes use the first, and HTTP-01 challenges are forwarded for all
+	//
+	// Example: ["shop.example.org"]
+	Aliases []string `json:"aliases,omitempty"`
+
+	// DnsEndpoint Each Kubernetes cluster of the steps writes the whole answer as a DNSEndpoint, for external-dns
+	DnsEndpoint bool              `json:"dnsEndpoint,omitempty"`
+	Gateway     GlobalNameGateway `json:"gateway"`
+
+	// Hostname The name that resolves to the ingresses. Of several GlobalNames with the same one, the oldest applies
+	//
+	// Example: shop.global.example.org
+	Hostname string `json:"hostname"`
+
+	// Prefer With Region, a name server answers with the step's clusters in its own region, if one is healthy
+	Prefer GlobalNameSpecPrefer `json:"prefer,omitempty"`
+
+	// Steps The clusters that may be in the answer, which comes from the first step with a healthy ingress. Without weights it has all of that step's healthy addresses
+	Steps []FailoverStep `json:"steps"`
+
+	// Ttl How long resolvers may cache the answer. Default 30s
+	//
+	// Example: 30s
+	Ttl string `json:"ttl,omitempty"`
+}
+
+// GlobalNameSpecPrefer With Region, a name server answers with the step's clusters in its own region, if one is healthy
+type GlobalNameSpecPrefer string
 
 // GossipKeyStatus defines model for GossipKeyStatus.
 type GossipKeyStatus struct {
@@ -2976,7 +3449,7 @@ type GraphNode struct {
 	// Example: eu/shop/cart
 	Id string `json:"id"`
 
-	// Kind client: workloads that serve no service; other: the sum of the services that agents do not list
+	// Kind client: workloads that serve no service; ingress: the proxies of a Gateway, named ingress/GATEWAY; other: the sum of the services that agents do not list
 	Kind GraphNodeKind `json:"kind"`
 
 	// Name Absent for a namespace, and for clients of which at most the namespace is known
@@ -3004,7 +3477,7 @@ type GraphNode struct {
 	Traffic GraphTraffic `json:"traffic"`
 }
 
-// GraphNodeKind client: workloads that serve no service; other: the sum of the services that agents do not list
+// GraphNodeKind client: workloads that serve no service; ingress: the proxies of a Gateway, named ingress/GATEWAY; other: the sum of the services that agents do not list
 type GraphNodeKind string
 
 // GraphNodeState idle: no traffic and no problem; unknown: no problem is known, but traffic data is missing
@@ -3238,7 +3711,7 @@ type HTTPPathMatchType string
 
 // HTTPPathModifier defines model for HTTPPathModifier.
 type HTTPPathModifier struct {
-	// ReplaceFullPath The new path
+	// ReplaceFullPath The new path. In a URLRewrite, a backslash and a digit insert that capture group of a RegularExpression match
 	ReplaceFullPath string `json:"replaceFullPath,omitempty"`
 
 	// ReplacePrefixMatch Replacement for the matched prefix. All matches of the rule must be of type PathPrefix
@@ -3373,7 +3846,12 @@ type HTTPRouteRule struct {
 
 // HTTPRouteSpec defines model for HTTPRouteSpec.
 type HTTPRouteSpec struct {
-	// ParentRefs The service ports that the route applies to
+	// Hostnames Host names or wildcards to match at a Gateway. Default: those of the listener
+	//
+	// Example: ["shop.example.org"]
+	Hostnames []string `json:"hostnames,omitempty"`
+
+	// ParentRefs The service ports or Gateways that the route applies to
 	ParentRefs []ParentReference `json:"parentRefs"`
 
 	// Rules Routing rules. The most specific match among all routes for a port takes precedence: exact path, then regular expression, then longest prefix; ties are broken by a method match, the most headers, the most query parameters, and the oldest route. Unmatched requests get 404
@@ -3526,6 +4004,49 @@ type InForce struct {
 	Reason               string    `json:"reason,omitempty"`
 }
 
+// IngressGateway defines model for IngressGateway.
+type IngressGateway struct {
+	// Kind Optional if the path determines the kind
+	Kind IngressGatewayKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string      `json:"name,omitempty"`
+	Spec GatewaySpec `json:"spec"`
+}
+
+// IngressGatewayKind Optional if the path determines the kind
+type IngressGatewayKind string
+
+// IngressPath defines model for IngressPath.
+type IngressPath struct {
+	// Backends The services that get the request, as NAMESPACE/NAME:PORT
+	Backends []string `json:"backends,omitempty"`
+
+	// Gateway NAMESPACE/NAME
+	Gateway  string `json:"gateway"`
+	Listener string `json:"listener"`
+
+	// Policies The effects of the policies that target the Gateway
+	Policies []string `json:"policies,omitempty"`
+	Problems []string `json:"problems,omitempty"`
+
+	// Proxy One of the Gateway's ready proxies
+	Proxy string `json:"proxy,omitempty"`
+
+	// Routes The rules for the URL in their order. All but the last need another method or a header
+	Routes []RouteRule `json:"routes,omitempty"`
+
+	// Summary What the configuration does with the request
+	Summary string `json:"summary"`
+}
+
 // JWTProvider defines model for JWTProvider.
 type JWTProvider struct {
 	// Kind Optional if the path determines the kind
@@ -3670,6 +4191,16 @@ type ListAuthorizationPolicy struct {
 	Items []AuthorizationPolicy `json:"items"`
 }
 
+// ListClusterDrain defines model for ListClusterDrain.
+type ListClusterDrain struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []ClusterDrain    `json:"items"`
+}
+
 // ListClusterView defines model for ListClusterView.
 type ListClusterView struct {
 	// Continue Pass as the continue parameter to get the next page. Absent on the last page
@@ -3760,6 +4291,16 @@ type ListGatewayView struct {
 	Items []GatewayView     `json:"items"`
 }
 
+// ListGlobalName defines model for ListGlobalName.
+type ListGlobalName struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []GlobalName      `json:"items"`
+}
+
 // ListHTTPRoute defines model for ListHTTPRoute.
 type ListHTTPRoute struct {
 	// Continue Pass as the continue parameter to get the next page. Absent on the last page
@@ -3788,6 +4329,16 @@ type ListImportRule struct {
 	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
 	Etags map[string]string `json:"etags,omitempty"`
 	Items []ImportRule      `json:"items"`
+}
+
+// ListIngressGateway defines model for ListIngressGateway.
+type ListIngressGateway struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []IngressGateway  `json:"items"`
 }
 
 // ListJWTProvider defines model for ListJWTProvider.
@@ -3868,6 +4419,16 @@ type ListTCPRoute struct {
 	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
 	Etags map[string]string `json:"etags,omitempty"`
 	Items []TCPRoute        `json:"items"`
+}
+
+// ListTLSRoute defines model for ListTLSRoute.
+type ListTLSRoute struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []TLSRoute        `json:"items"`
 }
 
 // ListToken defines model for ListToken.
@@ -4165,7 +4726,7 @@ type OutcomeResult string
 
 // OutcomeCount defines model for OutcomeCount.
 type OutcomeCount struct {
-	// Caller The client's service, or its namespace if it has no service. Absent for pods without a sidecar
+	// Caller The client's service, or its namespace if it has no service; NAMESPACE/ingress/GATEWAY for an ingress. Absent for pods without a sidecar
 	//
 	// Example: shop/web
 	Caller string `json:"caller,omitempty"`
@@ -4289,7 +4850,7 @@ type OverviewState string
 
 // PairCalls defines model for PairCalls.
 type PairCalls struct {
-	// Caller The client's service, or its namespace if it has no service. Absent for pods without a sidecar
+	// Caller The client's service, or its namespace if it has no service; NAMESPACE/ingress/GATEWAY for an ingress. Absent for pods without a sidecar
 	//
 	// Example: shop/web
 	Caller string `json:"caller,omitempty"`
@@ -4364,15 +4925,15 @@ type ParentReference struct {
 	// Group The API group of kind. Optional
 	Group string `json:"group,omitempty"`
 
-	// Kind Both kinds refer to the service of this name across the whole federation
+	// Kind Service and ServiceImport both refer to the service of this name across the whole federation
 	Kind ParentReferenceKind `json:"kind"`
 
-	// Name The service's name
+	// Name The parent's name
 	//
 	// Example: payments
 	Name string `json:"name"`
 
-	// Namespace The service's namespace
+	// Namespace The parent's namespace
 	//
 	// Example: shop
 	Namespace string `json:"namespace"`
@@ -4382,11 +4943,11 @@ type ParentReference struct {
 	// Example: 80
 	Port int32 `json:"port,omitempty"`
 
-	// SectionName Port name. If neither sectionName nor port is set, all HTTP and gRPC ports
+	// SectionName Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports
 	SectionName string `json:"sectionName,omitempty"`
 }
 
-// ParentReferenceKind Both kinds refer to the service of this name across the whole federation
+// ParentReferenceKind Service and ServiceImport both refer to the service of this name across the whole federation
 type ParentReferenceKind string
 
 // PassedOn defines model for PassedOn.
@@ -4477,7 +5038,10 @@ type ProxyStatus struct {
 	Declared     bool   `json:"declared,omitempty"`
 	Draining     bool   `json:"draining,omitempty"`
 	EnvoyVersion string `json:"envoyVersion,omitempty"`
-	Nacks        []Nack `json:"nacks,omitempty"`
+
+	// Ingress For an ingress, its Gateway as NAMESPACE/NAME
+	Ingress string `json:"ingress,omitempty"`
+	Nacks   []Nack `json:"nacks,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
@@ -4643,6 +5207,49 @@ type RegistrationPort struct {
 // Example: http
 type RegistrationPortProtocol string
 
+// RemainingTraffic defines model for RemainingTraffic.
+type RemainingTraffic struct {
+	// Caller The client's service, or its namespace if it has no service; NAMESPACE/ingress/GATEWAY for an ingress. Absent for pods without a sidecar
+	//
+	// Example: shop/web
+	Caller string `json:"caller,omitempty"`
+
+	// CallerCluster The client's cluster
+	//
+	// Example: eu
+	CallerCluster string `json:"callerCluster,omitempty"`
+
+	// CallerIdentity The client's SPIFFE ID, which authorization policies match against
+	//
+	// Example: spiffe://eu.example.org/ns/shop/sa/web
+	CallerIdentity string `json:"callerIdentity,omitempty"`
+
+	// Ingress The traffic enters through an ingress of the cluster
+	Ingress bool `json:"ingress,omitempty"`
+
+	// Internal The traffic stays, and its client is a workload of the same cluster
+	Internal bool `json:"internal,omitempty"`
+
+	// Open Requests in flight and open TCP connections
+	Open int64 `json:"open"`
+
+	// PerSecond Requests and new TCP connections per second
+	PerSecond float64 `json:"perSecond"`
+
+	// Service The destination service as NAMESPACE/NAME. _other is the sum of all services that are not listed
+	//
+	// Example: shop/cart
+	Service string `json:"service"`
+
+	// ServingCluster The cluster that served the requests, or received the cancelled ones. Absent if there is none or it is unknown
+	//
+	// Example: us
+	ServingCluster string `json:"servingCluster,omitempty"`
+
+	// Stays No other cluster is known to serve this client
+	Stays bool `json:"stays,omitempty"`
+}
+
 // RequestMatch defines model for RequestMatch.
 type RequestMatch struct {
 	// Headers Headers, all of which must match
@@ -4666,6 +5273,14 @@ type RequestMatch struct {
 	//
 	// Example: ["/v1/*"]
 	Paths []string `json:"paths,omitempty"`
+}
+
+// Resolution defines model for Resolution.
+type Resolution struct {
+	Hostname string `json:"hostname"`
+
+	// Sites The clusters that the GlobalName lists, and others with a name server
+	Sites []SiteResolution `json:"sites"`
 }
 
 // Restored defines model for Restored.
@@ -4912,6 +5527,27 @@ type RolloutStep struct {
 	Weight int32 `json:"weight"`
 }
 
+// RouteGroupKind defines model for RouteGroupKind.
+type RouteGroupKind struct {
+	// Group The API group of kind. Optional
+	Group string `json:"group,omitempty"`
+
+	// Kind The kind of route
+	Kind RouteGroupKindKind `json:"kind"`
+}
+
+// RouteGroupKindKind The kind of route
+type RouteGroupKindKind string
+
+// RouteNamespaces defines model for RouteNamespaces.
+type RouteNamespaces struct {
+	// From Same or All
+	From RouteNamespacesFrom `json:"from,omitempty"`
+}
+
+// RouteNamespacesFrom Same or All
+type RouteNamespacesFrom string
+
 // RouteRule defines model for RouteRule.
 type RouteRule struct {
 	Calls string `json:"calls"`
@@ -5056,6 +5692,15 @@ type SiteProblem struct {
 
 	// Text Human-readable description of the problem and how to fix it
 	Text string `json:"text"`
+}
+
+// SiteResolution defines model for SiteResolution.
+type SiteResolution struct {
+	Addresses []GlobalAddress `json:"addresses,omitempty"`
+	Cluster   string          `json:"cluster"`
+
+	// Problem Why the site's answer is not known
+	Problem string `json:"problem,omitempty"`
 }
 
 // SiteStatus defines model for SiteStatus.
@@ -5203,10 +5848,44 @@ type TCPRouteRule struct {
 
 // TCPRouteSpec defines model for TCPRouteSpec.
 type TCPRouteSpec struct {
-	// ParentRefs The service ports that the route applies to. If neither sectionName nor port is set, all TCP ports of the service
+	// ParentRefs The service ports or Gateways that the route applies to. If neither sectionName nor port is set, all TCP ports of the service
 	ParentRefs []ParentReference `json:"parentRefs"`
 
 	// Rules Exactly one rule, because TCP connections have no attributes to match on
+	Rules []TCPRouteRule `json:"rules"`
+}
+
+// TLSRoute defines model for TLSRoute.
+type TLSRoute struct {
+	// Kind Optional if the path determines the kind
+	Kind TLSRouteKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string       `json:"name,omitempty"`
+	Spec TLSRouteSpec `json:"spec"`
+}
+
+// TLSRouteKind Optional if the path determines the kind
+type TLSRouteKind string
+
+// TLSRouteSpec defines model for TLSRouteSpec.
+type TLSRouteSpec struct {
+	// Hostnames Server names or wildcards to match. Default: those of the listener
+	//
+	// Example: ["db.example.org"]
+	Hostnames []string `json:"hostnames,omitempty"`
+
+	// ParentRefs The Gateways that the route applies to
+	ParentRefs []ParentReference `json:"parentRefs"`
+
+	// Rules Exactly one rule
 	Rules []TCPRouteRule `json:"rules"`
 }
 
@@ -5352,6 +6031,9 @@ type TappedRequest struct {
 type Target struct {
 	// Clusters The clusters that serve the requests. Default: all clusters
 	Clusters []string `json:"clusters,omitempty"`
+
+	// Gateways Gateway names, instead of services, in an AuthorizationPolicy or RateLimit. The policy then applies to the clients of these ingresses, and ports are the numbers of their listeners
+	Gateways []string `json:"gateways,omitempty"`
 
 	// Namespaces The services' namespaces. * matches all namespaces
 	//
@@ -5741,6 +6423,12 @@ type TrustRoot struct {
 	Subject string `json:"subject"`
 }
 
+// URLExplanation defines model for URLExplanation.
+type URLExplanation struct {
+	// Paths One for each Gateway that has a listener for the host and port
+	Paths []IngressPath `json:"paths"`
+}
+
 // Upgrade defines model for Upgrade.
 type Upgrade struct {
 	// Known The newest version that all nodes support, which committing the upgrade enables. 0 while any node's version is unknown
@@ -5816,7 +6504,10 @@ type WorkloadDetail struct {
 	Declared     bool    `json:"declared,omitempty"`
 	Draining     bool    `json:"draining,omitempty"`
 	EnvoyVersion string  `json:"envoyVersion,omitempty"`
-	Nacks        []Nack  `json:"nacks,omitempty"`
+
+	// Ingress For an ingress, its Gateway as NAMESPACE/NAME
+	Ingress string `json:"ingress,omitempty"`
+	Nacks   []Nack `json:"nacks,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
@@ -5873,7 +6564,10 @@ type WorkloadView struct {
 	Declared     bool    `json:"declared,omitempty"`
 	Draining     bool    `json:"draining,omitempty"`
 	EnvoyVersion string  `json:"envoyVersion,omitempty"`
-	Nacks        []Nack  `json:"nacks,omitempty"`
+
+	// Ingress For an ingress, its Gateway as NAMESPACE/NAME
+	Ingress string `json:"ingress,omitempty"`
+	Nacks   []Nack `json:"nacks,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
@@ -6054,6 +6748,60 @@ type GetCallsParams struct {
 // GetCallsParamsWindow defines parameters for GetCalls.
 type GetCallsParamsWindow string
 
+// ListClusterDrainsParams defines parameters for ListClusterDrains.
+type ListClusterDrainsParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteClusterDrainParams defines parameters for DeleteClusterDrain.
+type DeleteClusterDrainParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetClusterDrainParams defines parameters for GetClusterDrain.
+type GetClusterDrainParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutClusterDrainParams defines parameters for PutClusterDrain.
+type PutClusterDrainParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
 // ListClustersParams defines parameters for ListClusters.
 type ListClustersParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
@@ -6094,6 +6842,12 @@ type GetClusterParams struct {
 
 	// IfNoneMatch Has no effect, because the response includes data that the ETag does not cover
 	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// GetDrainageParams defines parameters for GetDrainage.
+type GetDrainageParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
 }
 
 // ListEventsParams defines parameters for ListEvents.
@@ -6142,6 +6896,21 @@ type ExplainParams struct {
 
 	// Port Port name or number. Optional if the service has only one port
 	Port string `form:"port,omitempty" json:"port,omitempty"`
+}
+
+// ExplainUrlParams defines parameters for ExplainUrl.
+type ExplainUrlParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Cluster The cluster of the ingress, whose agent is queried
+	Cluster string `form:"cluster" json:"cluster"`
+
+	// Url An http, https or tcp URL
+	Url string `form:"url" json:"url"`
+
+	// Client The client's IP address. Default: one that no policy names
+	Client string `form:"client,omitempty" json:"client,omitempty"`
 }
 
 // ListExportRulesParams defines parameters for ListExportRules.
@@ -6390,6 +7159,66 @@ type ListGatewaysParams struct {
 	Cluster string `form:"cluster,omitempty" json:"cluster,omitempty"`
 }
 
+// ListGlobalNamesParams defines parameters for ListGlobalNames.
+type ListGlobalNamesParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteGlobalNameParams defines parameters for DeleteGlobalName.
+type DeleteGlobalNameParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetGlobalNameParams defines parameters for GetGlobalName.
+type GetGlobalNameParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutGlobalNameParams defines parameters for PutGlobalName.
+type PutGlobalNameParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetResolutionParams defines parameters for GetResolution.
+type GetResolutionParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+}
+
 // GetGraphParams defines parameters for GetGraph.
 type GetGraphParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
@@ -6635,6 +7464,60 @@ type GetImportRuleParams struct {
 
 // PutImportRuleParams defines parameters for PutImportRule.
 type PutImportRuleParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// ListIngressGatewaysParams defines parameters for ListIngressGateways.
+type ListIngressGatewaysParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteIngressGatewayParams defines parameters for DeleteIngressGateway.
+type DeleteIngressGatewayParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetIngressGatewayParams defines parameters for GetIngressGateway.
+type GetIngressGatewayParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutIngressGatewayParams defines parameters for PutIngressGateway.
+type PutIngressGatewayParams struct {
 	// DryRun Validate the request and report the changes without writing anything
 	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
 
@@ -7110,6 +7993,60 @@ type PutTcpRouteParams struct {
 	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
 }
 
+// ListTlsRoutesParams defines parameters for ListTlsRoutes.
+type ListTlsRoutesParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteTlsRouteParams defines parameters for DeleteTlsRoute.
+type DeleteTlsRouteParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetTlsRouteParams defines parameters for GetTlsRoute.
+type GetTlsRouteParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutTlsRouteParams defines parameters for PutTlsRoute.
+type PutTlsRouteParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
 // ListTokensParams defines parameters for ListTokens.
 type ListTokensParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
@@ -7356,6 +8293,9 @@ type CertifyAuthoritiesJSONRequestBody = CertifiedAuthorities
 // PutAuthorizationPolicyJSONRequestBody defines body for PutAuthorizationPolicy for application/json ContentType.
 type PutAuthorizationPolicyJSONRequestBody = AuthorizationPolicy
 
+// PutClusterDrainJSONRequestBody defines body for PutClusterDrain for application/json ContentType.
+type PutClusterDrainJSONRequestBody = ClusterDrain
+
 // PutExportRuleJSONRequestBody defines body for PutExportRule for application/json ContentType.
 type PutExportRuleJSONRequestBody = ExportRule
 
@@ -7368,6 +8308,9 @@ type PutExternalServiceJSONRequestBody = ExternalService
 // PutFailoverPolicyJSONRequestBody defines body for PutFailoverPolicy for application/json ContentType.
 type PutFailoverPolicyJSONRequestBody = FailoverPolicy
 
+// PutGlobalNameJSONRequestBody defines body for PutGlobalName for application/json ContentType.
+type PutGlobalNameJSONRequestBody = GlobalName
+
 // PutGrpcRouteJSONRequestBody defines body for PutGrpcRoute for application/json ContentType.
 type PutGrpcRouteJSONRequestBody = GRPCRoute
 
@@ -7379,6 +8322,9 @@ type PutIdentityProviderJSONRequestBody = IdentityProvider
 
 // PutImportRuleJSONRequestBody defines body for PutImportRule for application/json ContentType.
 type PutImportRuleJSONRequestBody = ImportRule
+
+// PutIngressGatewayJSONRequestBody defines body for PutIngressGateway for application/json ContentType.
+type PutIngressGatewayJSONRequestBody = IngressGateway
 
 // PutJwtProviderJSONRequestBody defines body for PutJwtProvider for application/json ContentType.
 type PutJwtProviderJSONRequestBody = JWTProvider
@@ -7406,6 +8352,9 @@ type TapJSONRequestBody = TapSpec
 
 // PutTcpRouteJSONRequestBody defines body for PutTcpRoute for application/json ContentType.
 type PutTcpRouteJSONRequestBody = TCPRoute
+
+// PutTlsRouteJSONRequestBody defines body for PutTlsRoute for application/json ContentType.
+type PutTlsRouteJSONRequestBody = TLSRoute
 
 // CreateTokenJSONRequestBody defines body for CreateToken for application/json ContentType.
 type CreateTokenJSONRequestBody = NewToken
@@ -7597,6 +8546,41 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/calls (the `GetCalls` operationId).
 	GetCalls(ctx context.Context, params *GetCallsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListClusterDrains List cluster-drains by name
+	//
+	// Corresponds with GET /v1/cluster-drains (the `ListClusterDrains` operationId).
+	ListClusterDrains(ctx context.Context, params *ListClusterDrainsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteClusterDrain Delete a cluster drain
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/cluster-drains/{name} (the `DeleteClusterDrain` operationId).
+	DeleteClusterDrain(ctx context.Context, name string, params *DeleteClusterDrainParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetClusterDrain Get a cluster drain
+	//
+	// Corresponds with GET /v1/cluster-drains/{name} (the `GetClusterDrain` operationId).
+	GetClusterDrain(ctx context.Context, name string, params *GetClusterDrainParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutClusterDrainWithBody Create or replace a cluster drain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+	PutClusterDrainWithBody(ctx context.Context, name string, params *PutClusterDrainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutClusterDrain Create or replace a cluster drain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+	PutClusterDrain(ctx context.Context, name string, params *PutClusterDrainParams, body PutClusterDrainJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ListClusters List the member clusters by name
 	//
 	// Corresponds with GET /v1/clusters (the `ListClusters` operationId).
@@ -7614,6 +8598,13 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/clusters/{name} (the `GetCluster` operationId).
 	GetCluster(ctx context.Context, name string, params *GetClusterParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// GetDrainage Show the forecast or the progress of a cluster's drain
+	//
+	// Queries the agents of all clusters, and uses the traffic of the last ten seconds. To drain a cluster, write a ClusterDrain.
+	//
+	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
+	GetDrainage(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ListEvents List this node's events, oldest first
 	//
 	// Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -7630,6 +8621,13 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/explain (the `Explain` operationId).
 	Explain(ctx context.Context, params *ExplainParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ExplainUrl Explain how an ingress routes a URL
+	//
+	// Shows the listener, policies and route rule for a GET request without headers.
+	//
+	// Corresponds with GET /v1/explain/url (the `ExplainUrl` operationId).
+	ExplainUrl(ctx context.Context, params *ExplainUrlParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListExportRules List export-rules by name
 	//
@@ -7782,6 +8780,48 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/gateways (the `ListGateways` operationId).
 	ListGateways(ctx context.Context, params *ListGatewaysParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListGlobalNames List global-names by name
+	//
+	// Corresponds with GET /v1/global-names (the `ListGlobalNames` operationId).
+	ListGlobalNames(ctx context.Context, params *ListGlobalNamesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteGlobalName Delete a global name
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/global-names/{name} (the `DeleteGlobalName` operationId).
+	DeleteGlobalName(ctx context.Context, name string, params *DeleteGlobalNameParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetGlobalName Get a global name
+	//
+	// Corresponds with GET /v1/global-names/{name} (the `GetGlobalName` operationId).
+	GetGlobalName(ctx context.Context, name string, params *GetGlobalNameParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutGlobalNameWithBody Create or replace a global name
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+	PutGlobalNameWithBody(ctx context.Context, name string, params *PutGlobalNameParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutGlobalName Create or replace a global name
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+	PutGlobalName(ctx context.Context, name string, params *PutGlobalNameParams, body PutGlobalNameJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetResolution Show the DNS answer for a global name, with the reasons
+	//
+	// Queries the agents of all clusters.
+	//
+	// Corresponds with GET /v1/global-names/{name}/resolution (the `GetResolution` operationId).
+	GetResolution(ctx context.Context, name string, params *GetResolutionParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// GetGraph Get the service graph
 	//
@@ -7936,6 +8976,41 @@ type ClientInterface interface {
 	//
 	// Corresponds with PUT /v1/import-rules/{name} (the `PutImportRule` operationId).
 	PutImportRule(ctx context.Context, name string, params *PutImportRuleParams, body PutImportRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListIngressGateways List ingress-gateways by name
+	//
+	// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
+	ListIngressGateways(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteIngressGateway Delete an ingress gateway
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
+	DeleteIngressGateway(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetIngressGateway Get an ingress gateway
+	//
+	// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
+	GetIngressGateway(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutIngressGatewayWithBody Create or replace an ingress gateway
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+	PutIngressGatewayWithBody(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutIngressGateway Create or replace an ingress gateway
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+	PutIngressGateway(ctx context.Context, name string, params *PutIngressGatewayParams, body PutIngressGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListJwtProviders List jwt-providers by name
 	//
@@ -8299,6 +9374,41 @@ type ClientInterface interface {
 	//
 	// Corresponds with PUT /v1/tcp-routes/{name} (the `PutTcpRoute` operationId).
 	PutTcpRoute(ctx context.Context, name string, params *PutTcpRouteParams, body PutTcpRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListTlsRoutes List tls-routes by name
+	//
+	// Corresponds with GET /v1/tls-routes (the `ListTlsRoutes` operationId).
+	ListTlsRoutes(ctx context.Context, params *ListTlsRoutesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteTlsRoute Delete a TLS route
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/tls-routes/{name} (the `DeleteTlsRoute` operationId).
+	DeleteTlsRoute(ctx context.Context, name string, params *DeleteTlsRouteParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetTlsRoute Get a TLS route
+	//
+	// Corresponds with GET /v1/tls-routes/{name} (the `GetTlsRoute` operationId).
+	GetTlsRoute(ctx context.Context, name string, params *GetTlsRouteParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutTlsRouteWithBody Create or replace a TLS route
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+	PutTlsRouteWithBody(ctx context.Context, name string, params *PutTlsRouteParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutTlsRoute Create or replace a TLS route
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+	PutTlsRoute(ctx context.Context, name string, params *PutTlsRouteParams, body PutTlsRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListTokens List tokens, without their secrets, oldest first
 	//
@@ -8723,6 +9833,91 @@ func (c *Client) GetCalls(ctx context.Context, params *GetCallsParams, reqEditor
 	return c.Client.Do(req)
 }
 
+// ListClusterDrains List cluster-drains by name
+//
+// Corresponds with GET /v1/cluster-drains (the `ListClusterDrains` operationId).
+func (c *Client) ListClusterDrains(ctx context.Context, params *ListClusterDrainsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListClusterDrainsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteClusterDrain Delete a cluster drain
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/cluster-drains/{name} (the `DeleteClusterDrain` operationId).
+func (c *Client) DeleteClusterDrain(ctx context.Context, name string, params *DeleteClusterDrainParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteClusterDrainRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetClusterDrain Get a cluster drain
+//
+// Corresponds with GET /v1/cluster-drains/{name} (the `GetClusterDrain` operationId).
+func (c *Client) GetClusterDrain(ctx context.Context, name string, params *GetClusterDrainParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetClusterDrainRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutClusterDrainWithBody Create or replace a cluster drain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+func (c *Client) PutClusterDrainWithBody(ctx context.Context, name string, params *PutClusterDrainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutClusterDrainRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutClusterDrain Create or replace a cluster drain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+func (c *Client) PutClusterDrain(ctx context.Context, name string, params *PutClusterDrainParams, body PutClusterDrainJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutClusterDrainRequest(c.Server, name, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ListClusters List the member clusters by name
 //
 // Corresponds with GET /v1/clusters (the `ListClusters` operationId).
@@ -8770,6 +9965,23 @@ func (c *Client) GetCluster(ctx context.Context, name string, params *GetCluster
 	return c.Client.Do(req)
 }
 
+// GetDrainage Show the forecast or the progress of a cluster's drain
+//
+// Queries the agents of all clusters, and uses the traffic of the last ten seconds. To drain a cluster, write a ClusterDrain.
+//
+// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
+func (c *Client) GetDrainage(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetDrainageRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ListEvents List this node's events, oldest first
 //
 // Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -8797,6 +10009,23 @@ func (c *Client) ListEvents(ctx context.Context, params *ListEventsParams, reqEd
 // Corresponds with GET /v1/explain (the `Explain` operationId).
 func (c *Client) Explain(ctx context.Context, params *ExplainParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewExplainRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ExplainUrl Explain how an ingress routes a URL
+//
+// Shows the listener, policies and route rule for a GET request without headers.
+//
+// Corresponds with GET /v1/explain/url (the `ExplainUrl` operationId).
+func (c *Client) ExplainUrl(ctx context.Context, params *ExplainUrlParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewExplainUrlRequest(c.Server, params)
 	if err != nil {
 		return nil, err
 	}
@@ -9179,6 +10408,108 @@ func (c *Client) ListGateways(ctx context.Context, params *ListGatewaysParams, r
 	return c.Client.Do(req)
 }
 
+// ListGlobalNames List global-names by name
+//
+// Corresponds with GET /v1/global-names (the `ListGlobalNames` operationId).
+func (c *Client) ListGlobalNames(ctx context.Context, params *ListGlobalNamesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListGlobalNamesRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteGlobalName Delete a global name
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/global-names/{name} (the `DeleteGlobalName` operationId).
+func (c *Client) DeleteGlobalName(ctx context.Context, name string, params *DeleteGlobalNameParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteGlobalNameRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetGlobalName Get a global name
+//
+// Corresponds with GET /v1/global-names/{name} (the `GetGlobalName` operationId).
+func (c *Client) GetGlobalName(ctx context.Context, name string, params *GetGlobalNameParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetGlobalNameRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutGlobalNameWithBody Create or replace a global name
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+func (c *Client) PutGlobalNameWithBody(ctx context.Context, name string, params *PutGlobalNameParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutGlobalNameRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutGlobalName Create or replace a global name
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+func (c *Client) PutGlobalName(ctx context.Context, name string, params *PutGlobalNameParams, body PutGlobalNameJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutGlobalNameRequest(c.Server, name, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetResolution Show the DNS answer for a global name, with the reasons
+//
+// Queries the agents of all clusters.
+//
+// Corresponds with GET /v1/global-names/{name}/resolution (the `GetResolution` operationId).
+func (c *Client) GetResolution(ctx context.Context, name string, params *GetResolutionParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetResolutionRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // GetGraph Get the service graph
 //
 // Shows services and their clients as nodes, and the traffic of the last ten seconds as edges. It uses the same data as the overview, so agents are queried every five seconds at most. A service that is not exported appears while it has traffic. The response is 404 for a past minute that the node has not recorded.
@@ -9543,6 +10874,91 @@ func (c *Client) PutImportRuleWithBody(ctx context.Context, name string, params 
 // Corresponds with PUT /v1/import-rules/{name} (the `PutImportRule` operationId).
 func (c *Client) PutImportRule(ctx context.Context, name string, params *PutImportRuleParams, body PutImportRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewPutImportRuleRequest(c.Server, name, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListIngressGateways List ingress-gateways by name
+//
+// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
+func (c *Client) ListIngressGateways(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListIngressGatewaysRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteIngressGateway Delete an ingress gateway
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
+func (c *Client) DeleteIngressGateway(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteIngressGatewayRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetIngressGateway Get an ingress gateway
+//
+// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
+func (c *Client) GetIngressGateway(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetIngressGatewayRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutIngressGatewayWithBody Create or replace an ingress gateway
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+func (c *Client) PutIngressGatewayWithBody(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutIngressGatewayRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutIngressGateway Create or replace an ingress gateway
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+func (c *Client) PutIngressGateway(ctx context.Context, name string, params *PutIngressGatewayParams, body PutIngressGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutIngressGatewayRequest(c.Server, name, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -10416,6 +11832,91 @@ func (c *Client) PutTcpRouteWithBody(ctx context.Context, name string, params *P
 // Corresponds with PUT /v1/tcp-routes/{name} (the `PutTcpRoute` operationId).
 func (c *Client) PutTcpRoute(ctx context.Context, name string, params *PutTcpRouteParams, body PutTcpRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewPutTcpRouteRequest(c.Server, name, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListTlsRoutes List tls-routes by name
+//
+// Corresponds with GET /v1/tls-routes (the `ListTlsRoutes` operationId).
+func (c *Client) ListTlsRoutes(ctx context.Context, params *ListTlsRoutesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListTlsRoutesRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteTlsRoute Delete a TLS route
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/tls-routes/{name} (the `DeleteTlsRoute` operationId).
+func (c *Client) DeleteTlsRoute(ctx context.Context, name string, params *DeleteTlsRouteParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteTlsRouteRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetTlsRoute Get a TLS route
+//
+// Corresponds with GET /v1/tls-routes/{name} (the `GetTlsRoute` operationId).
+func (c *Client) GetTlsRoute(ctx context.Context, name string, params *GetTlsRouteParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetTlsRouteRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutTlsRouteWithBody Create or replace a TLS route
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+func (c *Client) PutTlsRouteWithBody(ctx context.Context, name string, params *PutTlsRouteParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutTlsRouteRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutTlsRoute Create or replace a TLS route
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+func (c *Client) PutTlsRoute(ctx context.Context, name string, params *PutTlsRouteParams, body PutTlsRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutTlsRouteRequest(c.Server, name, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -11716,6 +13217,339 @@ func NewGetCallsRequest(server string, params *GetCallsParams) (*http.Request, e
 	return req, nil
 }
 
+// NewListClusterDrainsRequest constructs an http.Request for the ListClusterDrains method
+func NewListClusterDrainsRequest(server string, params *ListClusterDrainsParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/cluster-drains")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteClusterDrainRequest constructs an http.Request for the DeleteClusterDrain method
+func NewDeleteClusterDrainRequest(server string, name string, params *DeleteClusterDrainParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/cluster-drains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetClusterDrainRequest constructs an http.Request for the GetClusterDrain method
+func NewGetClusterDrainRequest(server string, name string, params *GetClusterDrainParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/cluster-drains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutClusterDrainRequest calls the generic PutClusterDrain builder with application/json body
+func NewPutClusterDrainRequest(server string, name string, params *PutClusterDrainParams, body PutClusterDrainJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutClusterDrainRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutClusterDrainRequestWithBody constructs an http.Request for the PutClusterDrain method, with any body, and a specified content type
+func NewPutClusterDrainRequestWithBody(server string, name string, params *PutClusterDrainParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/cluster-drains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
 // NewListClustersRequest constructs an http.Request for the ListClusters method
 func NewListClustersRequest(server string, params *ListClustersParams) (*http.Request, error) {
 	var err error
@@ -11956,6 +13790,63 @@ func NewGetClusterRequest(server string, name string, params *GetClusterParams) 
 	return req, nil
 }
 
+// NewGetDrainageRequest constructs an http.Request for the GetDrainage method
+func NewGetDrainageRequest(server string, name string, params *GetDrainageParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/clusters/%s/drainage", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewListEventsRequest constructs an http.Request for the ListEvents method
 func NewListEventsRequest(server string, params *ListEventsParams) (*http.Request, error) {
 	var err error
@@ -12115,6 +14006,80 @@ func NewExplainRequest(server string, params *ExplainParams) (*http.Request, err
 		}
 
 		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "port", params.Port, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewExplainUrlRequest constructs an http.Request for the ExplainUrl method
+func NewExplainUrlRequest(server string, params *ExplainUrlParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/explain/url")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "cluster", params.Cluster, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "url", params.Url, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "client", params.Client, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 			return nil, err
 		} else {
 			for _, qp := range strings.Split(queryFrag, "&") {
@@ -13630,6 +15595,396 @@ func NewListGatewaysRequest(server string, params *ListGatewaysParams) (*http.Re
 	return req, nil
 }
 
+// NewListGlobalNamesRequest constructs an http.Request for the ListGlobalNames method
+func NewListGlobalNamesRequest(server string, params *ListGlobalNamesParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/global-names")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteGlobalNameRequest constructs an http.Request for the DeleteGlobalName method
+func NewDeleteGlobalNameRequest(server string, name string, params *DeleteGlobalNameParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/global-names/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetGlobalNameRequest constructs an http.Request for the GetGlobalName method
+func NewGetGlobalNameRequest(server string, name string, params *GetGlobalNameParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/global-names/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutGlobalNameRequest calls the generic PutGlobalName builder with application/json body
+func NewPutGlobalNameRequest(server string, name string, params *PutGlobalNameParams, body PutGlobalNameJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutGlobalNameRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutGlobalNameRequestWithBody constructs an http.Request for the PutGlobalName method, with any body, and a specified content type
+func NewPutGlobalNameRequestWithBody(server string, name string, params *PutGlobalNameParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/global-names/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetResolutionRequest constructs an http.Request for the GetResolution method
+func NewGetResolutionRequest(server string, name string, params *GetResolutionParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/global-names/%s/resolution", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewGetGraphRequest constructs an http.Request for the GetGraph method
 func NewGetGraphRequest(server string, params *GetGraphParams) (*http.Request, error) {
 	var err error
@@ -15061,6 +17416,339 @@ func NewPutImportRuleRequestWithBody(server string, name string, params *PutImpo
 	}
 
 	operationPath := fmt.Sprintf("/v1/import-rules/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewListIngressGatewaysRequest constructs an http.Request for the ListIngressGateways method
+func NewListIngressGatewaysRequest(server string, params *ListIngressGatewaysParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/ingress-gateways")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteIngressGatewayRequest constructs an http.Request for the DeleteIngressGateway method
+func NewDeleteIngressGatewayRequest(server string, name string, params *DeleteIngressGatewayParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/ingress-gateways/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetIngressGatewayRequest constructs an http.Request for the GetIngressGateway method
+func NewGetIngressGatewayRequest(server string, name string, params *GetIngressGatewayParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/ingress-gateways/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutIngressGatewayRequest calls the generic PutIngressGateway builder with application/json body
+func NewPutIngressGatewayRequest(server string, name string, params *PutIngressGatewayParams, body PutIngressGatewayJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutIngressGatewayRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutIngressGatewayRequestWithBody constructs an http.Request for the PutIngressGateway method, with any body, and a specified content type
+func NewPutIngressGatewayRequestWithBody(server string, name string, params *PutIngressGatewayParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/ingress-gateways/%s", pathParam0)
 	if operationPath[0] == '/' {
 		operationPath = "." + operationPath
 	}
@@ -18207,6 +20895,339 @@ func NewPutTcpRouteRequestWithBody(server string, name string, params *PutTcpRou
 	return req, nil
 }
 
+// NewListTlsRoutesRequest constructs an http.Request for the ListTlsRoutes method
+func NewListTlsRoutesRequest(server string, params *ListTlsRoutesParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/tls-routes")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteTlsRouteRequest constructs an http.Request for the DeleteTlsRoute method
+func NewDeleteTlsRouteRequest(server string, name string, params *DeleteTlsRouteParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/tls-routes/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetTlsRouteRequest constructs an http.Request for the GetTlsRoute method
+func NewGetTlsRouteRequest(server string, name string, params *GetTlsRouteParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/tls-routes/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutTlsRouteRequest calls the generic PutTlsRoute builder with application/json body
+func NewPutTlsRouteRequest(server string, name string, params *PutTlsRouteParams, body PutTlsRouteJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutTlsRouteRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutTlsRouteRequestWithBody constructs an http.Request for the PutTlsRoute method, with any body, and a specified content type
+func NewPutTlsRouteRequestWithBody(server string, name string, params *PutTlsRouteParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/tls-routes/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
 // NewListTokensRequest constructs an http.Request for the ListTokens method
 func NewListTokensRequest(server string, params *ListTokensParams) (*http.Request, error) {
 	var err error
@@ -19862,6 +22883,47 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/calls (the `GetCalls` operationId).
 	GetCallsWithResponse(ctx context.Context, params *GetCallsParams, reqEditors ...RequestEditorFn) (*GetCallsResponse, error)
 
+	// ListClusterDrainsWithResponse List cluster-drains by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/cluster-drains (the `ListClusterDrains` operationId).
+	ListClusterDrainsWithResponse(ctx context.Context, params *ListClusterDrainsParams, reqEditors ...RequestEditorFn) (*ListClusterDrainsResponse, error)
+
+	// DeleteClusterDrainWithResponse Delete a cluster drain
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/cluster-drains/{name} (the `DeleteClusterDrain` operationId).
+	DeleteClusterDrainWithResponse(ctx context.Context, name string, params *DeleteClusterDrainParams, reqEditors ...RequestEditorFn) (*DeleteClusterDrainResponse, error)
+
+	// GetClusterDrainWithResponse Get a cluster drain
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/cluster-drains/{name} (the `GetClusterDrain` operationId).
+	GetClusterDrainWithResponse(ctx context.Context, name string, params *GetClusterDrainParams, reqEditors ...RequestEditorFn) (*GetClusterDrainResponse, error)
+
+	// PutClusterDrainWithBodyWithResponse Create or replace a cluster drain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+	PutClusterDrainWithBodyWithResponse(ctx context.Context, name string, params *PutClusterDrainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutClusterDrainResponse, error)
+
+	// PutClusterDrainWithResponse Create or replace a cluster drain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+	PutClusterDrainWithResponse(ctx context.Context, name string, params *PutClusterDrainParams, body PutClusterDrainJSONRequestBody, reqEditors ...RequestEditorFn) (*PutClusterDrainResponse, error)
+
 	// ListClustersWithResponse List the member clusters by name
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -19885,6 +22947,15 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/clusters/{name} (the `GetCluster` operationId).
 	GetClusterWithResponse(ctx context.Context, name string, params *GetClusterParams, reqEditors ...RequestEditorFn) (*GetClusterResponse, error)
 
+	// GetDrainageWithResponse Show the forecast or the progress of a cluster's drain
+	//
+	// Queries the agents of all clusters, and uses the traffic of the last ten seconds. To drain a cluster, write a ClusterDrain.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
+	GetDrainageWithResponse(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*GetDrainageResponse, error)
+
 	// ListEventsWithResponse List this node's events, oldest first
 	//
 	// Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -19905,6 +22976,15 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/explain (the `Explain` operationId).
 	ExplainWithResponse(ctx context.Context, params *ExplainParams, reqEditors ...RequestEditorFn) (*ExplainResponse, error)
+
+	// ExplainUrlWithResponse Explain how an ingress routes a URL
+	//
+	// Shows the listener, policies and route rule for a GET request without headers.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/explain/url (the `ExplainUrl` operationId).
+	ExplainUrlWithResponse(ctx context.Context, params *ExplainUrlParams, reqEditors ...RequestEditorFn) (*ExplainUrlResponse, error)
 
 	// ListExportRulesWithResponse List export-rules by name
 	//
@@ -20085,6 +23165,56 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/gateways (the `ListGateways` operationId).
 	ListGatewaysWithResponse(ctx context.Context, params *ListGatewaysParams, reqEditors ...RequestEditorFn) (*ListGatewaysResponse, error)
+
+	// ListGlobalNamesWithResponse List global-names by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/global-names (the `ListGlobalNames` operationId).
+	ListGlobalNamesWithResponse(ctx context.Context, params *ListGlobalNamesParams, reqEditors ...RequestEditorFn) (*ListGlobalNamesResponse, error)
+
+	// DeleteGlobalNameWithResponse Delete a global name
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/global-names/{name} (the `DeleteGlobalName` operationId).
+	DeleteGlobalNameWithResponse(ctx context.Context, name string, params *DeleteGlobalNameParams, reqEditors ...RequestEditorFn) (*DeleteGlobalNameResponse, error)
+
+	// GetGlobalNameWithResponse Get a global name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/global-names/{name} (the `GetGlobalName` operationId).
+	GetGlobalNameWithResponse(ctx context.Context, name string, params *GetGlobalNameParams, reqEditors ...RequestEditorFn) (*GetGlobalNameResponse, error)
+
+	// PutGlobalNameWithBodyWithResponse Create or replace a global name
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+	PutGlobalNameWithBodyWithResponse(ctx context.Context, name string, params *PutGlobalNameParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutGlobalNameResponse, error)
+
+	// PutGlobalNameWithResponse Create or replace a global name
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+	PutGlobalNameWithResponse(ctx context.Context, name string, params *PutGlobalNameParams, body PutGlobalNameJSONRequestBody, reqEditors ...RequestEditorFn) (*PutGlobalNameResponse, error)
+
+	// GetResolutionWithResponse Show the DNS answer for a global name, with the reasons
+	//
+	// Queries the agents of all clusters.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/global-names/{name}/resolution (the `GetResolution` operationId).
+	GetResolutionWithResponse(ctx context.Context, name string, params *GetResolutionParams, reqEditors ...RequestEditorFn) (*GetResolutionResponse, error)
 
 	// GetGraphWithResponse Get the service graph
 	//
@@ -20267,6 +23397,47 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with PUT /v1/import-rules/{name} (the `PutImportRule` operationId).
 	PutImportRuleWithResponse(ctx context.Context, name string, params *PutImportRuleParams, body PutImportRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*PutImportRuleResponse, error)
+
+	// ListIngressGatewaysWithResponse List ingress-gateways by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
+	ListIngressGatewaysWithResponse(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*ListIngressGatewaysResponse, error)
+
+	// DeleteIngressGatewayWithResponse Delete an ingress gateway
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
+	DeleteIngressGatewayWithResponse(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*DeleteIngressGatewayResponse, error)
+
+	// GetIngressGatewayWithResponse Get an ingress gateway
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
+	GetIngressGatewayWithResponse(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*GetIngressGatewayResponse, error)
+
+	// PutIngressGatewayWithBodyWithResponse Create or replace an ingress gateway
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+	PutIngressGatewayWithBodyWithResponse(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutIngressGatewayResponse, error)
+
+	// PutIngressGatewayWithResponse Create or replace an ingress gateway
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+	PutIngressGatewayWithResponse(ctx context.Context, name string, params *PutIngressGatewayParams, body PutIngressGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*PutIngressGatewayResponse, error)
 
 	// ListJwtProvidersWithResponse List jwt-providers by name
 	//
@@ -20694,6 +23865,47 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with PUT /v1/tcp-routes/{name} (the `PutTcpRoute` operationId).
 	PutTcpRouteWithResponse(ctx context.Context, name string, params *PutTcpRouteParams, body PutTcpRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*PutTcpRouteResponse, error)
+
+	// ListTlsRoutesWithResponse List tls-routes by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/tls-routes (the `ListTlsRoutes` operationId).
+	ListTlsRoutesWithResponse(ctx context.Context, params *ListTlsRoutesParams, reqEditors ...RequestEditorFn) (*ListTlsRoutesResponse, error)
+
+	// DeleteTlsRouteWithResponse Delete a TLS route
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/tls-routes/{name} (the `DeleteTlsRoute` operationId).
+	DeleteTlsRouteWithResponse(ctx context.Context, name string, params *DeleteTlsRouteParams, reqEditors ...RequestEditorFn) (*DeleteTlsRouteResponse, error)
+
+	// GetTlsRouteWithResponse Get a TLS route
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/tls-routes/{name} (the `GetTlsRoute` operationId).
+	GetTlsRouteWithResponse(ctx context.Context, name string, params *GetTlsRouteParams, reqEditors ...RequestEditorFn) (*GetTlsRouteResponse, error)
+
+	// PutTlsRouteWithBodyWithResponse Create or replace a TLS route
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+	PutTlsRouteWithBodyWithResponse(ctx context.Context, name string, params *PutTlsRouteParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutTlsRouteResponse, error)
+
+	// PutTlsRouteWithResponse Create or replace a TLS route
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+	PutTlsRouteWithResponse(ctx context.Context, name string, params *PutTlsRouteParams, body PutTlsRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*PutTlsRouteResponse, error)
 
 	// ListTokensWithResponse List tokens, without their secrets, oldest first
 	//
@@ -21471,6 +24683,198 @@ func (r GetCallsResponse) ContentType() string {
 	return ""
 }
 
+type ListClusterDrainsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListClusterDrain
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListClusterDrainsResponse) GetJSON200() *ListClusterDrain {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListClusterDrainsResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListClusterDrainsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListClusterDrainsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListClusterDrainsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListClusterDrainsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteClusterDrainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteClusterDrainResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteClusterDrainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteClusterDrainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteClusterDrainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteClusterDrainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteClusterDrainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetClusterDrainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ClusterDrain
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetClusterDrainResponse) GetJSON200() *ClusterDrain {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetClusterDrainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetClusterDrainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetClusterDrainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetClusterDrainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetClusterDrainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutClusterDrainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutClusterDrainResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutClusterDrainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutClusterDrainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutClusterDrainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutClusterDrainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutClusterDrainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type ListClustersResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -21615,6 +25019,54 @@ func (r GetClusterResponse) ContentType() string {
 	return ""
 }
 
+type GetDrainageResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Drainage
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetDrainageResponse) GetJSON200() *Drainage {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetDrainageResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetDrainageResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetDrainageResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetDrainageResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetDrainageResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type ListEventsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -21705,6 +25157,54 @@ func (r ExplainResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r ExplainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ExplainUrlResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *URLExplanation
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ExplainUrlResponse) GetJSON200() *URLExplanation {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ExplainUrlResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ExplainUrlResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ExplainUrlResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ExplainUrlResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ExplainUrlResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -22575,6 +26075,246 @@ func (r ListGatewaysResponse) ContentType() string {
 	return ""
 }
 
+type ListGlobalNamesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListGlobalName
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListGlobalNamesResponse) GetJSON200() *ListGlobalName {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListGlobalNamesResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListGlobalNamesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListGlobalNamesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListGlobalNamesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListGlobalNamesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteGlobalNameResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteGlobalNameResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteGlobalNameResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteGlobalNameResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteGlobalNameResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteGlobalNameResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteGlobalNameResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetGlobalNameResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *GlobalName
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetGlobalNameResponse) GetJSON200() *GlobalName {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetGlobalNameResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetGlobalNameResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetGlobalNameResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetGlobalNameResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetGlobalNameResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutGlobalNameResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutGlobalNameResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutGlobalNameResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutGlobalNameResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutGlobalNameResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutGlobalNameResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutGlobalNameResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetResolutionResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Resolution
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetResolutionResponse) GetJSON200() *Resolution {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetResolutionResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetResolutionResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetResolutionResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetResolutionResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetResolutionResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type GetGraphResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -23433,6 +27173,198 @@ func (r PutImportRuleResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r PutImportRuleResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListIngressGatewaysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListIngressGateway
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListIngressGatewaysResponse) GetJSON200() *ListIngressGateway {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListIngressGatewaysResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListIngressGatewaysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListIngressGatewaysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListIngressGatewaysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListIngressGatewaysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteIngressGatewayResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteIngressGatewayResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteIngressGatewayResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteIngressGatewayResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteIngressGatewayResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteIngressGatewayResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteIngressGatewayResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetIngressGatewayResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *IngressGateway
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetIngressGatewayResponse) GetJSON200() *IngressGateway {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetIngressGatewayResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetIngressGatewayResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetIngressGatewayResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetIngressGatewayResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetIngressGatewayResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutIngressGatewayResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutIngressGatewayResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutIngressGatewayResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutIngressGatewayResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutIngressGatewayResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutIngressGatewayResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutIngressGatewayResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -25441,6 +29373,198 @@ func (r PutTcpRouteResponse) ContentType() string {
 	return ""
 }
 
+type ListTlsRoutesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListTLSRoute
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListTlsRoutesResponse) GetJSON200() *ListTLSRoute {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListTlsRoutesResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListTlsRoutesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListTlsRoutesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListTlsRoutesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListTlsRoutesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteTlsRouteResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteTlsRouteResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteTlsRouteResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteTlsRouteResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteTlsRouteResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteTlsRouteResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteTlsRouteResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetTlsRouteResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *TLSRoute
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetTlsRouteResponse) GetJSON200() *TLSRoute {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetTlsRouteResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetTlsRouteResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetTlsRouteResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetTlsRouteResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetTlsRouteResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutTlsRouteResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutTlsRouteResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutTlsRouteResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutTlsRouteResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutTlsRouteResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutTlsRouteResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutTlsRouteResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type ListTokensResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -26616,6 +30740,77 @@ func (c *ClientWithResponses) GetCallsWithResponse(ctx context.Context, params *
 	return ParseGetCallsResponse(rsp)
 }
 
+// ListClusterDrainsWithResponse List cluster-drains by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/cluster-drains (the `ListClusterDrains` operationId).
+func (c *ClientWithResponses) ListClusterDrainsWithResponse(ctx context.Context, params *ListClusterDrainsParams, reqEditors ...RequestEditorFn) (*ListClusterDrainsResponse, error) {
+	rsp, err := c.ListClusterDrains(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListClusterDrainsResponse(rsp)
+}
+
+// DeleteClusterDrainWithResponse Delete a cluster drain
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/cluster-drains/{name} (the `DeleteClusterDrain` operationId).
+func (c *ClientWithResponses) DeleteClusterDrainWithResponse(ctx context.Context, name string, params *DeleteClusterDrainParams, reqEditors ...RequestEditorFn) (*DeleteClusterDrainResponse, error) {
+	rsp, err := c.DeleteClusterDrain(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteClusterDrainResponse(rsp)
+}
+
+// GetClusterDrainWithResponse Get a cluster drain
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/cluster-drains/{name} (the `GetClusterDrain` operationId).
+func (c *ClientWithResponses) GetClusterDrainWithResponse(ctx context.Context, name string, params *GetClusterDrainParams, reqEditors ...RequestEditorFn) (*GetClusterDrainResponse, error) {
+	rsp, err := c.GetClusterDrain(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetClusterDrainResponse(rsp)
+}
+
+// PutClusterDrainWithBodyWithResponse Create or replace a cluster drain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+func (c *ClientWithResponses) PutClusterDrainWithBodyWithResponse(ctx context.Context, name string, params *PutClusterDrainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutClusterDrainResponse, error) {
+	rsp, err := c.PutClusterDrainWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutClusterDrainResponse(rsp)
+}
+
+// PutClusterDrainWithResponse Create or replace a cluster drain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/cluster-drains/{name} (the `PutClusterDrain` operationId).
+func (c *ClientWithResponses) PutClusterDrainWithResponse(ctx context.Context, name string, params *PutClusterDrainParams, body PutClusterDrainJSONRequestBody, reqEditors ...RequestEditorFn) (*PutClusterDrainResponse, error) {
+	rsp, err := c.PutClusterDrain(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutClusterDrainResponse(rsp)
+}
+
 // ListClustersWithResponse List the member clusters by name
 //
 // Returns a wrapper object for the known response body format(s).
@@ -26657,6 +30852,21 @@ func (c *ClientWithResponses) GetClusterWithResponse(ctx context.Context, name s
 	return ParseGetClusterResponse(rsp)
 }
 
+// GetDrainageWithResponse Show the forecast or the progress of a cluster's drain
+//
+// Queries the agents of all clusters, and uses the traffic of the last ten seconds. To drain a cluster, write a ClusterDrain.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
+func (c *ClientWithResponses) GetDrainageWithResponse(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*GetDrainageResponse, error) {
+	rsp, err := c.GetDrainage(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetDrainageResponse(rsp)
+}
+
 // ListEventsWithResponse List this node's events, oldest first
 //
 // Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -26688,6 +30898,21 @@ func (c *ClientWithResponses) ExplainWithResponse(ctx context.Context, params *E
 		return nil, err
 	}
 	return ParseExplainResponse(rsp)
+}
+
+// ExplainUrlWithResponse Explain how an ingress routes a URL
+//
+// Shows the listener, policies and route rule for a GET request without headers.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/explain/url (the `ExplainUrl` operationId).
+func (c *ClientWithResponses) ExplainUrlWithResponse(ctx context.Context, params *ExplainUrlParams, reqEditors ...RequestEditorFn) (*ExplainUrlResponse, error) {
+	rsp, err := c.ExplainUrl(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseExplainUrlResponse(rsp)
 }
 
 // ListExportRulesWithResponse List export-rules by name
@@ -27002,6 +31227,92 @@ func (c *ClientWithResponses) ListGatewaysWithResponse(ctx context.Context, para
 	return ParseListGatewaysResponse(rsp)
 }
 
+// ListGlobalNamesWithResponse List global-names by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/global-names (the `ListGlobalNames` operationId).
+func (c *ClientWithResponses) ListGlobalNamesWithResponse(ctx context.Context, params *ListGlobalNamesParams, reqEditors ...RequestEditorFn) (*ListGlobalNamesResponse, error) {
+	rsp, err := c.ListGlobalNames(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListGlobalNamesResponse(rsp)
+}
+
+// DeleteGlobalNameWithResponse Delete a global name
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/global-names/{name} (the `DeleteGlobalName` operationId).
+func (c *ClientWithResponses) DeleteGlobalNameWithResponse(ctx context.Context, name string, params *DeleteGlobalNameParams, reqEditors ...RequestEditorFn) (*DeleteGlobalNameResponse, error) {
+	rsp, err := c.DeleteGlobalName(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteGlobalNameResponse(rsp)
+}
+
+// GetGlobalNameWithResponse Get a global name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/global-names/{name} (the `GetGlobalName` operationId).
+func (c *ClientWithResponses) GetGlobalNameWithResponse(ctx context.Context, name string, params *GetGlobalNameParams, reqEditors ...RequestEditorFn) (*GetGlobalNameResponse, error) {
+	rsp, err := c.GetGlobalName(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetGlobalNameResponse(rsp)
+}
+
+// PutGlobalNameWithBodyWithResponse Create or replace a global name
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+func (c *ClientWithResponses) PutGlobalNameWithBodyWithResponse(ctx context.Context, name string, params *PutGlobalNameParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutGlobalNameResponse, error) {
+	rsp, err := c.PutGlobalNameWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutGlobalNameResponse(rsp)
+}
+
+// PutGlobalNameWithResponse Create or replace a global name
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/global-names/{name} (the `PutGlobalName` operationId).
+func (c *ClientWithResponses) PutGlobalNameWithResponse(ctx context.Context, name string, params *PutGlobalNameParams, body PutGlobalNameJSONRequestBody, reqEditors ...RequestEditorFn) (*PutGlobalNameResponse, error) {
+	rsp, err := c.PutGlobalName(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutGlobalNameResponse(rsp)
+}
+
+// GetResolutionWithResponse Show the DNS answer for a global name, with the reasons
+//
+// Queries the agents of all clusters.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/global-names/{name}/resolution (the `GetResolution` operationId).
+func (c *ClientWithResponses) GetResolutionWithResponse(ctx context.Context, name string, params *GetResolutionParams, reqEditors ...RequestEditorFn) (*GetResolutionResponse, error) {
+	rsp, err := c.GetResolution(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetResolutionResponse(rsp)
+}
+
 // GetGraphWithResponse Get the service graph
 //
 // Shows services and their clients as nodes, and the traffic of the last ten seconds as edges. It uses the same data as the overview, so agents are queried every five seconds at most. A service that is not exported appears while it has traffic. The response is 404 for a past minute that the node has not recorded.
@@ -27314,6 +31625,77 @@ func (c *ClientWithResponses) PutImportRuleWithResponse(ctx context.Context, nam
 		return nil, err
 	}
 	return ParsePutImportRuleResponse(rsp)
+}
+
+// ListIngressGatewaysWithResponse List ingress-gateways by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/ingress-gateways (the `ListIngressGateways` operationId).
+func (c *ClientWithResponses) ListIngressGatewaysWithResponse(ctx context.Context, params *ListIngressGatewaysParams, reqEditors ...RequestEditorFn) (*ListIngressGatewaysResponse, error) {
+	rsp, err := c.ListIngressGateways(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListIngressGatewaysResponse(rsp)
+}
+
+// DeleteIngressGatewayWithResponse Delete an ingress gateway
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/ingress-gateways/{name} (the `DeleteIngressGateway` operationId).
+func (c *ClientWithResponses) DeleteIngressGatewayWithResponse(ctx context.Context, name string, params *DeleteIngressGatewayParams, reqEditors ...RequestEditorFn) (*DeleteIngressGatewayResponse, error) {
+	rsp, err := c.DeleteIngressGateway(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteIngressGatewayResponse(rsp)
+}
+
+// GetIngressGatewayWithResponse Get an ingress gateway
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/ingress-gateways/{name} (the `GetIngressGateway` operationId).
+func (c *ClientWithResponses) GetIngressGatewayWithResponse(ctx context.Context, name string, params *GetIngressGatewayParams, reqEditors ...RequestEditorFn) (*GetIngressGatewayResponse, error) {
+	rsp, err := c.GetIngressGateway(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetIngressGatewayResponse(rsp)
+}
+
+// PutIngressGatewayWithBodyWithResponse Create or replace an ingress gateway
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+func (c *ClientWithResponses) PutIngressGatewayWithBodyWithResponse(ctx context.Context, name string, params *PutIngressGatewayParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutIngressGatewayResponse, error) {
+	rsp, err := c.PutIngressGatewayWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutIngressGatewayResponse(rsp)
+}
+
+// PutIngressGatewayWithResponse Create or replace an ingress gateway
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/ingress-gateways/{name} (the `PutIngressGateway` operationId).
+func (c *ClientWithResponses) PutIngressGatewayWithResponse(ctx context.Context, name string, params *PutIngressGatewayParams, body PutIngressGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*PutIngressGatewayResponse, error) {
+	rsp, err := c.PutIngressGateway(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutIngressGatewayResponse(rsp)
 }
 
 // ListJwtProvidersWithResponse List jwt-providers by name
@@ -28049,6 +32431,77 @@ func (c *ClientWithResponses) PutTcpRouteWithResponse(ctx context.Context, name 
 	return ParsePutTcpRouteResponse(rsp)
 }
 
+// ListTlsRoutesWithResponse List tls-routes by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/tls-routes (the `ListTlsRoutes` operationId).
+func (c *ClientWithResponses) ListTlsRoutesWithResponse(ctx context.Context, params *ListTlsRoutesParams, reqEditors ...RequestEditorFn) (*ListTlsRoutesResponse, error) {
+	rsp, err := c.ListTlsRoutes(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListTlsRoutesResponse(rsp)
+}
+
+// DeleteTlsRouteWithResponse Delete a TLS route
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/tls-routes/{name} (the `DeleteTlsRoute` operationId).
+func (c *ClientWithResponses) DeleteTlsRouteWithResponse(ctx context.Context, name string, params *DeleteTlsRouteParams, reqEditors ...RequestEditorFn) (*DeleteTlsRouteResponse, error) {
+	rsp, err := c.DeleteTlsRoute(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteTlsRouteResponse(rsp)
+}
+
+// GetTlsRouteWithResponse Get a TLS route
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/tls-routes/{name} (the `GetTlsRoute` operationId).
+func (c *ClientWithResponses) GetTlsRouteWithResponse(ctx context.Context, name string, params *GetTlsRouteParams, reqEditors ...RequestEditorFn) (*GetTlsRouteResponse, error) {
+	rsp, err := c.GetTlsRoute(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetTlsRouteResponse(rsp)
+}
+
+// PutTlsRouteWithBodyWithResponse Create or replace a TLS route
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+func (c *ClientWithResponses) PutTlsRouteWithBodyWithResponse(ctx context.Context, name string, params *PutTlsRouteParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutTlsRouteResponse, error) {
+	rsp, err := c.PutTlsRouteWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutTlsRouteResponse(rsp)
+}
+
+// PutTlsRouteWithResponse Create or replace a TLS route
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/tls-routes/{name} (the `PutTlsRoute` operationId).
+func (c *ClientWithResponses) PutTlsRouteWithResponse(ctx context.Context, name string, params *PutTlsRouteParams, body PutTlsRouteJSONRequestBody, reqEditors ...RequestEditorFn) (*PutTlsRouteResponse, error) {
+	rsp, err := c.PutTlsRoute(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutTlsRouteResponse(rsp)
+}
+
 // ListTokensWithResponse List tokens, without their secrets, oldest first
 //
 // Returns a wrapper object for the known response body format(s).
@@ -28782,6 +33235,138 @@ func ParseGetCallsResponse(rsp *http.Response) (*GetCallsResponse, error) {
 	return response, nil
 }
 
+// ParseListClusterDrainsResponse parses an HTTP response from a ListClusterDrainsWithResponse call
+func ParseListClusterDrainsResponse(rsp *http.Response) (*ListClusterDrainsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListClusterDrainsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListClusterDrain
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteClusterDrainResponse parses an HTTP response from a DeleteClusterDrainWithResponse call
+func ParseDeleteClusterDrainResponse(rsp *http.Response) (*DeleteClusterDrainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteClusterDrainResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetClusterDrainResponse parses an HTTP response from a GetClusterDrainWithResponse call
+func ParseGetClusterDrainResponse(rsp *http.Response) (*GetClusterDrainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetClusterDrainResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ClusterDrain
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutClusterDrainResponse parses an HTTP response from a PutClusterDrainWithResponse call
+func ParsePutClusterDrainResponse(rsp *http.Response) (*PutClusterDrainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutClusterDrainResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseListClustersResponse parses an HTTP response from a ListClustersWithResponse call
 func ParseListClustersResponse(rsp *http.Response) (*ListClustersResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -28881,6 +33466,39 @@ func ParseGetClusterResponse(rsp *http.Response) (*GetClusterResponse, error) {
 	return response, nil
 }
 
+// ParseGetDrainageResponse parses an HTTP response from a GetDrainageWithResponse call
+func ParseGetDrainageResponse(rsp *http.Response) (*GetDrainageResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetDrainageResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Drainage
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseListEventsResponse parses an HTTP response from a ListEventsWithResponse call
 func ParseListEventsResponse(rsp *http.Response) (*ListEventsResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -28930,6 +33548,39 @@ func ParseExplainResponse(rsp *http.Response) (*ExplainResponse, error) {
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest Explanation
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseExplainUrlResponse parses an HTTP response from a ExplainUrlWithResponse call
+func ParseExplainUrlResponse(rsp *http.Response) (*ExplainUrlResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ExplainUrlResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest URLExplanation
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
@@ -29541,6 +34192,171 @@ func ParseListGatewaysResponse(rsp *http.Response) (*ListGatewaysResponse, error
 	return response, nil
 }
 
+// ParseListGlobalNamesResponse parses an HTTP response from a ListGlobalNamesWithResponse call
+func ParseListGlobalNamesResponse(rsp *http.Response) (*ListGlobalNamesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListGlobalNamesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListGlobalName
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteGlobalNameResponse parses an HTTP response from a DeleteGlobalNameWithResponse call
+func ParseDeleteGlobalNameResponse(rsp *http.Response) (*DeleteGlobalNameResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteGlobalNameResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetGlobalNameResponse parses an HTTP response from a GetGlobalNameWithResponse call
+func ParseGetGlobalNameResponse(rsp *http.Response) (*GetGlobalNameResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetGlobalNameResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest GlobalName
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutGlobalNameResponse parses an HTTP response from a PutGlobalNameWithResponse call
+func ParsePutGlobalNameResponse(rsp *http.Response) (*PutGlobalNameResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutGlobalNameResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetResolutionResponse parses an HTTP response from a GetResolutionWithResponse call
+func ParseGetResolutionResponse(rsp *http.Response) (*GetResolutionResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetResolutionResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Resolution
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseGetGraphResponse parses an HTTP response from a GetGraphWithResponse call
 func ParseGetGraphResponse(rsp *http.Response) (*GetGraphResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -30111,6 +34927,138 @@ func ParsePutImportRuleResponse(rsp *http.Response) (*PutImportRuleResponse, err
 	}
 
 	response := &PutImportRuleResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListIngressGatewaysResponse parses an HTTP response from a ListIngressGatewaysWithResponse call
+func ParseListIngressGatewaysResponse(rsp *http.Response) (*ListIngressGatewaysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListIngressGatewaysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListIngressGateway
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteIngressGatewayResponse parses an HTTP response from a DeleteIngressGatewayWithResponse call
+func ParseDeleteIngressGatewayResponse(rsp *http.Response) (*DeleteIngressGatewayResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteIngressGatewayResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetIngressGatewayResponse parses an HTTP response from a GetIngressGatewayWithResponse call
+func ParseGetIngressGatewayResponse(rsp *http.Response) (*GetIngressGatewayResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetIngressGatewayResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest IngressGateway
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutIngressGatewayResponse parses an HTTP response from a PutIngressGatewayWithResponse call
+func ParsePutIngressGatewayResponse(rsp *http.Response) (*PutIngressGatewayResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutIngressGatewayResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
 	}
@@ -31483,6 +36431,138 @@ func ParsePutTcpRouteResponse(rsp *http.Response) (*PutTcpRouteResponse, error) 
 	}
 
 	response := &PutTcpRouteResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListTlsRoutesResponse parses an HTTP response from a ListTlsRoutesWithResponse call
+func ParseListTlsRoutesResponse(rsp *http.Response) (*ListTlsRoutesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListTlsRoutesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListTLSRoute
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteTlsRouteResponse parses an HTTP response from a DeleteTlsRouteWithResponse call
+func ParseDeleteTlsRouteResponse(rsp *http.Response) (*DeleteTlsRouteResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteTlsRouteResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetTlsRouteResponse parses an HTTP response from a GetTlsRouteWithResponse call
+func ParseGetTlsRouteResponse(rsp *http.Response) (*GetTlsRouteResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetTlsRouteResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest TLSRoute
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutTlsRouteResponse parses an HTTP response from a PutTlsRouteWithResponse call
+func ParsePutTlsRouteResponse(rsp *http.Response) (*PutTlsRouteResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutTlsRouteResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
 	}

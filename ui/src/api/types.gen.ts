@@ -15,6 +15,7 @@ export interface Actor {
 
 export interface Agent {
   "heardSeconds": number
+  "ingresses"?: number
   "proxies": number
   "proxiesReady": number
   "version"?: string
@@ -26,6 +27,11 @@ export interface AgentClock {
   "instance": string
   "now": string
   "version": string
+}
+
+export interface AllowedRoutes {
+  "kinds"?: Array<RouteGroupKind>
+  "namespaces"?: RouteNamespaces
 }
 
 export interface Applied {
@@ -137,9 +143,11 @@ export interface CallShare {
 }
 
 export interface CallerMatch {
+  "addresses"?: Array<string>
   "clusters"?: Array<string>
   "identities"?: Array<string>
   "namespaces"?: Array<string>
+  "notAddresses"?: Array<string>
   "notClusters"?: Array<string>
   "notIdentities"?: Array<string>
   "notNamespaces"?: Array<string>
@@ -183,6 +191,13 @@ export interface CertificateExpiry {
   "of": string
 }
 
+export interface CertificateReference {
+  "group"?: string
+  "kind"?: "Secret"
+  "name": string
+  "namespace"?: string
+}
+
 export interface CertifiedAuthorities {
   "nodes": Array<CertifiedAuthority>
   "roots": string
@@ -209,6 +224,7 @@ export interface ClaimMatch {
 
 export interface Cluster {
   "agent"?: Agent
+  "drain"?: Drain
   "gateways": number
   "name": string
   "ready": number
@@ -230,6 +246,20 @@ export interface ClusterAcknowledgement {
   "waiting": Array<ProxyAcknowledgement>
 }
 
+export interface ClusterDrain {
+  "kind"?: "ClusterDrain"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": ClusterDrainSpec
+}
+
+export interface ClusterDrainSpec {
+  "cluster": string
+  "over"?: string
+  "since"?: string
+  "until"?: string
+}
+
 export interface ClusterView {
   "connected": boolean
   "exportNamespaces": Array<string>
@@ -237,6 +267,7 @@ export interface ClusterView {
   "gateways"?: Array<Gateway>
   "incarnation": number
   "joinedAt": string
+  "localDrain"?: Drain
   "lost"?: boolean
   "name": string
   "refused"?: Array<string>
@@ -283,6 +314,24 @@ export interface CreatedToken {
   "revoked"?: boolean
   "role"?: string
   "text"?: string
+}
+
+export interface Drain {
+  "local"?: boolean
+  "overSeconds": number
+  "since"?: string
+  "until"?: string
+}
+
+export interface Drainage {
+  "cluster": string
+  "done": boolean
+  "drain"?: Drain
+  "hostnames"?: Array<string>
+  "pending"?: Array<string>
+  "services": Array<Outcome>
+  "traffic"?: Array<RemainingTraffic>
+  "unknown"?: Array<string>
 }
 
 export interface Endpoint {
@@ -535,6 +584,7 @@ export interface GRPCRouteRule {
 }
 
 export interface GRPCRouteSpec {
+  "hostnames"?: Array<string>
   "parentRefs": Array<ParentReference>
   "rules": Array<GRPCRouteRule>
 }
@@ -545,6 +595,11 @@ export interface Gateway {
   "locality": Locality
   "name": string
   "port": number
+}
+
+export interface GatewayClients {
+  "proxyProtocol"?: boolean
+  "trustedAddresses": Array<string>
 }
 
 export interface GatewayFinding {
@@ -564,6 +619,28 @@ export interface GatewayFinding {
   "suspicious"?: boolean
 }
 
+export interface GatewayListener {
+  "allowedRoutes"?: AllowedRoutes
+  "hostname"?: string
+  "name": string
+  "port": number
+  "protocol": "HTTP" | "HTTPS" | "TLS" | "TCP"
+  "tls"?: GatewayListenerTLS
+}
+
+export interface GatewayListenerTLS {
+  "certificateRefs"?: Array<CertificateReference>
+  "mode"?: "Terminate" | "Passthrough"
+}
+
+export interface GatewaySpec {
+  "clients"?: GatewayClients
+  "gatewayClassName"?: string
+  "listeners": Array<GatewayListener>
+  "name"?: string
+  "namespace": string
+}
+
 export interface GatewayView {
   "address": string
   "ageSeconds": number
@@ -574,6 +651,37 @@ export interface GatewayView {
   "name": string
   "port": number
   "stale": boolean
+}
+
+export interface GlobalAddress {
+  "address"?: string
+  "answered": boolean
+  "cluster": string
+  "reason": string
+  "weight"?: number
+}
+
+export interface GlobalName {
+  "kind"?: "GlobalName"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": GlobalNameSpec
+}
+
+export interface GlobalNameGateway {
+  "name": string
+  "namespace": string
+  "sectionName"?: string
+}
+
+export interface GlobalNameSpec {
+  "aliases"?: Array<string>
+  "dnsEndpoint"?: boolean
+  "gateway": GlobalNameGateway
+  "hostname": string
+  "prefer"?: "Region"
+  "steps": Array<FailoverStep>
+  "ttl"?: string
 }
 
 export interface GossipKeyStatus {
@@ -632,7 +740,7 @@ export interface GraphNode {
   "cluster"?: string
   "exported"?: boolean
   "id": string
-  "kind": "service" | "external" | "client" | "namespace" | "other"
+  "kind": "service" | "external" | "client" | "ingress" | "namespace" | "other"
   "name"?: string
   "namespace"?: string
   "origin"?: boolean
@@ -803,6 +911,7 @@ export interface HTTPRouteRule {
 }
 
 export interface HTTPRouteSpec {
+  "hostnames"?: Array<string>
   "parentRefs": Array<ParentReference>
   "rules": Array<HTTPRouteRule>
 }
@@ -869,6 +978,24 @@ export interface InForce {
   "nacks"?: Array<Nack>
   "newest": boolean
   "reason"?: string
+}
+
+export interface IngressGateway {
+  "kind"?: "Gateway"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": GatewaySpec
+}
+
+export interface IngressPath {
+  "backends"?: Array<string>
+  "gateway": string
+  "listener": string
+  "policies"?: Array<string>
+  "problems"?: Array<string>
+  "proxy"?: string
+  "routes"?: Array<RouteRule>
+  "summary": string
 }
 
 export interface JWTProvider {
@@ -938,6 +1065,12 @@ export interface ListAuthorizationPolicy {
   "items": Array<AuthorizationPolicy>
 }
 
+export interface ListClusterDrain {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<ClusterDrain>
+}
+
 export interface ListClusterView {
   "continue"?: string
   "etags"?: Record<string, string>
@@ -992,6 +1125,12 @@ export interface ListGatewayView {
   "items": Array<GatewayView>
 }
 
+export interface ListGlobalName {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<GlobalName>
+}
+
 export interface ListHTTPRoute {
   "continue"?: string
   "etags"?: Record<string, string>
@@ -1008,6 +1147,12 @@ export interface ListImportRule {
   "continue"?: string
   "etags"?: Record<string, string>
   "items": Array<ImportRule>
+}
+
+export interface ListIngressGateway {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<IngressGateway>
 }
 
 export interface ListJWTProvider {
@@ -1056,6 +1201,12 @@ export interface ListTCPRoute {
   "continue"?: string
   "etags"?: Record<string, string>
   "items": Array<TCPRoute>
+}
+
+export interface ListTLSRoute {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<TLSRoute>
 }
 
 export interface ListToken {
@@ -1274,7 +1425,7 @@ export interface PairCalls {
 
 export interface ParentReference {
   "group"?: string
-  "kind": "Service" | "ServiceImport"
+  "kind": "Service" | "ServiceImport" | "Gateway"
   "name": string
   "namespace": string
   "port"?: number
@@ -1346,6 +1497,7 @@ export interface ProxyStatus {
   "declared"?: boolean
   "draining"?: boolean
   "envoyVersion"?: string
+  "ingress"?: string
   "nacks"?: Array<Nack>
   "owner"?: string
   "passing"?: boolean
@@ -1409,6 +1561,19 @@ export interface RegistrationPort {
   "target"?: string
 }
 
+export interface RemainingTraffic {
+  "caller"?: string
+  "callerCluster"?: string
+  "callerIdentity"?: string
+  "ingress"?: boolean
+  "internal"?: boolean
+  "open": number
+  "perSecond": number
+  "service": string
+  "servingCluster"?: string
+  "stays"?: boolean
+}
+
 export interface RequestMatch {
   "headers"?: Array<HeaderMatch>
   "methods"?: Array<string>
@@ -1416,6 +1581,11 @@ export interface RequestMatch {
   "notMethods"?: Array<string>
   "notPaths"?: Array<string>
   "paths"?: Array<string>
+}
+
+export interface Resolution {
+  "hostname": string
+  "sites": Array<SiteResolution>
 }
 
 export interface Restored {
@@ -1517,6 +1687,15 @@ export interface RolloutStep {
   "weight": number
 }
 
+export interface RouteGroupKind {
+  "group"?: string
+  "kind": "HTTPRoute" | "GRPCRoute" | "TLSRoute" | "TCPRoute"
+}
+
+export interface RouteNamespaces {
+  "from"?: "Same" | "All"
+}
+
 export interface RouteRule {
   "calls": string
   "goTo": string
@@ -1587,6 +1766,12 @@ export interface SiteProblem {
   "related"?: string
   "subject": string
   "text": string
+}
+
+export interface SiteResolution {
+  "addresses"?: Array<GlobalAddress>
+  "cluster": string
+  "problem"?: string
 }
 
 export interface SiteStatus {
@@ -1661,6 +1846,19 @@ export interface TCPRouteSpec {
   "rules": Array<TCPRouteRule>
 }
 
+export interface TLSRoute {
+  "kind"?: "TLSRoute"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": TLSRouteSpec
+}
+
+export interface TLSRouteSpec {
+  "hostnames"?: Array<string>
+  "parentRefs": Array<ParentReference>
+  "rules": Array<TCPRouteRule>
+}
+
 export interface TapEvent {
   "request"?: TappedRequest
   "status"?: TapStatus
@@ -1726,6 +1924,7 @@ export interface TappedRequest {
 
 export interface Target {
   "clusters"?: Array<string>
+  "gateways"?: Array<string>
   "namespaces": Array<string>
   "ports"?: Array<string>
   "services"?: Array<string>
@@ -1930,6 +2129,10 @@ export interface TrustRoot {
   "subject": string
 }
 
+export interface URLExplanation {
+  "paths": Array<IngressPath>
+}
+
 export interface Upgrade {
   "known": number
   "nodes": Array<NodeBuild>
@@ -1976,6 +2179,7 @@ export interface WorkloadDetail {
   "declared"?: boolean
   "draining"?: boolean
   "envoyVersion"?: string
+  "ingress"?: string
   "nacks"?: Array<Nack>
   "owner"?: string
   "passing"?: boolean
@@ -2012,6 +2216,7 @@ export interface WorkloadView {
   "declared"?: boolean
   "draining"?: boolean
   "envoyVersion"?: string
+  "ingress"?: string
   "nacks"?: Array<Nack>
   "owner"?: string
   "passing"?: boolean
@@ -2033,11 +2238,14 @@ export interface Written {
 /** kinds gives the word in the API's paths for each kind of policy. */
 export const kinds: Record<string, string> = {
   AuthorizationPolicy: "authorization-policies",
+  ClusterDrain: "cluster-drains",
   ExportRule: "export-rules",
   ExternalAuthorizer: "external-authorizers",
   ExternalService: "external-services",
   FailoverPolicy: "failover-policies",
   GRPCRoute: "grpc-routes",
+  Gateway: "ingress-gateways",
+  GlobalName: "global-names",
   HTTPRoute: "http-routes",
   IdentityProvider: "identity-providers",
   ImportRule: "import-rules",
@@ -2046,5 +2254,6 @@ export const kinds: Record<string, string> = {
   RoleBinding: "role-bindings",
   Rollout: "rollouts",
   TCPRoute: "tcp-routes",
+  TLSRoute: "tls-routes",
   TrafficPolicy: "traffic-policies",
 }

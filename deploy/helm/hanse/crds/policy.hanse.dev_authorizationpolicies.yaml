@@ -76,6 +76,14 @@ spec:
                         all clients'
                       items:
                         properties:
+                          addresses:
+                            description: IP addresses or CIDR ranges of clients. Requires
+                              target.gateways
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 1000
+                            type: array
                           clusters:
                             description: Clusters, including all their workloads.
                               Pods without a sidecar have only their cluster's identity,
@@ -100,6 +108,14 @@ spec:
                             items:
                               maxLength: 63
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            maxItems: 1000
+                            type: array
+                          notAddresses:
+                            description: IP addresses or CIDR ranges that the client
+                              must not have. Requires target.gateways
+                            items:
+                              maxLength: 64
                               type: string
                             maxItems: 1000
                             type: array
@@ -408,6 +424,16 @@ spec:
                       pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                       type: string
                     maxItems: 10000
+                    type: array
+                  gateways:
+                    description: Gateway names, instead of services, in an AuthorizationPolicy
+                      or RateLimit. The policy then applies to the clients of these
+                      ingresses, and ports are the numbers of their listeners
+                    items:
+                      maxLength: 63
+                      pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                      type: string
+                    maxItems: 100
                     type: array
                   namespaces:
                     description: 'The object''s own namespace, which can be left out.

@@ -351,7 +351,8 @@ spec:
                       description: Scope of the limit. Workload counts all requests
                         to one workload. Caller counts each client identity's requests
                         to one workload; pods without a sidecar share the identity
-                        of their cluster or namespace. Cluster divides the limit equally
+                        of their cluster or namespace, and a Gateway's clients are
+                        counted by their address. Cluster divides the limit equally
                         among the cluster's ready workloads, so with uneven load some
                         requests are rejected before the total is reached. The workloads
                         behind a gateway count as one workload, except with Cluster,
@@ -397,6 +398,16 @@ spec:
                       pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                       type: string
                     maxItems: 10000
+                    type: array
+                  gateways:
+                    description: Gateway names, instead of services, in an AuthorizationPolicy
+                      or RateLimit. The policy then applies to the clients of these
+                      ingresses, and ports are the numbers of their listeners
+                    items:
+                      maxLength: 63
+                      pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                      type: string
+                    maxItems: 100
                     type: array
                   namespaces:
                     description: 'The object''s own namespace, which can be left out.

@@ -334,6 +334,16 @@ spec:
                       type: string
                     maxItems: 10000
                     type: array
+                  gateways:
+                    description: Gateway names, instead of services, in an AuthorizationPolicy
+                      or RateLimit. The policy then applies to the clients of these
+                      ingresses, and ports are the numbers of their listeners
+                    items:
+                      maxLength: 63
+                      pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                      type: string
+                    maxItems: 100
+                    type: array
                   namespaces:
                     description: 'The object''s own namespace, which can be left out.
                       In the namespace hanse-system: those that it is about; * is
