@@ -133,7 +133,7 @@ func (d Descriptor) ID() string { return strings.ToLower(strings.ReplaceAll(d.Si
 func (d Descriptor) Path() string { return plural(d.ID()) }
 
 // Resource returns the kind's name for kubectl and the command line, such as "ratelimits".
-func (d Descriptor) Resource() string { return ObjectKind{Kind: d.Kind}.Plural() }
+func (d Descriptor) Resource() string { return strings.ReplaceAll(d.Path(), "-", "") }
 
 // SpecType returns the type of the spec.
 func (d Descriptor) SpecType() reflect.Type { return d.Type.Field(specField).Type }

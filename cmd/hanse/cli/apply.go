@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -195,7 +194,7 @@ func (a applied) names() []string {
 }
 
 // ref returns the document's name as "get -o name" shows it.
-func (r appliedResult) ref() string { return strings.ToLower(r.Kind) + "/" + r.Name }
+func (r appliedResult) ref() string { return kindWord(r.Kind) + "/" + r.Name }
 
 func (a applied) warn(to io.Writer) {
 	for _, r := range a.Results {

@@ -128,7 +128,7 @@ func (d *deleteOptions) targets(cmd *cobra.Command, args []string) ([]target, er
 func mayDelete(k kind) error {
 	var names []string
 	for _, d := range deletable() {
-		if d.name == k.name {
+		if d.plural == k.plural {
 			return nil
 		}
 		names = append(names, d.plural)

@@ -146,7 +146,11 @@ func findKinds(word string) ([]kind, error) {
 
 // words returns all spellings of a kind, in lower case.
 func (k kind) words() []string {
-	return append([]string{k.plural, k.singular(), strings.ToLower(k.name)}, k.short...)
+	name := strings.ToLower(k.name)
+	if k.document {
+		name = kindWord(k.name)
+	}
+	return append([]string{k.plural, k.singular(), name}, k.short...)
 }
 
 // singular returns the plural without its ending.

@@ -28,6 +28,11 @@ func policyKinds() []kind {
 	return list
 }
 
+// kindWord returns the word for a kind of document on the command line. That for Gateway is ingressgateway, because gateways are the east-west ones.
+func kindWord(name string) string {
+	return cmp.Or(strings.ReplaceAll(policy.Kind(name).Descriptor().ID(), "-", ""), strings.ToLower(name))
+}
+
 // policyLayout returns the table of a kind: the name, its columns, and with -o wide the labels.
 func policyLayout(kind policy.Descriptor) layout {
 	titles, _ := policyColumns(kind.New())

@@ -106,4 +106,4 @@ func (a *applyOptions) confirmEmptying(cmd *cobra.Command, g given, would applie
 }
 
 // refOf returns a document's name as "get -o name" shows it.
-func refOf(d policy.Document) string { return strings.ToLower(string(d.Kind)) + "/" + d.Name() }
+func refOf(d policy.Document) string { return kindWord(string(d.Kind)) + "/" + d.Name() }
