@@ -17,7 +17,10 @@ import (
 func strip(object any) {
 	switch o := object.(type) {
 	case *corev1.Service:
-		owners := o.OwnerReferences
+		var owners []metav1.OwnerReference
+		if gatewayapi.ReadService(o) != nil {
+			owners = o.OwnerReferences
+		}
 		stripMeta(&o.ObjectMeta, capture.AnnotationFailover, gatewayapi.AnnotationReport)
 		o.OwnerReferences, o.Spec.Selector = owners, nil
 		o.Status = corev1.ServiceStatus{LoadBalancer: o.Status.LoadBalancer}
