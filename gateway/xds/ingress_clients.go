@@ -30,6 +30,10 @@ const (
 	// an underscore from a hyphen. Envoy removes identityHeader itself.
 	reservedHeaders   = `x[-_](envoy|hanse)[-_].*|x[-_]real[-_]ip|x_forwarded.*|x-forwarded.*_.*`
 	forwardingHeaders = `x-forwarded-.*|forwarded`
+	forwardedFor      = "x-forwarded-for"
+	// bareLastAddress is X-Forwarded-For without a port or an IPv4 mapping in its last entry. Some load balancers write these, and Envoy would not match
+	// such a client by its address.
+	bareLastAddress = `%CEL(re.extract(request.headers['x-forwarded-for'], r'^(\C*[ ,])?(?:(?:::ffff:)?([\d.]+)|\[([\w:]+)\])(?::\d+)?$', r'\1\2\3'))%`
 )
 
 // byPeer completes a filter chain with its last filter, and adds a copy for the connections of trusted load balancers.
@@ -81,7 +85,8 @@ func facingClients(m *hcmv3.HttpConnectionManager, encrypted bool) *hcmv3.HttpCo
 func behindBalancer(m *hcmv3.HttpConnectionManager, clients policy.GatewayClients) *hcmv3.HttpConnectionManager {
 	trusted := &xffv3.XffConfig{XffTrustedCidrs: &xffv3.XffTrustedCidrs{Cidrs: cidrRanges(policy.AddressRanges(clients.TrustedAddresses))}}
 	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.original_ip_detection.xff", TypedConfig: pack(trusted)}}
-	m.EarlyHeaderMutationExtensions = withoutHeaders(reservedHeaders)
+	bare := earlyMutation(&headermutationv3.HeaderMutation{Mutations: appending(setHeader(forwardedFor, bareLastAddress))})
+	m.EarlyHeaderMutationExtensions = append(withoutHeaders(reservedHeaders), bare)
 	return m
 }
 
@@ -90,6 +95,18 @@ func withoutHeaders(pattern string) []*corev3.TypedExtensionConfig {
 	return []*corev3.TypedExtensionConfig{earlyMutation(&headermutationv3.HeaderMutation{
 		Mutations: []*mutationrulesv3.HeaderMutation{{Action: &mutationrulesv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: names}}},
 	})}
+}
+
+// addressHeaders returns the headers that tell backends and authorizers the client's address.
+func addressHeaders() []*corev3.HeaderValueOption {
+	return []*corev3.HeaderValueOption{setHeader(forwardedFor, clientAddress), setHeader("x-real-ip", clientAddress)}
+}
+
+func appending(headers ...*corev3.HeaderValueOption) (out []*mutationrulesv3.HeaderMutation) {
+	for _, h := range headers {
+		out = append(out, &mutationrulesv3.HeaderMutation{Action: &mutationrulesv3.HeaderMutation_Append{Append: h}})
+	}
+	return out
 }
 
 func cidrRanges(list []netip.Prefix) (out []*corev3.CidrRange) {

@@ -7,6 +7,7 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	headermutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/header_mutation/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -25,7 +26,7 @@ func (r ingressRoutes) build(b *builder) string {
 	in := use(b, ingressInput{r.gateway})
 	c := &routev3.RouteConfiguration{
 		Name: strings.TrimSuffix(fmt.Sprint(IngressPrefix, r.port, "|", r.listener), "|"), IgnorePortInHostMatching: true, MostSpecificHeaderMutationsWins: true,
-		RequestHeadersToAdd:     []*corev3.HeaderValueOption{setHeader("x-forwarded-for", clientAddress), setHeader("x-real-ip", clientAddress), setHeader(retryOnHeader, retryOnIfSafe)},
+		RequestHeadersToAdd:     append(addressHeaders(), setHeader(retryOnHeader, retryOnIfSafe)),
 		ResponseHeadersToRemove: []string{notReachedHeader, "x-envoy-upstream-service-time"},
 	}
 	var hosts []*Resource
@@ -73,6 +74,9 @@ func (r ingressRoutes) guard(b *builder, c *routev3.RouteConfiguration, a snapsh
 	b.offerAuthorizers(a, r.client)
 	name := model.PassthroughSNI(model.ServiceKey{Namespace: r.gateway.Namespace, Name: model.IngressAccount(r.gateway.Name)}, uint16(r.port))
 	filters := map[string]*anypb.Any{rbacFilter: pack(permit([]string{b.site().trustDomain}, a))}
+	// Policies and authorizers that read the address headers come before the router, which sets them otherwise.
+	address := &headermutationv3.HeaderMutation{Mutations: &headermutationv3.Mutations{RequestMutations: appending(addressHeaders()...)}}
+	filters = chained(filters, chainFilter, []*corev3.TypedExtensionConfig{{Name: "hanse.client_address", TypedConfig: pack(address)}})
 	c.TypedPerFilterConfig, c.RequestHeadersToRemove = asking(verified(limited(filters, name, a.Limits), a), name, a), removedTokens(a)
 }
 

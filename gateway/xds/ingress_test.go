@@ -71,6 +71,13 @@ func TestIngressTrustsOnlyItsBalancers(t *testing.T) {
 	if got += e.want(e.get, direct, "X-Forwarded-For: 127.0.0.3\r", "Proto: http\r", "kept"); strings.Contains(got, "forged") {
 		t.Errorf("the application got a forged header:\n%s", got)
 	}
+	for list, client := range map[string]string{
+		"\xff, 192.0.2.1:5555": "192.0.2.1", "::ffff:192.0.2.1": "192.0.2.1", "192.0.2.9,[2001:db8::1]:80": "2001:db8::1", "2001:db8::1": "2001:db8::1", "192.0.2.1, 127.0.0.2": "192.0.2.1",
+	} {
+		e.want(e.get, visit{path: "/headers", from: "127.0.0.2", headers: []string{"X-Forwarded-For: " + list}}, "For: "+client+"\r")
+	}
+	e.apply(edgePolicy("AuthorizationPolicy", "action: Deny, rules: [{to: [{headers: [{name: x-real-ip, values: [192.0.2.1]}]}]}]"))
+	e.want(e.get, visit{from: "127.0.0.2", headers: forged}, "403")
 }
 
 func TestIngressProxyProtocol(t *testing.T) {
