@@ -33,7 +33,7 @@ func TestIngress(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"passthrough", s.passthrough}, {"explain", s.explain}, {"100 route changes", s.changes}, {"renewal", s.renewal}, {"slow and idle clients", s.crowd},
-		{"rollback", s.rollback}, {"local backends die", s.flapping}, {"the control plane dies", s.outage},
+		{"counts", s.counts}, {"rollback", s.rollback}, {"local backends die", s.flapping}, {"the control plane dies", s.outage},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			step.run(t)
@@ -104,6 +104,22 @@ func (s *site) explain(t *testing.T) {
 	if !strings.Contains(text, "rule 1 of HTTPRoute streams matches") || !strings.Contains(text, "requests go to us") {
 		t.Errorf("%s\n%v", text, err)
 	}
+}
+
+// counts sends requests to a port that declares no protocol and speaks no HTTP. Each counts once, however often it is retried.
+func (s *site) counts(t *testing.T) {
+	must(t, s.Apply(t.Context(), "{kind: HTTPRoute, name: lines, spec: {"+parent+", rules: [{matches: [{path: {value: /lines}}], backendRefs: [{name: next, port: 9000}]}]}}", "--wait"))
+	for range 10 {
+		if _, err := suite.Get(t.Context(), http.DefaultClient, "http://"+s.plain+"/lines"); err == nil {
+			t.Fatal("the request succeeded")
+		}
+	}
+	must(t, fleet.Eventually(t.Context(), 30*time.Second, func() error {
+		if text, err := s.Run(t.Context(), "explain", "eu", "shop/next:9000"); !strings.Contains(text, "of which 10 failed") {
+			return errors.Join(errors.New(text), err)
+		}
+		return nil
+	}))
 }
 
 func (s *site) changes(t *testing.T) {
