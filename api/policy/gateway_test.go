@@ -50,7 +50,7 @@ func TestIngressDocumentsAreChecked(t *testing.T) {
 
 func TestManifestKeepsItsBackendsAtAnotherNamespacesGateway(t *testing.T) {
 	documents, err := ParseDocuments("test", []byte(`{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: r, namespace: shop},
-  spec: {parentRefs: [{name: public, namespace: edge}], rules: [{backendRefs: [{name: cart, port: 80}]}]}}`))
+  spec: {parentRefs: [{name: public, namespace: edge}], rules: [{backendRefs: [{group: null, kind: null, name: cart, port: 80}]}]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,6 +63,12 @@ func fromManifest(fields map[string]any, namespace string) (map[string]any, []fa
 	if len(faults) > 0 {
 		return nil, faults
 	}
+	if kind.ofGatewayAPI() {
+		// Generators write null for these optional fields of a reference.
+		eachObject(spec, "", func(_ string, o map[string]any) {
+			maps.DeleteFunc(o, func(name string, value any) bool { return value == nil && (name == "group" || name == "kind") })
+		})
+	}
 	name, faults := h.scope(kind, spec, cmp.Or(h.namespace, namespace, "default"))
 	return map[string]any{"kind": string(kind), "name": name, "labels": fields["metadata"].(map[string]any)["labels"], "spec": spec}, faults
 }
@@ -157,7 +163,7 @@ func scopeParents(spec map[string]any, namespace string) (faults []fault) {
 			if parent["kind"] = RefGateway; parent["namespace"] == nil {
 				parent["namespace"] = namespace
 			}
-			scopeBackends(spec["rules"], "", namespace)
+			scopeBackends(spec, namespace)
 		case parent["namespace"] == nil || parent["namespace"] == namespace:
 			parent["namespace"] = namespace
 		default:
@@ -168,19 +174,26 @@ func scopeParents(spec map[string]any, namespace string) (faults []fault) {
 	return faults
 }
 
-// scopeBackends fills in the namespace of all backends below a field. In a document they would default to that of the Gateway, not of the route.
-func scopeBackends(content any, field, namespace string) {
+// scopeBackends fills in the namespace of a route's backends. In a document they would default to that of the Gateway, not of the route.
+func scopeBackends(spec map[string]any, namespace string) {
+	eachObject(spec, "", func(field string, o map[string]any) {
+		if (field == "backendRefs" || field == "backendRef") && o["namespace"] == nil {
+			o["namespace"] = namespace
+		}
+	})
+}
+
+// eachObject visits the objects in generic JSON, each with the name of the field that holds it or its list.
+func eachObject(content any, field string, visit func(field string, object map[string]any)) {
 	switch v := content.(type) {
 	case []any:
 		for _, item := range v {
-			scopeBackends(item, field, namespace)
+			eachObject(item, field, visit)
 		}
 	case map[string]any:
-		if (field == "backendRefs" || field == "backendRef") && v["namespace"] == nil {
-			v["namespace"] = namespace
-		}
+		visit(field, v)
 		for name, item := range v {
-			scopeBackends(item, name, namespace)
+			eachObject(item, name, visit)
 		}
 	}
 }
