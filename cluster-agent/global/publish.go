@@ -52,7 +52,7 @@ func (s Site) ingress(n policy.GlobalName) (model.NamedIngress, error) {
 	}
 	addresses := s.addresses(s.Gateways[i])
 	if len(addresses) == 0 {
-		return model.NamedIngress{}, errors.New("has no address there: it needs a load balancer, or a proxy with --ingress-advertise")
+		return model.NamedIngress{}, errors.New("has no address there: check that its proxies run and, in Kubernetes, that it has a load balancer")
 	}
 	return model.NamedIngress{
 		Name: n.Name, Addresses: addresses, Port: uint16(l.Port), Protocol: l.Protocol, Challenges: challenges(s.Snapshot.Ingress(key), n.Spec.Hosts()),

@@ -99,6 +99,8 @@ func kindOf(w model.Workload) (text, related string) {
 		return "a workload of service " + w.Service.Path(), model.RecordKey(w.Service)
 	case w.Gateway != nil:
 		return "a gateway", ""
+	case w.Ingress != nil:
+		return "an ingress proxy of Gateway " + w.IngressGateway().Path(), ""
 	default:
 		return "a client-only workload", ""
 	}

@@ -171,7 +171,7 @@ func (o *clusterDrainOptions) await(cmd *cobra.Command, c *client.Client, cluste
 			printSome(cmd.ErrOrStderr(), "waiting", waitingLines(d))
 		}
 		if late {
-			return d, fmt.Errorf("the drain is not complete after %s; cluster %s stays drained", o.timeout, cluster)
+			return d, process.WithCode(process.ExitDifferences, fmt.Errorf("the drain is not complete after %s; cluster %s stays drained", o.timeout, cluster))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func explainURL(cmd *cobra.Command, opts *client.Options, out *output.Output, cl
 	}
 	return out.Print(cmd, e, func(w io.Writer) {
 		if len(e.Paths) == 0 {
-			fmt.Fprintf(w, "no ingress of cluster %s has a listener for this host and port\n", cluster)
+			fmt.Fprintf(w, "no ingress of cluster %s has a listener for this host and port: check the Gateway's listeners, and that one of its proxies runs there\n", cluster)
 		}
 		for _, p := range e.Paths {
 			fmt.Fprintln(w, strings.Map(output.Printable, fmt.Sprintf("Gateway %s, listener %s: %s", p.Gateway, p.Listener, p.Summary)))

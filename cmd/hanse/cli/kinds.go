@@ -195,6 +195,8 @@ func (k kind) checkName(name string) error {
 		return process.UsageError("%q is not a valid name for %s", name, k.plural)
 	case k.namespaced && len(parts) != 2:
 		return process.UsageError("%q is not a %s: use NAMESPACE/NAME, or specify the namespace with -n", name, k.singular())
+	case k.plural == "gateways" && len(parts) == 1:
+		return process.UsageError("%q is not CLUSTER/NAME of an east-west gateway; for a Gateway document, use the kind ingressgateways", name)
 	case !k.namespaced && len(parts) != max(1, k.parts):
 		return process.UsageError("%q is not a valid name for %s: the number of slash-separated parts must be %d", name, k.plural, max(1, k.parts))
 	}
