@@ -108,7 +108,9 @@ func (s *site) explain(t *testing.T) {
 
 // counts sends requests to a port that declares no protocol and speaks no HTTP. Each counts once, however often it is retried.
 func (s *site) counts(t *testing.T) {
-	must(t, s.Apply(t.Context(), "{kind: HTTPRoute, name: lines, spec: {"+parent+", rules: [{matches: [{path: {value: /lines}}], backendRefs: [{name: next, port: 9000}]}]}}", "--wait"))
+	must(t, s.Apply(t.Context(), "{kind: HTTPRoute, name: lines, spec: {"+parent+", rules: [{matches: [{path: {value: /lines}}], backendRefs: [{name: next, port: 9000}]}]}}"))
+	_, err := s.Run(t.Context(), "wait")
+	must(t, err)
 	for range 10 {
 		if _, err := suite.Get(t.Context(), http.DefaultClient, "http://"+s.plain+"/lines"); err == nil {
 			t.Fatal("the request succeeded")

@@ -48,7 +48,7 @@ writes all statuses. Running proxies keep serving while the controller is down.
 'hanse cluster join --ingress' installs it. All replicas serve keys; the holder of a Lease writes the objects.
 
 Ports: 7730 for keys (mTLS), 7731 for health and metrics (loopback).`,
-		Example: `  hanse ingress-controller --pod hanse-ingress-controller-0   # in a pod, with HANSE_POD_TEMPLATE from the chart`,
+		Example: `  hanse ingress-controller --pod hanse-ingress-controller-0 --pod-template '{spec: {containers: [{name: proxy}]}}'   # the chart has the whole template`,
 		Args:    daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return daemon.Run(cmd, o.validate, o.log, o.run)
