@@ -102,11 +102,11 @@ func newFederation(t *testing.T) *federation {
 // lookEvery is the interval at which a node looks for new events.
 const lookEvery = 2 * time.Second
 
-// letLook advances the clock until the node has looked for events the first time, when it records all that is wrong. Two timers run then: that of events,
-// and that of problems.
+// letLook advances the clock until the node has looked for events the first time, when it records all that is wrong. Three timers run then: those of events,
+// problems and traffic.
 func (f *federation) letLook() {
 	for range 2 {
-		if err := f.clock.BlockUntil(sitetest.Patience(f.t), 2); err != nil {
+		if err := f.clock.BlockUntil(sitetest.Patience(f.t), 3); err != nil {
 			f.t.Fatal(err)
 		}
 		if f.clock.Now().Before(sitetest.Start) {
