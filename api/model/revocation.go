@@ -127,6 +127,8 @@ type WorkloadCertificate struct {
 	KeyHash  []byte
 	Serial   []byte
 	NotAfter time.Time
+	// Application is set if the key is the application's, not the proxy's.
+	Application bool
 }
 
 // WorkloadToken is a workload token without its secret.
