@@ -171,6 +171,7 @@ func ClusterToProto(c model.Cluster) *hansev1.Cluster {
 		JoinedAt:         timeToProto(c.JoinedAt),
 		NextAgentKey:     c.NextAgentKey,
 		KeyOrdered:       c.KeyOrdered,
+		ConfirmedCa:      c.ConfirmedCA,
 	}
 }
 
@@ -184,6 +185,7 @@ func ClusterFromProto(p *hansev1.Cluster) (model.Cluster, error) {
 		ExportNamespaces: p.GetExportNamespaces(),
 		NextAgentKey:     p.GetNextAgentKey(),
 		KeyOrdered:       p.GetKeyOrdered(),
+		ConfirmedCA:      p.GetConfirmedCa(),
 	}
 	var err error
 	if c.Name, err = model.ParseClusterName(p.GetName()); err != nil {

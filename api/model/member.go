@@ -19,7 +19,9 @@ type Cluster struct {
 	// NextAgentKey counts as well while the agent replaces its key; nil otherwise. KeyOrdered is true from an operator's order for that until it is done.
 	NextAgentKey []byte `json:"-"`
 	KeyOrdered   bool   `json:"-"`
-	Region       string `json:"region"`
+	// ConfirmedCA is the fingerprint of the root with which an admin last replaced a compromised CA.
+	ConfirmedCA string `json:"-"`
+	Region      string `json:"region"`
 	// ExportNamespaces are the namespaces that the cluster may export; "*" is all, none is none.
 	ExportNamespaces []string  `json:"exportNamespaces"`
 	JoinedAt         time.Time `json:"joinedAt"`
@@ -142,6 +144,11 @@ type Bundle struct {
 	Sequence    uint64
 	// Roots are X.509 CA certificates, DER, in the statement's order.
 	Roots [][]byte
+	// Retired are former roots, DER, whose certificates have expired. They verify nothing, but connections that they have verified may stay open.
+	Retired [][]byte
+	// CrossCertificates lead from former keys to the present ones, oldest first, DER: a holder of an older bundle catches up by them.
+	CrossCertificates [][]byte
+	JWTKeys           []JWTKey
 }
 
 // FewNames lists the first five clusters for a person, and the number of further ones.

@@ -96,6 +96,9 @@ const (
 	ProblemNetworkPolicy ProblemCode = "network-policy"
 	// ProblemGlobalName: a GlobalName lists the cluster, but its ingress cannot be in the answer.
 	ProblemGlobalName ProblemCode = "global-name"
+	// ProblemCARotation: a rotation or renewal of the cluster's CA is held up. ProblemCAInvalid: some peers reject what that CA signs.
+	ProblemCARotation ProblemCode = "ca-rotation"
+	ProblemCAInvalid  ProblemCode = "ca-invalid"
 	// ProblemMore stands for the problems that a full list leaves out.
 	ProblemMore ProblemCode = "more-problems"
 )
@@ -106,7 +109,7 @@ func ProblemCodes() []ProblemCode {
 		ProblemExportRuleMissing, ProblemNamespaceClosed, ProblemExportInvalid, ProblemExportPartial, ProblemPortConflict, ProblemPortUnusable,
 		ProblemWorkloadNotExported, ProblemGatewayNotPublished, ProblemRecordRefused, ProblemIdentityDenied, ProblemBundleRefused,
 		ProblemGatewayUnreachable, ProblemPathDegraded, ProblemUpstreamUnknown, ProblemUpstreamWrong, ProblemUpstreamDenied, ProblemProxyTrouble, ProblemWorkloadLost,
-		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName,
+		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName, ProblemCARotation, ProblemCAInvalid,
 		ProblemClaimDoubted, ProblemKubernetes, ProblemPodsCutOff, ProblemRemovalsHeld, ProblemPolicyIneffective, ProblemKeysMissing, ProblemKeysOld, ProblemMore,
 		ProblemRemovalKept, ProblemStateOlder, ProblemDiskFailing, ProblemSidecarMissing, ProblemSidecarOutdated, ProblemPlainClients,
 		ProblemMarkLost, ProblemNetworkPolicy, ProblemLabelInvalid,

@@ -56,6 +56,8 @@ func (k QueryKind) Protocol() uint32 {
 		return RevocationProtocol
 	case QueryGlobal:
 		return GlobalProtocol
+	case QueryCA, QueryChangeCA:
+		return CAProtocol
 	case QueryTap:
 		return TapProtocol
 	default:
@@ -64,7 +66,9 @@ func (k QueryKind) Protocol() uint32 {
 }
 
 // Changes reports whether the question changes something at the site.
-func (k QueryKind) Changes() bool { return k == QueryRegister || k == QueryRevoke || k == QueryTap }
+func (k QueryKind) Changes() bool {
+	return k == QueryRegister || k == QueryRevoke || k == QueryTap || k == QueryChangeCA
+}
 
 // The limits of questions. Both sides enforce them: neither has to trust the other.
 const (

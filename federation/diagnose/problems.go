@@ -13,6 +13,8 @@ var plain = map[model.ProblemCode]kind{
 	model.ProblemWorkloadNotExported: workloadUnexported,
 	model.ProblemGatewayNotPublished: gatewayUnpublished,
 	model.ProblemGlobalName:          globalName,
+	model.ProblemCARotation:          caRotation,
+	model.ProblemCAInvalid:           caInvalid,
 	model.ProblemUpstreamWrong:       upstreamWrong,
 	model.ProblemUpstreamDenied:      callerDenied,
 	model.ProblemProxyTrouble:        proxyTrouble,

@@ -43,14 +43,15 @@ type distrust struct {
 
 // next returns the history once t is in force, and the trust domains that have lost a root or a workload by it.
 func (d distrust) next(t *Trust) (next distrust, affected []string) {
-	next = distrust{Roots: t.rootNames(), Count: d.Count, Lost: map[string]uint64{}, Revoked: map[string]int64{}}
+	next = distrust{Roots: t.rootNames(func(b model.Bundle) [][]byte { return b.Roots }), Count: d.Count, Lost: map[string]uint64{}, Revoked: map[string]int64{}}
 	for root, n := range d.Lost {
 		if !holds(next.Roots, root) && n+maxLostRoots > d.Count {
 			next.Lost[root] = n
 		}
 	}
+	retired := t.rootNames(func(b model.Bundle) [][]byte { return b.Retired })
 	for _, root := range d.Roots {
-		if !holds(next.Roots, root) {
+		if !holds(next.Roots, root) && !holds(retired, root) {
 			next.Count++
 			next.Lost[root], affected = next.Count, append(affected, domainOf(root))
 		}
@@ -98,10 +99,10 @@ func domainOf(root string) string {
 	return domain
 }
 
-func (t *Trust) rootNames() []string {
+func (t *Trust) rootNames(of func(model.Bundle) [][]byte) []string {
 	var out []string
 	for _, b := range t.Bundles {
-		for _, key := range b.Roots {
+		for _, key := range of(b) {
 			if root, err := x509.ParseCertificate(key); err == nil {
 				key = root.RawSubjectPublicKeyInfo
 			}

@@ -1202,7 +1202,9 @@ type ProxyReport struct {
 	// metrics_address is the host:port at which Prometheus can scrape the proxy; empty if only its own machine can.
 	MetricsAddress string `protobuf:"bytes,6,opt,name=metrics_address,json=metricsAddress,proto3" json:"metrics_address,omitempty"`
 	// plain_clients are recent clients without a sidecar of a captured pod: their IP, with the port of the pod.
-	PlainClients  []string `protobuf:"bytes,7,rep,name=plain_clients,json=plainClients,proto3" json:"plain_clients,omitempty"`
+	PlainClients []string `protobuf:"bytes,7,rep,name=plain_clients,json=plainClients,proto3" json:"plain_clients,omitempty"`
+	// issuer_key_id is the authority key identifier of the certificate in use.
+	IssuerKeyId   []byte `protobuf:"bytes,8,opt,name=issuer_key_id,json=issuerKeyId,proto3" json:"issuer_key_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1282,6 +1284,13 @@ func (x *ProxyReport) GetMetricsAddress() string {
 func (x *ProxyReport) GetPlainClients() []string {
 	if x != nil {
 		return x.PlainClients
+	}
+	return nil
+}
+
+func (x *ProxyReport) GetIssuerKeyId() []byte {
+	if x != nil {
+		return x.IssuerKeyId
 	}
 	return nil
 }
@@ -1961,6 +1970,7 @@ type AttachResponse struct {
 	//	*AttachResponse_Counted
 	//	*AttachResponse_Callers
 	//	*AttachResponse_Tap
+	//	*AttachResponse_FormerIssuers
 	Message       isAttachResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2048,6 +2058,15 @@ func (x *AttachResponse) GetTap() []byte {
 	return nil
 }
 
+func (x *AttachResponse) GetFormerIssuers() *FormerIssuers {
+	if x != nil {
+		if x, ok := x.Message.(*AttachResponse_FormerIssuers); ok {
+			return x.FormerIssuers
+		}
+	}
+	return nil
+}
+
 type isAttachResponse_Message interface {
 	isAttachResponse_Message()
 }
@@ -2076,6 +2095,10 @@ type AttachResponse_Tap struct {
 	Tap []byte `protobuf:"bytes,5,opt,name=tap,proto3,oneof"`
 }
 
+type AttachResponse_FormerIssuers struct {
+	FormerIssuers *FormerIssuers `protobuf:"bytes,6,opt,name=former_issuers,json=formerIssuers,proto3,oneof"`
+}
+
 func (*AttachResponse_Welcome) isAttachResponse_Message() {}
 
 func (*AttachResponse_Problems) isAttachResponse_Message() {}
@@ -2086,6 +2109,63 @@ func (*AttachResponse_Callers) isAttachResponse_Message() {}
 
 func (*AttachResponse_Tap) isAttachResponse_Message() {}
 
+func (*AttachResponse_FormerIssuers) isAttachResponse_Message() {}
+
+// FormerIssuers asks a proxy to renew its certificate if a former key of the site's CA has signed it. Older proxies ignore it.
+type FormerIssuers struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key_ids are subject key identifiers.
+	KeyIds [][]byte `protobuf:"bytes,1,rep,name=key_ids,json=keyIds,proto3" json:"key_ids,omitempty"`
+	// within is the time over which the site's proxies spread their renewals.
+	Within        *durationpb.Duration `protobuf:"bytes,2,opt,name=within,proto3" json:"within,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerIssuers) Reset() {
+	*x = FormerIssuers{}
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerIssuers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerIssuers) ProtoMessage() {}
+
+func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerIssuers.ProtoReflect.Descriptor instead.
+func (*FormerIssuers) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *FormerIssuers) GetKeyIds() [][]byte {
+	if x != nil {
+		return x.KeyIds
+	}
+	return nil
+}
+
+func (x *FormerIssuers) GetWithin() *durationpb.Duration {
+	if x != nil {
+		return x.Within
+	}
+	return nil
+}
+
 type CallsCounted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -2095,7 +2175,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2187,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2200,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2143,7 +2223,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2235,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2248,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2210,7 +2290,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2222,7 +2302,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2235,7 +2315,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2254,7 +2334,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2346,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2359,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2374,7 +2454,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x0eWorkloadHealth\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\bR\x05ready\x12\x1a\n" +
 	"\bdraining\x18\x02 \x01(\bR\bdraining\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xcc\x02\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xf0\x02\n" +
 	"\vProxyReport\x12$\n" +
 	"\x05nacks\x18\x01 \x03(\v2\x0e.hanse.v1.NackR\x05nacks\x12#\n" +
 	"\renvoy_version\x18\x02 \x01(\tR\fenvoyVersion\x12I\n" +
@@ -2382,7 +2462,8 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\facknowledged\x18\x04 \x01(\v2\x19.hanse.v1.AcknowledgementR\facknowledged\x12\x1a\n" +
 	"\btroubles\x18\x05 \x03(\tR\btroubles\x12'\n" +
 	"\x0fmetrics_address\x18\x06 \x01(\tR\x0emetricsAddress\x12#\n" +
-	"\rplain_clients\x18\a \x03(\tR\fplainClients\"#\n" +
+	"\rplain_clients\x18\a \x03(\tR\fplainClients\x12\"\n" +
+	"\rissuer_key_id\x18\b \x01(\fR\vissuerKeyId\"#\n" +
 	"\x0fAcknowledgement\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\"\xb9\x02\n" +
 	"\n" +
@@ -2438,14 +2519,18 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\n" +
 	"unanswered\x18\x05 \x01(\x04R\n" +
 	"unanswered\x12\x16\n" +
-	"\x06reason\x18\x06 \x01(\tR\x06reason\"\x82\x02\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xc4\x02\n" +
 	"\x0eAttachResponse\x123\n" +
 	"\awelcome\x18\x01 \x01(\v2\x17.hanse.v1.AttachWelcomeH\x00R\awelcome\x120\n" +
 	"\bproblems\x18\x02 \x01(\v2\x12.hanse.v1.ProblemsH\x00R\bproblems\x122\n" +
 	"\acounted\x18\x03 \x01(\v2\x16.hanse.v1.CallsCountedH\x00R\acounted\x126\n" +
 	"\acallers\x18\x04 \x01(\v2\x1a.hanse.v1.CallersConfirmedH\x00R\acallers\x12\x12\n" +
-	"\x03tap\x18\x05 \x01(\fH\x00R\x03tapB\t\n" +
-	"\amessage\"*\n" +
+	"\x03tap\x18\x05 \x01(\fH\x00R\x03tap\x12@\n" +
+	"\x0eformer_issuers\x18\x06 \x01(\v2\x17.hanse.v1.FormerIssuersH\x00R\rformerIssuersB\t\n" +
+	"\amessage\"[\n" +
+	"\rFormerIssuers\x12\x17\n" +
+	"\akey_ids\x18\x01 \x03(\fR\x06keyIds\x121\n" +
+	"\x06within\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06within\"*\n" +
 	"\fCallsCounted\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x93\x01\n" +
 	"\rAttachWelcome\x12\x1a\n" +
@@ -2474,7 +2559,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*EnrollIntent)(nil),          // 1: hanse.v1.EnrollIntent
@@ -2502,15 +2587,16 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*ServiceCalls)(nil),          // 23: hanse.v1.ServiceCalls
 	(*ServiceRefusals)(nil),       // 24: hanse.v1.ServiceRefusals
 	(*AttachResponse)(nil),        // 25: hanse.v1.AttachResponse
-	(*CallsCounted)(nil),          // 26: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 27: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 28: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 29: hanse.v1.Problems
-	(*Locality)(nil),              // 30: hanse.v1.Locality
-	(*Port)(nil),                  // 31: hanse.v1.Port
-	(*Nack)(nil),                  // 32: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 34: google.protobuf.Duration
+	(*FormerIssuers)(nil),         // 26: hanse.v1.FormerIssuers
+	(*CallsCounted)(nil),          // 27: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 28: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 29: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 30: hanse.v1.Problems
+	(*Locality)(nil),              // 31: hanse.v1.Locality
+	(*Port)(nil),                  // 32: hanse.v1.Port
+	(*Nack)(nil),                  // 33: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 34: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	1,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
@@ -2520,7 +2606,7 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	6,  // 4: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
 	18, // 5: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
 	10, // 6: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	30, // 7: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	31, // 7: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
 	11, // 8: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
 	12, // 9: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
 	13, // 10: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
@@ -2528,9 +2614,9 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	14, // 12: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
 	9,  // 13: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
 	8,  // 14: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	31, // 15: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	32, // 16: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	33, // 17: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	32, // 15: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	33, // 16: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	34, // 17: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
 	17, // 18: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
 	23, // 19: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
 	24, // 20: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
@@ -2538,22 +2624,24 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	20, // 22: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
 	19, // 23: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
 	21, // 24: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	27, // 25: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	29, // 26: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	26, // 27: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	28, // 28: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	34, // 29: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 30: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	3,  // 31: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	5,  // 32: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	2,  // 33: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	4,  // 34: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	25, // 35: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	33, // [33:36] is the sub-list for method output_type
-	30, // [30:33] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	28, // 25: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	30, // 26: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	27, // 27: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	29, // 28: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	26, // 29: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	35, // 30: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	35, // 31: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 32: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	3,  // 33: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	5,  // 34: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	2,  // 35: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	4,  // 36: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	25, // 37: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	35, // [35:38] is the sub-list for method output_type
+	32, // [32:35] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -2576,6 +2664,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachResponse_Counted)(nil),
 		(*AttachResponse_Callers)(nil),
 		(*AttachResponse_Tap)(nil),
+		(*AttachResponse_FormerIssuers)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2583,7 +2672,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -56,6 +56,7 @@ type Command struct {
 	//	*Command_SetNodeRole
 	//	*Command_RotateKeys
 	//	*Command_CommitUpgrade
+	//	*Command_ConfirmCa
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -304,6 +305,15 @@ func (x *Command) GetCommitUpgrade() *CommitUpgrade {
 	return nil
 }
 
+func (x *Command) GetConfirmCa() *PutBundle {
+	if x != nil {
+		if x, ok := x.Command.(*Command_ConfirmCa); ok {
+			return x.ConfirmCa
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -391,6 +401,11 @@ type Command_CommitUpgrade struct {
 	CommitUpgrade *CommitUpgrade `protobuf:"bytes,28,opt,name=commit_upgrade,json=commitUpgrade,proto3,oneof"`
 }
 
+type Command_ConfirmCa struct {
+	// confirm_ca is a bundle that an admin vouches for in place of the former CA (command version 6).
+	ConfirmCa *PutBundle `protobuf:"bytes,29,opt,name=confirm_ca,json=confirmCa,proto3,oneof"`
+}
+
 func (*Command_InitFederation) isCommand_Command() {}
 
 func (*Command_PutNode) isCommand_Command() {}
@@ -428,6 +443,8 @@ func (*Command_SetNodeRole) isCommand_Command() {}
 func (*Command_RotateKeys) isCommand_Command() {}
 
 func (*Command_CommitUpgrade) isCommand_Command() {}
+
+func (*Command_ConfirmCa) isCommand_Command() {}
 
 // RotateKeys is one step of the rotation of a key.
 type RotateKeys struct {
@@ -2641,7 +2658,9 @@ type Cluster struct {
 	// next_agent_key counts beside agent_key while the agent replaces its key; empty otherwise.
 	NextAgentKey []byte `protobuf:"bytes,8,opt,name=next_agent_key,json=nextAgentKey,proto3" json:"next_agent_key,omitempty"`
 	// key_ordered is true from an operator's order for another key until the agent has replaced it.
-	KeyOrdered    bool `protobuf:"varint,9,opt,name=key_ordered,json=keyOrdered,proto3" json:"key_ordered,omitempty"`
+	KeyOrdered bool `protobuf:"varint,9,opt,name=key_ordered,json=keyOrdered,proto3" json:"key_ordered,omitempty"`
+	// confirmed_ca is the fingerprint of the root with which an admin last replaced a compromised CA.
+	ConfirmedCa   string `protobuf:"bytes,10,opt,name=confirmed_ca,json=confirmedCa,proto3" json:"confirmed_ca,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2737,6 +2756,13 @@ func (x *Cluster) GetKeyOrdered() bool {
 		return x.KeyOrdered
 	}
 	return false
+}
+
+func (x *Cluster) GetConfirmedCa() string {
+	if x != nil {
+		return x.ConfirmedCa
+	}
+	return ""
 }
 
 // SignedBundle is a cluster's statement of its trust domain's roots.
@@ -2852,9 +2878,13 @@ type BundleStatement struct {
 	TrustDomain string                 `protobuf:"bytes,1,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
 	Sequence    uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// roots are X.509 CA certificates, DER.
-	Roots         [][]byte `protobuf:"bytes,3,rep,name=roots,proto3" json:"roots,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Roots [][]byte `protobuf:"bytes,3,rep,name=roots,proto3" json:"roots,omitempty"`
+	// These are as in Bundle of api/model. Older releases ignore them.
+	Retired           [][]byte  `protobuf:"bytes,4,rep,name=retired,proto3" json:"retired,omitempty"`
+	CrossCertificates [][]byte  `protobuf:"bytes,5,rep,name=cross_certificates,json=crossCertificates,proto3" json:"cross_certificates,omitempty"`
+	JwtKeys           []*JWTKey `protobuf:"bytes,6,rep,name=jwt_keys,json=jwtKeys,proto3" json:"jwt_keys,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *BundleStatement) Reset() {
@@ -2908,6 +2938,80 @@ func (x *BundleStatement) GetRoots() [][]byte {
 	return nil
 }
 
+func (x *BundleStatement) GetRetired() [][]byte {
+	if x != nil {
+		return x.Retired
+	}
+	return nil
+}
+
+func (x *BundleStatement) GetCrossCertificates() [][]byte {
+	if x != nil {
+		return x.CrossCertificates
+	}
+	return nil
+}
+
+func (x *BundleStatement) GetJwtKeys() []*JWTKey {
+	if x != nil {
+		return x.JwtKeys
+	}
+	return nil
+}
+
+type JWTKey struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// public_key is PKIX DER.
+	PublicKey     []byte `protobuf:"bytes,2,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JWTKey) Reset() {
+	*x = JWTKey{}
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JWTKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JWTKey) ProtoMessage() {}
+
+func (x *JWTKey) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JWTKey.ProtoReflect.Descriptor instead.
+func (*JWTKey) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *JWTKey) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *JWTKey) GetPublicKey() []byte {
+	if x != nil {
+		return x.PublicKey
+	}
+	return nil
+}
+
 type PutBundle struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -2918,7 +3022,7 @@ type PutBundle struct {
 
 func (x *PutBundle) Reset() {
 	*x = PutBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3034,7 @@ func (x *PutBundle) String() string {
 func (*PutBundle) ProtoMessage() {}
 
 func (x *PutBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3047,7 @@ func (x *PutBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBundle.ProtoReflect.Descriptor instead.
 func (*PutBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutBundle) GetCluster() string {
@@ -2977,7 +3081,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3093,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3106,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Policy) GetKind() string {
@@ -3049,7 +3153,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3061,7 +3165,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3074,7 +3178,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PutPolicy) GetPolicy() *Policy {
@@ -3094,7 +3198,7 @@ type DeletePolicy struct {
 
 func (x *DeletePolicy) Reset() {
 	*x = DeletePolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3106,7 +3210,7 @@ func (x *DeletePolicy) String() string {
 func (*DeletePolicy) ProtoMessage() {}
 
 func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3119,7 +3223,7 @@ func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePolicy.ProtoReflect.Descriptor instead.
 func (*DeletePolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DeletePolicy) GetKind() string {
@@ -3147,7 +3251,7 @@ type ApplyPolicies struct {
 
 func (x *ApplyPolicies) Reset() {
 	*x = ApplyPolicies{}
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3263,7 @@ func (x *ApplyPolicies) String() string {
 func (*ApplyPolicies) ProtoMessage() {}
 
 func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3276,7 @@ func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicies.ProtoReflect.Descriptor instead.
 func (*ApplyPolicies) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ApplyPolicies) GetPut() []*Policy {
@@ -3201,7 +3305,7 @@ type Modified struct {
 
 func (x *Modified) Reset() {
 	*x = Modified{}
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3213,7 +3317,7 @@ func (x *Modified) String() string {
 func (*Modified) ProtoMessage() {}
 
 func (x *Modified) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3226,7 +3330,7 @@ func (x *Modified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Modified.ProtoReflect.Descriptor instead.
 func (*Modified) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Modified) GetKind() string {
@@ -3287,7 +3391,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3299,7 +3403,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3312,7 +3416,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *State) GetIndex() uint64 {
@@ -3464,7 +3568,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3476,7 +3580,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3489,7 +3593,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StateChange) GetFrom() uint64 {
@@ -3524,7 +3628,7 @@ type RemovedObject struct {
 
 func (x *RemovedObject) Reset() {
 	*x = RemovedObject{}
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3640,7 @@ func (x *RemovedObject) String() string {
 func (*RemovedObject) ProtoMessage() {}
 
 func (x *RemovedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3653,7 @@ func (x *RemovedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedObject.ProtoReflect.Descriptor instead.
 func (*RemovedObject) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemovedObject) GetKind() string {
@@ -3570,8 +3674,7 @@ var File_hanse_v1_state_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe8\n" +
-	"\n" +
+	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9e\v\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -3602,7 +3705,9 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\rset_node_role\x18\x1a \x01(\v2\x15.hanse.v1.SetNodeRoleH\x00R\vsetNodeRole\x127\n" +
 	"\vrotate_keys\x18\x1b \x01(\v2\x14.hanse.v1.RotateKeysH\x00R\n" +
 	"rotateKeys\x12@\n" +
-	"\x0ecommit_upgrade\x18\x1c \x01(\v2\x17.hanse.v1.CommitUpgradeH\x00R\rcommitUpgradeB\t\n" +
+	"\x0ecommit_upgrade\x18\x1c \x01(\v2\x17.hanse.v1.CommitUpgradeH\x00R\rcommitUpgrade\x124\n" +
+	"\n" +
+	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCaB\t\n" +
 	"\acommand\"\xb2\x03\n" +
 	"\n" +
 	"RotateKeys\x12>\n" +
@@ -3768,7 +3873,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x06ca_end\x18\x02 \x01(\fR\x05caEnd\"J\n" +
 	"\aEndedCA\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xc4\x02\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xe7\x02\n" +
 	"\aCluster\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12!\n" +
@@ -3779,7 +3884,9 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\tjoined_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bjoinedAt\x12$\n" +
 	"\x0enext_agent_key\x18\b \x01(\fR\fnextAgentKey\x12\x1f\n" +
 	"\vkey_ordered\x18\t \x01(\bR\n" +
-	"keyOrdered\"g\n" +
+	"keyOrdered\x12!\n" +
+	"\fconfirmed_ca\x18\n" +
+	" \x01(\tR\vconfirmedCa\"g\n" +
 	"\fSignedBundle\x12\x1c\n" +
 	"\tstatement\x18\x01 \x01(\fR\tstatement\x129\n" +
 	"\n" +
@@ -3787,11 +3894,18 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"signatures\"J\n" +
 	"\x0fBundleSignature\x12\x19\n" +
 	"\bkey_hash\x18\x01 \x01(\fR\akeyHash\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"f\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xdc\x01\n" +
 	"\x0fBundleStatement\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
-	"\x05roots\x18\x03 \x03(\fR\x05roots\"U\n" +
+	"\x05roots\x18\x03 \x03(\fR\x05roots\x12\x18\n" +
+	"\aretired\x18\x04 \x03(\fR\aretired\x12-\n" +
+	"\x12cross_certificates\x18\x05 \x03(\fR\x11crossCertificates\x12+\n" +
+	"\bjwt_keys\x18\x06 \x03(\v2\x10.hanse.v1.JWTKeyR\ajwtKeys\"7\n" +
+	"\x06JWTKey\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"public_key\x18\x02 \x01(\fR\tpublicKey\"U\n" +
 	"\tPutBundle\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12.\n" +
 	"\x06bundle\x18\x02 \x01(\v2\x16.hanse.v1.SignedBundleR\x06bundle\"\x90\x01\n" +
@@ -3857,7 +3971,7 @@ func file_hanse_v1_state_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_state_proto_rawDescData
 }
 
-var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_hanse_v1_state_proto_goTypes = []any{
 	(*Command)(nil),               // 0: hanse.v1.Command
 	(*RotateKeys)(nil),            // 1: hanse.v1.RotateKeys
@@ -3897,19 +4011,20 @@ var file_hanse_v1_state_proto_goTypes = []any{
 	(*SignedBundle)(nil),          // 35: hanse.v1.SignedBundle
 	(*BundleSignature)(nil),       // 36: hanse.v1.BundleSignature
 	(*BundleStatement)(nil),       // 37: hanse.v1.BundleStatement
-	(*PutBundle)(nil),             // 38: hanse.v1.PutBundle
-	(*Policy)(nil),                // 39: hanse.v1.Policy
-	(*PutPolicy)(nil),             // 40: hanse.v1.PutPolicy
-	(*DeletePolicy)(nil),          // 41: hanse.v1.DeletePolicy
-	(*ApplyPolicies)(nil),         // 42: hanse.v1.ApplyPolicies
-	(*Modified)(nil),              // 43: hanse.v1.Modified
-	(*State)(nil),                 // 44: hanse.v1.State
-	(*StateChange)(nil),           // 45: hanse.v1.StateChange
-	(*RemovedObject)(nil),         // 46: hanse.v1.RemovedObject
-	(*timestamppb.Timestamp)(nil), // 47: google.protobuf.Timestamp
+	(*JWTKey)(nil),                // 38: hanse.v1.JWTKey
+	(*PutBundle)(nil),             // 39: hanse.v1.PutBundle
+	(*Policy)(nil),                // 40: hanse.v1.Policy
+	(*PutPolicy)(nil),             // 41: hanse.v1.PutPolicy
+	(*DeletePolicy)(nil),          // 42: hanse.v1.DeletePolicy
+	(*ApplyPolicies)(nil),         // 43: hanse.v1.ApplyPolicies
+	(*Modified)(nil),              // 44: hanse.v1.Modified
+	(*State)(nil),                 // 45: hanse.v1.State
+	(*StateChange)(nil),           // 46: hanse.v1.StateChange
+	(*RemovedObject)(nil),         // 47: hanse.v1.RemovedObject
+	(*timestamppb.Timestamp)(nil), // 48: google.protobuf.Timestamp
 }
 var file_hanse_v1_state_proto_depIdxs = []int32{
-	47, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
+	48, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
 	15, // 1: hanse.v1.Command.actor:type_name -> hanse.v1.Actor
 	16, // 2: hanse.v1.Command.expect:type_name -> hanse.v1.Expectation
 	10, // 3: hanse.v1.Command.request:type_name -> hanse.v1.Request
@@ -3920,11 +4035,11 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	28, // 8: hanse.v1.Command.revoke_token:type_name -> hanse.v1.RevokeToken
 	30, // 9: hanse.v1.Command.join_cluster:type_name -> hanse.v1.JoinCluster
 	32, // 10: hanse.v1.Command.remove_cluster:type_name -> hanse.v1.RemoveCluster
-	38, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
-	40, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
-	41, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
+	39, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
+	41, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
+	42, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
 	31, // 14: hanse.v1.Command.redeem_node_token:type_name -> hanse.v1.RedeemNodeToken
-	42, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
+	43, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
 	14, // 16: hanse.v1.Command.record_deed:type_name -> hanse.v1.RecordDeed
 	25, // 17: hanse.v1.Command.put_authority:type_name -> hanse.v1.PutAuthority
 	26, // 18: hanse.v1.Command.certify_authorities:type_name -> hanse.v1.CertifyAuthorities
@@ -3932,53 +4047,55 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	21, // 20: hanse.v1.Command.set_node_role:type_name -> hanse.v1.SetNodeRole
 	1,  // 21: hanse.v1.Command.rotate_keys:type_name -> hanse.v1.RotateKeys
 	22, // 22: hanse.v1.Command.commit_upgrade:type_name -> hanse.v1.CommitUpgrade
-	2,  // 23: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
-	3,  // 24: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
-	4,  // 25: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	5,  // 26: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
-	6,  // 27: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
-	7,  // 28: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
-	10, // 29: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
-	47, // 30: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
-	13, // 31: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
-	34, // 32: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
-	35, // 33: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
-	47, // 34: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	15, // 35: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
-	23, // 36: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
-	29, // 37: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
-	23, // 38: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
-	24, // 39: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
-	29, // 40: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
-	47, // 41: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	47, // 42: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	23, // 43: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
-	47, // 44: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
-	36, // 45: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
-	35, // 46: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
-	39, // 47: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
-	39, // 48: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
-	41, // 49: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
-	23, // 50: hanse.v1.State.nodes:type_name -> hanse.v1.Node
-	34, // 51: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
-	29, // 52: hanse.v1.State.tokens:type_name -> hanse.v1.Token
-	35, // 53: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
-	39, // 54: hanse.v1.State.policies:type_name -> hanse.v1.Policy
-	43, // 55: hanse.v1.State.modified:type_name -> hanse.v1.Modified
-	17, // 56: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
-	11, // 57: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
-	33, // 58: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
-	24, // 59: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
-	47, // 60: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
-	8,  // 61: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
-	9,  // 62: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
-	44, // 63: hanse.v1.StateChange.now:type_name -> hanse.v1.State
-	46, // 64: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	39, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
+	2,  // 24: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
+	3,  // 25: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
+	4,  // 26: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	5,  // 27: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
+	6,  // 28: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
+	7,  // 29: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
+	10, // 30: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
+	48, // 31: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
+	13, // 32: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
+	34, // 33: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
+	35, // 34: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
+	48, // 35: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	15, // 36: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
+	23, // 37: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
+	29, // 38: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
+	23, // 39: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
+	24, // 40: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
+	29, // 41: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
+	48, // 42: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	48, // 43: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	23, // 44: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
+	48, // 45: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
+	36, // 46: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
+	38, // 47: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
+	35, // 48: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
+	40, // 49: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
+	40, // 50: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
+	42, // 51: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
+	23, // 52: hanse.v1.State.nodes:type_name -> hanse.v1.Node
+	34, // 53: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
+	29, // 54: hanse.v1.State.tokens:type_name -> hanse.v1.Token
+	35, // 55: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
+	40, // 56: hanse.v1.State.policies:type_name -> hanse.v1.Policy
+	44, // 57: hanse.v1.State.modified:type_name -> hanse.v1.Modified
+	17, // 58: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
+	11, // 59: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
+	33, // 60: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
+	24, // 61: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
+	48, // 62: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
+	8,  // 63: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
+	9,  // 64: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
+	45, // 65: hanse.v1.StateChange.now:type_name -> hanse.v1.State
+	47, // 66: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
+	67, // [67:67] is the sub-list for method output_type
+	67, // [67:67] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_state_proto_init() }
@@ -4006,6 +4123,7 @@ func file_hanse_v1_state_proto_init() {
 		(*Command_SetNodeRole)(nil),
 		(*Command_RotateKeys)(nil),
 		(*Command_CommitUpgrade)(nil),
+		(*Command_ConfirmCa)(nil),
 	}
 	file_hanse_v1_state_proto_msgTypes[1].OneofWrappers = []any{
 		(*RotateKeys_NewGossipKey)(nil),
@@ -4021,7 +4139,7 @@ func file_hanse_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_state_proto_rawDesc), len(file_hanse_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
