@@ -27,6 +27,7 @@ var rules = []rule{
 	{path: "trust/records", pure: true, ours: []string{"api/..."}},
 	{path: "trust/token", pure: true, ours: []string{"api/model"}},
 	{path: "trust/jwt", pure: true, ours: []string{"api/model", "api/policy"}},
+	{path: "trust/upstream", ours: []string{"internal/textfile", "internal/userfile"}},
 	{path: "trust/oidc", ours: []string{"api/model", "api/policy", "trust/jwt", "internal/..."}},
 	{path: "trust/authz", pure: true, ours: []string{"api/model", "api/policy"}},
 	{path: "trust/svid", ours: []string{"api/model"}},
