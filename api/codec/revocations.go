@@ -74,7 +74,7 @@ func revocationsToProto(r model.RevocationPart) *hansev1.RevocationPart {
 func revokedWorkloadToProto(w model.RevokedWorkload) *hansev1.RevokedWorkload {
 	out := &hansev1.RevokedWorkload{
 		Workload: w.Workload, Namespace: w.Namespace, ServiceAccount: w.ServiceAccount, Generation: w.Generation, At: timestamppb.New(w.At),
-		Serials: w.Serials, KeyHashes: w.KeyHashes, PodUid: w.PodUID,
+		Serials: w.Serials, KeyHashes: w.KeyHashes, PodUid: w.PodUID, Permanent: w.Permanent,
 	}
 	if w.Active() {
 		out.Until = timestamppb.New(w.Until)
@@ -106,6 +106,7 @@ func revocationsFromProto(p *hansev1.RevocationPart) (*model.RevocationPart, err
 		out.Workloads = append(out.Workloads, model.RevokedWorkload{
 			Workload: w.GetWorkload(), Namespace: w.GetNamespace(), ServiceAccount: w.GetServiceAccount(), Generation: w.GetGeneration(),
 			At: lenientTime(w.GetAt()), Until: lenientTime(w.GetUntil()), Serials: w.GetSerials(), KeyHashes: w.GetKeyHashes(), PodUID: w.GetPodUid(),
+			Permanent: w.GetPermanent(),
 		})
 	}
 	for _, t := range p.GetTokens() {

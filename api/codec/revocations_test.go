@@ -19,7 +19,7 @@ func TestRevocationsTravelInParts(t *testing.T) {
 		list := model.Revocations{Number: 7, Signatures: [][]byte{{1}}}
 		serials := rapid.IntRange(1, model.MaxWorkloadCertificates).Draw(t, "serials")
 		for i := range rapid.IntRange(0, model.MaxRevokedCertificates/model.MaxWorkloadCertificates).Draw(t, "workloads") {
-			w := model.RevokedWorkload{Workload: fmt.Sprint("w-", i), Namespace: "shop", ServiceAccount: "web.v1", Generation: uint64(i), At: at, Until: at, PodUID: "u"}
+			w := model.RevokedWorkload{Workload: fmt.Sprint("w-", i), Namespace: "shop", ServiceAccount: "web.v1", Generation: uint64(i), At: at, Until: at, PodUID: "u", Permanent: i%2 == 0}
 			for range serials {
 				w.Serials = append(w.Serials, bytes.Repeat([]byte{1}, maxSerial))
 			}

@@ -94,6 +94,8 @@ const (
 	ProblemMarkLost ProblemCode = "mark-lost"
 	// ProblemNetworkPolicy: Kubernetes NetworkPolicies block connections that the sidecars of a namespace need.
 	ProblemNetworkPolicy ProblemCode = "network-policy"
+	// ProblemEnrolment: machines cannot enrol or renew by an EnrolmentRule.
+	ProblemEnrolment ProblemCode = "enrolment-refused"
 	// ProblemGlobalName: a GlobalName lists the cluster, but its ingress cannot be in the answer.
 	ProblemGlobalName ProblemCode = "global-name"
 	// ProblemCARotation: a rotation or renewal of the cluster's CA is held up. ProblemCAInvalid: some peers reject what that CA signs.
@@ -109,7 +111,7 @@ func ProblemCodes() []ProblemCode {
 		ProblemExportRuleMissing, ProblemNamespaceClosed, ProblemExportInvalid, ProblemExportPartial, ProblemPortConflict, ProblemPortUnusable,
 		ProblemWorkloadNotExported, ProblemGatewayNotPublished, ProblemRecordRefused, ProblemIdentityDenied, ProblemBundleRefused,
 		ProblemGatewayUnreachable, ProblemPathDegraded, ProblemUpstreamUnknown, ProblemUpstreamWrong, ProblemUpstreamDenied, ProblemProxyTrouble, ProblemWorkloadLost,
-		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName, ProblemCARotation, ProblemCAInvalid,
+		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName, ProblemEnrolment, ProblemCARotation, ProblemCAInvalid,
 		ProblemClaimDoubted, ProblemKubernetes, ProblemPodsCutOff, ProblemRemovalsHeld, ProblemPolicyIneffective, ProblemKeysMissing, ProblemKeysOld, ProblemMore,
 		ProblemRemovalKept, ProblemStateOlder, ProblemDiskFailing, ProblemSidecarMissing, ProblemSidecarOutdated, ProblemPlainClients,
 		ProblemMarkLost, ProblemNetworkPolicy, ProblemLabelInvalid,

@@ -58,6 +58,8 @@ type RevokedWorkload struct {
 	// KeyHashes are the SHA-256 of the workload's last public keys, and PodUID is that of its pod. They cannot enrol again.
 	KeyHashes [][]byte `json:"keyHashes,omitempty"`
 	PodUID    string   `json:"podUid,omitempty"`
+	// Permanent keeps the entry in the list: the workload enrolled by an EnrolmentRule, and its machine can always get a new proof.
+	Permanent bool `json:"permanent,omitempty"`
 }
 
 // Active reports whether peers must still reject the workload's certificates.

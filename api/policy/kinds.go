@@ -31,6 +31,7 @@ const (
 	KindTLSRoute            Kind = "TLSRoute"
 	KindGlobalName          Kind = "GlobalName"
 	KindClusterDrain        Kind = "ClusterDrain"
+	KindEnrolmentRule       Kind = "EnrolmentRule"
 )
 
 // KindRolloutStatus is the kind of the documents in which the federation notes how far rollouts are. Operators cannot write them.
@@ -41,8 +42,8 @@ var table = []Descriptor{
 	define[FailoverPolicy](Descriptor{Reader: Agents, Noun: "a failover policy", Short: "fp", NamespaceFields: []string{"namespace"}}),
 	define[ExportRule](Descriptor{Reader: Agents, Noun: "an export rule", Short: "er", NamespaceFields: []string{"namespaces"}}),
 	define[ImportRule](Descriptor{Reader: Agents, Noun: "an import rule", Short: "ir"}),
-	define[RoleBinding](Descriptor{Reader: API, Noun: "a role binding", Short: "rb", GrantsAccess: true}),
-	define[IdentityProvider](Descriptor{Reader: API, Noun: "an identity provider", Short: "idp", GrantsAccess: true}),
+	define[RoleBinding](Descriptor{Reader: API, Noun: "a role binding", Short: "rb", GrantsAccess: true, AdminOnly: true}),
+	define[IdentityProvider](Descriptor{Reader: API, Noun: "an identity provider", Short: "idp", GrantsAccess: true, AdminOnly: true}),
 	define[AuthorizationPolicy](Descriptor{Reader: Proxies, Noun: "an authorization policy", Short: "ap", NamespaceFields: []string{"target.namespaces"}}),
 	define[RateLimit](Descriptor{Reader: Proxies, Noun: "a rate limit", Short: "rl", NamespaceFields: []string{"target.namespaces"}}),
 	define[HTTPRoute](Descriptor{Reader: Proxies, Noun: "an HTTP route", Short: "hr"}),
@@ -57,6 +58,7 @@ var table = []Descriptor{
 	define[TLSRoute](Descriptor{Reader: Proxies, Noun: "a TLS route", Short: "tlsr"}),
 	define[GlobalName](Descriptor{Reader: Proxies, Noun: "a global name", Short: "gn"}),
 	define[ClusterDrain](Descriptor{Reader: Proxies, Noun: "a cluster drain", Short: "cd"}),
+	define[EnrolmentRule](Descriptor{Reader: Proxies, Noun: "an enrolment rule", Short: "enr", GrantsAccess: true, AdminOnly: true}),
 }
 
 // Reader is the component that acts on the documents of a kind.
@@ -90,6 +92,8 @@ type Descriptor struct {
 	Shared bool
 	// GrantsAccess is set if a document can admit somebody, so that restoring a backup can undo a revocation.
 	GrantsAccess bool
+	// AdminOnly is set if only admins may write the documents, because they decide who has which identity or role.
+	AdminOnly bool
 }
 
 func define[P Policy](d Descriptor) Descriptor {

@@ -44,6 +44,12 @@ func Grants(v *state.View, now time.Time) []Grant {
 			add(string(policy.KindJWTProvider), name, "inline keys for tokens of "+p.Spec.Issuer)
 		}
 	}
+	for _, name := range v.Names(string(policy.KindEnrolmentRule)) {
+		var p policy.EnrolmentRule
+		if json.Unmarshal(v.Object(model.Ref{Kind: string(policy.KindEnrolmentRule), Name: name}), &p) == nil {
+			add(string(policy.KindEnrolmentRule), name, "identity "+p.Spec.Namespace+"/"+p.Spec.ServiceAccount+" for "+p.Spec.Proof())
+		}
+	}
 	for _, b := range v.BindingList() {
 		subjects := make([]string, len(b.Spec.Subjects))
 		for i, s := range b.Spec.Subjects {

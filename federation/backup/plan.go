@@ -62,7 +62,7 @@ type Scope struct {
 // Leaves reports whether an object stays as it is now, whatever the backup has.
 func (s Scope) Leaves(kind, name string) bool {
 	// A JWTProvider grants access too, but the restored authorization policies need it.
-	ofFederation := kind == model.KindCluster || kind == model.KindToken || policy.Kind(kind).Descriptor().Reader == policy.API
+	ofFederation := kind == model.KindCluster || kind == model.KindToken || policy.Kind(kind).Descriptor().AdminOnly
 	return s.PoliciesOnly && ofFederation || slices.Contains(s.Revoked, model.Ref{Kind: kind, Name: name})
 }
 

@@ -57,7 +57,7 @@ var kinds = []kind{
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, caInvalid, caRotation, revocationNotEnforced,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing,
-	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
+	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
 	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, markLost, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
 	nothingReady, portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
@@ -113,20 +113,21 @@ var (
 	recordRefused   = kind{"record-refused", Error, Feeds, "fix the reported problem in the cluster that publishes the record; the record is ignored until then"}
 	identityDenied  = kind{"identity-denied", Error, Feeds, "a cluster can only claim identities in its own trust domain and the service's namespace: find out who publishes this record"}
 
-	nack            = kind{"nack", Error, Proxies, "fix the reported problem, usually a port that is already in use; Envoy keeps the last configuration that it accepted"}
-	proxyAway       = kind{"proxy-away", Warning, Proxies, "check that the proxy is running and can reach its agent, and read its log. If its Envoy is still running, traffic continues"}
-	proxyUnready    = kind{"proxy-unready", Warning, Proxies, "unless the reason is an application error, the proxy's /readyz (port 7720) and its log show what is missing; 'hanse get workload CLUSTER/NAME -o yaml' shows the workload's full state"}
-	proxyDraining   = kind{"proxy-draining", Info, Proxies, "after maintenance, run 'hanse proxy undrain' on the proxy's host"}
-	envoyOutdated   = kind{"envoy-outdated", Info, Proxies, "upgrade the proxy if it is older than the agent, then restart it when traffic is low: on SIGTERM, requests in flight finish first"}
-	proxyTrouble    = kind{"proxy-trouble", Warning, Proxies, "fix the reported problem on the proxy's host; the proxy keeps working as far as it can"}
-	workloadLost    = kind{"workload-lost", Warning, Proxies, "check the workload's host and restart its proxy. If it is permanently gone, run 'hanse workload deregister CLUSTER/NAME'"}
-	upstreamUnknown = kind{"upstream-unknown", Warning, Proxies, "start the service's workloads; if it never had any, register and export it, or fix the service name in the workload's --upstream"}
-	callerDenied    = kind{"caller-denied", Error, Proxies, "add the client's cluster to the export rule's importers (spec.to), or the client to the ExternalService's allowed clients (spec.from); or remove the upstream from the workload"}
-	sidecarMissing  = kind{"sidecar-missing", Warning, Proxies, "replace the pods, for example with 'kubectl rollout restart'; label those that are to have no sidecar hanse.dev/mesh=disabled"}
-	sidecarOutdated = kind{"sidecar-outdated", Info, Proxies, "replace the pods, for example with 'kubectl rollout restart'"}
-	plainClients    = kind{"plain-clients", Info, Proxies, "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
-	labelInvalid    = kind{"label-invalid", Error, Proxies, "correct the value with 'kubectl label --overwrite' or 'kubectl annotate --overwrite', and in the manifest"}
-	upstreamWrong   = kind{"upstream-wrong", Error, Proxies, "fix the reported problem in the workload's --upstream"}
+	nack             = kind{"nack", Error, Proxies, "fix the reported problem, usually a port that is already in use; Envoy keeps the last configuration that it accepted"}
+	proxyAway        = kind{"proxy-away", Warning, Proxies, "check that the proxy is running and can reach its agent, and read its log. If its Envoy is still running, traffic continues"}
+	proxyUnready     = kind{"proxy-unready", Warning, Proxies, "unless the reason is an application error, the proxy's /readyz (port 7720) and its log show what is missing; 'hanse get workload CLUSTER/NAME -o yaml' shows the workload's full state"}
+	proxyDraining    = kind{"proxy-draining", Info, Proxies, "after maintenance, run 'hanse proxy undrain' on the proxy's host"}
+	envoyOutdated    = kind{"envoy-outdated", Info, Proxies, "upgrade the proxy if it is older than the agent, then restart it when traffic is low: on SIGTERM, requests in flight finish first"}
+	proxyTrouble     = kind{"proxy-trouble", Warning, Proxies, "fix the reported problem on the proxy's host; the proxy keeps working as far as it can"}
+	enrolmentRefused = kind{"enrolment-refused", Warning, Proxies, "fix the EnrolmentRule, or the machine's token or certificate; proxies retry by themselves"}
+	workloadLost     = kind{"workload-lost", Warning, Proxies, "check the workload's host and restart its proxy. If it is permanently gone, run 'hanse workload deregister CLUSTER/NAME'"}
+	upstreamUnknown  = kind{"upstream-unknown", Warning, Proxies, "start the service's workloads; if it never had any, register and export it, or fix the service name in the workload's --upstream"}
+	callerDenied     = kind{"caller-denied", Error, Proxies, "add the client's cluster to the export rule's importers (spec.to), or the client to the ExternalService's allowed clients (spec.from); or remove the upstream from the workload"}
+	sidecarMissing   = kind{"sidecar-missing", Warning, Proxies, "replace the pods, for example with 'kubectl rollout restart'; label those that are to have no sidecar hanse.dev/mesh=disabled"}
+	sidecarOutdated  = kind{"sidecar-outdated", Info, Proxies, "replace the pods, for example with 'kubectl rollout restart'"}
+	plainClients     = kind{"plain-clients", Info, Proxies, "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
+	labelInvalid     = kind{"label-invalid", Error, Proxies, "correct the value with 'kubectl label --overwrite' or 'kubectl annotate --overwrite', and in the manifest"}
+	upstreamWrong    = kind{"upstream-wrong", Error, Proxies, "fix the reported problem in the workload's --upstream"}
 
 	gatewayMissing     = kind{"gateway-missing", Error, Gateways, "if the gateway was lost, restart its proxy ('hanse check --only workload-lost' shows which); if the cluster never had one, start one with 'hanse proxy --gateway' (see its --help)"}
 	gatewayUnreachable = kind{"gateway-unreachable", Warning, Gateways, "check that the gateway is running, then test its address from the agent hosts of the listed clusters: look for a firewall or a wrong advertised address"}

@@ -15,6 +15,7 @@ var plain = map[model.ProblemCode]kind{
 	model.ProblemGlobalName:          globalName,
 	model.ProblemCARotation:          caRotation,
 	model.ProblemCAInvalid:           caInvalid,
+	model.ProblemEnrolment:           enrolmentRefused,
 	model.ProblemUpstreamWrong:       upstreamWrong,
 	model.ProblemUpstreamDenied:      callerDenied,
 	model.ProblemProxyTrouble:        proxyTrouble,

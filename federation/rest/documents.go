@@ -172,7 +172,7 @@ func withKind(kind string, object json.RawMessage) json.RawMessage {
 
 // verbOn returns the right that changing a document takes.
 func verbOn(kind policy.Kind) access.Verb {
-	if kind.Descriptor().Reader == policy.API {
+	if kind.Descriptor().AdminOnly {
 		return access.Administer
 	}
 	return access.WritePolicy

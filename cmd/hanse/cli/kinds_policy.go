@@ -73,6 +73,8 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 			rows = append(rows, []any{selector(s.Namespace, s.Services), orderText(o)})
 		}
 		return "SELECTS,SAYS", rows
+	case policy.EnrolmentRuleSpec:
+		return one("CLUSTER,IDENTITY,SERVICES,ACCEPTS", s.Cluster, s.Namespace+"/"+s.ServiceAccount, list(s.Services), s.Proof())
 	case policy.GlobalNameSpec:
 		steps := joined(s.Steps, " → ", func(s policy.FailoverStep) string { return list(slices.Concat(s.Clusters, s.Regions)) })
 		return one("HOSTNAME,GATEWAY,STEPS", s.Hostname, s.Gateway.Key().Path(), steps)

@@ -1516,8 +1516,10 @@ type RevokedWorkload struct {
 	Until   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	Serials [][]byte               `protobuf:"bytes,7,rep,name=serials,proto3" json:"serials,omitempty"`
 	// key_hashes are the SHA-256 of the workload's last public keys, and pod_uid is that of its pod. They cannot enrol again.
-	KeyHashes     [][]byte `protobuf:"bytes,8,rep,name=key_hashes,json=keyHashes,proto3" json:"key_hashes,omitempty"`
-	PodUid        string   `protobuf:"bytes,9,opt,name=pod_uid,json=podUid,proto3" json:"pod_uid,omitempty"`
+	KeyHashes [][]byte `protobuf:"bytes,8,rep,name=key_hashes,json=keyHashes,proto3" json:"key_hashes,omitempty"`
+	PodUid    string   `protobuf:"bytes,9,opt,name=pod_uid,json=podUid,proto3" json:"pod_uid,omitempty"`
+	// permanent keeps the entry in the list, so that no EnrolmentRule admits the name again.
+	Permanent     bool `protobuf:"varint,10,opt,name=permanent,proto3" json:"permanent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1613,6 +1615,13 @@ func (x *RevokedWorkload) GetPodUid() string {
 		return x.PodUid
 	}
 	return ""
+}
+
+func (x *RevokedWorkload) GetPermanent() bool {
+	if x != nil {
+		return x.Permanent
+	}
+	return false
 }
 
 type RevokedToken struct {
@@ -2319,7 +2328,7 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\x06tokens\x18\x05 \x03(\v2\x16.hanse.v1.RevokedTokenR\x06tokens\x12\x1e\n" +
 	"\n" +
 	"signatures\x18\x06 \x03(\fR\n" +
-	"signatures\"\xc4\x02\n" +
+	"signatures\"\xe2\x02\n" +
 	"\x0fRevokedWorkload\x12\x1a\n" +
 	"\bworkload\x18\x01 \x01(\tR\bworkload\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12'\n" +
@@ -2332,7 +2341,9 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\aserials\x18\a \x03(\fR\aserials\x12\x1d\n" +
 	"\n" +
 	"key_hashes\x18\b \x03(\fR\tkeyHashes\x12\x17\n" +
-	"\apod_uid\x18\t \x01(\tR\x06podUid\"J\n" +
+	"\apod_uid\x18\t \x01(\tR\x06podUid\x12\x1c\n" +
+	"\tpermanent\x18\n" +
+	" \x01(\bR\tpermanent\"J\n" +
 	"\fRevokedToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xeb\x02\n" +

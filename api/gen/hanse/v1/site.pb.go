@@ -34,7 +34,9 @@ type EnrollRequest struct {
 	ServiceAccountToken string `protobuf:"bytes,5,opt,name=service_account_token,json=serviceAccountToken,proto3" json:"service_account_token,omitempty"`
 	// intent announces the registration that follows, so that one which the token does not allow is refused before it uses the token up. Older
 	// proxies do not send it.
-	Intent        *EnrollIntent `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
+	Intent *EnrollIntent `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
+	// machine replaces token_id and secret. The proof determines the name, so workload may be empty. Older agents respond with NotFound.
+	Machine       *MachineProof `protobuf:"bytes,7,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -111,6 +113,83 @@ func (x *EnrollRequest) GetIntent() *EnrollIntent {
 	return nil
 }
 
+func (x *EnrollRequest) GetMachine() *MachineProof {
+	if x != nil {
+		return x.Machine
+	}
+	return nil
+}
+
+// MachineProof authenticates a machine for an EnrolmentRule, with either a JWT or a certificate.
+type MachineProof struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Rule  string                 `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`
+	Jwt   string                 `protobuf:"bytes,2,opt,name=jwt,proto3" json:"jwt,omitempty"`
+	// certificates is the machine's chain, DER, leaf first. Its key has made the signature, over the rule's name and the CSR: see trust/machine.
+	Certificates  [][]byte `protobuf:"bytes,3,rep,name=certificates,proto3" json:"certificates,omitempty"`
+	Signature     []byte   `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MachineProof) Reset() {
+	*x = MachineProof{}
+	mi := &file_hanse_v1_site_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MachineProof) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MachineProof) ProtoMessage() {}
+
+func (x *MachineProof) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MachineProof.ProtoReflect.Descriptor instead.
+func (*MachineProof) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *MachineProof) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
+func (x *MachineProof) GetJwt() string {
+	if x != nil {
+		return x.Jwt
+	}
+	return ""
+}
+
+func (x *MachineProof) GetCertificates() [][]byte {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+func (x *MachineProof) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 // EnrollIntent is the part of a registration that a token can forbid.
 type EnrollIntent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -125,7 +204,7 @@ type EnrollIntent struct {
 
 func (x *EnrollIntent) Reset() {
 	*x = EnrollIntent{}
-	mi := &file_hanse_v1_site_proto_msgTypes[1]
+	mi := &file_hanse_v1_site_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -137,7 +216,7 @@ func (x *EnrollIntent) String() string {
 func (*EnrollIntent) ProtoMessage() {}
 
 func (x *EnrollIntent) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[1]
+	mi := &file_hanse_v1_site_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -150,7 +229,7 @@ func (x *EnrollIntent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrollIntent.ProtoReflect.Descriptor instead.
 func (*EnrollIntent) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{1}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *EnrollIntent) GetService() string {
@@ -186,7 +265,7 @@ type EnrollResponse struct {
 
 func (x *EnrollResponse) Reset() {
 	*x = EnrollResponse{}
-	mi := &file_hanse_v1_site_proto_msgTypes[2]
+	mi := &file_hanse_v1_site_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -198,7 +277,7 @@ func (x *EnrollResponse) String() string {
 func (*EnrollResponse) ProtoMessage() {}
 
 func (x *EnrollResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[2]
+	mi := &file_hanse_v1_site_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -211,7 +290,7 @@ func (x *EnrollResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrollResponse.ProtoReflect.Descriptor instead.
 func (*EnrollResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{2}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *EnrollResponse) GetCertificates() [][]byte {
@@ -244,7 +323,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_hanse_v1_site_proto_msgTypes[3]
+	mi := &file_hanse_v1_site_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -256,7 +335,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[3]
+	mi := &file_hanse_v1_site_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -269,7 +348,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{3}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -289,7 +368,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_hanse_v1_site_proto_msgTypes[4]
+	mi := &file_hanse_v1_site_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -301,7 +380,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[4]
+	mi := &file_hanse_v1_site_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -314,7 +393,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{4}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RenewResponse) GetCertificates() [][]byte {
@@ -348,7 +427,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hanse_v1_site_proto_msgTypes[5]
+	mi := &file_hanse_v1_site_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -360,7 +439,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[5]
+	mi := &file_hanse_v1_site_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -373,7 +452,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{5}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AttachRequest) GetMessage() isAttachRequest_Message {
@@ -488,7 +567,7 @@ type Withdraw struct {
 
 func (x *Withdraw) Reset() {
 	*x = Withdraw{}
-	mi := &file_hanse_v1_site_proto_msgTypes[6]
+	mi := &file_hanse_v1_site_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -500,7 +579,7 @@ func (x *Withdraw) String() string {
 func (*Withdraw) ProtoMessage() {}
 
 func (x *Withdraw) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[6]
+	mi := &file_hanse_v1_site_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -513,7 +592,7 @@ func (x *Withdraw) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdraw.ProtoReflect.Descriptor instead.
 func (*Withdraw) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{6}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{7}
 }
 
 // Registration is what a proxy says of the workload beside it.
@@ -552,7 +631,7 @@ type Registration struct {
 
 func (x *Registration) Reset() {
 	*x = Registration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[7]
+	mi := &file_hanse_v1_site_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +643,7 @@ func (x *Registration) String() string {
 func (*Registration) ProtoMessage() {}
 
 func (x *Registration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[7]
+	mi := &file_hanse_v1_site_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +656,7 @@ func (x *Registration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registration.ProtoReflect.Descriptor instead.
 func (*Registration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{7}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Registration) GetProtocolMin() uint32 {
@@ -725,7 +804,7 @@ type IngressRegistration struct {
 
 func (x *IngressRegistration) Reset() {
 	*x = IngressRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	mi := &file_hanse_v1_site_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -737,7 +816,7 @@ func (x *IngressRegistration) String() string {
 func (*IngressRegistration) ProtoMessage() {}
 
 func (x *IngressRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[8]
+	mi := &file_hanse_v1_site_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -750,7 +829,7 @@ func (x *IngressRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IngressRegistration.ProtoReflect.Descriptor instead.
 func (*IngressRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{8}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *IngressRegistration) GetGateway() string {
@@ -787,7 +866,7 @@ type CaptureRegistration struct {
 
 func (x *CaptureRegistration) Reset() {
 	*x = CaptureRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[9]
+	mi := &file_hanse_v1_site_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +878,7 @@ func (x *CaptureRegistration) String() string {
 func (*CaptureRegistration) ProtoMessage() {}
 
 func (x *CaptureRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[9]
+	mi := &file_hanse_v1_site_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +891,7 @@ func (x *CaptureRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureRegistration.ProtoReflect.Descriptor instead.
 func (*CaptureRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{9}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CaptureRegistration) GetPodIps() []string {
@@ -842,7 +921,7 @@ type WorkloadPort struct {
 
 func (x *WorkloadPort) Reset() {
 	*x = WorkloadPort{}
-	mi := &file_hanse_v1_site_proto_msgTypes[10]
+	mi := &file_hanse_v1_site_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +933,7 @@ func (x *WorkloadPort) String() string {
 func (*WorkloadPort) ProtoMessage() {}
 
 func (x *WorkloadPort) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[10]
+	mi := &file_hanse_v1_site_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +946,7 @@ func (x *WorkloadPort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadPort.ProtoReflect.Descriptor instead.
 func (*WorkloadPort) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{10}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WorkloadPort) GetPort() *Port {
@@ -905,7 +984,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_hanse_v1_site_proto_msgTypes[11]
+	mi := &file_hanse_v1_site_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -917,7 +996,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[11]
+	mi := &file_hanse_v1_site_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -930,7 +1009,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{11}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Upstream) GetNamespace() string {
@@ -972,7 +1051,7 @@ type OpenUpstreams struct {
 
 func (x *OpenUpstreams) Reset() {
 	*x = OpenUpstreams{}
-	mi := &file_hanse_v1_site_proto_msgTypes[12]
+	mi := &file_hanse_v1_site_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -984,7 +1063,7 @@ func (x *OpenUpstreams) String() string {
 func (*OpenUpstreams) ProtoMessage() {}
 
 func (x *OpenUpstreams) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[12]
+	mi := &file_hanse_v1_site_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -997,7 +1076,7 @@ func (x *OpenUpstreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenUpstreams.ProtoReflect.Descriptor instead.
 func (*OpenUpstreams) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{12}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OpenUpstreams) GetVips() bool {
@@ -1025,7 +1104,7 @@ type GatewayRegistration struct {
 
 func (x *GatewayRegistration) Reset() {
 	*x = GatewayRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[13]
+	mi := &file_hanse_v1_site_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1037,7 +1116,7 @@ func (x *GatewayRegistration) String() string {
 func (*GatewayRegistration) ProtoMessage() {}
 
 func (x *GatewayRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[13]
+	mi := &file_hanse_v1_site_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1050,7 +1129,7 @@ func (x *GatewayRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayRegistration.ProtoReflect.Descriptor instead.
 func (*GatewayRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{13}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GatewayRegistration) GetBind() string {
@@ -1087,7 +1166,7 @@ type EgressRegistration struct {
 
 func (x *EgressRegistration) Reset() {
 	*x = EgressRegistration{}
-	mi := &file_hanse_v1_site_proto_msgTypes[14]
+	mi := &file_hanse_v1_site_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1099,7 +1178,7 @@ func (x *EgressRegistration) String() string {
 func (*EgressRegistration) ProtoMessage() {}
 
 func (x *EgressRegistration) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[14]
+	mi := &file_hanse_v1_site_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1112,7 +1191,7 @@ func (x *EgressRegistration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EgressRegistration.ProtoReflect.Descriptor instead.
 func (*EgressRegistration) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{14}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EgressRegistration) GetBind() string {
@@ -1140,7 +1219,7 @@ type WorkloadHealth struct {
 
 func (x *WorkloadHealth) Reset() {
 	*x = WorkloadHealth{}
-	mi := &file_hanse_v1_site_proto_msgTypes[15]
+	mi := &file_hanse_v1_site_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1231,7 @@ func (x *WorkloadHealth) String() string {
 func (*WorkloadHealth) ProtoMessage() {}
 
 func (x *WorkloadHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[15]
+	mi := &file_hanse_v1_site_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1244,7 @@ func (x *WorkloadHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadHealth.ProtoReflect.Descriptor instead.
 func (*WorkloadHealth) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{15}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WorkloadHealth) GetReady() bool {
@@ -1211,7 +1290,7 @@ type ProxyReport struct {
 
 func (x *ProxyReport) Reset() {
 	*x = ProxyReport{}
-	mi := &file_hanse_v1_site_proto_msgTypes[16]
+	mi := &file_hanse_v1_site_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1302,7 @@ func (x *ProxyReport) String() string {
 func (*ProxyReport) ProtoMessage() {}
 
 func (x *ProxyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[16]
+	mi := &file_hanse_v1_site_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1315,7 @@ func (x *ProxyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyReport.ProtoReflect.Descriptor instead.
 func (*ProxyReport) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{16}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ProxyReport) GetNacks() []*Nack {
@@ -1306,7 +1385,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_hanse_v1_site_proto_msgTypes[17]
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1397,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[17]
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1410,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{17}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Acknowledgement) GetSet() string {
@@ -1362,7 +1441,7 @@ type CallReport struct {
 
 func (x *CallReport) Reset() {
 	*x = CallReport{}
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1453,7 @@ func (x *CallReport) String() string {
 func (*CallReport) ProtoMessage() {}
 
 func (x *CallReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1466,7 @@ func (x *CallReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallReport.ProtoReflect.Descriptor instead.
 func (*CallReport) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CallReport) GetInstance() string {
@@ -1458,7 +1537,7 @@ type ServiceOutcome struct {
 
 func (x *ServiceOutcome) Reset() {
 	*x = ServiceOutcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1549,7 @@ func (x *ServiceOutcome) String() string {
 func (*ServiceOutcome) ProtoMessage() {}
 
 func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1562,7 @@ func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOutcome.ProtoReflect.Descriptor instead.
 func (*ServiceOutcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ServiceOutcome) GetService() string {
@@ -1552,7 +1631,7 @@ type OpenCalls struct {
 
 func (x *OpenCalls) Reset() {
 	*x = OpenCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1564,7 +1643,7 @@ func (x *OpenCalls) String() string {
 func (*OpenCalls) ProtoMessage() {}
 
 func (x *OpenCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1577,7 +1656,7 @@ func (x *OpenCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCalls.ProtoReflect.Descriptor instead.
 func (*OpenCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OpenCalls) GetServices() []*ServiceOpen {
@@ -1599,7 +1678,7 @@ type ServiceOpen struct {
 
 func (x *ServiceOpen) Reset() {
 	*x = ServiceOpen{}
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1611,7 +1690,7 @@ func (x *ServiceOpen) String() string {
 func (*ServiceOpen) ProtoMessage() {}
 
 func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1624,7 +1703,7 @@ func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOpen.ProtoReflect.Descriptor instead.
 func (*ServiceOpen) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ServiceOpen) GetService() string {
@@ -1662,7 +1741,7 @@ type PortAnswers struct {
 
 func (x *PortAnswers) Reset() {
 	*x = PortAnswers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1674,7 +1753,7 @@ func (x *PortAnswers) String() string {
 func (*PortAnswers) ProtoMessage() {}
 
 func (x *PortAnswers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1687,7 +1766,7 @@ func (x *PortAnswers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortAnswers.ProtoReflect.Descriptor instead.
 func (*PortAnswers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PortAnswers) GetPort() uint32 {
@@ -1740,7 +1819,7 @@ type ServiceCalls struct {
 
 func (x *ServiceCalls) Reset() {
 	*x = ServiceCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1831,7 @@ func (x *ServiceCalls) String() string {
 func (*ServiceCalls) ProtoMessage() {}
 
 func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1844,7 @@ func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceCalls.ProtoReflect.Descriptor instead.
 func (*ServiceCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ServiceCalls) GetService() string {
@@ -1891,7 +1970,7 @@ type ServiceRefusals struct {
 
 func (x *ServiceRefusals) Reset() {
 	*x = ServiceRefusals{}
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +1982,7 @@ func (x *ServiceRefusals) String() string {
 func (*ServiceRefusals) ProtoMessage() {}
 
 func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +1995,7 @@ func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRefusals.ProtoReflect.Descriptor instead.
 func (*ServiceRefusals) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ServiceRefusals) GetService() string {
@@ -1978,7 +2057,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2069,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2082,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AttachResponse) GetMessage() isAttachResponse_Message {
@@ -2124,7 +2203,7 @@ type FormerIssuers struct {
 
 func (x *FormerIssuers) Reset() {
 	*x = FormerIssuers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2215,7 @@ func (x *FormerIssuers) String() string {
 func (*FormerIssuers) ProtoMessage() {}
 
 func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2228,7 @@ func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerIssuers.ProtoReflect.Descriptor instead.
 func (*FormerIssuers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FormerIssuers) GetKeyIds() [][]byte {
@@ -2175,7 +2254,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2187,7 +2266,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2200,7 +2279,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2223,7 +2302,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2235,7 +2314,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2327,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2290,7 +2369,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2381,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2394,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2334,7 +2413,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2346,7 +2425,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2359,7 +2438,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2373,14 +2452,20 @@ var File_hanse_v1_site_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_site_proto_rawDesc = "" +
 	"\n" +
-	"\x13hanse/v1/site.proto\x12\bhanse.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16hanse/v1/catalog.proto\"\xd4\x01\n" +
+	"\x13hanse/v1/site.proto\x12\bhanse.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16hanse/v1/catalog.proto\"\x86\x02\n" +
 	"\rEnrollRequest\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x1a\n" +
 	"\bworkload\x18\x03 \x01(\tR\bworkload\x12\x10\n" +
 	"\x03csr\x18\x04 \x01(\fR\x03csr\x122\n" +
 	"\x15service_account_token\x18\x05 \x01(\tR\x13serviceAccountToken\x12.\n" +
-	"\x06intent\x18\x06 \x01(\v2\x16.hanse.v1.EnrollIntentR\x06intent\"\\\n" +
+	"\x06intent\x18\x06 \x01(\v2\x16.hanse.v1.EnrollIntentR\x06intent\x120\n" +
+	"\amachine\x18\a \x01(\v2\x16.hanse.v1.MachineProofR\amachine\"v\n" +
+	"\fMachineProof\x12\x12\n" +
+	"\x04rule\x18\x01 \x01(\tR\x04rule\x12\x10\n" +
+	"\x03jwt\x18\x02 \x01(\tR\x03jwt\x12\"\n" +
+	"\fcertificates\x18\x03 \x03(\fR\fcertificates\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\\\n" +
 	"\fEnrollIntent\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x18\n" +
 	"\agateway\x18\x02 \x01(\bR\agateway\x12\x18\n" +
@@ -2559,89 +2644,91 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
-	(*EnrollIntent)(nil),          // 1: hanse.v1.EnrollIntent
-	(*EnrollResponse)(nil),        // 2: hanse.v1.EnrollResponse
-	(*RenewRequest)(nil),          // 3: hanse.v1.RenewRequest
-	(*RenewResponse)(nil),         // 4: hanse.v1.RenewResponse
-	(*AttachRequest)(nil),         // 5: hanse.v1.AttachRequest
-	(*Withdraw)(nil),              // 6: hanse.v1.Withdraw
-	(*Registration)(nil),          // 7: hanse.v1.Registration
-	(*IngressRegistration)(nil),   // 8: hanse.v1.IngressRegistration
-	(*CaptureRegistration)(nil),   // 9: hanse.v1.CaptureRegistration
-	(*WorkloadPort)(nil),          // 10: hanse.v1.WorkloadPort
-	(*Upstream)(nil),              // 11: hanse.v1.Upstream
-	(*OpenUpstreams)(nil),         // 12: hanse.v1.OpenUpstreams
-	(*GatewayRegistration)(nil),   // 13: hanse.v1.GatewayRegistration
-	(*EgressRegistration)(nil),    // 14: hanse.v1.EgressRegistration
-	(*WorkloadHealth)(nil),        // 15: hanse.v1.WorkloadHealth
-	(*ProxyReport)(nil),           // 16: hanse.v1.ProxyReport
-	(*Acknowledgement)(nil),       // 17: hanse.v1.Acknowledgement
-	(*CallReport)(nil),            // 18: hanse.v1.CallReport
-	(*ServiceOutcome)(nil),        // 19: hanse.v1.ServiceOutcome
-	(*OpenCalls)(nil),             // 20: hanse.v1.OpenCalls
-	(*ServiceOpen)(nil),           // 21: hanse.v1.ServiceOpen
-	(*PortAnswers)(nil),           // 22: hanse.v1.PortAnswers
-	(*ServiceCalls)(nil),          // 23: hanse.v1.ServiceCalls
-	(*ServiceRefusals)(nil),       // 24: hanse.v1.ServiceRefusals
-	(*AttachResponse)(nil),        // 25: hanse.v1.AttachResponse
-	(*FormerIssuers)(nil),         // 26: hanse.v1.FormerIssuers
-	(*CallsCounted)(nil),          // 27: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 28: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 29: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 30: hanse.v1.Problems
-	(*Locality)(nil),              // 31: hanse.v1.Locality
-	(*Port)(nil),                  // 32: hanse.v1.Port
-	(*Nack)(nil),                  // 33: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 34: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
+	(*MachineProof)(nil),          // 1: hanse.v1.MachineProof
+	(*EnrollIntent)(nil),          // 2: hanse.v1.EnrollIntent
+	(*EnrollResponse)(nil),        // 3: hanse.v1.EnrollResponse
+	(*RenewRequest)(nil),          // 4: hanse.v1.RenewRequest
+	(*RenewResponse)(nil),         // 5: hanse.v1.RenewResponse
+	(*AttachRequest)(nil),         // 6: hanse.v1.AttachRequest
+	(*Withdraw)(nil),              // 7: hanse.v1.Withdraw
+	(*Registration)(nil),          // 8: hanse.v1.Registration
+	(*IngressRegistration)(nil),   // 9: hanse.v1.IngressRegistration
+	(*CaptureRegistration)(nil),   // 10: hanse.v1.CaptureRegistration
+	(*WorkloadPort)(nil),          // 11: hanse.v1.WorkloadPort
+	(*Upstream)(nil),              // 12: hanse.v1.Upstream
+	(*OpenUpstreams)(nil),         // 13: hanse.v1.OpenUpstreams
+	(*GatewayRegistration)(nil),   // 14: hanse.v1.GatewayRegistration
+	(*EgressRegistration)(nil),    // 15: hanse.v1.EgressRegistration
+	(*WorkloadHealth)(nil),        // 16: hanse.v1.WorkloadHealth
+	(*ProxyReport)(nil),           // 17: hanse.v1.ProxyReport
+	(*Acknowledgement)(nil),       // 18: hanse.v1.Acknowledgement
+	(*CallReport)(nil),            // 19: hanse.v1.CallReport
+	(*ServiceOutcome)(nil),        // 20: hanse.v1.ServiceOutcome
+	(*OpenCalls)(nil),             // 21: hanse.v1.OpenCalls
+	(*ServiceOpen)(nil),           // 22: hanse.v1.ServiceOpen
+	(*PortAnswers)(nil),           // 23: hanse.v1.PortAnswers
+	(*ServiceCalls)(nil),          // 24: hanse.v1.ServiceCalls
+	(*ServiceRefusals)(nil),       // 25: hanse.v1.ServiceRefusals
+	(*AttachResponse)(nil),        // 26: hanse.v1.AttachResponse
+	(*FormerIssuers)(nil),         // 27: hanse.v1.FormerIssuers
+	(*CallsCounted)(nil),          // 28: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 29: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 30: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 31: hanse.v1.Problems
+	(*Locality)(nil),              // 32: hanse.v1.Locality
+	(*Port)(nil),                  // 33: hanse.v1.Port
+	(*Nack)(nil),                  // 34: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 35: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
-	1,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
-	7,  // 1: hanse.v1.AttachRequest.registration:type_name -> hanse.v1.Registration
-	15, // 2: hanse.v1.AttachRequest.health:type_name -> hanse.v1.WorkloadHealth
-	16, // 3: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
-	6,  // 4: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
-	18, // 5: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
-	10, // 6: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	31, // 7: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
-	11, // 8: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
-	12, // 9: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
-	13, // 10: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
-	15, // 11: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
-	14, // 12: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
-	9,  // 13: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
-	8,  // 14: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	32, // 15: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	33, // 16: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	34, // 17: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
-	17, // 18: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
-	23, // 19: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
-	24, // 20: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
-	22, // 21: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
-	20, // 22: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
-	19, // 23: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
-	21, // 24: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	28, // 25: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	30, // 26: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	27, // 27: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	29, // 28: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	26, // 29: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
-	35, // 30: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	35, // 31: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 32: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	3,  // 33: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	5,  // 34: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	2,  // 35: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	4,  // 36: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	25, // 37: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	35, // [35:38] is the sub-list for method output_type
-	32, // [32:35] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	2,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
+	1,  // 1: hanse.v1.EnrollRequest.machine:type_name -> hanse.v1.MachineProof
+	8,  // 2: hanse.v1.AttachRequest.registration:type_name -> hanse.v1.Registration
+	16, // 3: hanse.v1.AttachRequest.health:type_name -> hanse.v1.WorkloadHealth
+	17, // 4: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
+	7,  // 5: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
+	19, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
+	11, // 7: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
+	32, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	12, // 9: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
+	13, // 10: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
+	14, // 11: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
+	16, // 12: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
+	15, // 13: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
+	10, // 14: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
+	9,  // 15: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
+	33, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	34, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	35, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	18, // 19: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
+	24, // 20: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
+	25, // 21: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
+	23, // 22: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
+	21, // 23: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
+	20, // 24: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
+	22, // 25: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
+	29, // 26: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	31, // 27: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	28, // 28: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	30, // 29: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	27, // 30: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	36, // 31: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	36, // 32: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 33: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 34: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 35: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	3,  // 36: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 37: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	26, // 38: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	36, // [36:39] is the sub-list for method output_type
+	33, // [33:36] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -2650,7 +2737,7 @@ func file_hanse_v1_site_proto_init() {
 		return
 	}
 	file_hanse_v1_catalog_proto_init()
-	file_hanse_v1_site_proto_msgTypes[5].OneofWrappers = []any{
+	file_hanse_v1_site_proto_msgTypes[6].OneofWrappers = []any{
 		(*AttachRequest_Registration)(nil),
 		(*AttachRequest_Health)(nil),
 		(*AttachRequest_Report)(nil),
@@ -2658,7 +2745,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachRequest_Calls)(nil),
 		(*AttachRequest_Tapped)(nil),
 	}
-	file_hanse_v1_site_proto_msgTypes[25].OneofWrappers = []any{
+	file_hanse_v1_site_proto_msgTypes[26].OneofWrappers = []any{
 		(*AttachResponse_Welcome)(nil),
 		(*AttachResponse_Problems)(nil),
 		(*AttachResponse_Counted)(nil),
@@ -2672,7 +2759,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
