@@ -32,6 +32,8 @@ type LeafRequest struct {
 	Generation uint64
 	DNSNames   []string
 	IPs        []net.IP
+	// Application marks a certificate whose key an application holds: see identity.WorkloadPeer.
+	Application bool
 	// TTL is counted from Now; the certificate never outlives its issuer.
 	TTL time.Duration
 	Now time.Time
@@ -79,13 +81,17 @@ func (a *Authority) issue(r LeafRequest) ([][]byte, error) {
 	if r.Generation != 0 {
 		subject.SerialNumber = strconv.FormatUint(r.Generation, 10)
 	}
+	usage := x509.KeyUsageDigitalSignature
+	if r.Application {
+		usage |= x509.KeyUsageKeyAgreement
+	}
 	return a.sign(&x509.Certificate{
 		SerialNumber:          serial,
 		Subject:               subject,
 		NotBefore:             r.Now.Add(-Skew),
 		NotAfter:              notAfter,
 		BasicConstraintsValid: true,
-		KeyUsage:              x509.KeyUsageDigitalSignature,
+		KeyUsage:              usage,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:                  []*url.URL{id.URL()},
 		DNSNames:              r.DNSNames,

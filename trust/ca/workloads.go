@@ -51,7 +51,7 @@ func (s *WorkloadSigner) Renew(published []byte) (renewed bool, err error) {
 
 // Issue signs a CSR that the registry has checked, for the name and identity in c. It returns the chain, and c with the serial number and the expiry.
 func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time.Duration) ([][]byte, model.WorkloadCertificate, error) {
-	chain, err := s.Present().Issue(LeafRequest{CSR: csr, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, TTL: ttl, Now: s.Clock.Now()})
+	chain, err := s.Present().Issue(LeafRequest{CSR: csr, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Application: c.Application, TTL: ttl, Now: s.Clock.Now()})
 	if err != nil {
 		return nil, c, err
 	}

@@ -100,6 +100,9 @@ func (t trust) accept(certs []*x509.Certificate, now time.Time, match func(spiff
 	if err != nil {
 		return err
 	}
+	if isApplication(certs[0]) {
+		return errApplication
+	}
 	if !deferTime {
 		if err := checkTime(certs[0], now, 0); err != nil {
 			return err

@@ -4,16 +4,26 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
+	"errors"
 	"strconv"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// WorkloadPeer identifies the calling workload by its certificate.
+var errApplication = errors.New("the certificate is an application's, from the Workload API: only its proxy's is accepted")
+
+// isApplication reports whether a certificate was issued for the Workload API. The mark is a key usage that the X509-SVID standard allows, because the subject
+// must equal the proxy's for a revocation to cover both.
+func isApplication(cert *x509.Certificate) bool { return cert.KeyUsage&x509.KeyUsageKeyAgreement != 0 }
+
+// WorkloadPeer identifies the calling proxy by its certificate. It rejects an application's.
 func WorkloadPeer(ctx context.Context) (model.WorkloadCertificate, error) {
 	_, cert, err := PeerID(ctx)
 	if err != nil {
 		return model.WorkloadCertificate{}, err
+	}
+	if isApplication(cert) {
+		return model.WorkloadCertificate{}, errApplication
 	}
 	return DescribeWorkload(cert), nil
 }
@@ -25,5 +35,6 @@ func DescribeWorkload(cert *x509.Certificate) model.WorkloadCertificate {
 	generation, _ := strconv.ParseUint(cert.Subject.SerialNumber, 10, 64)
 	return model.WorkloadCertificate{
 		Workload: cert.Subject.CommonName, SPIFFEID: name(cert), Generation: generation, KeyHash: sum[:], Serial: cert.SerialNumber.Bytes(), NotAfter: cert.NotAfter,
+		Application: isApplication(cert),
 	}
 }

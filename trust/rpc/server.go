@@ -30,8 +30,8 @@ var (
 	// Members are the limits of nodes and agents.
 	Members = Limits{message: MaxGRPCMessage, calls: 256}
 	// Workloads are the limits of proxies, some of which run beside applications that nobody vouches for. A proxy has two connections with one long call
-	// each, and lists in one message the resources that it has: some 100 bytes for each.
-	Workloads = Limits{message: 8 << 20, calls: 4, connections: 4, options: []grpc.ServerOption{
+	// each, and lists in one message the resources that it has: some 100 bytes for each. The Workload API adds a third connection.
+	Workloads = Limits{message: 8 << 20, calls: 4, connections: 6, options: []grpc.ServerOption{
 		grpc.StaticStreamWindowSize(siteWindow), grpc.StaticConnWindowSize(siteWindow),
 		// TLS buffers what it reads. A second buffer would cost 32 KiB for each of thousands of connections.
 		grpc.ReadBufferSize(0),
