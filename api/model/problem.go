@@ -101,6 +101,9 @@ const (
 	// ProblemCARotation: a rotation or renewal of the cluster's CA is held up. ProblemCAInvalid: some peers reject what that CA signs.
 	ProblemCARotation ProblemCode = "ca-rotation"
 	ProblemCAInvalid  ProblemCode = "ca-invalid"
+	// ProblemForeignMissing: the site has no valid root of a foreign trust domain. ProblemForeignOld: it cannot refresh the bundle, and uses the last good one.
+	ProblemForeignMissing ProblemCode = "foreign-bundle-missing"
+	ProblemForeignOld     ProblemCode = "foreign-bundle-old"
 	// ProblemMore stands for the problems that a full list leaves out.
 	ProblemMore ProblemCode = "more-problems"
 )
@@ -112,6 +115,7 @@ func ProblemCodes() []ProblemCode {
 		ProblemWorkloadNotExported, ProblemGatewayNotPublished, ProblemRecordRefused, ProblemIdentityDenied, ProblemBundleRefused,
 		ProblemGatewayUnreachable, ProblemPathDegraded, ProblemUpstreamUnknown, ProblemUpstreamWrong, ProblemUpstreamDenied, ProblemProxyTrouble, ProblemWorkloadLost,
 		ProblemProxyUnregistered, ProblemPolicyBypassed, ProblemPolicyEscaped, ProblemGlobalName, ProblemEnrolment, ProblemCARotation, ProblemCAInvalid,
+		ProblemForeignMissing, ProblemForeignOld,
 		ProblemClaimDoubted, ProblemKubernetes, ProblemPodsCutOff, ProblemRemovalsHeld, ProblemPolicyIneffective, ProblemKeysMissing, ProblemKeysOld, ProblemMore,
 		ProblemRemovalKept, ProblemStateOlder, ProblemDiskFailing, ProblemSidecarMissing, ProblemSidecarOutdated, ProblemPlainClients,
 		ProblemMarkLost, ProblemNetworkPolicy, ProblemLabelInvalid,

@@ -1,8 +1,10 @@
 package policy
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // AuthorizationPolicy says who may make which calls to service ports. Where no policy selects a port, everybody to whom the service is exported may
@@ -62,6 +64,8 @@ type CallerMatch struct {
 	Clusters     []string `json:"clusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway"`
 	Namespaces   []string `json:"namespaces,omitempty" maxItems:"1000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" omitted:"every namespace" refers:"namespace" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Namespaces. They match in any cluster unless clusters is set"`
 	TrustDomains []string `json:"trustDomains,omitempty" maxItems:"1000" maxLength:"255" pattern:"^[a-z0-9._-]+$" omitted:"every trust domain" refers:"trust domain" invalid:": {value} is not a trust domain: write it in lower case, such as eu.example.org" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Trust domains"`
+	// ForeignIdentities may have any path. Identities stays strict, so that it rejects a mistyped workload identity.
+	ForeignIdentities []string `json:"foreignIdentities,omitempty" maxItems:"100" maxLength:"512" omitted:"every identity" refers:"foreign trust domain" example:"spiffe://partner.example/billing" doc:"SPIFFE IDs in a ForeignTrustDomain, which need not have a namespace and service account"`
 
 	NotIdentities   []string `json:"notIdentities,omitempty" maxItems:"1000" maxLength:"512" pattern:"^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+([.][a-z0-9-]+)*$" omitted:"every identity" refers:"client" invalid:": {value} is not a workload identity: use spiffe://TRUST-DOMAIN/ns/NAMESPACE/sa/SERVICE-ACCOUNT ('hanse explain' shows it)" doc:"SPIFFE IDs that the client must not have. An Allow rule also excludes the egress gateways that could carry requests for these identities from pods without a sidecar"`
 	NotClusters     []string `json:"notClusters,omitempty" maxItems:"10000" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" refers:"cluster" omitted:"every cluster" wildcard:": {value} is not allowed here: omit the field to match all" doc:"Clusters that the client must not be in"`
@@ -79,7 +83,7 @@ func (m CallerMatch) Excluded() CallerMatch {
 
 // named returns the number of names in the fields that are not negated.
 func (m CallerMatch) named() int {
-	return len(m.Identities) + len(m.Clusters) + len(m.Namespaces) + len(m.TrustDomains)
+	return len(m.Identities) + len(m.Clusters) + len(m.Namespaces) + len(m.TrustDomains) + len(m.ForeignIdentities)
 }
 
 // Enforced reports whether the policy refuses calls.
@@ -108,6 +112,13 @@ func (m CallerMatch) byIdentity() bool { return m.named()+m.Excluded().named() >
 func (m CallerMatch) byAddress() bool  { return len(m.Addresses)+len(m.NotAddresses) > 0 }
 
 func (m CallerMatch) check(c *checker) {
+	for i, id := range m.ForeignIdentities {
+		field, parts := fmt.Sprintf(".foreignIdentities[%d]", i), strings.Split(id, "/")
+		checkSPIFFEID(c, field, id)
+		// TCP ports match namespaces by this prefix.
+		c.failIf(len(parts) > 4 && parts[3] == "ns" && (len(parts) != 7 || parts[5] != "sa"), "%s: a path that starts with /ns/ must be /ns/NAMESPACE/sa/SERVICE-ACCOUNT", field)
+		c.failIf(m.named() > len(m.ForeignIdentities), ".foreignIdentities cannot be combined with identities, clusters, namespaces or trustDomains: use separate entries")
+	}
 	checkAddresses(c, "addresses", m.Addresses)
 	checkAddresses(c, "notAddresses", m.NotAddresses)
 	c.skip = c.failIf(!m.byIdentity() && !m.byAddress(), " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")

@@ -52,6 +52,9 @@ func (r AuthorizationRule) widened() AuthorizationRule {
 			if slices.ContainsFunc(c.Identities, func(id string) bool { return !identityPattern.MatchString(id) }) {
 				c.Identities = nil
 			}
+			if len(c.ForeignIdentities) > 0 {
+				c.TrustDomains = mapped(c.ForeignIdentities, TrustDomainOf)
+			}
 			return CallerMatch{Identities: c.Identities, Clusters: c.Clusters, Namespaces: c.Namespaces, TrustDomains: c.TrustDomains}
 		}),
 		To: mapped(r.To, func(m RequestMatch) RequestMatch {

@@ -186,7 +186,11 @@ func (c *checker) value(v reflect.Value, r *rules) {
 	case v.Kind() == reflect.String:
 		c.add(r.text(v.String()))
 		if c.refers && r.refers != "" && v.String() != Any {
-			c.References = append(c.References, Reference{What: r.refers, Field: c.at(), Name: v.String()})
+			what := r.refers
+			if what == RefCluster && strings.HasPrefix(v.String(), spiffeScheme) {
+				what = RefForeign
+			}
+			c.References = append(c.References, Reference{What: what, Field: c.at(), Name: v.String()})
 		}
 	case v.CanInt():
 		c.add(r.number(int(v.Int())))

@@ -22,6 +22,7 @@ type Enforced struct {
 	TCPRoutes     []TCPRoute
 	JWTProviders  []JWTProvider
 	Authorizers   []ExternalAuthorizer
+	Foreign       []ForeignTrustDomain
 	// Keys are the key sets (RFC 7517) of JWT providers by the providers' names, as far as the agent has them: it adds them to what it reads.
 	Keys map[string]string
 	// Since has the Raft index at which each of the documents was made: where two contradict each other, the older one counts.

@@ -73,7 +73,7 @@ func (s *ExternalServiceSpec) checkMatch(c *checker) {
 	c.failIf(len(s.Steps) > 0, ".steps cannot be combined with spec.match, whose connections go to the address that the application chose: remove one")
 	byName := len(s.Match.Hosts) > 0
 	c.failIf(byName && s.TLS != nil, ".tls cannot be combined with spec.match.hosts, which matches the application's own TLS: remove it")
-	c.failIf(!byName && s.TLS != nil && s.TLS.ServerName == "", ".tls.serverName is missing: specify the name in the certificates of the servers in spec.match.cidrs")
+	c.failIf(!byName && s.TLS != nil && s.TLS.ServerName+s.TLS.SPIFFEID == "", ".tls.serverName is missing: specify the name in the certificates of the servers in spec.match.cidrs")
 	for i, p := range s.Ports {
 		c.failIf(byName && p.Protocol != string(model.ProtocolTCP), ".ports[%d].protocol must be tcp, because spec.match.hosts matches TLS server names: for plain HTTP, use cidrs or steps", i)
 	}

@@ -28,7 +28,7 @@ func (s *ExternalServiceSpec) check(c *checker) {
 			c.failIf(a.Port != 0 && len(s.Ports) > 1,
 				".steps[%d].addresses[%d]: %.80q includes a port, but the service has several ports: omit it, or create one ExternalService per port", i, j, text)
 			_, isIP := a.IP()
-			c.failIf(isIP && s.TLS != nil && s.TLS.ServerName == "",
+			c.failIf(isIP && s.TLS != nil && s.TLS.ServerName+s.TLS.SPIFFEID == "",
 				".tls.serverName is missing: specify the name in the certificate of %s (spec.steps[%d].addresses[%d])", a.Host, i, j)
 		}
 	}
@@ -57,6 +57,10 @@ func (m ExternalCaller) check(c *checker) {
 func (t *ExternalTLS) check(c *checker) {
 	err := checkFullName(strings.ToLower(t.ServerName))
 	c.failIf(t.ServerName != "" && err != nil, ".serverName: %w", err)
+	if t.SPIFFEID != "" {
+		checkSPIFFEID(c, ".spiffeId", t.SPIFFEID)
+		c.failIf(t.Roots+t.ClientCertificate != "", ".spiffeId cannot be combined with roots or clientCertificate: the ForeignTrustDomain has the roots, and clients present their workload certificate")
+	}
 	c.add(validateRoots(".roots", t.Roots))
 }
 

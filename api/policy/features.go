@@ -33,7 +33,14 @@ func (d Document) Requires() string {
 		if slices.ContainsFunc(p.Spec.Limits, CallLimit.Scoped) {
 			return featureLimits
 		}
+	case *ExportRule:
+		if len(p.Spec.ForeignDomains()) > 0 {
+			return string(KindForeignTrustDomain)
+		}
 	case *ExternalService:
+		if p.Spec.SPIFFEID() != "" {
+			return string(KindForeignTrustDomain)
+		}
 		if p.Spec.Match != nil || p.Spec.ClientCertificate() != "" {
 			return featureExternal
 		}

@@ -32,6 +32,7 @@ const (
 	KindGlobalName          Kind = "GlobalName"
 	KindClusterDrain        Kind = "ClusterDrain"
 	KindEnrolmentRule       Kind = "EnrolmentRule"
+	KindForeignTrustDomain  Kind = "ForeignTrustDomain"
 )
 
 // KindRolloutStatus is the kind of the documents in which the federation notes how far rollouts are. Operators cannot write them.
@@ -59,6 +60,7 @@ var table = []Descriptor{
 	define[GlobalName](Descriptor{Reader: Proxies, Noun: "a global name", Short: "gn"}),
 	define[ClusterDrain](Descriptor{Reader: Proxies, Noun: "a cluster drain", Short: "cd"}),
 	define[EnrolmentRule](Descriptor{Reader: Proxies, Noun: "an enrolment rule", Short: "enr", GrantsAccess: true, AdminOnly: true}),
+	define[ForeignTrustDomain](Descriptor{Reader: Proxies, Noun: "a foreign trust domain", Short: "ftd", GrantsAccess: true, AdminOnly: true}),
 }
 
 // Reader is the component that acts on the documents of a kind.

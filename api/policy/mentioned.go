@@ -20,6 +20,8 @@ const (
 	// RefClient is a workload's SPIFFE ID, RefNamespace the namespace of clients.
 	RefClient    Referent = "client"
 	RefNamespace Referent = "namespace"
+	// RefForeign is the SPIFFE ID of a foreign trust domain, or of one of its workloads.
+	RefForeign Referent = "foreign trust domain"
 	// RefTarget is a service, or a namespace of services, and RefPort one of their ports. They are found by the document's structure, not by tags.
 	RefTarget Referent = "service"
 	RefPort   Referent = "port"
@@ -98,8 +100,14 @@ func (r *resolver) reference(ref Reference) {
 		return
 	}
 	known := r.Names(ref.What)
+	if ref.What == RefForeign {
+		if domain := TrustDomainOf(ref.Name); r.Unread[KindForeignTrustDomain] == "" && !slices.Contains(known, domain) {
+			r.add(ref.What, false, "%s: no ForeignTrustDomain has trust domain %q, so it matches no workload%s", ref.Field, domain, suggest(domain, known))
+		}
+		return
+	}
 	if ref.What == RefClient || ref.What == RefTrustDomain {
-		domain, _, _ := strings.Cut(strings.TrimPrefix(ref.Name, "spiffe://"), "/")
+		domain := TrustDomainOf(ref.Name)
 		if domains := r.Names(RefTrustDomain); absent(domain, domains) {
 			r.add(RefTrustDomain, false, "%s: trust domain %q belongs to no member cluster, so it matches no client (known: %s)%s", ref.Field, domain, some(domains), suggest(domain, domains))
 			return
@@ -156,7 +164,7 @@ type Known struct {
 // Misspelt warns of names in a document that nothing goes by. A service that is not known may be one that only its own cluster calls, or may come later:
 // so it is named only if a known one is spelt almost the same, or if a share of the calls would fail.
 func (k Known) Misspelt(d Document) []string {
-	dir := Directory{Unread: map[Kind]string{}, Names: func(what Referent) []string {
+	dir := Directory{Unread: map[Kind]string{KindForeignTrustDomain: "not given"}, Names: func(what Referent) []string {
 		return map[Referent][]string{RefTrustDomain: distinct(k.TrustDomains)}[what]
 	}}
 	dir.Services = NewServiceIndex(mapped(k.Services, func(s model.ServiceKey) Export { return Export{Service: s, Cluster: Any, Ports: k.Ports[s]} }))

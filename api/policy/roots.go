@@ -26,7 +26,7 @@ func validateRoots(field, text string) error {
 // certificates returns the certificates of a PEM text, DER, each once.
 func certificates(text string) ([][]byte, error) {
 	var out [][]byte
-	for rest := []byte(text); ; {
+	for rest := bytes.ReplaceAll([]byte(text), []byte("\ufeff"), nil); ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
 			if bytes.Contains(rest, []byte("-----BEGIN")) {

@@ -27,6 +27,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/authz"
 	"github.com/hanse-mesh/hanse/trust/bundle"
+	"github.com/hanse-mesh/hanse/trust/foreign"
 	"github.com/hanse-mesh/hanse/trust/jwt"
 	"github.com/hanse-mesh/hanse/trust/records"
 )
@@ -70,6 +71,9 @@ type Core struct {
 	keys       map[jwt.Source]fetchedKeys
 	keysWanted chan struct{}
 	imports    *catalog.Imports
+	// foreign has the bundles of foreign trust domains, and is replaced when it changes. It is empty while view is nil.
+	foreign        map[string]foreign.Held
+	foreignChanged chan struct{}
 	// offers are the imported services in the form that snapshots take.
 	offers  offers
 	bundles bundle.Held
@@ -135,7 +139,8 @@ func New(cfg Config) *Core {
 	core := &Core{
 		cfg: cfg, termChanges: 1, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), heard: make(chan struct{}, 1),
 		keys: map[jwt.Source]fetchedKeys{}, keysWanted: make(chan struct{}, 1), revocations: map[model.ClusterName]*heldRevocations{},
-		facts: newSiteFacts(cfg.Sources...), vips: map[model.ServiceKey]netip.Addr{}, unsaved: map[string]bool{}, disbelieved: map[string]model.SiteProblem{},
+		foreignChanged: make(chan struct{}, 1),
+		facts:          newSiteFacts(cfg.Sources...), vips: map[model.ServiceKey]netip.Addr{}, unsaved: map[string]bool{}, disbelieved: map[string]model.SiteProblem{},
 	}
 	core.took = func(since time.Time) time.Duration { return cfg.Clock.Now().Sub(since) }
 	core.imports = catalog.NewImports(catalog.Limits{}, core.verify, core.open)

@@ -70,6 +70,7 @@ func (c *Core) Inputs() (snapshot.Inputs, bool) {
 	in.Imports = c.offers.list
 	in.Bundles = c.bundlesInForce()
 	in.Revoked = c.revokedIn(in.Bundles)
+	in.Bundles = append(in.Bundles, c.foreignBundles()...)
 	return in, true
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/trust/bundle"
+	"github.com/hanse-mesh/hanse/trust/foreign"
 )
 
 // The files that a core keeps.
@@ -67,6 +68,8 @@ type coreCache struct {
 	// Keys are the last good keys of JWT providers, by URL.
 	Keys   map[string]string `json:"keys,omitempty"`
 	Drains drainsOnDisk      `json:"drains,omitzero"`
+	// Foreign has the last good bundles of foreign trust domains.
+	Foreign map[string]foreign.Held `json:"foreign,omitempty"`
 }
 
 // heldBundle is one believed bundle on disk.
@@ -177,6 +180,7 @@ func (c *Core) loadCache() error {
 			return nil
 		}
 		c.view, c.viewProto, c.rules, c.takes = v, &p, v.ExportList(), v.ImportList()
+		c.foreign = cached.Foreign
 		c.readPolicies(nil)
 	}
 	if !whole {
@@ -193,7 +197,7 @@ func (c *Core) loadCache() error {
 // freezeCache returns what writes the cache as it is now; that takes a while, and needs no lock. c.mu is held.
 func (c *Core) freezeCache() func(io.Writer) error {
 	egress, vips, view, imports, failback, admissions := c.egress, c.vips, c.viewProto, c.imports.Freeze(), c.failback, c.admissions
-	cached := coreCache{VIPs: make(map[string]string, len(vips)), Told: c.heardOnce, Keys: c.goodKeys(), Revocations: c.othersRevocations(), Drains: c.global.drainsOnDisk}
+	cached := coreCache{VIPs: make(map[string]string, len(vips)), Told: c.heardOnce, Keys: c.goodKeys(), Revocations: c.othersRevocations(), Drains: c.global.drainsOnDisk, Foreign: c.foreign}
 	return func(w io.Writer) (err error) {
 		for k, port := range egress {
 			cached.Egress = append(cached.Egress, egressOnDisk{k, port})

@@ -126,6 +126,7 @@ func (c *Core) readPolicies(before *state.View) {
 	c.policies = &read
 	c.wantKeys()
 	c.provideKeys()
+	c.readForeign()
 }
 
 // passOn tells others of a state that was put in force.

@@ -54,7 +54,7 @@ func Codes(g Group) []Code {
 var kinds = []kind{
 	requestsFailing, requestsRejected, requestsCancelled, failuresRetried, serviceSlow,
 	noLeader, leaderDisputed, nodeDead, nodeCutOff, nodeBehind, nodeTrouble, quorumAtRisk, clockSkew, ownClockSkew, versionDiffers, upgradeOpen, protocolGap,
-	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, caInvalid, caRotation, revocationNotEnforced,
+	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, foreignMissing, foreignOld, caInvalid, caRotation, revocationNotEnforced,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong,
@@ -96,6 +96,8 @@ var (
 	tokenExpiring         = kind{"token-expiring", Warning, Certificates, "create a new token with 'hanse token create operator' before this one expires"}
 	credentialRefused     = kind{"credential-refused", Info, Certificates, "identify the client at that address: it may be a script with an expired credential, or an attempt to guess one; 'hanse events --server HOST:PORT' shows details"}
 	revocationNotEnforced = kind{"revocation-not-enforced", Error, Certificates, "upgrade the listed agent or node; until then, deny the workloads' service account there with an AuthorizationPolicy"}
+	foreignMissing        = kind{"foreign-bundle-missing", Error, Certificates, "fix the bundle endpoint or the ForeignTrustDomain; 'hanse keys status' shows each cluster's bundle"}
+	foreignOld            = kind{"foreign-bundle-old", Warning, Certificates, "fix the bundle endpoint before the foreign CA rotates; 'hanse keys status' shows each bundle's age"}
 	caInvalid             = kind{"ca-invalid", Error, Certificates, "follow the advice in the message; 'hanse keys status' shows the cluster's CA"}
 	caRotation            = kind{"ca-rotation", Warning, Certificates, "the present key keeps signing; 'hanse keys status' shows what the rotation or renewal waits for"}
 	bundleRefused         = kind{"bundle-refused", Error, Certificates, "if an operator replaced the CA, or its cluster left and rejoined, run 'hanse trust accept DOMAIN --fingerprint SHA256' on the agent of each listed cluster (older agents: 'hanse trust forget DOMAIN'); otherwise find out who publishes this CA"}

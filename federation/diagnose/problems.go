@@ -88,6 +88,10 @@ func (d *diagnosis) problem(c Cluster, p model.SiteProblem) {
 		d.unreached(c, clusterOf(p.Subject), p.Subject, p.Text)
 	case model.ProblemPathDegraded:
 		d.reportedPath(c, clusterOf(p.Subject), p.Text)
+	case model.ProblemForeignMissing:
+		d.add(foreignMissing, p.Subject, "has no valid root in some clusters: their requests to and from its trust domain fail", about(c), "cluster "+string(c.Name)+": "+p.Text)
+	case model.ProblemForeignOld:
+		d.add(foreignOld, p.Subject, "cannot be refreshed in some clusters, which use the last good bundle", about(c), "cluster "+string(c.Name)+": "+p.Text)
 	case model.ProblemKeysMissing:
 		d.addAs(Error, providerUnreachable, p.Subject, noKeys, about(c), "cluster "+string(c.Name)+": "+p.Text)
 	case model.ProblemKeysOld:

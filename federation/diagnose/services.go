@@ -57,7 +57,7 @@ func (d *diagnosis) closed(service model.ServiceKey, origin model.ClusterName) {
 		if !r.Spec.Opens(origin, service) {
 			continue
 		}
-		if slices.Contains(r.Spec.To, policy.Any) {
+		if slices.Contains(r.Spec.To, policy.Any) || len(r.Spec.ForeignDomains()) > 0 {
 			return
 		}
 		opened = true

@@ -98,6 +98,9 @@ func (s *service) parseDocument(t documentText) (policy.Document, []*Fault) {
 	if err == nil {
 		err = checkKeys(d)
 	}
+	if err == nil {
+		err = s.checkForeign(d)
+	}
 	if err != nil {
 		return d, mapped(policy.Split(err), func(one error) *Fault { return documentFault(t.at, one) })
 	}

@@ -159,7 +159,7 @@ func (s *State) checkFree(c JoinCluster) error {
 	if other, ok := s.view.ClusterByTrustDomain(c.TrustDomain); ok {
 		return refuse(Conflict, "trust domain %s is taken by cluster %s: choose another trust domain, or remove that cluster first", c.TrustDomain, other.Name)
 	}
-	return nil
+	return s.view.checkNotForeign(c.TrustDomain)
 }
 
 // maxEndedCAs bounds the memory of CAs that have ended. Who has not heard of a forgotten one refuses its successor until an operator says otherwise.

@@ -137,6 +137,9 @@ func versionOfPolicy(c PutPolicy) uint32 {
 	if policy.Kind(c.Kind) == policy.KindImportRule {
 		return 4
 	}
+	if namesForeign(c) {
+		return foreignDomains
+	}
 	if _, extended := extendedAuthorization(c); extended {
 		return extendedRules
 	}

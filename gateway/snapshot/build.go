@@ -104,7 +104,7 @@ func sortedGateways(in map[model.ClusterName][]route.GatewayPoint) map[model.Clu
 
 // trust keeps one bundle per domain, the newest, and drops those without roots: nothing could be verified against them.
 func (b *builder) trust() *Trust {
-	t := &Trust{System: b.in.System, Revoked: b.in.Revoked}
+	t := &Trust{System: b.in.System, Revoked: b.in.Revoked, Foreign: b.memory.rules.foreign}
 	for _, bundle := range b.in.Bundles {
 		if len(bundle.Roots) == 0 {
 			b.problem(model.ProblemBundleRefused, model.TrustSubject(bundle.TrustDomain), "bundle of trust domain %q has no root certificates: its workloads are not trusted", bundle.TrustDomain)

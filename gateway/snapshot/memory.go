@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 // Memory is a cache between derivations: the cost of the next one grows with what has changed, not with the size of the site. The results are the
@@ -85,6 +86,8 @@ type rules struct {
 	gateways uint64
 	// enforcers are their addresses, if these matter.
 	enforcers []route.LocalEndpoint
+	// foreign are the trust domains outside the federation.
+	foreign []string
 }
 
 // routes are the inputs that all assignments of endpoints share.
@@ -158,7 +161,7 @@ func differ[K comparable, V any](a, b map[K]V, same func(x, y V) bool, visit fun
 
 // builder starts a derivation: it compares the inputs that all services share with the remembered ones, and remembers the new ones.
 func (m *Memory) builder(in Inputs) *builder {
-	r := rules{in.Cluster, in.TrustDomain, in.Members, in.Exports, in.Takes, nil, gatewaysOf(in), enforcersOf(in)}
+	r := rules{in.Cluster, in.TrustDomain, in.Members, in.Exports, in.Takes, nil, gatewaysOf(in), enforcersOf(in), authz.ForeignDomains(in.Policies, in.Members)}
 	if in.Policies != nil {
 		r.keys = in.Policies.Keys
 	}

@@ -275,6 +275,8 @@ type Trust struct {
 	Bundles []model.Bundle
 	// Revoked holds the active revocations of those trust domains that have some.
 	Revoked map[string]Revoked
+	// Foreign are the trust domains outside the federation, sorted. Some may have no bundle.
+	Foreign []string
 	// System are the authorities for servers outside the federation.
 	System SystemRoots
 }

@@ -67,6 +67,7 @@ func (b *builder) callers(w *model.Workload) []string {
 // callersOf returns the trust domains whose workloads may call an exported service.
 func (b *builder) callersOf(k model.ServiceKey) []string {
 	domains := append([]string{b.in.TrustDomain}, authz.Callers(b.in.Exports, b.in.Members, b.in.Cluster, k)...)
+	domains = append(domains, authz.ForeignCallers(b.in.Exports, b.memory.rules.foreign, b.in.Members[b.in.Cluster], k)...)
 	slices.Sort(domains)
 	return slices.Compact(domains)
 }

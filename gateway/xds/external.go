@@ -80,11 +80,17 @@ type externalUpstream struct {
 func (u externalUpstream) build(b *builder) bool {
 	sp := b.port(u.sni)
 	spec := &sp.External.Spec
-	if spec.TLS != nil && spec.TLS.Roots == "" && !use(b, systemTrust{}) {
+	var trust string
+	if domain := policy.TrustDomainOf(spec.SPIFFEID()); domain != "" {
+		if trust, _ = b.foreignTrust(domain); trust == "" {
+			b.problem("service "+sp.Service.String(), "is in trust domain %s, of which no ForeignTrustDomain provides a root: see 'hanse keys status'", domain)
+			return false
+		}
+	} else if spec.TLS != nil && spec.TLS.Roots == "" && !use(b, systemTrust{}) {
 		b.problem("service "+sp.Service.String(), "is outside the federation, and the agent's machine has no CA certificates to verify the server: install them (package ca-certificates) and restart the agent, or specify a CA in ExternalService %s (spec.tls.roots)", sp.External.Name)
 		return false
 	}
-	c := externalCluster(sp, spec.StepsFor(sp.Port.Number, b.site().cluster, u.from))
+	c := externalCluster(sp, spec.StepsFor(sp.Port.Number, b.site().cluster, u.from), trust)
 	if u.authorizer != "" {
 		c.Name = u.authorizer
 		askAgain(c)
@@ -115,7 +121,7 @@ func deadServers() *clusterv3.UpstreamConnectionOptions {
 // externalCluster returns the cluster of a port outside the federation. Envoy resolves the host names itself. There are no health checks: a database
 // that sees connections without a session takes them for an attack, or fills its log. So an address is judged by the calls alone: when a connection
 // cannot be made, it is left for the next step, for three seconds at first and at most fifteen.
-func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress) *clusterv3.Cluster {
+func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress, trust string) *clusterv3.Cluster {
 	c := remoteCluster(sp.SNI, externalFailures, externalConnectTimeout)
 	c.EdsClusterConfig, c.PerConnectionBufferLimitBytes = nil, u32(connectionBuffer)
 	c.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{Name: "envoy.clusters.dns", TypedConfig: pack(resolved())}}
@@ -129,22 +135,22 @@ func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress)
 	for i, step := range steps {
 		group := &endpointv3.LocalityLbEndpoints{Priority: uint32(i)}
 		for _, a := range step {
-			group.LbEndpoints = append(group.LbEndpoints, externalEndpoint(c, sp, a))
+			group.LbEndpoints = append(group.LbEndpoints, externalEndpoint(c, sp, a, trust))
 		}
 		c.LoadAssignment.Endpoints = append(c.LoadAssignment.Endpoints, group)
 	}
 	if steerCluster(c, sp); sp.External.Spec.Match != nil {
-		keepDestination(c, sp)
+		keepDestination(c, sp, trust)
 	}
 	return c
 }
 
 // keepDestination makes an external cluster connect to the address that the application chose.
-func keepDestination(c *clusterv3.Cluster, sp *snapshot.ServicePort) {
+func keepDestination(c *clusterv3.Cluster, sp *snapshot.ServicePort, trust string) {
 	c.ClusterDiscoveryType, c.LbPolicy = &clusterv3.Cluster_Type{Type: clusterv3.Cluster_ORIGINAL_DST}, clusterv3.Cluster_CLUSTER_PROVIDED
 	c.LoadAssignment, c.OutlierDetection, c.CommonLbConfig, c.LbConfig, c.LoadBalancingPolicy = nil, nil, nil, nil, nil
 	if t := sp.External.Spec.TLS; t != nil {
-		c.TransportSocket = externalTLS(sp, strings.ToLower(t.ServerName))
+		c.TransportSocket = externalTLS(sp, strings.ToLower(t.ServerName), trust)
 	}
 }
 
@@ -168,7 +174,7 @@ func resolved() *dnsv3.DnsCluster {
 
 // externalEndpoint returns an address, and sees to it that the cluster has the TLS context for its name. The first one is also the cluster's own, so that
 // nobody could be spoken to in the clear by mistake.
-func externalEndpoint(c *clusterv3.Cluster, sp *snapshot.ServicePort, a policy.ExternalAddress) *endpointv3.LbEndpoint {
+func externalEndpoint(c *clusterv3.Cluster, sp *snapshot.ServicePort, a policy.ExternalAddress, trust string) *endpointv3.LbEndpoint {
 	name := a.Host
 	if t := sp.External.Spec.TLS; t != nil && t.ServerName != "" {
 		name = strings.ToLower(t.ServerName)
@@ -182,7 +188,7 @@ func externalEndpoint(c *clusterv3.Cluster, sp *snapshot.ServicePort, a policy.E
 	mark := &structpb.Struct{Fields: map[string]*structpb.Value{"hanse.name": structpb.NewStringValue(name)}}
 	e.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"envoy.transport_socket_match": mark}}
 	if !slices.ContainsFunc(c.GetTransportSocketMatches(), func(m *clusterv3.Cluster_TransportSocketMatch) bool { return m.GetName() == name }) {
-		socket := externalTLS(sp, name)
+		socket := externalTLS(sp, name, trust)
 		c.TransportSocketMatches = append(c.TransportSocketMatches, &clusterv3.Cluster_TransportSocketMatch{Name: name, Match: mark, TransportSocket: socket})
 		if c.GetTransportSocket() == nil {
 			c.TransportSocket = socket
@@ -199,8 +205,14 @@ func hostHeader(name string, port uint16, tls bool) string {
 	return policy.ExternalAddress{Host: name, Port: port}.String()
 }
 
-// externalTLS returns the socket for a server outside the federation, whose certificate must have a name.
-func externalTLS(sp *snapshot.ServicePort, name string) *corev3.TransportSocket {
+// externalTLS returns the socket for a server outside the federation, whose certificate must have a name, or a SPIFFE ID under a root of the trust secret.
+func externalTLS(sp *snapshot.ServicePort, name, trust string) *corev3.TransportSocket {
+	if id := sp.External.Spec.SPIFFEID(); id != "" {
+		if (address{host: name}).isIP() {
+			name = "" // An IP address is not a valid SNI.
+		}
+		return foreignServer{hostname: name, uris: listOf([]string{id}), trust: trust}.socket(sp.Port.Protocol)
+	}
 	return foreignServer{hostname: name, roots: certificatesOf(sp.External.Spec.TLS), certificate: sp.External.Spec.ClientCertificate()}.socket(sp.Port.Protocol)
 }
 

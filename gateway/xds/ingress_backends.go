@@ -23,7 +23,7 @@ func (b *builder) rulePort(rule snapshot.CallRule, certificate string, c client)
 			if t.Invalid != "" || t.CA == "" && !use(b, systemTrust{}) {
 				continue // Without the cluster, its requests fail.
 			}
-			u.tls = foreignServer{t.Hostname, t.CA, certificate, listOf(t.DNSNames), listOf(t.URIs)}
+			u.tls = foreignServer{t.Hostname, t.CA, certificate, listOf(t.DNSNames), listOf(t.URIs), ""}
 		}
 		use(b, u)
 	}

@@ -188,6 +188,9 @@ func looksAtPaths(r authz.Rule) bool {
 
 // spiffePattern matches the SPIFFE IDs of some callers. Lists of URIs are separated by commas, which no part may have.
 func spiffePattern(c authz.Caller) string {
+	if slices.Contains(c.Namespaces, authz.NoNamespace) {
+		return spiffeScheme + oneWord(c.Domains, "") + "/" + oneWord(c.Accounts, "")
+	}
 	if len(c.Namespaces)+len(c.Accounts) == 0 {
 		return spiffeScheme + oneWord(c.Domains, "[^/,]+") + "/[^,]*"
 	}

@@ -94,15 +94,16 @@ func (b *builder) knownOf(domains []string) []string {
 // that changes. So the name depends on the place and the listener's last withdrawal only: adding a caller changes the context's content alone. A
 // withdrawal at one of the other listeners, whose policies the guard includes, counts too.
 func (b *builder) trustCallers(e snapshot.Listener, port string, callers []string, g authz.Guard, old bootstrap1, others ...snapshot.Listener) (string, bool) {
-	known, withdrawn := b.knownOf(callers), b.withdrawn(e)
+	foreign := use(b, foreignDomains{})
+	known, withdrawn := withoutDenied(b.knownOf(callers), foreign, g), b.withdrawn(e)
 	for _, o := range others {
 		withdrawn += b.withdrawn(o)
 	}
 	if len(known) == 0 || bool(old) && g.Open() && withdrawn == 0 {
-		return b.trustOf(callers)
+		return b.trustOf(known)
 	}
 	name := fmt.Sprintf("%s|%s%s|%d", TrustSecret, e, port, withdrawn)
-	b.add(SecretType, b.trustSecret(name, known, sessionCallers(known, g)))
+	b.add(SecretType, b.trustSecret(name, known, sessionCallers(known, foreign, g)))
 	return name, true
 }
 

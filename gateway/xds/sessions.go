@@ -25,7 +25,7 @@ type pathMatch struct {
 //
 // The TLS handshake is the only place where Envoy can refuse a session before the application has said something. There it knows no "all but", and its
 // regular expressions must be short. So all names that a guard leaves are spelled out.
-func sessionCallers(domains []string, g authz.Guard) []*tlsv3.SubjectAltNameMatcher {
+func sessionCallers(domains, foreign []string, g authz.Guard) []*tlsv3.SubjectAltNameMatcher {
 	if g.Open() {
 		return nil
 	}
@@ -34,6 +34,9 @@ func sessionCallers(domains []string, g authz.Guard) []*tlsv3.SubjectAltNameMatc
 	var out []*tlsv3.SubjectAltNameMatcher
 	for i, d := range domains {
 		admitted := admittedPaths(d, g)
+		if slices.Contains(foreign, d) {
+			admitted = append(admitted, otherPaths(d, g)...)
+		}
 		if i == 0 {
 			first = admitted
 		}
@@ -65,6 +68,8 @@ func admittedPaths(domain string, g authz.Guard) []pathMatch {
 		return g.Judge(spiffeScheme+domain+"/ns/"+namespace+"/sa/"+account, nil).Allowed
 	}
 	namespaces, accounts := mentioned(g)
+	// Paths of foreign IDs are left to otherPaths.
+	accounts = slices.DeleteFunc(accounts, func(a string) bool { return strings.Contains(a, "/") })
 	var out []pathMatch
 	if may(unmentioned, unmentioned) {
 		out = allBut("/ns/", namespaces, "/")
@@ -114,6 +119,7 @@ func mentioned(g authz.Guard) (namespaces, accounts []string) {
 			}
 		}
 	}
+	delete(n, authz.NoNamespace)
 	return slices.Sorted(maps.Keys(n)), slices.Sorted(maps.Keys(a))
 }
 

@@ -111,6 +111,8 @@ type foreignServer struct {
 	hostname, roots, certificate string
 	// The server's certificate must have one of these names, or hostname if there are none.
 	dnsNames, uris list
+	// trust is the validation context of a foreign trust domain. It replaces roots, and the workload's certificate replaces certificate.
+	trust string
 }
 
 func (t foreignServer) socket(p model.Protocol) *corev3.TransportSocket {
@@ -129,7 +131,9 @@ func (t foreignServer) socket(p model.Protocol) *corev3.TransportSocket {
 	named := &tlsv3.CertificateValidationContext{
 		MatchTypedSubjectAltNames: append(altNames(tlsv3.SubjectAltNameMatcher_DNS, t.dnsNames.items()), altNames(tlsv3.SubjectAltNameMatcher_URI, t.uris.items())...),
 	}
-	if t.roots != "" {
+	if t.trust != "" {
+		common.TlsCertificateSdsSecretConfigs, common.ValidationContextType = []*tlsv3.SdsSecretConfig{secretRef(DefaultSecret)}, oneOf(t.uris.items(), t.trust)
+	} else if t.roots != "" {
 		named.TrustedCa = inlineString(t.roots)
 		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContext{ValidationContext: named}
 	} else {

@@ -90,6 +90,7 @@ func GuardFor(all *policy.Enforced, members map[model.ClusterName]model.Cluster,
 	if port.Protocol.HasSessions() || port.Protocol == model.ProtocolUDP {
 		g.withoutRequests()
 	}
+	excludeForeign(g.Allow, ForeignDomains(all, members))
 	g.Providers = EachOnce(g.Providers)
 	return g
 }
@@ -159,12 +160,13 @@ func callersOf(m policy.CallerMatch, members map[model.ClusterName]model.Cluster
 			return nil
 		}
 	}
-	if len(m.Identities) == 0 {
+	ids := slices.Concat(m.Identities, m.ForeignIdentities)
+	if len(ids) == 0 {
 		return []Caller{c}
 	}
 	var out []Caller
-	for _, id := range m.Identities {
-		if domain, namespace, account, ok := SplitWorkloadID(id); ok && c.matches(domain, namespace, account) {
+	for _, id := range ids {
+		if domain, namespace, account, ok := splitID(id); ok && c.matches(domain, namespace, account) {
 			out = append(out, Caller{Domains: []string{domain}, Namespaces: []string{namespace}, Accounts: []string{account}})
 		}
 	}
@@ -236,7 +238,7 @@ type Verdict struct {
 
 // Judge returns whether the caller with a SPIFFE ID may make a call. A nil request stands for a TCP session.
 func (g Guard) Judge(caller string, r *Request) Verdict {
-	domain, namespace, account, ok := SplitWorkloadID(caller)
+	domain, namespace, account, ok := splitID(caller)
 	if !ok {
 		return Verdict{Allowed: g.Open()}
 	}
@@ -298,7 +300,7 @@ type CallerAccess struct {
 
 // Caller returns what the guard lets the caller with a SPIFFE ID do.
 func (g Guard) Caller(id string) CallerAccess {
-	domain, namespace, account, ok := SplitWorkloadID(id)
+	domain, namespace, account, ok := splitID(id)
 	about := func(r Rule) bool {
 		return ok && (len(r.Callers) == 0 || slices.ContainsFunc(r.Callers, func(c Caller) bool { return c.matches(domain, namespace, account) }))
 	}

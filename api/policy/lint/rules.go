@@ -29,7 +29,12 @@ func (l *Linter) known(what policy.Referent) []string {
 		names = l.Policies.Names(policy.KindIdentityProvider)
 	case policy.RefCluster:
 		of(func(c Cluster) string { return string(c.Name) })
+	case policy.RefForeign:
+		for _, p := range policy.Of[policy.ForeignTrustDomain](l.Policies) {
+			names = append(names, p.Spec.TrustDomain)
+		}
 	case policy.RefTrustDomain:
+		names = slices.Clone(l.known(policy.RefForeign))
 		of(func(c Cluster) string { return c.TrustDomain })
 	case policy.RefRegion:
 		// The region of a federation node does not count: nodes serve no requests.
@@ -118,6 +123,9 @@ func (l *Linter) uncovered(d policy.Document) {
 // unenforced finds the clusters that do not do what a document says.
 func (l *Linter) unenforced(d policy.Document) {
 	where, enforced := d.EnforcedIn()
+	if r, ok := d.Policy.(*policy.ExportRule); ok && len(r.Spec.ForeignDomains()) > 0 {
+		where, enforced = r.Spec.From, true
+	}
 	failover, _ := d.Policy.(*policy.FailoverPolicy)
 	authorization, _ := d.Policy.(*policy.AuthorizationPolicy)
 	if !enforced && (failover == nil || !failover.Spec.Extended()) {
@@ -134,6 +142,8 @@ func (l *Linter) unenforced(d policy.Document) {
 		switch old := c.Status != nil && !slices.Contains(c.Status.Enforces, d.Requires()); {
 		case old && failover != nil:
 			add(Reduced, Warning, "uses only the order of regions: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
+		case old && d.Kind == policy.KindExportRule:
+			add(NotEnforced, Error, "denies its foreign trust domains: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
 		case old:
 			add(NotEnforced, Error, "does not enforce it: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
 		case c.Disconnected && enforced:

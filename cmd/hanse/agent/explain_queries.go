@@ -39,6 +39,8 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 		return json.Marshal(a.acknowledged(q.Index))
 	case model.QueryGateways:
 		return json.Marshal(a.core.Gateways())
+	case model.QueryForeign:
+		return json.Marshal(a.core.ForeignStatus())
 	case model.QueryGlobal:
 		return json.Marshal(a.core.Global())
 	case model.QueryClock:

@@ -16,6 +16,7 @@ func (a *agentParts) measure() {
 	a.registry.MustRegister(importMetrics{func() []site.ImportStatus { return a.core.Importing(a.clock.Now()) }})
 	process.Gauge(a.registry, "workloads", "registered workloads and gateways", func() float64 { return float64(len(a.site.Workloads())) })
 	a.measureGateways()
+	a.registry.MustRegister(foreignMetrics{a.core.ForeignStatus, a.clock.Now})
 	measureCalls(a.registry, a.calls)
 	a.acceptance = newAcceptance(a.registry)
 	process.Gauge(a.registry, "configuration_lag_seconds", "how long the slowest connected Envoy has been behind the latest configuration; 0 when all are current", a.longestBehind)

@@ -29,6 +29,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/foreign"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/oidc"
 	"github.com/hanse-mesh/hanse/trust/records"
@@ -174,6 +175,7 @@ func (a *agentParts) runSource(ctx context.Context) error {
 		a.witness.Run,
 		a.tellProblems,
 		a.followKeys,
+		func(ctx context.Context) error { return foreign.Follow(ctx, a.clock, a.core) },
 	}
 	if a.kube != nil {
 		tasks = append(tasks, func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.source) })

@@ -91,6 +91,9 @@ func policyColumns(d policy.Document) (titles string, rows [][]any) {
 	case policy.JWTProviderSpec:
 		header, _ := s.TokenHeader()
 		return one("ISSUER,AUDIENCES,KEYS,HEADER", s.Issuer, cmp.Or(list(s.Audiences), policy.Any), cmp.Or(s.JWKSURL, "inline"), header)
+	case policy.ForeignTrustDomainSpec:
+		e := cmp.Or(s.Endpoint, &policy.BundleEndpoint{URL: "inline", Profile: "-"})
+		return one("TRUST DOMAIN,BUNDLE,PROFILE", s.TrustDomain, e.URL, e.Profile)
 	case policy.ExternalAuthorizerSpec:
 		silence := map[bool]string{false: "fail with 503", true: "allow requests"}[s.FailOpen]
 		return one("SERVICE,PROTOCOL,TIMEOUT,WITHOUT ANSWER", s.Service.Key().Path()+":"+s.Service.Port, s.Protocol, s.Patience(), silence)
