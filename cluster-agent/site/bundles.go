@@ -146,6 +146,8 @@ type BelievedBundle struct {
 	Roots []string `json:"roots"`
 	// FormerMember is set for the CA of a membership that has ended. Its certificates are rejected.
 	FormerMember bool `json:"formerMember,omitempty"`
+	// Foreign is set for a ForeignTrustDomain, whose Belief is "foreign".
+	Foreign *model.ForeignBundle `json:"foreign,omitempty"`
 }
 
 // Believed lists the bundles that this site believes, by trust domain.

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -133,6 +135,29 @@ func (c *Core) foreignProblems() (out []model.SiteProblem) {
 		}
 		if code != "" {
 			out = append(out, model.SiteProblem{Code: code, Subject: model.PolicySubject(string(policy.KindForeignTrustDomain), p.Name), Text: p.Spec.TrustDomain + ": " + text})
+		}
+	}
+	return out
+}
+
+// BelievedForeign is Believed for foreign trust domains.
+func (c *Core) BelievedForeign() (out []BelievedBundle) {
+	for _, b := range c.ForeignStatus() {
+		out = append(out, BelievedBundle{TrustDomain: b.TrustDomain, Sequence: b.Sequence, Belief: "foreign", Roots: append([]string{}, b.Roots...), Foreign: &b})
+	}
+	return out
+}
+
+// GatewayAddresses returns the published addresses of the site's gateways, to which foreign clients connect.
+func (c *Core) GatewayAddresses() (out []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.foreign) == 0 {
+		return nil
+	}
+	for _, r := range c.facts.ledger.Records(c.terms()).Records {
+		for _, g := range r.Gateways {
+			out = append(out, net.JoinHostPort(g.Address, strconv.Itoa(int(g.Port))))
 		}
 	}
 	return out

@@ -38,6 +38,10 @@ type Input struct {
 	InForce *InForce
 	// Pods are the problems of a Kubernetes cluster with calls of pods that have no Envoy of their own; they count if the question names no proxy.
 	Pods []model.SiteProblem
+	// Published is the last snapshot, Addresses are those of the site's gateways, and Foreign has the bundles of foreign trust domains.
+	Published *snapshot.Snapshot
+	Addresses []string
+	Foreign   []model.ForeignBundle
 	// Kubernetes is set when the site is a Kubernetes cluster.
 	Kubernetes bool
 	Now        time.Time
@@ -104,8 +108,9 @@ type Explanation struct {
 	WhatIf     []WhatIf            `json:"whatIf"`
 	Elsewhere  []LocalityShares    `json:"elsewhere,omitempty"`
 	// External is set for a service outside the federation: then nothing is said of permissions, failover policies, endpoints and what-ifs.
-	External *External `json:"external,omitempty"`
-	InForce  *InForce  `json:"inForce,omitempty"`
+	External *External      `json:"external,omitempty"`
+	InForce  *InForce       `json:"inForce,omitempty"`
+	Foreign  *ForeignAccess `json:"foreign,omitempty" doc:"How clients in foreign trust domains reach the port in this cluster"`
 }
 
 // LocalityShares tells where calls from another locality of the cluster go.
@@ -132,6 +137,7 @@ func Explain(in Input, q Question) (Explanation, error) {
 	if x.port != nil {
 		x.of.Traffic = x.traffic()
 		x.of.Routes = x.routes()
+		x.of.Foreign = x.foreignAccess()
 		assignment := route.Assign(x.port.Request)
 		x.of.Priorities = x.priorities(assignment)
 		x.of.LeftOut = x.leftOut(assignment)

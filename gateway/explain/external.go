@@ -24,7 +24,13 @@ type External struct {
 func (x *explainer) external() Explanation {
 	p := x.port.External
 	e := &External{Document: p.Name, Steps: [][]string{}, Server: "connections are plaintext, unless the workload itself uses TLS"}
-	if t := p.Spec.TLS; t != nil {
+	if id := p.Spec.SPIFFEID(); id != "" {
+		b := x.foreignBundle(policy.TrustDomainOf(id))
+		e.Server = fmt.Sprintf("it must have the SPIFFE ID %s (%s: %s); the client's proxy presents its workload certificate", id, b.TrustDomain, ForeignText(b))
+		if len(b.Roots) == 0 {
+			x.of.Fails = "the cluster has no root of trust domain " + b.TrustDomain
+		}
+	} else if t := p.Spec.TLS; t != nil {
 		name, by := "the address's host name", "a CA that the agent's host trusts"
 		if t.ServerName != "" {
 			name = t.ServerName
@@ -80,6 +86,9 @@ func (x *explainer) externalSummary() string {
 		steps = append(steps, strings.Join(s, ", "))
 	}
 	text := "requests leave the federation for " + strings.Join(steps, ", and on connection failure for ")
+	if x.of.Fails != "" {
+		text = "requests fail: " + x.of.Fails
+	}
 	if e.Reason != "" || len(steps) == 0 {
 		text = "requests have no destination: the service is external, and its ExternalService has no address for these clients"
 	}

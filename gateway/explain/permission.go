@@ -80,7 +80,7 @@ func (x *explainer) ownPermission() Permission {
 			p.Identities = append(p.Identities, w.SPIFFEID(f.TrustDomain))
 		}
 		if w.Export {
-			p.Callers = append(p.Callers, authz.Callers(f.Exports, f.Members, f.Cluster, x.q.Service)...)
+			p.Callers = slices.Concat(p.Callers, authz.Callers(f.Exports, f.Members, f.Cluster, x.q.Service), x.foreignCallers(f.Members[f.Cluster]))
 		}
 	}
 	slices.Sort(p.Callers)
@@ -112,7 +112,7 @@ func (x *explainer) permission(origin model.Cluster) Permission {
 			p.Rules = append(p.Rules, r.Name)
 		}
 	}
-	p.Callers = authz.Callers(f.Exports, f.Members, origin.Name, x.q.Service)
+	p.Callers = append(authz.Callers(f.Exports, f.Members, origin.Name, x.q.Service), x.foreignCallers(origin)...)
 	if len(limited) > 0 && len(taken) == 0 {
 		p.Allowed, p.Reason = false, model.Text("ImportRule %s limits what cluster %s imports, and no rule includes service %s of cluster %s: add it to one of them",
 			strings.Join(limited, ", "), f.Cluster, x.q.Service, origin.Name)

@@ -22,6 +22,7 @@ func (a *agentParts) explain(q explain.Question) (explain.Explanation, error) {
 	}
 	now := a.clock.Now()
 	in := explain.Input{Facts: facts, Origins: a.core.Origins(now), Gateways: a.core.Gateways(), Kubernetes: a.kube != nil, Now: now}
+	in.Published, in.Addresses, in.Foreign = a.publisher.Current(), a.core.GatewayAddresses(), a.core.ForeignStatus()
 	if q.Proxy != "" {
 		q.Proxy = q.ProxyNamed(facts.Workloads)
 		in.Own = a.publisher.Current().Workload(q.Proxy)

@@ -49,6 +49,7 @@ func printExplanation(w io.Writer, e explain.Explanation, recent string, found .
 	section(w, "PROBLEMS", e.Problems)
 	section(w, "FOUND BY HANSE CHECK", findingLines(found))
 	printPermissions(w, e.Permissions)
+	section(w, "FOREIGN CLIENTS", foreignLines(e.Foreign))
 	section(w, "ROUTES", routeLines(e.Routes))
 	printExternal(w, e.External)
 	if e.External == nil {
@@ -86,6 +87,23 @@ func printExternal(w io.Writer, e *explain.External) {
 		lines = append(lines, fmt.Sprintf("step %d: %s", i+1, strings.Join(step, ", ")))
 	}
 	section(w, "OUTSIDE THE FEDERATION", append(lines, e.Server))
+}
+
+func foreignLines(f *explain.ForeignAccess) (out []string) {
+	if f == nil {
+		return nil
+	}
+	for _, b := range f.Bundles {
+		out = append(out, "trust domain "+b.TrustDomain+": "+explain.ForeignText(b))
+	}
+	if len(f.Addresses) == 0 || len(f.Servers) == 0 {
+		return append(out, "they cannot connect: the cluster needs a gateway, and must export the service")
+	}
+	out = append(out, "connect with TLS 1.3 to "+strings.Join(f.Addresses, ", "))
+	for _, s := range f.Servers {
+		out = append(out, "send server name "+s.ServerName+", and expect "+strings.Join(s.Identities, " or "))
+	}
+	return out
 }
 
 func routeLines(list []explain.RouteRule) []string {

@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/gateway/explain"
 )
 
 // NewTrustCommand returns 'hanse trust', about the trust domains whose certificates a site accepts. It asks the site's own agent, so that it also
@@ -66,6 +67,9 @@ func bundleNames(held []site.BelievedBundle) []string {
 func printBelieved(w io.Writer, held []site.BelievedBundle) {
 	output.Row(w, "TRUST DOMAIN", "SEQUENCE", "BELIEVED", "ROOTS (SHA-256)")
 	for _, b := range held {
+		if b.Foreign != nil {
+			b.Belief += " (" + explain.ForeignText(*b.Foreign) + ")"
+		}
 		if b.FormerMember {
 			b.Belief = "no (former member)"
 		}
