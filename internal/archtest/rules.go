@@ -27,7 +27,8 @@ var rules = []rule{
 	{path: "trust/records", pure: true, ours: []string{"api/..."}},
 	{path: "trust/token", pure: true, ours: []string{"api/model"}},
 	{path: "trust/jwt", pure: true, ours: []string{"api/model", "api/policy"}},
-	{path: "trust/upstream", ours: []string{"internal/textfile", "internal/userfile"}},
+	{path: "trust/upstream/certmanager", ours: []string{"trust/upstream", "internal/clock"}},
+	{path: "trust/upstream", ours: []string{"api/model", "internal/textfile", "internal/userfile"}},
 	{path: "trust/oidc", ours: []string{"api/model", "api/policy", "trust/jwt", "internal/..."}},
 	{path: "trust/foreign", ours: []string{"api/model", "api/policy", "internal/..."}},
 	{path: "trust/authz", pure: true, ours: []string{"api/model", "api/policy"}},
@@ -190,7 +191,7 @@ var exclusive = map[string][]string{
 	"github.com/google/nftables":      {"gateway/capture/nft"},
 	"helm.sh/helm":                    {"deploy/helm"},
 	// Kubernetes' client is heavy and does I/O.
-	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/global/dnsendpoint", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "internal/kubeclient", "cmd/hanse", "e2e/global", "e2e/kube"},
+	"k8s.io/client-go":               {"cluster-agent/source/kube", "cluster-agent/gatewayapi", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/global/dnsendpoint", "cluster-agent/anchors", "cluster-agent/inject/webhook", "cluster-agent/netpol/survey", "cluster-agent/policies", "cluster-agent/standby", "cluster-agent/nodecapture", "trust/upstream/certmanager", "internal/kubeclient", "cmd/hanse", "e2e/global", "e2e/kube"},
 	"sigs.k8s.io/mcs-api/pkg/client": {"cluster-agent/source/kube", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "internal/kubeclient", "cmd/hanse", "e2e/kube"},
 	"github.com/miekg/dns":           {"cluster-agent/dns", "cluster-agent/vmcapture", "cmd/hanse", "e2e"},
 	"github.com/vishvananda/netns":   {"e2e/wan"},

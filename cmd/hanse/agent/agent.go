@@ -38,6 +38,7 @@ type agentOptions struct {
 	tokenFile    string
 	kube         kubeOptions
 	webhook      webhookOptions
+	upstream     upstreamOptions
 	// gateways are those of --gateway-address; nil without the flag.
 	gateways []model.Gateway
 }
@@ -70,6 +71,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f := cmd.Flags()
 	o.log.Bind(f)
 	o.webhook.bind(f)
+	o.upstream.bind(f)
 	o.site.Flag = ""
 	f.StringVar(&o.dataDir, "data-dir", "/var/lib/hanse/agent", "directory for the agent's identity, CA, registrations and cache")
 	f.StringVar(&o.token, "token", "", "join token, needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
@@ -119,6 +121,9 @@ func (o *agentOptions) validate() error {
 	}
 	if o.svidTTL < time.Minute {
 		return process.UsageError("--svid-ttl %s is too short: the minimum is 1m", o.svidTTL)
+	}
+	if err := o.validateUpstream(); err != nil {
+		return err
 	}
 	return o.webhook.validate(o.kube.enabled)
 }

@@ -58,6 +58,24 @@ agent:
   guard: true
   # Let the agent list and watch all pods. Injection requires it. Otherwise requests bypass a sidecar that is not registered.
   watchPods: true
+  # Your own CA, which certifies the cluster's CA as an intermediate. Set either certManagerIssuer or vault.address.
+  upstream:
+    # Lifetime to request. Default: 8760h.
+    ttl: ""
+    # Issuer/NAME, ClusterIssuer/NAME or KIND.GROUP/NAME. Lets the agent create CertificateRequests in its namespace.
+    certManagerIssuer: ""
+    vault:
+      address: ""
+      # Default: pki/root/sign-intermediate.
+      path: ""
+      namespace: ""
+      # Role for the Kubernetes auth method; the agent's token has the audience "vault". Default mount: kubernetes.
+      role: ""
+      authMount: ""
+      # Instead of a role: a Secret with a Vault token under the key "token".
+      tokenSecret: ""
+      # A ConfigMap with the CA of Vault's TLS certificate under the key "ca.crt".
+      caConfigMap: ""
   extraArgs: []
   podAnnotations: {}
   podLabels: {}

@@ -157,6 +157,12 @@ rules:
   - apiGroups: [externaldns.k8s.io]
     resources: [dnsendpoints]
     verbs: [list, create, patch, delete]
+  {{- if (.Values.agent.upstream).certManagerIssuer }}
+  # The certificate of the cluster's CA.
+  - apiGroups: [cert-manager.io]
+    resources: [certificaterequests]
+    verbs: [get, list, create, delete]
+  {{- end }}
   # One agent writes at a time.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

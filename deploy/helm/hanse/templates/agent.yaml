@@ -1,4 +1,12 @@
 {{- if .Values.agent.enabled }}
+{{- $upstream := .Values.agent.upstream | default dict }}
+{{- $vault := $upstream.vault | default dict }}
+{{- if and $vault.address $upstream.certManagerIssuer }}
+{{- fail "agent.upstream: set either vault.address or certManagerIssuer" }}
+{{- end }}
+{{- if or (and $vault.role $vault.tokenSecret) (ne (empty $vault.address) (empty (or $vault.role $vault.tokenSecret))) }}
+{{- fail "agent.upstream.vault: set address, and either role or tokenSecret" }}
+{{- end }}
 {{- $c := dict "root" $ "component" "agent" "api" true "image" .Values.image -}}
 {{ include "hanse.account" $c }}
 ---
@@ -42,6 +50,17 @@ spec:
             {{- if include "hanse.ingress" . }}
             - --ingress
             {{- end }}
+            {{- range $flag, $value := dict "upstream-ttl" $upstream.ttl "cert-manager-issuer" $upstream.certManagerIssuer "vault-address" $vault.address "vault-path" $vault.path "vault-namespace" $vault.namespace "vault-role" $vault.role "vault-auth-mount" $vault.authMount }}
+            {{- if $value }}
+            - {{ printf "--%s=%s" $flag $value | quote }}
+            {{- end }}
+            {{- end }}
+            {{- if $vault.address }}
+            - --vault-token-file=/var/run/hanse/vault/token
+            {{- if $vault.caConfigMap }}
+            - --vault-ca-file=/var/run/hanse/vault/ca.crt
+            {{- end }}
+            {{- end }}
             - --token-file=/var/run/hanse/join/token
             - --listen=:7710
             - --advertise=hanse-agent.{{ .Release.Namespace }}.svc:7710
@@ -71,7 +90,25 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/hanse}
             - {name: join, mountPath: /var/run/hanse/join, readOnly: true}
+            {{- if $vault.address }}
+            - {name: vault, mountPath: /var/run/hanse/vault, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if $vault.address }}
+        # Optional, because the agent must start without Vault.
+        - name: vault
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- if $vault.role }}
+              - serviceAccountToken: {path: token, audience: vault, expirationSeconds: 600}
+              {{- else }}
+              - secret: {name: {{ quote $vault.tokenSecret }}, optional: true, items: [{key: token, path: token}]}
+              {{- end }}
+              {{- with $vault.caConfigMap }}
+              - configMap: {name: {{ quote . }}, optional: true, items: [{key: ca.crt, path: ca.crt}]}
+              {{- end }}
+        {{- end }}
         # What must outlive the pod is in Secrets.
         - name: data
           emptyDir: {}
