@@ -20,7 +20,7 @@ const certificatesDir = "tls"
 // missing one fails the requests to its service, and not the pod.
 func (c Config) clientCertificates(pod *corev1.Pod) (out []corev1.VolumeProjection, err error) {
 	var dirs []string
-	for _, entry := range strings.Fields(strings.ReplaceAll(pod.Annotations[AnnotationClientCertificates], ",", " ")) {
+	for _, entry := range annotationList(pod, AnnotationClientCertificates) {
 		namespace, name, qualified := strings.Cut(entry, "/")
 		if !qualified {
 			namespace, name = c.Namespace, entry

@@ -122,7 +122,11 @@ func Pod(pod *corev1.Pod, c Config) (Result, error) {
 	if !c.Replace && pod.Labels[capture.LabelSidecar] == version {
 		keepChanges(containers, pod.Spec.InitContainers)
 	}
-	return Result{Patch: slices.Concat(patch, putFirst(pod.Spec.InitContainers, containers), addVolumes(pod.Spec.Volumes, volumes(certificates)),
+	mounts, shared, err := shareSVIDs(pod, &containers[0])
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{Patch: slices.Concat(patch, mounts, putFirst(pod.Spec.InitContainers, containers), addVolumes(pod.Spec.Volumes, append(volumes(certificates), shared...)),
 		setMap("labels", pod.Labels, with(pod.Labels, capture.LabelSidecar, version)), setMap("annotations", pod.Annotations, annotations),
 	)}, nil
 }

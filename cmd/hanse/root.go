@@ -86,7 +86,7 @@ func addCommands(root *cobra.Command, opts *client.Options) {
 	proxyRole.AddCommand(cli.NewProxyCommands()...)
 	add(cli.GroupRole, newInitCommand(), newJoinCommand(), server.NewCommand(), agentRole, proxyRole, capture.NewCommand(), dns.NewCommand(), ingress.NewCommand(), newDemoCommand())
 	root.AddCommand(cli.NewOperatorCommands(opts, &server.Refounding{})...)
-	add(cli.GroupSite, cli.NewTrustCommand(), cli.NewGatewayCommand())
+	add(cli.GroupSite, cli.NewTrustCommand(opts), cli.NewGatewayCommand())
 	add(cli.GroupOwn, cli.NewInjectCommand(), cli.NewConvertCommand(), cli.NewCompletionCommand())
 	root.SetHelpCommandGroupID(cli.GroupOwn)
 }

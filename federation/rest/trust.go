@@ -27,15 +27,23 @@ type TrustDomain struct {
 
 // TrustBundle holds the CA certificates that verify a trust domain's identities.
 type TrustBundle struct {
-	Sequence uint64      `json:"sequence" doc:"Increases with every new bundle"`
-	Roots    []TrustRoot `json:"roots"`
+	Sequence uint64        `json:"sequence" doc:"Increases with every new bundle"`
+	Roots    []TrustRoot   `json:"roots"`
+	JWTKeys  []TrustJWTKey `json:"jwtKeys,omitempty" doc:"The keys that verify JWT-SVIDs"`
+}
+
+// TrustJWTKey is a public key that verifies a trust domain's JWT-SVIDs.
+type TrustJWTKey struct {
+	ID        string `json:"id" doc:"The kid header of its tokens"`
+	PublicKey []byte `json:"publicKey" doc:"Base64-encoded PKIX DER"`
 }
 
 // TrustRoot is one CA certificate of a bundle.
 type TrustRoot struct {
-	Subject  string    `json:"subject"`
-	NotAfter time.Time `json:"notAfter"`
-	SHA256   string    `json:"sha256" doc:"Hex-encoded SHA-256 of the DER certificate"`
+	Subject     string    `json:"subject"`
+	NotAfter    time.Time `json:"notAfter"`
+	SHA256      string    `json:"sha256" doc:"Hex-encoded SHA-256 of the DER certificate"`
+	Certificate []byte    `json:"certificate,omitempty" doc:"Base64-encoded DER"`
 }
 
 const trustPath = "/v1/trust-domains"
@@ -84,9 +92,12 @@ func trustDomain(v *state.View, c model.Cluster) TrustDomain {
 		return out
 	}
 	out.Bundle = &TrustBundle{Sequence: content.Sequence, Roots: []TrustRoot{}}
+	for _, k := range content.JWTKeys {
+		out.Bundle.JWTKeys = append(out.Bundle.JWTKeys, TrustJWTKey(k))
+	}
 	for _, der := range content.Roots {
 		sum := sha256.Sum256(der)
-		root := TrustRoot{SHA256: hex.EncodeToString(sum[:])}
+		root := TrustRoot{SHA256: hex.EncodeToString(sum[:]), Certificate: der}
 		if cert, err := x509.ParseCertificate(der); err == nil {
 			root.Subject, root.NotAfter = cert.Subject.String(), cert.NotAfter
 		}

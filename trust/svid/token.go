@@ -1,14 +1,18 @@
 package svid
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // TokenTTL is the lifetime of a JWT-SVID. It is short because a token cannot be revoked.
@@ -48,4 +52,20 @@ func (k Keys) Sign(issuer, spiffeID string, audiences []string, now time.Time) (
 	return jwt.Signed(signer).Claims(jwt.Claims{
 		Issuer: issuer, Subject: spiffeID, Audience: audiences, ID: rand.Text(), IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(TokenTTL)),
 	}).Serialize()
+}
+
+// ParseTokenFiles reads entries of the form NAME=AUDIENCE, and returns the audiences by name.
+func ParseTokenFiles(entries []string) (map[string]string, error) {
+	out := map[string]string{}
+	for _, entry := range entries {
+		name, audience, _ := strings.Cut(entry, "=")
+		if err := cmp.Or(model.ValidateLabel("name", name), CheckAudiences([]string{audience})); err != nil {
+			return nil, fmt.Errorf("%.80q is not NAME=AUDIENCE: %w", entry, err)
+		}
+		if out[name] != "" {
+			return nil, fmt.Errorf("the name %s is used twice", name)
+		}
+		out[name] = audience
+	}
+	return out, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/internal/ttl"
 	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/svid"
 )
 
 // agentOptions holds the flags of "hanse agent".
@@ -32,6 +33,7 @@ type agentOptions struct {
 	site         daemon.Endpoint
 	healthListen string
 	servers      []string
+	jwtIssuer    string
 	svidTTL      time.Duration
 	withdrawTTL  time.Duration
 	declarable   []string
@@ -82,6 +84,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.StringVar(&o.site.Advertise, "advertise", "", "host:port at which the site's proxies reach the agent (default: the listen address, or this host's name)")
 	f.StringVar(&o.healthListen, "health-listen", "127.0.0.1:7711", "address for /healthz, /readyz and /metrics (plain HTTP)")
 	f.StringSliceVar(&o.servers, "server", nil, "gRPC addresses (host:port) of federation nodes (default: those advertised by the federation)")
+	f.StringVar(&o.jwtIssuer, "jwt-issuer", "", "iss claim of JWT-SVIDs: the https URL under which this cluster's OIDC discovery documents are published (default: no claim)")
 	f.DurationVar(&o.svidTTL, "svid-ttl", 24*time.Hour, "lifetime of workload certificates; renewal starts after a third of it")
 	f.DurationVar(&o.withdrawTTL, "withdraw-ttl", 10*time.Second, "how long a workload stays registered after its proxy disconnects")
 	f.StringSliceVar(&o.declarable, "api-workloads", nil, "namespaces in which federation operators may register workloads without a proxy; * means all (default: none)")
@@ -118,6 +121,9 @@ func (o *agentOptions) validate() error {
 	var err error
 	if o.gateways, err = o.kube.validate(o.region); err != nil {
 		return err
+	}
+	if err := svid.CheckIssuer(o.jwtIssuer); o.jwtIssuer != "" && err != nil {
+		return process.UsageError("--jwt-issuer: %w", err)
 	}
 	if o.svidTTL < time.Minute {
 		return process.UsageError("--svid-ttl %s is too short: the minimum is 1m", o.svidTTL)

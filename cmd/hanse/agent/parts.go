@@ -58,6 +58,7 @@ type agentParts struct {
 
 	core       *site.Core
 	site       *proxies.Site
+	svids      *proxies.SVIDs
 	calls      *calls.Book
 	taps       *taps.Taps
 	acceptance prometheus.Histogram

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/gateway/publish"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/xds"
@@ -20,11 +21,12 @@ import (
 
 // assembleServing makes the xDS server of the site's proxies.
 func (a *agentParts) assembleServing() {
+	a.svids = proxies.NewSVIDs(a.site, a.opts.jwtIssuer, a.jwtKeys)
 	a.cache = serve.NewCache()
-	a.publisher = publish.New(publish.Config{Build: a.core.Build, Cache: a.cache, Clock: a.clock, Logger: a.logger})
+	a.publisher = publish.New(publish.Config{Build: a.buildSnapshot, Cache: a.cache, Clock: a.clock, Logger: a.logger})
 	server := serve.NewServer(a.cache, serve.Config{ClassOf: a.classOf, Identifier: a.core.Mark, Events: siteEvents{a}, Clock: a.clock, Logger: a.logger})
 	a.siteServer = rpc.NewServer(a.siteIdentity.ServerTLS(identity.ServerOptions{}), rpc.Workloads,
-		server.Register, a.site.Register)
+		server.Register, a.site.Register, a.svids.Register)
 }
 
 // classOf returns the workload whose configuration an xDS client gets: the one in its certificate, so that nobody gets another's.

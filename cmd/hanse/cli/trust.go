@@ -18,10 +18,10 @@ import (
 
 // NewTrustCommand returns 'hanse trust', about the trust domains whose certificates a site accepts. It asks the site's own agent, so that it also
 // works while the federation is away.
-func NewTrustCommand() *cobra.Command {
+func NewTrustCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trust",
-		Short: "Manage the trust domains that a site accepts (run on the agent's host)",
+		Short: "Manage the trust domains that a site accepts (run on the agent's host), and export bundles",
 		Long: `A site stores a trust bundle for each member: the root certificates that verify the member's workloads. It accepts a new
 bundle automatically only if the previous one signed it. The first bundle is accepted once two federation nodes present
 the same one ("introduced"), or from a single node if the federation has only one ("sole"). To verify a bundle, compare
@@ -32,6 +32,7 @@ that imports from it. Until then neither CA is accepted, because a bundle is val
 it was published.`,
 	}
 	cmd.AddCommand(newTrustListCommand(), newTrustForgetCommand())
+	cmd.AddCommand(newTrustBundleCommand(opts), newTrustExportOIDCCommand(opts))
 	return cmd
 }
 

@@ -19,6 +19,11 @@ func (p *proxyParts) measure() {
 		return p.core.Identity.Expiry().Sub(p.clock.Now()).Seconds()
 	})
 	process.Gauge(p.registry, "certificate_life_seconds", "time from the issue of the workload's certificate to its expiry", func() float64 { return p.core.Identity.Life().Seconds() })
+	if source := p.svids.source; source != nil {
+		process.Gauge(p.registry, "svid_expiry_seconds", "with --workload-api or --svid-dir: time until the application's certificate expires; 0 without a valid one", func() float64 {
+			return max(0, source.Expiry().Sub(p.clock.Now()).Seconds())
+		})
+	}
 }
 
 var certificateEnd = process.GaugeFamily("tls_not_after_seconds", "Unix time at which a Gateway's or ExternalService's certificate expires; 0 without a usable pair", "certificate")

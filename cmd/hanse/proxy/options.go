@@ -60,6 +60,7 @@ type proxyOptions struct {
 	healthListen string
 	accessLog    string
 	traces       string
+	svids        svidOptions
 	tlsDir       string
 	ingress      ingressOptions
 	connections  uint64
@@ -67,6 +68,7 @@ type proxyOptions struct {
 
 func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	o.log.Bind(f)
+	o.svids.bind(f)
 	o.ingress.bind(f)
 	f.StringVar(&o.dataDir, "data-dir", "/var/lib/hanse/proxy", "directory for the key, certificate, cache and Envoy's files")
 	f.StringVar(&o.token, "token", "", "workload token from 'hanse token create workload', needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
@@ -338,7 +340,7 @@ func (o *proxyOptions) validate() error {
 	if _, err := o.hostSettings(); err != nil {
 		return err
 	}
-	if err := o.validateOutputs(); err != nil {
+	if err := cmp.Or(o.validateOutputs(), o.validateSVIDs()); err != nil {
 		return err
 	}
 	// The namespace is known only after the enrolment; everything else can be checked before a token is used.

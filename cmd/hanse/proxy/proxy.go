@@ -97,6 +97,7 @@ type proxyParts struct {
 	acks        *acknowledging
 	// capture is nil without --capture.
 	capture *proxy.Capture
+	svids   svidParts
 	// relayed is the configuration by which the log finds the clusters of hosts. It is no part of state, whose lock is held while the log is told of a
 	// new one.
 	relayed atomic.Pointer[xds.Resources]
@@ -173,6 +174,9 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) error {
 	defer func() { stopHealth(); <-healthDone }()
 
 	if err := p.checkMachine(); err != nil {
+		return err
+	}
+	if err := p.openSVIDs(); err != nil {
 		return err
 	}
 	stopHost, err := p.startHost(ctx)
@@ -302,6 +306,7 @@ func (p *proxyParts) live(ctx context.Context) error {
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, p.adminHandler()) },
 		p.core.WatchCertificates,
 		p.fetchKeys,
+		p.serveSVIDs,
 		p.relay.Run,
 		func(ctx context.Context) error {
 			defer close(ended)

@@ -32,6 +32,7 @@ type serverOptions struct {
 	traces                   string
 	auditLog                 string
 	backups                  backupOptions
+	bundles                  bundleOptions
 }
 
 func (o *serverOptions) bind(cmd *cobra.Command) {
@@ -49,6 +50,7 @@ func (o *serverOptions) bind(cmd *cobra.Command) {
 		"syslog+tcp://HOST:PORT or syslog+unix:///PATH (RFC 5424); empty disables the export")
 	o.bindLimits(f)
 	o.backups.bind(f)
+	o.bundles.bind(f)
 	for _, e := range []struct {
 		to                          *daemon.Endpoint
 		flag, address, what, remark string
@@ -84,7 +86,7 @@ func (o *serverOptions) validate() error {
 	if err := checkLimits(o.limits); err != nil {
 		return err
 	}
-	if err := errors.Join(o.checkAuditLog(), o.backups.check()); err != nil {
+	if err := errors.Join(o.checkAuditLog(), o.backups.check(), o.bundles.check()); err != nil {
 		return err
 	}
 	for _, e := range []daemon.Endpoint{o.grpc, o.rest, o.raft, o.gossip} {

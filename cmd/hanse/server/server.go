@@ -105,6 +105,7 @@ type serverParts struct {
 	logger  *slog.Logger
 
 	raft, grpcListener, restListener, health, socket net.Listener
+	bundleListeners                                  []net.Listener
 
 	consensus *consensus.Node
 	store     *gossip.Store
@@ -178,6 +179,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		p.traces.run,
 		p.audit.run,
 		p.backups.run,
+		p.serveBundles,
 		func(ctx context.Context) error {
 			return process.ServeHTTP(ctx, p.health, process.HealthHandler(p.notReady, p.registry))
 		},
@@ -244,6 +246,9 @@ func (p *serverParts) listen() error {
 			return err
 		}
 		*l.to = opened
+	}
+	if err := p.listenForBundles(); err != nil {
+		return err
 	}
 	var err error
 	p.socket, err = process.ListenSocket(filepath.Join(p.opts.dataDir, process.AdminSocketName))

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/net/netutil"
+
+	"github.com/hanse-mesh/hanse/federation/bundles"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/svid"
+)
+
+const (
+	// maxBundleConnections and bundleTimeout keep anonymous clients from using up the node's descriptors.
+	maxBundleConnections, bundleTimeout = 256, 10 * time.Second
+	// certificateReload is the age from which a handshake reloads an endpoint's certificate.
+	certificateReload = 5 * time.Second
+)
+
+// bundleOptions holds the flags of the bundle endpoints.
+type bundleOptions struct{ spiffe, web, certificate, key string }
+
+func (o *bundleOptions) bind(f *pflag.FlagSet) {
+	f.StringVar(&o.spiffe, "bundle-listen", "", "address on which to serve the members' SPIFFE bundles in the https_spiffe profile; empty disables it")
+	f.StringVar(&o.web, "bundle-web-listen", "", "address on which to serve the members' SPIFFE bundles in the https_web profile, and OIDC discovery; empty disables it")
+	f.StringVar(&o.certificate, "bundle-web-cert", "", "PEM file with the certificate chain for --bundle-web-listen; reloaded when it changes")
+	f.StringVar(&o.key, "bundle-web-key", "", "PEM file with the private key of --bundle-web-cert")
+}
+
+func (o *bundleOptions) check() error {
+	if (o.web == "") != (o.certificate == "") || (o.web == "") != (o.key == "") {
+		return process.UsageError("--bundle-web-listen, --bundle-web-cert and --bundle-web-key must be set together")
+	}
+	for flag, address := range map[string]string{"bundle-listen": o.spiffe, "bundle-web-listen": o.web} {
+		if _, _, err := net.SplitHostPort(address); address != "" && err != nil {
+			return process.UsageError("--%s %q is not host:port", flag, address)
+		}
+	}
+	return nil
+}
+
+func (o *bundleOptions) webCertificate() (tls.Certificate, error) {
+	c, err := tls.LoadX509KeyPair(o.certificate, o.key)
+	if err != nil {
+		return c, fmt.Errorf("--bundle-web-cert and --bundle-web-key: %w", err)
+	}
+	return c, nil
+}
+
+// endpointSVID issues the certificate of the https_spiffe profile.
+func (p *serverParts) endpointSVID() (tls.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	chain, err := p.issuing.Authority().Issue(ca.LeafRequest{
+		PublicKey: key.Public(), SPIFFEID: svid.EndpointID(p.own.Federation), CommonName: "bundle-endpoint", TTL: 24 * time.Hour, Now: p.clock.Now(),
+	})
+	return tls.Certificate{Certificate: chain, PrivateKey: key}, err
+}
+
+// listenForBundles opens the endpoints that the flags ask for.
+func (p *serverParts) listenForBundles() error {
+	o := &p.opts.bundles
+	if _, err := o.webCertificate(); o.web != "" && err != nil {
+		return err
+	}
+	for _, e := range []struct {
+		flag, address string
+		load          func() (tls.Certificate, error)
+	}{{"bundle-listen", o.spiffe, p.endpointSVID}, {"bundle-web-listen", o.web, o.webCertificate}} {
+		if e.address == "" {
+			continue
+		}
+		l, err := process.Listen(e.flag, e.address)
+		if err != nil {
+			return err
+		}
+		// SPIFFE requires Mozilla's intermediate profile, which allows only AEAD suites.
+		config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: p.reloading(e.load), CipherSuites: []uint16{
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+			tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+		}}
+		p.bundleListeners = append(p.bundleListeners, tls.NewListener(netutil.LimitListener(l, maxBundleConnections), config))
+	}
+	return nil
+}
+
+// reloading returns a GetCertificate that keeps the last good certificate, because two files are not replaced at once.
+func (p *serverParts) reloading(load func() (tls.Certificate, error)) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	var mu sync.Mutex
+	var good *tls.Certificate
+	var loaded time.Time
+	reload := func() {
+		loaded = p.clock.Now()
+		if c, err := load(); err != nil {
+			p.logger.Warn("a bundle endpoint's certificate is not renewed", "error", err)
+		} else {
+			good = &c
+		}
+	}
+	reload()
+	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if p.clock.Now().Sub(loaded) >= certificateReload {
+			reload()
+		}
+		return good, nil
+	}
+}
+
+func (p *serverParts) serveBundles(ctx context.Context) error {
+	var tasks []func(context.Context) error
+	for _, l := range p.bundleListeners {
+		tasks = append(tasks, func(ctx context.Context) error {
+			return process.ServeHTTP(ctx, l, bundles.Handler(p.consensus.View), func(s *http.Server) {
+				s.ReadTimeout, s.WriteTimeout, s.IdleTimeout, s.MaxHeaderBytes = bundleTimeout, bundleTimeout, bundleTimeout, 16<<10
+			})
+		})
+	}
+	return run.Group(ctx, tasks...)
+}
