@@ -240,6 +240,22 @@ groups:
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
           description: 'Renewal is overdue. When it expires, requests fail. See: hanse check'
+      - alert: HanseForeignBundleOld
+        # Agents fetch at least every 5 minutes.
+        expr: hanse_foreign_bundle_age_seconds > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot refresh the bundle of {{ $labels.trust_domain }}.'
+          description: 'Requests will fail when that CA rotates. See: hanse keys status'
+      - alert: HanseForeignRootEnds
+        # A root of SPIRE lasts only a day.
+        expr: hanse_foreign_bundle_expiry_seconds < 4 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no root of {{ $labels.trust_domain }} that lasts 4 more hours.'
+          description: 'Without one, requests to and from that domain fail. See: hanse keys status'
       - alert: HanseIdentityRefused
         expr: sum by (job, instance) (rate(envoy_cluster_ssl_fail_verify_error[5m]) + rate(envoy_cluster_ssl_fail_verify_san[5m]) + rate(envoy_listener_ssl_fail_verify_error[5m])) > 0
         for: 10m

@@ -384,6 +384,24 @@ tests:
             exp_annotations: {summary: Prometheus cannot scrape a1., description: "The process is down, or its health port is unreachable. See: hanse check"}
           - exp_labels: {severity: warning, job: mesh, instance: n1}
             exp_annotations: {summary: Prometheus cannot scrape n1., description: "The process is down, or its health port is unreachable. See: hanse check"}
+  - name: a foreign bundle is not refreshed, and then its root runs out
+    interval: 1m
+    input_series:
+      - {series: 'hanse_foreign_bundle_age_seconds{instance="a1", trust_domain="p"}', values: '0+60x40'}
+      - {series: 'hanse_foreign_bundle_expiry_seconds{instance="a1", trust_domain="p"}', values: '16000-60x40'}
+    alert_rule_test:
+      - {alertname: HanseForeignBundleOld, eval_time: 10m}
+      - {alertname: HanseForeignRootEnds, eval_time: 20m}
+      - alertname: HanseForeignBundleOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a1, trust_domain: p}
+            exp_annotations: {summary: a1 cannot refresh the bundle of p., description: "Requests will fail when that CA rotates. See: hanse keys status"}
+      - alertname: HanseForeignRootEnds
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a1, trust_domain: p}
+            exp_annotations: {summary: a1 has no root of p that lasts 4 more hours., description: "Without one, requests to and from that domain fail. See: hanse keys status"}
   - name: a dead proxy is first away and then lost, and is counted once although every node reports it
     interval: 1m
     input_series:

@@ -31,6 +31,7 @@ var rules = []rule{
 	{path: "trust/upstream", ours: []string{"api/model", "internal/textfile", "internal/userfile"}},
 	{path: "trust/oidc", ours: []string{"api/model", "api/policy", "trust/jwt", "internal/..."}},
 	{path: "trust/foreign", ours: []string{"api/model", "api/policy", "internal/..."}},
+	{path: "trust/foreign/foreigntest"},
 	{path: "trust/authz", pure: true, ours: []string{"api/model", "api/policy"}},
 	{path: "trust/svid", ours: []string{"api/model"}},
 	{path: "trust/rpc", ours: []string{"api/...", "trust/ca", "trust/identity", "trust/token", "internal/..."}},

@@ -60,22 +60,24 @@ func parseJSON(domain string, data []byte) (Bundle, error) {
 		return Bundle{}, err
 	}
 	var set struct {
-		Keys     []json.RawMessage `json:"keys"`
-		Sequence uint64            `json:"spiffe_sequence"`
-		Hint     int64             `json:"spiffe_refresh_hint"`
+		Keys     json.RawMessage `json:"keys"`
+		Sequence uint64          `json:"spiffe_sequence"`
+		Hint     int64           `json:"spiffe_refresh_hint"`
 	}
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte(byteOrderMark)), &set); err != nil {
 		return Bundle{}, fmt.Errorf("it is not a SPIFFE bundle: %w", err)
 	}
-	if set.Keys == nil {
-		return Bundle{}, errors.New(`it is not a SPIFFE bundle: "keys" is missing`)
+	// go-spiffe encodes an empty bundle's keys as null.
+	var keys []json.RawMessage
+	if json.Unmarshal(set.Keys, &keys) != nil {
+		return Bundle{}, errors.New(`it is not a SPIFFE bundle: "keys" is missing, or not a list`)
 	}
 	b := Bundle{Bundle: model.Bundle{TrustDomain: domain, Sequence: set.Sequence}}
 	b.RefreshHint = time.Duration(min(max(set.Hint, 0), int64(longestRefresh/time.Second))) * time.Second
-	for i, key := range set.Keys {
+	for i, key := range keys {
 		b.ignore(i+1, b.addKey(td, key))
 	}
-	if len(set.Keys) > 0 && len(b.Roots)+len(b.JWTKeys) == 0 && b.Ignored == "" {
+	if len(keys) > 0 && len(b.Roots)+len(b.JWTKeys) == 0 && b.Ignored == "" {
 		return Bundle{}, errors.New("it is not a SPIFFE bundle: no key has the use x509-svid or jwt-svid")
 	}
 	return b.finish()

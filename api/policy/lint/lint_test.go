@@ -53,9 +53,13 @@ func TestRules(t *testing.T) {
 		"no fault":         {document: allow},
 		"unknown cluster":  {document: toAsia, want: []string{"error unknown-cluster"}},
 		"unknown clusters": {document: toAsia, change: func(f *Federation) { f.Clusters = nil }},
-		"unknown region":   {document: toNorth, want: []string{"error unknown-region"}},
-		"node region":      {document: toNorth, change: func(f *Federation) { f.NodeRegions = []string{"north"} }, want: []string{"warning node-region"}},
-		"unknown export":   {document: "ExportRule {from: [eu], namespaces: [shop], services: [crat], to: [us]}", want: []string{"warning unknown-export"}},
+		"foreign export with an older agent": {
+			document: "ExportRule {from: [eu, us], namespaces: [shop], to: ['spiffe://partner.example']}", change: usEnforces(),
+			want: []string{"warning unknown-name", "error not-enforced us"},
+		},
+		"unknown region": {document: toNorth, want: []string{"error unknown-region"}},
+		"node region":    {document: toNorth, change: func(f *Federation) { f.NodeRegions = []string{"north"} }, want: []string{"warning node-region"}},
+		"unknown export": {document: "ExportRule {from: [eu], namespaces: [shop], services: [crat], to: [us]}", want: []string{"warning unknown-export"}},
 		"unknown port": {
 			document: "TrafficPolicy {target: {namespaces: [shop], services: [cart], ports: [sql]}, timeouts: {request: 1s}}", want: []string{"warning unknown-port"},
 		},

@@ -1,0 +1,71 @@
+package xds
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/trust/authz"
+)
+
+func TestForeignClientsNeedARuleThatNamesThem(t *testing.T) {
+	for _, id := range []string{"web", "gate"} {
+		t.Run(id, func(t *testing.T) { testForeignClients(t, startGuarded(t, id)) })
+	}
+}
+
+func testForeignClients(t *testing.T, g *guarded) {
+	const domain, prefix, member = "partner.example", "spiffe://partner.example/", "spiffe://alpha.acme/ns/shop/sa/web"
+	partner, paths := newAuthority(t, domain), []string{"ns/shop/sa/web", "ns/bank/sa/web", "billing/api", "billing/api-2", "web"}
+	for _, path := range paths {
+		g.callers[prefix+path] = g.caller(t, partner, prefix+path)
+	}
+	admits := func(want ...string) {
+		t.Helper()
+		for _, path := range paths {
+			eventually(t, "access for "+strings.Join(want, ", "), func() error {
+				status, _ := g.call(prefix+path, authz.Request{Method: "GET", Path: "/"})
+				session, allowed := g.callers[prefix+path].sessions() == nil, slices.Contains(want, path)
+				if status != map[bool]int{true: 200, false: 403}[allowed] || session != allowed {
+					return fmt.Errorf("%s gets status %d, and a session: %t", path, status, session)
+				}
+				return nil
+			})
+		}
+	}
+	enforce := func(action string, from policy.CallerMatch) {
+		g.enforce(t, policy.AuthorizationPolicy{Name: "p", Spec: policy.AuthorizationPolicySpec{
+			Target: policy.TargetOf(payments), Action: action, Rules: []policy.AuthorizationRule{{From: []policy.CallerMatch{from}}},
+		}})
+	}
+	g.in.Bundles = append(g.in.Bundles, partner.bundle())
+	g.in.Policies = &policy.Enforced{Foreign: []policy.ForeignTrustDomain{{Name: "partner", Spec: policy.ForeignTrustDomainSpec{TrustDomain: domain}}}}
+	g.push(t)
+	admits()
+	g.in.Exports[0].Spec.To = []string{"*", "spiffe://" + domain}
+	g.push(t)
+	admits(paths...)
+
+	enforce(policy.ActionAllow, policy.CallerMatch{Namespaces: []string{"shop"}})
+	admits()
+	eventually(t, "a member's session", g.callers[member].sessions)
+	if conn, _, err := (&admitting{address: g.address}).open(partner.dialer(t, g.sni(tcpPort(5432)), prefix+"web", member)); err == nil {
+		_ = conn.Close()
+		t.Error("a member's identity counts as the second URI of a foreign certificate")
+	}
+	enforce(policy.ActionAllow, policy.CallerMatch{TrustDomains: []string{domain}})
+	admits(paths...)
+	enforce(policy.ActionAllow, policy.CallerMatch{NotClusters: []string{"beta"}})
+	admits()
+	enforce(policy.ActionAllow, policy.CallerMatch{TrustDomains: []string{domain}, Namespaces: []string{"shop"}})
+	admits("ns/shop/sa/web")
+	named := policy.CallerMatch{ForeignIdentities: []string{prefix + "billing/api", prefix + "ns/bank/sa/web"}}
+	enforce(policy.ActionAllow, named)
+	admits("billing/api", "ns/bank/sa/web")
+	enforce(policy.ActionDeny, named)
+	admits("ns/shop/sa/web", "billing/api-2", "web")
+	enforce(policy.ActionDeny, policy.CallerMatch{Namespaces: []string{"shop"}})
+	admits(paths[1:]...)
+}
