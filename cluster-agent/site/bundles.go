@@ -1,8 +1,6 @@
 package site
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,7 +26,7 @@ func (c *Core) offerBundle(trustDomain string, b model.SignedBundle, shownBy str
 	c.mu.Unlock()
 	switch verdict {
 	case bundle.Refused:
-		c.cfg.Logger.Error("a trust bundle is refused; the held one stays in force unless its cluster has joined again: if the CA was replaced, say so with 'hanse trust forget'", "error", err)
+		c.cfg.Logger.Error("a trust bundle is refused; the held one stays in force unless its cluster has joined again or its CA is compromised: accept a new CA with 'hanse trust accept'", "error", err)
 	case bundle.Witness:
 		c.out.Witness.Ask(b, shownBy)
 	}
@@ -49,6 +47,15 @@ func (c *Core) bindBundles() {
 		return
 	}
 	for _, m := range c.view.Clusters {
+		// A successor takes effect with the state that brings it: a rotation takes the acknowledged index as proof that Envoys have it.
+		if next, followed := c.bundles.Follow(m.TrustDomain, c.view.Bundles[m.TrustDomain]); followed {
+			c.bundles = next
+			c.changed(BundlesFile)
+		}
+		if next, replaced := c.bundles.Replace(m, c.view.Bundles[m.TrustDomain], c.cfg.TrustConfirmations && m.Name != c.cfg.Member.Cluster); replaced {
+			c.bundles = next
+			delete(c.disbelieved, m.TrustDomain)
+		}
 		if next, bound := c.bundles.Bind(m, c.view.Bundles[m.TrustDomain]); bound {
 			c.bundles = next
 			c.changed(BundlesFile)
@@ -148,6 +155,10 @@ type BelievedBundle struct {
 	FormerMember bool `json:"formerMember,omitempty"`
 	// Foreign is set for a ForeignTrustDomain, whose Belief is "foreign".
 	Foreign *model.ForeignBundle `json:"foreign,omitempty"`
+	// Compromised is set for a CA that an admin has replaced. Its certificates are rejected.
+	Compromised bool `json:"compromised,omitempty"`
+	// Next is the fingerprint of the root that is to replace it: the site's own new one, or one from 'hanse trust accept'.
+	Next string `json:"next,omitempty"`
 }
 
 // Believed lists the bundles that this site believes, by trust domain.
@@ -156,8 +167,12 @@ func (c *Core) Believed() []BelievedBundle {
 	defer c.mu.Unlock()
 	out, inForce := []BelievedBundle{}, c.bundlesInForce()
 	for _, e := range c.bundles.Entries() {
-		b := BelievedBundle{TrustDomain: e.Bundle.TrustDomain, Sequence: e.Bundle.Sequence, Belief: "pinned"}
+		b := BelievedBundle{TrustDomain: e.Bundle.TrustDomain, Sequence: e.Bundle.Sequence, Belief: "pinned", Next: e.Expected}
 		b.FormerMember = c.view != nil && !slices.ContainsFunc(inForce, func(one model.Bundle) bool { return one.TrustDomain == b.TrustDomain })
+		if b.FormerMember {
+			m, _ := c.view.ClusterByTrustDomain(b.TrustDomain)
+			b.Compromised, b.FormerMember = e.Superseded(m), !e.Superseded(m)
+		}
 		switch {
 		case e.Sole:
 			b.Belief = "sole"
@@ -165,8 +180,7 @@ func (c *Core) Believed() []BelievedBundle {
 			b.Belief = "introduced"
 		}
 		for _, root := range e.Bundle.Roots {
-			sum := sha256.Sum256(root)
-			b.Roots = append(b.Roots, hex.EncodeToString(sum[:]))
+			b.Roots = append(b.Roots, bundle.Fingerprint(root))
 		}
 		out = append(out, b)
 	}

@@ -127,6 +127,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// SystemRoots are the certificate authorities that the agent's machine trusts.
 	SystemRoots snapshot.SystemRoots
+	// TrustConfirmations accepts the CA that an admin has confirmed in place of a compromised one.
+	TrustConfirmations bool
 	// Verify checks a record's signature against its cluster's key; nil is records.Verify.
 	Verify func(agentKey []byte, origin model.ClusterName, r model.SignedRecord) (model.Record, error)
 }

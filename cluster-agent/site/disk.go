@@ -78,6 +78,8 @@ type heldBundle struct {
 	Introduced bool               `json:"introduced"`
 	Sole       bool               `json:"sole"`
 	Membership string             `json:"membership,omitempty"`
+	Confirmed  string             `json:"confirmed,omitempty"`
+	Expected   string             `json:"expected,omitempty"`
 }
 
 // Load reads what the agent knew when it last ran. A damaged cache is reported and left out: the federation will tell it again.
@@ -115,7 +117,7 @@ func (c *Core) loadBundles() error {
 	}
 	var held bundle.Held
 	for _, b := range list {
-		if held, err = held.Add(bundle.Entry{Signed: b.Signed, Introduced: b.Introduced, Sole: b.Sole, Membership: b.Membership}); err != nil {
+		if held, err = held.Add(bundle.Entry{Signed: b.Signed, Introduced: b.Introduced, Sole: b.Sole, Membership: b.Membership, Confirmed: b.Confirmed, Expected: b.Expected}); err != nil {
 			return err
 		}
 	}
@@ -227,7 +229,7 @@ func (c *Core) freezeCache() func(io.Writer) error {
 func (c *Core) freezeBundles() func(io.Writer) error {
 	list := []heldBundle{}
 	for _, e := range c.bundles.Entries() {
-		list = append(list, heldBundle{Signed: e.Signed, Introduced: e.Introduced, Sole: e.Sole, Membership: e.Membership})
+		list = append(list, heldBundle{Signed: e.Signed, Introduced: e.Introduced, Sole: e.Sole, Membership: e.Membership, Confirmed: e.Confirmed, Expected: e.Expected})
 	}
 	return func(w io.Writer) error { return json.NewEncoder(w).Encode(list) }
 }

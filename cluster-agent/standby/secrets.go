@@ -19,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/trust/ca"
 )
 
 // IdentitySecret holds an agent's identity, its site's CA and the bundles that it accepts: one key for each file of the data folder.
@@ -31,7 +32,8 @@ var identityFiles = []string{
 	site.AgentKeyFile,
 }
 
-// settledFiles do not change once they are in the Secret, but for an agent's key that was announced there as the next one; two versions of one are two agents.
+// settledFiles do not change once they are in the Secret, but for an agent's key that was announced there as the next one, and the steps of a CA's
+// rotation; otherwise two versions of one are two agents.
 var settledFiles = []string{site.AgentKeyFile, site.SiteCAName + ".pem"}
 
 // The interval at which the data folder is mirrored, the time that an attempt to write a Secret may take, and the pause after a failed one.
@@ -169,7 +171,7 @@ func sameAgent(held, now map[string][]byte) error {
 		if announced && name == site.AgentKeyFile && bytes.Equal(next, now[name]) {
 			continue
 		}
-		if was, ok := held[name]; ok && !bytes.Equal(was, now[name]) {
+		if was, ok := held[name]; ok && !bytes.Equal(was, now[name]) && !ca.Continues(was, now[name]) {
 			return fmt.Errorf("it holds a different %s from this pod's data directory: restart the pod to use the Secret's copy, or delete the Secret to use the pod's", name)
 		}
 	}

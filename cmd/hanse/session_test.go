@@ -66,7 +66,7 @@ func agentFolder(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return servePart(t, agent.Admin{
-		Core: site.Core, Site: sites, Clock: site.Clock, Member: sitetest.MemberOf(own), Instance: "instance-1", Authority: own.Authority,
+		Core: site.Core, Site: sites, Clock: site.Clock, Member: sitetest.MemberOf(own), Instance: "instance-1", CA: &ca.WorkloadSigner{Authority: own.Authority},
 		Address: "127.0.0.1:7710", Uplink: uplink.New(uplink.Config{Cluster: own.Name}), Explain: site.Explain,
 	})
 }

@@ -17,7 +17,8 @@ type Keys struct {
 	Gossip GossipKeyStatus `json:"gossip" doc:"The key that encrypts the nodes' gossip"`
 	Nodes  []NodeKeyStatus `json:"nodes" doc:"The nodes, sorted by name"`
 	// Clusters is empty, not null, when there is none.
-	Clusters []string `json:"clusters" doc:"The clusters whose agents have a pending key rotation, sorted by name"`
+	Clusters []string    `json:"clusters" doc:"The clusters whose agents have a pending key rotation, sorted by name"`
+	CAs      []ClusterCA `json:"cas,omitempty" doc:"The clusters' CAs, sorted by cluster"`
 }
 
 // GossipKeyStatus is where the rotation of the gossip key stands.
@@ -50,11 +51,12 @@ func (s *service) registerKeys(api huma.API) {
 	huma.Register(api, described(operation(tag, "renew-agent-key", http.MethodPost, keysPath+"/clusters/{name}", "Rotate the key of a cluster's agent"),
 		"Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it "+
 			"reconnects, and an agent of an older release when it is upgraded."), s.renewAgentKey)
+	s.registerClusterCAs(api)
 }
 
-func (s *service) getKeys(_ context.Context, _ *struct{ ReadOptions }) (*struct{ Body Keys }, error) {
+func (s *service) getKeys(ctx context.Context, _ *struct{ ReadOptions }) (*struct{ Body Keys }, error) {
 	v := s.Consensus.View()
-	out := Keys{Gossip: GossipKeyStatus{Step: gossipSteps[v.Gossip.Step], Ring: v.Gossip.Changed}, Nodes: []NodeKeyStatus{}, Clusters: []string{}}
+	out := Keys{Gossip: GossipKeyStatus{Step: gossipSteps[v.Gossip.Step], Ring: v.Gossip.Changed}, Nodes: []NodeKeyStatus{}, Clusters: []string{}, CAs: s.clusterCAs(ctx, v)}
 	for _, n := range v.NodeList() {
 		_, ordered := v.NodeKeys[n.Name]
 		out.Nodes = append(out.Nodes, NodeKeyStatus{

@@ -39,7 +39,7 @@ const maxDeedName = 256
 
 func (s *State) recordDeed(index uint64, e Entry, c RecordDeed) (bool, error) {
 	switch {
-	case c.Ref.Kind != model.KindWorkload && c.Ref.Kind != model.KindOperatorCertificate && c.Ref.Kind != model.KindTap:
+	case c.Ref.Kind != model.KindWorkload && c.Ref.Kind != model.KindOperatorCertificate && c.Ref.Kind != model.KindTap && c.Ref.Kind != model.KindClusterCA:
 		return false, refuse(Invalid, "changes of kind %.40q cannot be recorded as standalone audit entries", c.Ref.Kind)
 	case c.Ref.Name == "" || len(c.Ref.Name) > maxDeedName:
 		return false, refuse(Invalid, "%s: the name has %d bytes, not 1 to %d", c.Ref.Kind, len(c.Ref.Name), maxDeedName)

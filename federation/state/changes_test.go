@@ -95,7 +95,7 @@ func TestEveryWriteIsNoted(t *testing.T) {
 			case RecordDeed, CertifyAuthorities, NewGossipKey, RenewNodeKeys:
 				continue
 			}
-			if e.Kind == model.KindAgentKey {
+			if e.Kind == model.KindAgentKey || e.Kind == model.KindClusterCA {
 				// The order to rotate an agent's key is audited beside the change of its cluster.
 				continue
 			}

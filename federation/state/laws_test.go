@@ -88,7 +88,8 @@ func genMemberCommand() *rapid.Generator[Command] {
 		case 3:
 			return RemoveCluster{Name: cluster, CAEnd: rapid.SampledFrom([][]byte{nil, []byte("end")}).Draw(t, "end of its CA")}
 		default:
-			return PutBundle{Cluster: cluster, Bundle: signed(string(cluster)+".hanse", rapid.IntRange(1, 4).Draw(t, "sequence"))}
+			put := PutBundle{Cluster: cluster, Bundle: signed(string(cluster)+".hanse", rapid.IntRange(1, 4).Draw(t, "sequence"))}
+			return rapid.SampledFrom([]Command{put, ConfirmCA(put)}).Draw(t, "bundle")
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
 // CheckToken finds the token that the credential names and checks its secret, kind, revocation and end. Its error is an *Error with
@@ -88,7 +89,17 @@ func versionOf(command Command) uint32 {
 		return nodeAuthorities
 	case NewGossipKey, NextGossipRing, GossipRingTaken, RenewNodeKeys, RenewAgentKey, ReplaceAgentKey:
 		return keyRotations
+	case ConfirmCA:
+		return model.CACommands
+	case PutBundle:
+		// Older nodes would not follow the cross-certificates, and decide differently.
+		if b, _ := bundle.Parse(c.Bundle); len(b.CrossCertificates) > 0 {
+			return model.CACommands
+		}
 	case RecordDeed:
+		if c.Ref.Kind == model.KindClusterCA {
+			return model.CACommands
+		}
 		if c.Ref.Kind == model.KindTap {
 			return auditedTaps
 		}

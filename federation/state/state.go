@@ -192,6 +192,8 @@ func (s *State) run(index uint64, e Entry, r *Result) {
 		r.Cluster, r.Changed, r.Err = s.joinCluster(index, c, e.At)
 	case RemoveCluster:
 		r.Changed, r.Err = s.removeCluster(c)
+	case ConfirmCA:
+		r.Changed, r.Err = s.confirmCA(index, e, c)
 	case PutBundle:
 		r.Changed, r.Err = s.putBundle(c)
 	case PutPolicy:

@@ -98,6 +98,8 @@ func setCommand(p *hansev1.Command, command Command) error {
 		}}
 	case RemoveCluster:
 		p.Command = &hansev1.Command_RemoveCluster{RemoveCluster: &hansev1.RemoveCluster{Name: string(c.Name), CaEnd: c.CAEnd}}
+	case ConfirmCA:
+		p.Command = &hansev1.Command_ConfirmCa{ConfirmCa: &hansev1.PutBundle{Cluster: string(c.Cluster), Bundle: codec.SignedBundleToProto(c.Bundle)}}
 	case PutBundle:
 		p.Command = &hansev1.Command_PutBundle{PutBundle: &hansev1.PutBundle{
 			Cluster: string(c.Cluster), Bundle: codec.SignedBundleToProto(c.Bundle),
@@ -165,6 +167,9 @@ func commandOf(p *hansev1.Command) (Command, error) {
 		}, nil
 	case *hansev1.Command_RemoveCluster:
 		return RemoveCluster{Name: model.ClusterName(c.RemoveCluster.GetName()), CAEnd: c.RemoveCluster.GetCaEnd()}, nil
+	case *hansev1.Command_ConfirmCa:
+		b, err := codec.SignedBundleFromProto(c.ConfirmCa.GetBundle())
+		return ConfirmCA{Cluster: model.ClusterName(c.ConfirmCa.GetCluster()), Bundle: b}, err
 	case *hansev1.Command_PutBundle:
 		b, err := codec.SignedBundleFromProto(c.PutBundle.GetBundle())
 		return PutBundle{Cluster: model.ClusterName(c.PutBundle.GetCluster()), Bundle: b}, err

@@ -211,7 +211,7 @@ func (c *Client) sendChanges(stream hansev1.SiteService_AttachClient, w model.Wo
 			return err
 		}
 	}
-	if !slices.Equal(now.nacks, known.nacks) || now.envoyVersion != known.envoyVersion || !now.expiry.Equal(known.expiry) ||
+	if !slices.Equal(now.nacks, known.nacks) || now.envoyVersion != known.envoyVersion || !now.expiry.Equal(known.expiry) || now.issuer != known.issuer ||
 		now.acknowledged != known.acknowledged || !slices.Equal(now.troubles, known.troubles) || !slices.Equal(now.plainClients, known.plainClients) {
 		m := &hansev1.AttachRequest_Report{Report: reportToProto(now)}
 		m.Report.MetricsAddress = c.cfg.MetricsAddress
@@ -246,6 +246,8 @@ func (c *Client) hear(m *hansev1.AttachResponse) {
 		if c.cfg.OnProblems != nil {
 			c.cfg.OnProblems(m.Problems.GetProblems())
 		}
+	case *hansev1.AttachResponse_FormerIssuers:
+		c.hearIssuers(m.FormerIssuers)
 	case *hansev1.AttachResponse_Tap:
 		c.hearTap(m.Tap)
 	case *hansev1.AttachResponse_Counted:
@@ -272,7 +274,7 @@ func (c *Client) setWelcome(v bool) {
 }
 
 func reportToProto(s proxyState) *hansev1.ProxyReport {
-	r := &hansev1.ProxyReport{EnvoyVersion: s.envoyVersion, Acknowledged: &hansev1.Acknowledgement{Set: s.acknowledged}, Troubles: s.troubles}
+	r := &hansev1.ProxyReport{EnvoyVersion: s.envoyVersion, Acknowledged: &hansev1.Acknowledgement{Set: s.acknowledged}, Troubles: s.troubles, IssuerKeyId: []byte(s.issuer)}
 	if !s.expiry.IsZero() {
 		r.CertificateExpiry = timestamppb.New(s.expiry)
 	}

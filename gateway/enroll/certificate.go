@@ -152,7 +152,7 @@ func (c *Client) sleepUntilDue(ctx context.Context) bool {
 		if left <= 0 || now.Before(held.begins) {
 			return true
 		}
-		c.pause(ctx, min(left, longestNap), nil)
+		c.pause(ctx, min(left, longestNap), c.due)
 	}
 	return false
 }
@@ -311,6 +311,7 @@ func (c *Client) accept(chain, roots [][]byte, key crypto.Signer) (stored bool, 
 func (c *Client) use(chain, roots [][]byte, key crypto.Signer, cert certificate) {
 	c.mu.Lock()
 	c.cert, c.key = cert, key
+	c.noteIssuer(chain[0])
 	c.mu.Unlock()
 	if c.cfg.OnCertificate != nil {
 		c.cfg.OnCertificate(chain, roots)

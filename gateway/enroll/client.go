@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/tap"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -111,6 +112,9 @@ type Client struct {
 	unconfirming bool
 	// wake signals that proxyState has changed, retry that another attempt to attach may succeed; they hold at most one signal.
 	wake, retry chan struct{}
+	// due signals that the renewal was brought forward, because of formerIssuers.
+	due           chan struct{}
+	formerIssuers *hansev1.FormerIssuers
 	// withdrawn is closed when the agent has confirmed a withdrawal.
 	withdrawn     chan struct{}
 	withdrawnOnce sync.Once
@@ -123,6 +127,8 @@ type proxyState struct {
 	nacks        []model.Nack
 	envoyVersion string
 	expiry       time.Time
+	// issuer is the authority key identifier of the certificate.
+	issuer string
 	// troubles are faults of this machine that operators should know.
 	troubles []string
 	// acknowledged is the digest of the agent's configuration that the Envoy has in full.
@@ -154,7 +160,7 @@ func New(cfg Config) (*Client, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Client{
-		cfg: cfg, key: cfg.Key, wake: make(chan struct{}, 1), retry: make(chan struct{}, 1),
+		cfg: cfg, key: cfg.Key, wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), due: make(chan struct{}, 1),
 		withdrawn: make(chan struct{}),
 	}, nil
 }

@@ -100,7 +100,7 @@ func (a *authority) Issue(csrDER []byte, c model.WorkloadCertificate, ttl time.D
 	return chain, identity.DescribeWorkload(leaf), nil
 }
 
-func (*authority) SignCRL([][]byte) ([]byte, error) { return nil, nil }
+func (*authority) SignCRL([][]byte) ([][]byte, error) { return nil, nil }
 
 func (a *authority) Roots() [][]byte { return [][]byte{a.root.Raw} }
 

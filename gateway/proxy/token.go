@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -25,6 +26,8 @@ type siteToken struct {
 	text string
 	// fresh is true if the stored token is another one, whose identity this one replaces.
 	fresh bool
+	// stored is true if it is the stored one.
+	stored bool
 }
 
 // useServiceAccount authenticates with the pod's token, to an agent that the site's roots verify. Both files are read each time, because Kubernetes
@@ -49,6 +52,22 @@ func hasRoot(roots [][]byte, pin []byte) bool {
 	return slices.ContainsFunc(roots, func(root []byte) bool { return slices.Equal(token.PinOf(root), pin) })
 }
 
+// pinSite recognises the site's agent by the pin of a root. If the proxy has enrolled with that pin before, the roots that it has received since take its place:
+// the pinned one may have retired long ago, or be compromised.
+func (c *Core) pinSite(cfg *enroll.Config, pin []byte, enrolled bool) {
+	var followed atomic.Bool
+	followed.Store(enrolled)
+	c.OnCredentials(func(identity.Credentials) error { followed.Store(true); return nil })
+	store := svidStore{c.cfg.Dir, func(stored [][]byte) bool { return followed.Load() || hasRoot(stored, pin) }}
+	cfg.Store = store
+	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
+		if _, roots, _ := store.Load(); roots != nil && !hasRoot(roots, pin) {
+			return rpc.Dial(c.cfg.Agent, identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }))
+		}
+		return rpc.Dial(c.cfg.Agent, identity.PinnedClientTLS(pin, identity.PinRenewed()))
+	}
+}
+
 // useWorkloadToken authenticates with the workload token, unless the stored certificate was issued for it.
 func (c *Core) useWorkloadToken(ctx context.Context, cfg *enroll.Config) error {
 	t, err := c.siteToken(ctx)
@@ -59,10 +78,7 @@ func (c *Core) useWorkloadToken(ctx context.Context, cfg *enroll.Config) error {
 		c.cfg.Agent = t.Addresses[0]
 	}
 	cfg.TokenID, cfg.TokenSecret, cfg.NewToken = t.ID, t.Secret, t.fresh
-	cfg.Store = svidStore{c.cfg.Dir, func(stored [][]byte) bool { return hasRoot(stored, t.Pin) }}
-	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
-		return rpc.Dial(c.cfg.Agent, identity.PinnedClientTLS(t.Pin, identity.PinRenewed()))
-	}
+	c.pinSite(cfg, t.Pin, t.stored)
 	if !t.fresh {
 		return c.storeToken(t)
 	}
@@ -105,7 +121,7 @@ func (c *Core) siteToken(ctx context.Context) (siteToken, error) {
 		return siteToken{}, process.UsageError("%s: %w", flag, err)
 	}
 	before, err := token.Parse(kept)
-	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID}, nil
+	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID, stored: before.ID == t.ID}, nil
 }
 
 // awaitTokenFile reads --token-file. If the token is needed, it waits until the file is there and not empty.

@@ -53,7 +53,7 @@ func (b *builder) trustIn(ids []string) string {
 	return use(b, serverTrust{listOf(ids)})
 }
 
-// serverTrust is the validation context of trustIn. Its name changes when a workload with one of the identities is revoked. Envoy then replaces the clusters
+// serverTrust is the validation context of trustIn. Its name changes when a workload with one of the identities is revoked, or a root is withdrawn. Envoy then replaces the clusters
 // that use it, and with them the pooled connections, some of which may lead to that workload. Requests in flight complete.
 type serverTrust struct{ ids list }
 
@@ -64,6 +64,11 @@ func (s serverTrust) build(b *builder) string {
 	for _, id := range ids {
 		if at := revoked[id]; at != 0 {
 			name += "|" + strconv.FormatInt(at, 10)
+		}
+	}
+	for _, domain := range known {
+		if lost := b.withdrawn(snapshot.RootOf(domain)); lost != 0 {
+			name += "|r" + strconv.FormatUint(lost, 10)
 		}
 	}
 	name, _ = b.trust(name, known)

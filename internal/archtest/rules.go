@@ -131,7 +131,8 @@ var rules = []rule{
 	{path: "cluster-agent/site/sitetest", ours: []string{
 		"api/...", "trust/bundle", "trust/ca", "trust/records", "trust/identity", "trust/token", "federation/catalog", "federation/state", "cluster-agent/source", "cluster-agent/verdict", "internal/...",
 	}},
-	{path: "cluster-agent/standby", ours: []string{"cluster-agent/site", "internal/..."}},
+	{path: "cluster-agent/rotation", ours: []string{"api/model", "trust/bundle", "trust/ca", "trust/upstream", "cluster-agent/site", "cluster-agent/source/proxies", "internal/..."}},
+	{path: "cluster-agent/standby", ours: []string{"cluster-agent/site", "trust/ca", "internal/..."}},
 	{path: "cluster-agent/mcs/control", ours: []string{"api/model", "cluster-agent/mcs", "cluster-agent/site", "cluster-agent/source/kube", "internal/..."}},
 	{path: "cluster-agent/nodecapture", ours: []string{"gateway/capture/...", "internal/..."}},
 	{path: "cluster-agent/vmcapture", ours: []string{"api/model", "gateway/capture/...", "cluster-agent/dns/...", "internal/..."}},

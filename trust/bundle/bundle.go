@@ -1,6 +1,6 @@
 // Package bundle owns the rules by which one statement of a trust domain's roots may follow another.
 //
-// A bundle is signed by the CA keys of the trust domain that it speaks for. A holder accepts a next bundle only if a key of the held one has signed
+// A bundle is signed by the CA keys of the trust domain that it speaks for. A holder accepts a next bundle only if a key of the held one, or a successor, has signed
 // it, so that those who pass bundles on cannot forge them. The package is pure.
 package bundle
 
@@ -118,7 +118,7 @@ func Accept(held *model.SignedBundle, next model.SignedBundle) (model.Bundle, er
 		return model.Bundle{}, fmt.Errorf("accept bundle of %s: the stored bundle cannot be read: %w", b.TrustDomain, err)
 	case old.TrustDomain != b.TrustDomain:
 		return model.Bundle{}, fmt.Errorf("accept bundle: it is for trust domain %s, but the stored bundle is for %s", b.TrustDomain, old.TrustDomain)
-	case !signedBy(next, oldRoots):
+	case !signedBy(next, withSuccessors(oldRoots, b)):
 		return model.Bundle{}, fmt.Errorf("accept bundle of %s, sequence %d: %w: if its CA was replaced, an operator must confirm the new one",
 			b.TrustDomain, b.Sequence, ErrBrokenChain)
 	case b.Sequence <= old.Sequence:

@@ -54,16 +54,17 @@ func SignCRL(root []byte, key crypto.Signer, serials [][]byte) ([]byte, error) {
 	return key.Sign(nil, digest[:], crypto.SHA256)
 }
 
-// CRLs returns a CRL for each root of a bundle, DER. It fails unless every root has signed the list: Envoy rejects all certificates of a CA that has no CRL
-// while another CA of its trust domain has one.
-func CRLs(b model.Bundle, r model.Revocations) ([][]byte, error) {
-	var out [][]byte
-	for i, der := range b.Roots {
-		crl, err := crlOf(der, r)
-		if err != nil {
-			return nil, fmt.Errorf("CRL of root %d of %s: %w", i, b.TrustDomain, err)
+// CRLs returns a CRL, DER, for each root of a bundle that has signed the list, and fails if none has. During a rotation the list and the bundle arrive
+// separately. Envoy rejects all certificates of a root without a CRL meanwhile, so revocations stay in force.
+func CRLs(b model.Bundle, r model.Revocations) (out [][]byte, err error) {
+	for _, der := range b.Roots {
+		var crl []byte
+		if crl, err = crlOf(der, r); err == nil {
+			out = append(out, crl)
 		}
-		out = append(out, crl)
+	}
+	if out == nil {
+		return nil, fmt.Errorf("CRL of %s: %w", b.TrustDomain, err)
 	}
 	return out, nil
 }

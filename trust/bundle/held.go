@@ -26,11 +26,15 @@ type Entry struct {
 	Sole bool
 	// Membership identifies the membership for which the federation last showed this CA; it is empty if it never has.
 	Membership string
+	// Confirmed is the member's ConfirmedCA at that time.
+	Confirmed string
+	// Expected is the fingerprint of a root that may replace this CA: see Expect.
+	Expected string
 }
 
 // Of reports whether the bundle is that of a member. A cluster that has left and joined again has the same name and trust domain, but is another member.
 func (e Entry) Of(m model.Cluster) bool {
-	return e.Bundle.TrustDomain == m.TrustDomain && e.Membership == membership(m)
+	return e.Bundle.TrustDomain == m.TrustDomain && e.Membership == membership(m) && !e.Superseded(m)
 }
 
 // membership includes the time of the join, because a federation that is founded again under its name repeats Raft indexes.
@@ -45,7 +49,7 @@ func (h Held) Bind(m model.Cluster, shown model.SignedBundle) (Held, bool) {
 	if !known || e.Of(m) || !e.SameCA(shown) {
 		return h, false
 	}
-	e.Membership = membership(m)
+	e.Membership, e.Confirmed = membership(m), m.ConfirmedCA
 	return h.with(e), true
 }
 

@@ -94,13 +94,9 @@ func decode(data []byte) (crypto.Signer, [][]byte, error) {
 		case certBlock:
 			chain = append(chain, block.Bytes)
 		case keyBlock:
-			parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+			signer, err := parseSigner(block.Bytes)
 			if err != nil {
-				return nil, nil, fmt.Errorf("private key: %w", err)
-			}
-			signer, ok := parsed.(crypto.Signer)
-			if !ok {
-				return nil, nil, fmt.Errorf("private key is %T, which cannot sign", parsed)
+				return nil, nil, err
 			}
 			key = signer
 		}
@@ -112,3 +108,15 @@ func decode(data []byte) (crypto.Signer, [][]byte, error) {
 }
 
 func path(dir, name string) string { return filepath.Join(dir, name+".pem") }
+
+func parseSigner(pkcs8 []byte) (crypto.Signer, error) {
+	parsed, err := x509.ParsePKCS8PrivateKey(pkcs8)
+	if err != nil {
+		return nil, fmt.Errorf("private key: %w", err)
+	}
+	signer, ok := parsed.(crypto.Signer)
+	if !ok {
+		return nil, fmt.Errorf("private key is %T, which cannot sign", parsed)
+	}
+	return signer, nil
+}

@@ -1,10 +1,7 @@
 package ca
 
 import (
-	"bytes"
-	"cmp"
 	"crypto/x509"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -14,44 +11,37 @@ import (
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
-// WorkloadSigner signs workloads' certificates with a site's CA, and renews that CA's certificate. It is safe for concurrent use.
-//
-// A renewed certificate has the name and key of the first one. So either verifies all that the CA signs, and nobody has to hear of a renewal before the former
-// certificate ends, years later.
+// WorkloadSigner signs workloads' certificates with a site's CA. It is safe for concurrent use.
 type WorkloadSigner struct {
-	// Authority is the CA with its first certificate, which workload tokens pin.
+	// Authority is the CA until Set is called.
 	Authority *Authority
 	Clock     clock.Clock
 
-	renewed atomic.Pointer[Authority]
+	keyring atomic.Pointer[Keyring]
 }
 
-// Present returns the CA with its newest certificate.
-func (s *WorkloadSigner) Present() *Authority { return cmp.Or(s.renewed.Load(), s.Authority) }
+// Set replaces the CA's keys.
+func (s *WorkloadSigner) Set(r Keyring) { s.keyring.Store(&r) }
 
-// Renew takes the CA's certificate that the site has published, DER, and signs the next one when a third of its life is left. It reports whether it has.
-func (s *WorkloadSigner) Renew(published []byte) (renewed bool, err error) {
-	a, err := NewAuthority(s.Authority.key, [][]byte{published})
-	if err != nil {
-		return false, fmt.Errorf("the site's bundle does not match its CA: %w", err)
+// Keyring returns the CA's keys.
+func (s *WorkloadSigner) Keyring() Keyring {
+	if r := s.keyring.Load(); r != nil {
+		return *r
 	}
-	now := s.Clock.Now()
-	if renewed = a.NotAfter().Sub(now) < RootTTL/3; renewed {
-		der, err := a.signOwn(now.Add(RootTTL))
-		if err == nil {
-			a, err = NewAuthority(a.key, [][]byte{der})
-		}
-		if err != nil {
-			return false, fmt.Errorf("renew the site's CA: %w", err)
-		}
-	}
-	s.renewed.Store(a)
-	return renewed, nil
+	// An authority's key is ECDSA, which can be marshalled.
+	r, _ := NewKeyring(s.Authority)
+	return r
 }
 
-// Issue signs a CSR that the registry has checked, for the name and identity in c. It returns the chain, and c with the serial number and the expiry.
+// Issue signs a CSR that the registry has checked, for the name and identity in c. It returns the chain, which ends with the root, and c with the serial number
+// and the expiry.
 func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time.Duration) ([][]byte, model.WorkloadCertificate, error) {
-	chain, err := s.Present().Issue(LeafRequest{CSR: csr, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Application: c.Application, TTL: ttl, Now: s.Clock.Now()})
+	r, now := s.Keyring(), s.Clock.Now()
+	active, err := r.Active.Authority()
+	if err != nil {
+		return nil, c, err
+	}
+	chain, err := active.Issue(LeafRequest{CSR: csr, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Application: c.Application, TTL: ttl, Now: now})
 	if err != nil {
 		return nil, c, err
 	}
@@ -60,15 +50,29 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 		return nil, c, err
 	}
 	c.Serial, c.NotAfter = leaf.SerialNumber.Bytes(), leaf.NotAfter
-	return chain, c, nil
+	return slices.Insert(chain, 1, r.Intermediates(now)...), c, nil
 }
 
-// SignCRL returns the CA's signature over the CRL that lists the serial numbers.
-func (s *WorkloadSigner) SignCRL(serials [][]byte) ([]byte, error) {
-	return bundle.SignCRL(s.Authority.Root(), s.Authority.Signer(), serials)
+// SignCRL returns each root's signature over the CRL that lists the serial numbers.
+func (s *WorkloadSigner) SignCRL(serials [][]byte) (signatures [][]byte, err error) {
+	for _, k := range s.Keyring().published() {
+		key, err := parseSigner(k.Private)
+		if err != nil {
+			return nil, err
+		}
+		signature, err := bundle.SignCRL(k.Root, key, serials)
+		if err != nil {
+			return nil, err
+		}
+		signatures = append(signatures, signature)
+	}
+	return signatures, nil
 }
 
-// Roots returns the root certificates that the site's workloads trust: the newest, and the first, by which they know that it is their token's site.
-func (s *WorkloadSigner) Roots() [][]byte {
-	return slices.CompactFunc([][]byte{s.Present().Root(), s.Authority.Root()}, bytes.Equal)
+// Roots returns the root certificates that the site's workloads trust. A renewed one is followed by its first, which tokens pin.
+func (s *WorkloadSigner) Roots() (roots [][]byte) {
+	for _, k := range s.Keyring().published() {
+		roots = append(roots, k.selfSigned()...)
+	}
+	return roots
 }

@@ -53,6 +53,9 @@ func (s *Site) Attach(stream hansev1.SiteService_AttachServer) error {
 	if err := stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Welcome{Welcome: welcome}}); err != nil {
 		return err
 	}
+	if err := s.tellIssuers(stream, a); err != nil {
+		return err
+	}
 	return s.follow(stream, who, a, messages)
 }
 
@@ -71,7 +74,7 @@ func (s *Site) follow(stream hansev1.SiteService_AttachServer, who peer, a *atta
 				return err
 			}
 		case <-a.wake:
-			if err := errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a)); err != nil {
+			if err := errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a)); err != nil {
 				return err
 			}
 		case o := <-a.taps:

@@ -44,8 +44,8 @@ func (f *fakeSigner) Issue(_ []byte, c model.WorkloadCertificate, ttl time.Durat
 	c.Serial, c.NotAfter = []byte(rand.Text()), start.Add(ttl)
 	return [][]byte{[]byte(c.SPIFFEID), []byte(c.Workload), []byte(ttl.String())}, c, f.fail
 }
-func (*fakeSigner) SignCRL([][]byte) ([]byte, error) { return nil, nil }
-func (*fakeSigner) Roots() [][]byte                  { return [][]byte{[]byte("root")} }
+func (*fakeSigner) SignCRL([][]byte) ([][]byte, error) { return nil, nil }
+func (*fakeSigner) Roots() [][]byte                    { return [][]byte{[]byte("root")} }
 
 // peerOf takes the place of TLS: the caller says in metadata what its certificate would say.
 func peerOf(ctx context.Context) (model.WorkloadCertificate, error) {

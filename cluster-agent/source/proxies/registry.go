@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/outlier"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
@@ -63,6 +64,8 @@ type attachment struct {
 	sent []string
 	// confirmed is the newest confirmation of callers' addresses that the proxy was sent; it belongs to the stream's own goroutine.
 	confirmed time.Time
+	// formerIssuers were sent last; they belong to the stream's own goroutine.
+	formerIssuers *hansev1.FormerIssuers
 }
 
 func newAttachment(id string) *attachment {

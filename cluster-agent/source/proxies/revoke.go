@@ -174,9 +174,9 @@ func (s *Site) enforce(next model.Revocations, changed bool) error {
 	if !changed {
 		return nil
 	}
-	signature, err := s.cfg.Signer.SignCRL(next.Serials())
+	signatures, err := s.cfg.Signer.SignCRL(next.Serials())
 	// Without a signature the list still keeps its workloads from enrolling here.
-	next.Number, next.Signatures = max(uint64(s.nextRevocationTime(now).UnixMilli()), next.Number+1), [][]byte{signature}
+	next.Number, next.Signatures = max(uint64(s.nextRevocationTime(now).UnixMilli()), next.Number+1), signatures
 	s.revoked = next
 	s.versions.revoked++
 	run.Signal(s.changed)

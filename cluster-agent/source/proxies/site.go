@@ -36,8 +36,8 @@ type Signer interface {
 	// Issue signs a CSR, whose signature has been checked, for the name and identity in c. It returns the chain, DER, leaf first, and c with the serial
 	// number and the expiry.
 	Issue(csrDER []byte, c model.WorkloadCertificate, ttl time.Duration) ([][]byte, model.WorkloadCertificate, error)
-	// SignCRL returns the signature over the CRL that lists the serial numbers.
-	SignCRL(serials [][]byte) ([]byte, error)
+	// SignCRL returns each root's signature over the CRL that lists the serial numbers.
+	SignCRL(serials [][]byte) ([][]byte, error)
 	// Roots are the trust domain's root certificates, DER.
 	Roots() [][]byte
 }
@@ -109,6 +109,8 @@ type Site struct {
 	dirty map[string]struct{}
 	// callersConfirmed is the time for which the addresses of namespaces' pods were confirmed last; zero before.
 	callersConfirmed time.Time
+	// formerIssuers is replaced at each rotation of the CA; nil before the first.
+	formerIssuers *hansev1.FormerIssuers
 	// versions count changes of what the files hold.
 	versions versions
 	// changed and unsaved wake Run's two tasks; they hold at most one wake-up.

@@ -29,6 +29,8 @@ type report struct {
 	nacks             []model.Nack
 	envoyVersion      string
 	certificateExpiry time.Time
+	// issuer is the authority key identifier of its certificate.
+	issuer string
 	// troubles are the problems of its machine that the proxy reports to operators.
 	troubles []string
 	// acknowledged is nil when the proxy does not report it.
@@ -39,7 +41,7 @@ type report struct {
 }
 
 func readReport(r *hansev1.ProxyReport) report {
-	out := report{envoyVersion: text(r.GetEnvoyVersion())}
+	out := report{envoyVersion: text(r.GetEnvoyVersion()), issuer: string(r.GetIssuerKeyId()[:min(len(r.GetIssuerKeyId()), maxKeyID)])}
 	// Prometheus would turn down the whole list for one address that is none.
 	if _, port, err := net.SplitHostPort(r.GetMetricsAddress()); err == nil && port != "" && len(r.GetMetricsAddress()) <= maxAddress {
 		out.metricsAddress = r.GetMetricsAddress()

@@ -28,9 +28,9 @@ type Admin struct {
 	Member model.Membership
 	// Instance is the id of this process, as others may run as the same cluster's agent.
 	Instance string
-	// Authority is the site's CA, Address the one at which proxies reach the agent. Workload tokens contain both.
-	Authority *ca.Authority
-	Address   string
+	// CA is the site's CA, Address the one at which proxies reach the agent. Workload tokens contain both.
+	CA      *ca.WorkloadSigner
+	Address string
 	// Explain answers why calls of a service go where they go.
 	Explain func(explain.Question) (explain.Explanation, error)
 	// Sessions returns how many TCP sessions of the site's callers a revocation in a cluster closes at most.
@@ -40,7 +40,7 @@ type Admin struct {
 // admin returns this agent's admin API.
 func (a *agentParts) admin() Admin {
 	return Admin{
-		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, Authority: a.siteCA.Authority, Address: a.siteAddress,
+		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, CA: a.siteCA, Address: a.siteAddress,
 		Explain: a.explain, Sessions: a.sessionsEndedBy,
 	}
 }
@@ -60,9 +60,8 @@ func (a Admin) Handler() http.Handler {
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { process.WriteJSON(w, a.status()) })
 	mux.HandleFunc("POST /v1/confirm-removals", a.confirmRemovals)
 	mux.HandleFunc("PUT /v1/cluster-drain", a.drain)
-	mux.HandleFunc("GET /v1/bundles", func(w http.ResponseWriter, _ *http.Request) {
-		process.WriteJSON(w, append(a.Core.Believed(), a.Core.BelievedForeign()...))
-	})
+	mux.HandleFunc("GET /v1/bundles", a.listBundles)
+	mux.HandleFunc("PUT /v1/bundles/{domain}", a.acceptCA)
 	mux.HandleFunc("DELETE /v1/bundles/{domain}", func(w http.ResponseWriter, r *http.Request) {
 		if err := a.Core.ForgetBundle(r.PathValue("domain")); err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
@@ -93,7 +92,7 @@ func (a Admin) mintWorkloadToken(w http.ResponseWriter, r *http.Request) {
 	}
 	t := token.Token{
 		Kind: token.Workload, ID: id, Secret: secret, Issuer: string(a.Member.Cluster),
-		Pin: token.PinOf(a.Authority.Root()), Addresses: []string{a.Address},
+		Pin: token.PinOf(a.CA.Keyring().Active.First), Addresses: []string{a.Address},
 	}
 	process.WriteJSON(w, site.WorkloadTokenAnswer{ID: id, Text: t.String()})
 }

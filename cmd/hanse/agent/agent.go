@@ -43,6 +43,9 @@ type agentOptions struct {
 	upstream     upstreamOptions
 	// gateways are those of --gateway-address; nil without the flag.
 	gateways []model.Gateway
+
+	caRotation         time.Duration
+	trustConfirmations bool
 }
 
 // NewCommand returns 'hanse agent'.
@@ -86,6 +89,9 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.StringSliceVar(&o.servers, "server", nil, "gRPC addresses (host:port) of federation nodes (default: those advertised by the federation)")
 	f.StringVar(&o.jwtIssuer, "jwt-issuer", "", "iss claim of JWT-SVIDs: the https URL under which this cluster's OIDC discovery documents are published (default: no claim)")
 	f.DurationVar(&o.svidTTL, "svid-ttl", 24*time.Hour, "lifetime of workload certificates; renewal starts after a third of it")
+	f.DurationVar(&o.caRotation, "ca-rotation-interval", 365*24*time.Hour, "age at which the key of the site's CA is rotated; 0 disables automatic rotation")
+	f.BoolVar(&o.trustConfirmations, "trust-confirmations", false, "accept the CA that a federation admin confirms in place of another cluster's compromised one, "+
+		"without 'hanse trust accept'; a compromised node could then replace any cluster's CA")
 	f.DurationVar(&o.withdrawTTL, "withdraw-ttl", 10*time.Second, "how long a workload stays registered after its proxy disconnects")
 	f.StringSliceVar(&o.declarable, "api-workloads", nil, "namespaces in which federation operators may register workloads without a proxy; * means all (default: none)")
 	f.BoolVar(&o.kube.enabled, "kubernetes", false, "run as the agent of the Kubernetes cluster that this pod is in")
@@ -124,6 +130,9 @@ func (o *agentOptions) validate() error {
 	}
 	if err := svid.CheckIssuer(o.jwtIssuer); o.jwtIssuer != "" && err != nil {
 		return process.UsageError("--jwt-issuer: %w", err)
+	}
+	if o.caRotation != 0 && o.caRotation < time.Hour {
+		return process.UsageError("--ca-rotation-interval %s is too short: use 0, or at least 1h", o.caRotation)
 	}
 	if o.svidTTL < time.Minute {
 		return process.UsageError("--svid-ttl %s is too short: the minimum is 1m", o.svidTTL)
@@ -212,7 +221,7 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 		a.renewMember,
 		a.replaceKey,
 		a.rejoin,
-		a.renewSite,
+		a.rotator.Run,
 		func(ctx context.Context) error { return a.siteServer.Serve(ctx, ttl.Recording(siteListener)) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, a.admin().Handler()) },
 	}

@@ -68,7 +68,7 @@ func TestTheSitesCAIsRenewed(t *testing.T) {
 	r := recorded.All(t)[0]
 	a, now := assembleRecorded(t, r), clock.NewFake(r.At)
 	a.clock, a.siteCA.Clock = now, now
-	withToken := identity.PinnedClientTLS(token.PinOf(a.siteCA.Authority.Root()), identity.PinClock(now), identity.PinRenewed())
+	withToken := identity.PinnedClientTLS(token.PinOf(a.siteCA.Keyring().Active.First), identity.PinClock(now), identity.PinRenewed())
 	heard, _ := a.core.OwnBundle()
 	content, err := bundle.Parse(heard)
 	other := identity.RootedClientTLS(func() ([][]byte, error) { return content.Roots, nil }, identity.PinClock(now))
@@ -79,7 +79,7 @@ func TestTheSitesCAIsRenewed(t *testing.T) {
 			heard = next
 		}
 		if a.siteIdentity.Due(now.Now(), siteIdentityTTL*2/3) {
-			err = errors.Join(err, a.certifySite())
+			err = errors.Join(err, a.assembleRotator(t.Context()))
 		}
 		own, _ := a.siteIdentity.Get()
 		certs, unread := x509.ParseCertificates(slices.Concat(own.Chain...))

@@ -63,6 +63,14 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 			return nil, err
 		}
 		return json.Marshal(a.revocationsHeld(ctx, q))
+	case model.QueryCA:
+		return json.Marshal(a.siteCAReport())
+	case model.QueryChangeCA:
+		var q model.CAChange
+		if err := readQuestion(request, &q); err != nil {
+			return nil, err
+		}
+		return answered(a.rotator.Change(ctx, q))
 	case model.QueryTap:
 		var q model.TapOrder
 		if err := readQuestion(request, &q); err != nil {
@@ -128,7 +136,7 @@ func (a *agentParts) agentClock() model.AgentClock {
 		Now: a.clock.Now().UTC(), Version: process.Version, Instance: a.instance, Index: a.core.StateIndex(),
 		Certificates: []model.CertificateExpiry{
 			{Of: "agent", ExpiresAt: a.identity.Expiry().UTC()}, {Of: "site", ExpiresAt: a.siteIdentity.Expiry().UTC()},
-			{Of: "ca", ExpiresAt: a.siteCA.Present().NotAfter().UTC()},
+			{Of: "ca", ExpiresAt: a.siteCA.Keyring().Active.Certificate().NotAfter.UTC()},
 		},
 	}
 	for _, r := range a.site.Reports() {

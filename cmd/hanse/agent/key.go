@@ -28,6 +28,7 @@ const (
 // followMember takes this cluster as the federation holds it.
 func (a *agentParts) followMember(held model.Cluster) {
 	a.held.Store(&held)
+	a.rotator.Wake()
 	if held.KeyOrdered {
 		run.Signal(a.keyOrdered)
 	}

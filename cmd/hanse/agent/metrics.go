@@ -17,6 +17,7 @@ func (a *agentParts) measure() {
 	process.Gauge(a.registry, "workloads", "registered workloads and gateways", func() float64 { return float64(len(a.site.Workloads())) })
 	a.measureGateways()
 	a.registry.MustRegister(foreignMetrics{a.core.ForeignStatus, a.clock.Now})
+	a.measureCA()
 	measureCalls(a.registry, a.calls)
 	a.acceptance = newAcceptance(a.registry)
 	process.Gauge(a.registry, "configuration_lag_seconds", "how long the slowest connected Envoy has been behind the latest configuration; 0 when all are current", a.longestBehind)

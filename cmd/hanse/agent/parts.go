@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/inject/webhook"
 	"github.com/hanse-mesh/hanse/cluster-agent/probe"
+	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
@@ -52,6 +53,7 @@ type agentParts struct {
 	// siteCA is the site's CA, siteIdentity the agent's certificate from it.
 	siteCA       *ca.WorkloadSigner
 	siteIdentity *identity.Source
+	rotator      *rotation.Rotator
 	siteAddress  string
 	// invalidToken is a signal that an Envoy has rejected a user's token.
 	invalidToken chan struct{}
@@ -96,7 +98,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	}
 	a.core = site.New(site.Config{
 		Member: a.member, Sources: sources, Disk: site.Folder(a.opts.dataDir), Clock: a.clock, Logger: a.logger,
-		SystemRoots: snapshot.SystemRoots(systemRoots(rootFiles())),
+		SystemRoots: snapshot.SystemRoots(systemRoots(rootFiles())), TrustConfirmations: a.opts.trustConfirmations,
 	})
 	if err := a.core.Load(); err != nil {
 		return err
@@ -104,7 +106,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	if err := a.assembleUplink(); err != nil {
 		return err
 	}
-	if err := a.certifySite(); err != nil {
+	if err := a.assembleRotator(ctx); err != nil {
 		return err
 	}
 	a.witness = witness.New(witness.Config{

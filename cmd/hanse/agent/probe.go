@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
@@ -60,7 +61,7 @@ func (a *agentParts) probeTLS(sni string, cluster model.ClusterName) (*tls.Confi
 	}
 	return &tls.Config{
 		ServerName: sni, MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
-		Certificates:       []tls.Certificate{{Certificate: own.Chain[:1], PrivateKey: own.Key}},
+		Certificates:       []tls.Certificate{{Certificate: slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now())), PrivateKey: own.Key}},
 		InsecureSkipVerify: true, // VerifyPeerCertificate does it by SPIFFE ID.
 		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
 			id, _, err := x509svid.ParseAndVerify(raw, bundle)

@@ -28,7 +28,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 	if own := a.siteIdentity.Expiry(); expiry.IsZero() || own.Before(expiry) {
 		expiry = own
 	}
-	problems := slices.Concat(siteProblems(a.publisher.Current()), a.site.Doubts(), a.site.Troubles(), a.diskProblems(), a.webhookProblems())
+	problems := slices.Concat(siteProblems(a.publisher.Current()), a.site.Doubts(), a.site.Troubles(), a.diskProblems(), a.rotator.Problems(), a.webhookProblems())
 	if a.kube != nil {
 		problems = append(problems, kubernetesProblems(a.member.Cluster, a.kube.source.Problems(), a.kube.names.Problem())...)
 		problems = append(problems, a.kube.routes.Problems()...)

@@ -19,7 +19,7 @@ import (
 func newCACommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ca",
-		Short: "Manage the federation's root CA and the nodes' issuing CAs",
+		Short: "Manage the federation's CAs, and put clusters' CAs under your own",
 		Long: `Each federation node has an issuing CA, which signs certificates for agents, operators and nodes. Nodes renew their CAs
 automatically, and the CA of a removed node is no longer trusted. Nodes and agents know all issuing CAs.
 
@@ -27,9 +27,10 @@ Token holders trust only the root CA. The root signs the first node's CA, and ea
 it admits. When such a chain gets too long or is about to expire, 'hanse check' asks you to run 'hanse ca renew', which
 requires the root key. So does replacing the root, which expires ten years after 'hanse server init'.
 
-Kubernetes clusters and VM sites have their own CAs: see 'hanse trust'.`,
+Kubernetes clusters and VM sites have their own CAs. 'hanse ca request' and 'hanse ca install' make one an intermediate
+of your own CA. See also 'hanse keys rotate ca' and 'hanse trust'.`,
 	}
-	cmd.AddCommand(newCAListCommand(opts), newCARenewCommand(opts))
+	cmd.AddCommand(newCAListCommand(opts), newCARenewCommand(opts), newCARequestCommand(opts), newCAInstallCommand(opts))
 	return cmd
 }
 

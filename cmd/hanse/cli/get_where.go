@@ -23,7 +23,7 @@ func filterValues(k kind, key string) []string {
 	case k.name == "Event" && key == "kind":
 		return rest.EventKinds()
 	case k.name == "Audit" && key == "kind":
-		return append(state.Kinds(), model.KindWorkload, model.KindOperatorCertificate, model.KindRoot, model.KindGossipKey, model.KindNodeKeys, model.KindAgentKey, model.KindTap)
+		return append(state.Kinds(), model.KindWorkload, model.KindOperatorCertificate, model.KindRoot, model.KindGossipKey, model.KindNodeKeys, model.KindAgentKey, model.KindClusterCA, model.KindTap)
 	}
 	return nil
 }

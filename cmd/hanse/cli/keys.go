@@ -20,13 +20,13 @@ import (
 
 func newKeysCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "keys", Short: "Rotate the gossip key and the keys of nodes and agents",
+		Use: "keys", Short: "Rotate the gossip key and the keys of nodes, agents and cluster CAs",
 		Long: `Rotate keys when a disk may have been compromised, or as often as your security policy requires. Rotation needs no
 restarts and drops no requests. Certificates and the nodes' issuing CAs renew automatically. For the federation's root,
 see 'hanse ca'; for tokens, see 'hanse token'.`,
 	}
 	rotate := &cobra.Command{Use: "rotate", Short: "Rotate keys"}
-	rotate.AddCommand(newRotateGossipCommand(opts), newRotateNodeCommand(opts), newRotateClusterCommand(opts))
+	rotate.AddCommand(newRotateGossipCommand(opts), newRotateNodeCommand(opts), newRotateClusterCommand(opts), newRotateCACommand(opts))
 	cmd.AddCommand(newKeysStatusCommand(opts), rotate)
 	return cmd
 }
@@ -71,6 +71,10 @@ func printKeys(w io.Writer, k rest.Keys) {
 	}
 	if len(k.Clusters) > 0 {
 		fmt.Fprintln(w, "agents that have not rotated their key yet: "+strings.Join(k.Clusters, ", "))
+	}
+	if len(k.CAs) > 0 {
+		fmt.Fprintln(w)
+		printCAs(w, k.CAs)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/gateway/explain"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
 // NewTrustCommand returns 'hanse trust', about the trust domains whose certificates a site accepts. It asks the site's own agent, so that it also
@@ -27,11 +29,11 @@ bundle automatically only if the previous one signed it. The first bundle is acc
 the same one ("introduced"), or from a single node if the federation has only one ("sole"). To verify a bundle, compare
 the root fingerprints from 'hanse trust list' in both clusters out of band.
 
-If a member's CA is lost and recreated, its new bundle is rejected until you run 'hanse trust forget' in each cluster
+If a member's CA is lost or compromised, its new bundle is rejected until you run 'hanse trust accept' in each cluster
 that imports from it. Until then neither CA is accepted, because a bundle is valid only for the membership under which
 it was published.`,
 	}
-	cmd.AddCommand(newTrustListCommand(), newTrustForgetCommand())
+	cmd.AddCommand(newTrustListCommand(), newTrustAcceptCommand(), newTrustForgetCommand())
 	cmd.AddCommand(newTrustBundleCommand(opts), newTrustExportOIDCCommand(opts))
 	return cmd
 }
@@ -74,8 +76,43 @@ func printBelieved(w io.Writer, held []site.BelievedBundle) {
 		if b.FormerMember {
 			b.Belief = "no (former member)"
 		}
-		output.Row(w, b.TrustDomain, b.Sequence, b.Belief, strings.Join(b.Roots, ","))
+		if b.Compromised {
+			b.Belief = "no (compromised)"
+		}
+		roots := strings.Join(b.Roots, ",")
+		if b.Next != "" {
+			roots += " (next: " + b.Next + ")"
+		}
+		output.Row(w, b.TrustDomain, b.Sequence, b.Belief, roots)
 	}
+}
+
+func newTrustAcceptCommand() *cobra.Command {
+	var agentDir string
+	var a site.Acceptance
+	cmd := &cobra.Command{
+		Use: "accept DOMAIN", Short: "Accept a member's replacement CA by its fingerprint",
+		Long: `Use this when a member's CA is compromised or lost. Take the fingerprint from 'hanse trust list' at that member's own
+agent. You can run the command in advance: nothing changes until the federation presents that CA.`,
+		Example: "  hanse trust accept eu-west.example.org --fingerprint SHA256", Args: daemon.OneArg("the trust domain, see 'hanse trust list'"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := bundle.ParseFingerprint(a.Fingerprint); err != nil {
+				return process.UsageError("--fingerprint: %w", err)
+			}
+			if err := client.CallAdmin(cmd.Context(), "agent", agentDir, http.MethodPut, "/v1/bundles/"+url.PathEscape(args[0]), a, &a); err != nil {
+				return err
+			}
+			result := "the federation does not present this CA now; it is accepted as soon as it does"
+			if a.InForce {
+				result = "the CA is accepted"
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "trust domain %s: %s\n", args[0], result)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&a.Fingerprint, "fingerprint", "", "SHA-256 of the new root certificate (required)")
+	bindAgentDir(cmd, &agentDir)
+	return cmd
 }
 
 func newTrustForgetCommand() *cobra.Command {

@@ -1,0 +1,89 @@
+package rotation
+
+import (
+	"context"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/trust/ca"
+)
+
+// requestTimeout is the time limit for the federation's and the upstream CA's responses.
+const requestTimeout = time.Minute
+
+// Poll makes the requests that the next step waits for. Only one goroutine may call it.
+func (r *Rotator) Poll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	r.pollClusters(ctx)
+	r.pollUpstream(ctx)
+}
+
+func (r *Rotator) pollClusters(ctx context.Context) {
+	r.mu.Lock()
+	s := r.spread
+	r.mu.Unlock()
+	if s.missing == "" {
+		return
+	}
+	clusters, err := r.cfg.Site.Followed(ctx, s.index)
+	if err != nil {
+		return
+	}
+	var missing []model.ClusterName
+	for _, c := range clusters {
+		if c.Silent || c.Index < s.index {
+			missing = append(missing, c.Cluster)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.spread.index == s.index {
+		r.spread.missing = model.FewNames(missing)
+	}
+	r.Wake()
+}
+
+// uncertified returns the key that needs a certificate from the upstream CA now.
+func uncertified(keys ca.Keyring, now time.Time) (ca.Key, bool) {
+	if keys.NextStep == model.CARequested {
+		return keys.Next, true
+	}
+	if keys.Active.Upstream == nil {
+		return ca.Key{}, false
+	}
+	renewal, _ := keys.Active.UpstreamTimes()
+	return keys.Active, now.After(renewal)
+}
+
+func (r *Rotator) pollUpstream(ctx context.Context) {
+	var err error
+	switch key, due := uncertified(r.cfg.Signer.Keyring(), r.cfg.Clock.Now()); {
+	case !due || r.cfg.Upstream == nil:
+		r.retry = time.Time{}
+		r.pauses.Reset()
+	case r.cfg.Clock.Now().Before(r.retry):
+		return
+	default:
+		if err = r.certify(ctx, key); err != nil {
+			r.cfg.Logger.Warn("the upstream CA has not certified the site's CA", "error", err)
+		}
+		// Also after a success: an upstream CA near its own expiry returns certificates that are due at once.
+		r.retry = r.cfg.Clock.Now().Add(r.pauses.Next())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.upstreamFailed = err
+}
+
+func (r *Rotator) certify(ctx context.Context, key ca.Key) error {
+	csr, err := key.CSR()
+	if err != nil {
+		return err
+	}
+	chain, err := r.cfg.Upstream.Sign(ctx, csr)
+	if err == nil {
+		_, err = r.Change(ctx, model.CAChange{Action: model.CAInstall, Certificates: string(chain)})
+	}
+	return err
+}

@@ -1,0 +1,79 @@
+package site
+
+import (
+	"fmt"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/trust/bundle"
+)
+
+// CAView is the part of the federation's state that decides about the site's own CA.
+type CAView struct {
+	// Index is 0 until the state is known.
+	Index uint64
+	// Bundle is the site's, as the federation holds it.
+	Bundle model.SignedBundle
+	// Confirmed is model.Cluster.ConfirmedCA.
+	Confirmed string
+	// Committed is set once no node can return to a release without rotations.
+	Committed bool
+	// Foreign is set if there are foreign trust domains, which poll for the bundle.
+	Foreign bool
+}
+
+// CAView returns the federation's view of the site's CA.
+func (c *Core) CAView() CAView {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.view == nil {
+		return CAView{}
+	}
+	return CAView{
+		Index: c.view.Index, Bundle: c.view.Bundles[c.cfg.Member.TrustDomain], Confirmed: c.own().ConfirmedCA,
+		Committed: c.view.CommandVersion() >= model.CACommands, Foreign: len(c.foreign) > 0,
+	}
+}
+
+// RejectedCAs returns the members whose bundle, as the federation holds it, is not in force here.
+func (c *Core) RejectedCAs() (out []model.ClusterName) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.view == nil {
+		return nil
+	}
+	for _, m := range c.view.ClusterList() {
+		_, rejected := c.disbelieved[m.TrustDomain]
+		if e, _ := c.bundles.Get(m.TrustDomain); rejected || !e.Of(m) {
+			out = append(out, m.Name)
+		}
+	}
+	return out
+}
+
+// Acceptance is the request and the response of 'hanse trust accept'.
+type Acceptance struct {
+	Fingerprint string `json:"fingerprint"`
+	// InForce is false while the federation shows another CA.
+	InForce bool `json:"inForce"`
+}
+
+// AcceptCA accepts the CA with a root's fingerprint for a trust domain, now or when the federation shows it. Until then nothing changes.
+func (c *Core) AcceptCA(trustDomain, fingerprint string) (out Acceptance, err error) {
+	if out.Fingerprint, err = bundle.ParseFingerprint(fingerprint); err != nil {
+		return out, err
+	}
+	if trustDomain == c.cfg.Member.TrustDomain {
+		return out, fmt.Errorf("%s is this site's own trust domain: run the command at the other clusters' agents", trustDomain)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var held bool
+	if c.bundles, held = c.bundles.Expect(trustDomain, out.Fingerprint); !held {
+		return out, fmt.Errorf("no member's bundle is stored for trust domain %q: see 'hanse trust list'", trustDomain)
+	}
+	c.bindBundles()
+	c.changed(BundlesFile)
+	e, _ := c.bundles.Get(trustDomain)
+	out.InForce = e.Expected == ""
+	return out, nil
+}

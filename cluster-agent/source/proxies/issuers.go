@@ -1,0 +1,96 @@
+package proxies
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/run"
+)
+
+// renewalSpacing is the mean time between two proxies' renewals after a rotation. Each one is a handshake and a write to disk.
+const renewalSpacing = 5 * time.Millisecond
+
+// maxKeyID bounds a key identifier in a proxy's report, in bytes.
+const maxKeyID = 64
+
+// FollowCA signs the revocations with the CA's present keys, and asks the proxies whose certificates are from former ones to renew.
+func (s *Site) FollowCA(formerKeyIDs [][]byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.EqualFunc(formerKeyIDs, s.formerIssuers.GetKeyIds(), bytes.Equal) {
+		s.formerIssuers = &hansev1.FormerIssuers{KeyIds: formerKeyIDs, Within: durationpb.New(time.Duration(len(s.entries)) * renewalSpacing)}
+		for _, e := range s.entries {
+			if e.stream != nil {
+				run.Signal(e.stream.wake)
+			}
+		}
+	}
+	if s.revoked.Number == 0 {
+		return nil
+	}
+	signatures, err := s.cfg.Signer.SignCRL(s.revoked.Serials())
+	if err != nil || slices.EqualFunc(signatures, s.revoked.Signatures, bytes.Equal) {
+		return err
+	}
+	return s.enforce(s.editableRevocations(), true)
+}
+
+func (s *Site) tellIssuers(stream hansev1.SiteService_AttachServer, a *attachment) error {
+	s.mu.Lock()
+	former := s.formerIssuers
+	s.mu.Unlock()
+	if former == a.formerIssuers {
+		return nil
+	}
+	a.formerIssuers = former
+	return stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_FormerIssuers{FormerIssuers: former}})
+}
+
+// Issued is a summary of the site's certificates, for a rotation of its CA.
+type Issued struct {
+	// Proxies is the number of connected proxies, and Renewed of those with a certificate from the given key.
+	Proxies, Renewed int
+	// Older are the connected proxies of releases that cannot follow a rotation, sorted.
+	Older []string
+	// LastExpiry is that of the longest certificate.
+	LastExpiry time.Time
+	// Revocations is set if other clusters may hold a CRL of this one.
+	Revocations bool
+}
+
+// Issued summarises the site's certificates.
+func (s *Site) Issued(keyID []byte) (out Issued) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, e := range s.entries {
+		if e.stream == nil {
+			continue
+		}
+		if out.Proxies++; e.stream.protocol < model.CAProtocol {
+			out.Older = append(out.Older, id)
+		}
+		// Older proxies do not report their issuer.
+		if e.report.issuer == string(keyID) || s.formerIssuers == nil {
+			out.Renewed++
+		}
+	}
+	slices.Sort(out.Older)
+	for _, e := range s.enrolments {
+		out.LastExpiry = later(out.LastExpiry, e.lastExpiry())
+	}
+	out.Revocations = len(s.revoked.Workloads) > 0
+	return out
+}
+
+// IsEnrolled reports whether a certificate has the key and the identity with which its workload is enrolled.
+func (s *Site) IsEnrolled(c model.WorkloadCertificate) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, known := s.enrolments[c.Workload]
+	return known && c.SPIFFEID == e.spiffeID(s.cfg.TrustDomain) && (bytes.Equal(e.KeyHash, c.KeyHash) || bytes.Equal(e.PreviousKeyHash, c.KeyHash))
+}

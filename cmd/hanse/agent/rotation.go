@@ -1,0 +1,157 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"path/filepath"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/identity"
+)
+
+// assembleRotator puts the site's CA into force.
+func (a *agentParts) assembleRotator(ctx context.Context) error {
+	upstream, err := a.upstreamSigner()
+	if err != nil {
+		return err
+	}
+	a.rotator = rotation.New(rotation.Config{
+		Member: a.member, Site: &rotatedSite{policyFederation: policyFederation{a}}, Signer: a.siteCA, Upstream: upstream, Every: a.opts.caRotation, TTL: a.opts.svidTTL,
+		Clock: a.clock, Logger: a.logger,
+	})
+	return a.rotator.Step(ctx)
+}
+
+// rotatedSite is the agent as a rotation.Site.
+type rotatedSite struct {
+	policyFederation
+	// used is the statement of the bundle that is in force.
+	used []byte
+}
+
+func (s *rotatedSite) CAView() site.CAView                   { return s.core.CAView() }
+func (s *rotatedSite) OwnBundle() (model.SignedBundle, bool) { return s.core.OwnBundle() }
+func (s *rotatedSite) Issued(keyID []byte) proxies.Issued    { return s.site.Issued(keyID) }
+
+func (s *rotatedSite) Store(ctx context.Context, text []byte) error {
+	if err := atomicfile.Write(s.caFile(), text, 0o600); err != nil {
+		return err
+	}
+	return s.storeKeys(ctx)
+}
+
+func (a *agentParts) caFile() string { return filepath.Join(a.opts.dataDir, site.SiteCAName+".pem") }
+
+func (s *rotatedSite) Use(keys ca.Keyring, own model.SignedBundle) error {
+	if err := s.certifySelf(keys); err != nil || bytes.Equal(own.Statement, s.used) {
+		return err
+	}
+	var former [][]byte
+	for _, k := range keys.Former {
+		former = append(former, k.Certificate().SubjectKeyId)
+	}
+	if err := errors.Join(s.site.FollowCA(former), s.core.Introduce(own, false, false)); err != nil {
+		return err
+	}
+	s.uplink.SetBundle(own)
+	s.used = own.Statement
+	return nil
+}
+
+// certifySelf issues the agent's certificate in its own site when it is due or the CA has changed. Proxies recognise the agent by it, and gateways its probes.
+func (a *agentParts) certifySelf(keys ca.Keyring) error {
+	now := a.clock.Now()
+	above, roots := keys.AgentChain(), keys.ClientRoots(now)
+	if held, ok := a.siteIdentity.Get(); ok && !a.siteIdentity.Due(now, siteIdentityTTL*2/3) &&
+		slices.EqualFunc(held.Chain[1:], above, bytes.Equal) && slices.EqualFunc(held.Roots, roots, bytes.Equal) {
+		return nil
+	}
+	key, err := identity.LoadOrCreateKey(filepath.Join(a.opts.dataDir, site.SiteKeyFile))
+	if err != nil {
+		return err
+	}
+	active, err := keys.Active.Authority()
+	if err != nil {
+		return err
+	}
+	chain, err := active.Issue(ca.LeafRequest{
+		PublicKey: key.Public(), SPIFFEID: model.WorkloadID(a.member.TrustDomain, model.SystemNamespace, model.AgentServiceAccount),
+		CommonName: "agent", TTL: siteIdentityTTL, Now: now,
+	})
+	if err != nil {
+		return err
+	}
+	// The site's status tells when its certificates expire.
+	defer a.core.Touch()
+	return a.siteIdentity.Set(identity.Credentials{Chain: slices.Concat(chain[:1], above), Key: key, Roots: roots})
+}
+
+// workloadPeer identifies a calling proxy. Anybody may have a certificate of a compromised CA, so then only the enrolled key counts.
+func (a *agentParts) workloadPeer(ctx context.Context) (model.WorkloadCertificate, error) {
+	c, err := identity.WorkloadPeer(ctx)
+	if err != nil {
+		return c, err
+	}
+	if _, leaf, err := identity.PeerID(ctx); err != nil || !a.siteCA.Keyring().Vouches(leaf) && !a.site.IsEnrolled(c) {
+		return c, errors.New("the certificate is from a compromised CA, and its key is not enrolled")
+	}
+	return c, nil
+}
+
+// siteCAReport answers model.QueryCA.
+func (a *agentParts) siteCAReport() model.SiteCA {
+	acknowledged := a.acknowledged(a.core.StateIndex())
+	out := model.SiteCA{Status: a.rotator.Status(), Index: acknowledged.Derived, Rejected: a.core.RejectedCAs()}
+	for _, p := range acknowledged.Waiting {
+		out.Index = min(out.Index, p.Index)
+	}
+	return out
+}
+
+func (a *agentParts) measureCA() {
+	process.Gauge(a.registry, "ca_key_age_seconds", "time since the key of the cluster's CA began to sign", func() float64 {
+		return a.clock.Now().Sub(a.siteCA.Keyring().Active.Since).Seconds()
+	})
+	process.Gauge(a.registry, "ca_roots", "roots in the cluster's bundle; more than 1 during a rotation", func() float64 { return float64(len(a.siteCA.Keyring().Bundle().Roots)) })
+	process.Gauge(a.registry, "ca_unrenewed_proxies", "connected proxies whose certificate is from a former key of the cluster's CA", func() float64 {
+		s := a.rotator.Status()
+		return float64(s.Proxies - s.Renewed)
+	})
+	process.Gauge(a.registry, "ca_problem", "1 while a rotation or renewal of the cluster's CA is held up or has failed", func() float64 { return float64(len(a.rotator.Problems())) })
+	process.Gauge(a.registry, "ca_rejected_members", "members whose current CA this cluster does not accept", func() float64 { return float64(len(a.core.RejectedCAs())) })
+}
+
+// listBundles serves 'hanse trust list'. It shows the site's next root without any node in between, for the confirmation of a compromise.
+func (a Admin) listBundles(w http.ResponseWriter, _ *http.Request) {
+	list := append(a.Core.Believed(), a.Core.BelievedForeign()...)
+	for i := range list {
+		if list[i].TrustDomain == a.Member.TrustDomain {
+			list[i].Next = a.CA.Keyring().Status().Next
+		}
+	}
+	process.WriteJSON(w, list)
+}
+
+// acceptCA serves 'hanse trust accept'.
+func (a Admin) acceptCA(w http.ResponseWriter, r *http.Request) {
+	var req site.Acceptance
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, model.MaxQuery)).Decode(&req)
+	if err == nil {
+		req, err = a.Core.AcceptCA(r.PathValue("domain"), req.Fingerprint)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+		return
+	}
+	process.WriteJSON(w, req)
+}

@@ -1,0 +1,38 @@
+package enroll
+
+import (
+	"crypto/x509"
+	"math/rand/v2"
+	"slices"
+
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/run"
+)
+
+// hearIssuers takes the former keys of the site's CA.
+func (c *Client) hearIssuers(former *hansev1.FormerIssuers) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.formerIssuers = former
+	c.renewIfFormer()
+}
+
+// noteIssuer records the key that has signed a new certificate, which a rotation may have replaced while the response was under way; c.mu is held.
+func (c *Client) noteIssuer(leaf []byte) {
+	if cert, err := x509.ParseCertificate(leaf); err == nil {
+		c.proxyState.issuer = string(cert.AuthorityKeyId)
+	}
+	c.renewIfFormer()
+	// An agent that was restored from a backup signs with a former key again, and must not be asked without end.
+	c.formerIssuers = nil
+}
+
+// renewIfFormer brings the renewal forward if a former key has signed the certificate; c.mu is held.
+func (c *Client) renewIfFormer() {
+	if slices.ContainsFunc(c.formerIssuers.GetKeyIds(), func(id []byte) bool { return string(id) == c.proxyState.issuer }) {
+		delay := rand.N(max(1, c.formerIssuers.GetWithin().AsDuration()))
+		c.cert.renewAt = clock.Sooner(c.cert.renewAt, c.cfg.Clock.Now().Round(0).Add(delay))
+		run.Signal(c.due)
+	}
+}
