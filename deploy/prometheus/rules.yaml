@@ -214,6 +214,13 @@ groups:
         annotations:
           summary: 'An Envoy rejected part of its configuration.'
           description: 'It keeps the last valid configuration. See: hanse check --only nack'
+      - alert: HanseEnrolmentRefused
+        expr: max by (job) (hanse_problems{code="enrolment-refused"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Machines cannot enroll or renew by an EnrolmentRule.'
+          description: 'See: hanse check --only enrolment-refused'
       - alert: HanseConfigurationLate
         expr: hanse_configuration_lag_seconds > 60
         for: 1m

@@ -402,6 +402,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a1, trust_domain: p}
             exp_annotations: {summary: a1 has no root of p that lasts 4 more hours., description: "Without one, requests to and from that domain fail. See: hanse keys status"}
+  - name: only a lasting refusal of machines alerts
+    interval: 1m
+    input_series:
+      - {series: 'hanse_problems{job="hanse", instance="n1", severity="warning", code="enrolment-refused"}', values: '1x10'}
+    alert_rule_test:
+      - {alertname: HanseEnrolmentRefused, eval_time: 2m}
+      - alertname: HanseEnrolmentRefused
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hanse}
+            exp_annotations: {summary: Machines cannot enroll or renew by an EnrolmentRule., description: "See: hanse check --only enrolment-refused"}
   - name: a dead proxy is first away and then lost, and is counted once although every node reports it
     interval: 1m
     input_series:

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -46,7 +47,7 @@ type certificate struct {
 }
 
 // Ensure loads the stored certificate. It enrols with the token when there is no certificate for this key and workload, when it has expired, and when
-// the token is a new one. It tries until the agent answers or ctx ends; a refusal returns at once, in the agent's words. A pod goes on after a
+// the token is a new one. It tries until the agent answers or ctx ends; a refusal returns at once, in the agent's words. A pod or machine goes on after a
 // refusal: the cause may be repaired meanwhile, and if it ended, it would only be started again.
 //
 // When the agent refuses a new token, or none answers, the stored certificate is better than none: it is used, and OnOldIdentity gets the reason.
@@ -74,7 +75,7 @@ func (c *Client) Ensure(ctx context.Context) error {
 				c.cfg.OnOldIdentity(plain{err})
 			}
 			return nil
-		case isFinal(err) && !c.isPod():
+		case isFinal(err) && !c.hasProof():
 			return fmt.Errorf("enroll workload %q: %w", c.cfg.Workload, plain{err})
 		case ctx.Err() == nil || last == nil:
 			last = plain{err}
@@ -86,7 +87,7 @@ func (c *Client) Ensure(ctx context.Context) error {
 			c.cfg.Logger.Warn("not enrolled yet", "workload", c.cfg.Workload, "error", plain{err})
 			told = now
 		}
-		if c.isPod() && isSlow(err) {
+		if c.hasProof() && isSlow(err) {
 			c.reject(err)
 		}
 		c.pause(ctx, pauses.Next(), nil)
@@ -108,12 +109,13 @@ func (c *Client) stored() (use func(), err error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case leaf.Subject.CommonName != c.cfg.Workload:
+	case leaf.Subject.CommonName != c.cfg.Workload && c.cfg.Workload != "":
 		return nil, fmt.Errorf("the stored certificate belongs to workload %q", leaf.Subject.CommonName)
 	case !now.Before(leaf.NotAfter):
 		return nil, fmt.Errorf("the stored certificate expired at %s", leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return func() {
+		c.adoptName(leaf)
 		// The certificate does not tell its age, as its validity began long before it was signed. So it is renewed soon: a young one leaves more time for
 		// an agent that is away.
 		c.use(chain, roots, c.Key(), certificate{begins: leaf.NotBefore, expiry: leaf.NotAfter, renewAt: now.Add(jitter(leaf.NotAfter.Sub(now)))})
@@ -228,28 +230,52 @@ func (c *Client) enroll(ctx context.Context) error {
 	return err
 }
 
-func (c *Client) enrollWith(ctx context.Context, key crypto.Signer) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
+// request returns the request to enrol a key, with the workload's credential.
+func (c *Client) request(ctx context.Context, key crypto.Signer) (*hansev1.EnrollRequest, error) {
 	csr, err := c.csr(key)
+	if err != nil {
+		return nil, err
+	}
+	req := &hansev1.EnrollRequest{
+		TokenId: c.cfg.TokenID, Secret: c.cfg.TokenSecret, Workload: c.cfg.Workload, Csr: csr,
+		Intent: &hansev1.EnrollIntent{Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress},
+	}
+	switch {
+	case c.isPod():
+		req.ServiceAccountToken, err = c.cfg.ServiceAccountToken()
+	case c.cfg.Prove != nil:
+		req.Machine, err = c.cfg.Prove(ctx, csr)
+	}
+	return req, err
+}
+
+// explainToMachine rewords the errors that speak of a workload token.
+func explainToMachine(err error) error {
+	switch {
+	case status.Code(err) == codes.NotFound:
+		return status.Error(codes.Unimplemented, "the agent runs an older release without EnrolmentRules: upgrade it")
+	case err != nil && strings.Contains(err.Error(), "the token pins"):
+		return status.Error(codes.Unavailable, "the agent's certificate does not lead to --site-pin: compare it with 'hanse trust list' on the agent's host")
+	}
+	return err
+}
+
+func (c *Client) enrollWith(ctx context.Context, key crypto.Signer) error {
+	req, err := c.request(ctx, key)
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
 	conn, err := c.cfg.ConnectPinned(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	req := &hansev1.EnrollRequest{
-		TokenId: c.cfg.TokenID, Secret: c.cfg.TokenSecret, Workload: c.cfg.Workload, Csr: csr,
-		Intent: &hansev1.EnrollIntent{Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress},
-	}
-	if c.isPod() {
-		if req.ServiceAccountToken, err = c.cfg.ServiceAccountToken(); err != nil {
-			return err
-		}
-	}
 	r, err := hansev1.NewSiteServiceClient(conn).Enroll(ctx, req)
+	if req.GetMachine() != nil {
+		err = explainToMachine(err)
+	}
 	if err != nil {
 		return err
 	}
@@ -266,12 +292,22 @@ func (c *Client) enrollWith(ctx context.Context, key crypto.Signer) error {
 // isPod reports whether the proxy runs in a pod and proves its identity by its service account.
 func (c *Client) isPod() bool { return c.cfg.ServiceAccountToken != nil }
 
-func (c *Client) hasToken() bool { return c.isPod() || c.cfg.TokenID != "" }
+// hasProof reports whether the platform vouches for the proxy, as for a pod or a machine of an EnrolmentRule, so that it can enrol at any time.
+func (c *Client) hasProof() bool { return c.isPod() || c.cfg.Prove != nil }
+
+// adoptName names a machine after its first certificate. That happens in Ensure, before other goroutines read the name.
+func (c *Client) adoptName(leaf *x509.Certificate) {
+	if c.cfg.Workload == "" {
+		c.cfg.Workload = leaf.Subject.CommonName
+	}
+}
+
+func (c *Client) hasToken() bool { return c.hasProof() || c.cfg.TokenID != "" }
 
 // mayEnrolAnew reports whether the agent does not know the certificate's holder, and the token can be used again. An agent forgets pods that are
 // away, and everything when it loses its disk. A cluster that has left and joined again has another CA, whose roots Kubernetes brings into the pod.
 func (c *Client) mayEnrolAnew(err error) bool {
-	return c.isPod() && (isUnknown(err) || isStranger(err))
+	return c.hasProof() && (isUnknown(err) || isStranger(err))
 }
 
 func (c *Client) reject(err error) {
@@ -295,6 +331,7 @@ func (c *Client) accept(chain, roots [][]byte, key crypto.Signer) (stored bool, 
 	if err != nil {
 		return false, fmt.Errorf("invalid response from the agent: %w", err)
 	}
+	c.adoptName(leaf)
 	saved := c.cfg.Store.Save(chain, roots)
 	if saved == nil && c.cfg.Keys != nil {
 		saved = c.cfg.Keys.Promote()

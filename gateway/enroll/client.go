@@ -53,6 +53,8 @@ type Config struct {
 	// ServiceAccountToken, when it is set, reads a pod's service-account token, which takes the place of the workload token. It is called for
 	// each enrolment: such tokens are replaced while the pod lives.
 	ServiceAccountToken func() (string, error)
+	// Prove, when it is set, returns a machine's proof for a CSR, which replaces the workload token. Workload may then be empty: Ensure takes it from the certificate.
+	Prove func(ctx context.Context, csr []byte) (*hansev1.MachineProof, error)
 	// Service, Gateway and Ingress tell the agent how the workload will register: if the token does not allow that, the agent refuses it before the token is used
 	// up.
 	Service string
@@ -150,7 +152,7 @@ func New(cfg Config) (*Client, error) {
 	case cfg.Key == nil || cfg.Store == nil:
 		return nil, errors.New("enrollment: a key and a store are required")
 	}
-	if err := model.ValidateLabel("workload", cfg.Workload); err != nil {
+	if err := model.ValidateLabel("workload", cfg.Workload); err != nil && (cfg.Workload != "" || cfg.Prove == nil) {
 		return nil, fmt.Errorf("enrollment: %w", err)
 	}
 	if cfg.Clock == nil {
@@ -164,6 +166,9 @@ func New(cfg Config) (*Client, error) {
 		withdrawn: make(chan struct{}),
 	}, nil
 }
+
+// Workload returns the workload's name, which is known after Ensure.
+func (c *Client) Workload() string { return c.cfg.Workload }
 
 // Key returns the private key of the certificate in use.
 func (c *Client) Key() crypto.Signer {

@@ -19,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/authz"
 	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/proof"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -44,6 +45,9 @@ type Config struct {
 	// ServiceAccountToken, if set, replaces the workload token. The agent is then verified with the certificates in the file SiteRoots.
 	ServiceAccountToken func() (string, error)
 	SiteRoots           string
+	// Proof, if it names a rule, also replaces the workload token. The agent is then verified with SitePin, the SHA-256 of one of its roots.
+	Proof   proof.Source
+	SitePin []byte
 	// Mark is that of connections to the agent. It is required only for the first certificate.
 	Mark rpc.Mark
 
@@ -93,6 +97,9 @@ func (c *Core) Enroll(ctx context.Context) (namespace, account string, err error
 	if err := c.Client.Ensure(ctx); err != nil {
 		return "", "", err
 	}
+	c.reporting.Lock()
+	c.cfg.Workload = c.Client.Workload()
+	c.reporting.Unlock()
 	c.SetUnready("certificate", "")
 	_, namespace, account, ok := authz.SplitWorkloadID(c.Identity.ID().String())
 	if !ok {
@@ -135,6 +142,8 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 	}
 	if c.cfg.ServiceAccountToken != nil {
 		c.useServiceAccount(&cfg)
+	} else if c.cfg.Proof.Rule != "" {
+		c.useProof(&cfg)
 	} else if err := c.useWorkloadToken(ctx, &cfg); err != nil {
 		return nil, err
 	}

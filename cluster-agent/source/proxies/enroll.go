@@ -2,6 +2,7 @@ package proxies
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -37,9 +38,12 @@ func (s *Site) peer(ctx context.Context) (peer, error) {
 	return peer{id: c.Workload, spiffeID: c.SPIFFEID, keyHash: c.KeyHash, generation: c.Generation, certificate: certificate{c.Serial, c.NotAfter}}, nil
 }
 
-// Enroll redeems a workload token, or a pod's service-account token. The use of a workload token is bound to the workload and its key, and is
+// Enroll redeems a workload token, a machine's proof, or a pod's service-account token. The use of a workload token is bound to the workload and its key, and is
 // on disk before the certificate is sent: the same key may ask again, so that a lost answer burns nothing.
 func (s *Site) Enroll(ctx context.Context, req *hansev1.EnrollRequest) (*hansev1.EnrollResponse, error) {
+	if req.GetMachine() != nil {
+		return s.enrollMachine(ctx, req)
+	}
 	if req.GetServiceAccountToken() != "" {
 		return s.enrollPod(ctx, req)
 	}
@@ -57,14 +61,19 @@ func (s *Site) Enroll(ctx context.Context, req *hansev1.EnrollRequest) (*hansev1
 	if err != nil {
 		return nil, err
 	}
-	chain, err := s.issue(req.GetCsr(), e)
+	return s.respond(req.GetCsr(), e, "workload enrolled", "token", e.TokenID)
+}
+
+// respond issues a new enrolment's certificate, and returns it once the enrolment is on disk.
+func (s *Site) respond(csr []byte, e enrolment, event string, attrs ...any) (*hansev1.EnrollResponse, error) {
+	chain, err := s.issue(csr, e)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.saveRecent(e.Workload); err != nil {
 		return nil, s.diskError(err)
 	}
-	s.cfg.Logger.Info("workload enrolled", "workload", e.Workload, "token", e.TokenID, "spiffe_id", e.spiffeID(s.cfg.TrustDomain))
+	s.cfg.Logger.With("workload", e.Workload, "spiffe_id", e.spiffeID(s.cfg.TrustDomain)).Info(event, attrs...)
 	return &hansev1.EnrollResponse{Certificates: chain, Roots: s.cfg.Signer.Roots(), SpiffeId: e.spiffeID(s.cfg.TrustDomain)}, nil
 }
 
@@ -164,13 +173,20 @@ func (s *Site) redeem(tokenID string, u Use, intent *hansev1.EnrollIntent) (enro
 		return enrolment{}, err
 	}
 	s.bind(t, u)
-	s.enrolments[u.Workload] = e
+	s.store(e)
+	return e, nil
+}
+
+// store puts an enrolment in the place of its name's former one; s.mu is held.
+func (s *Site) store(e enrolment) {
+	held, known := s.enrolments[e.Workload]
+	e.JWTIssued, e.JWTUntil = later(e.JWTIssued, held.JWTIssued), later(e.JWTUntil, held.JWTUntil)
+	s.enrolments[e.Workload] = e
 	s.versions.enrolments++
 	run.Signal(s.unsaved)
-	if known && !e.sameScope(held) && s.attached(u.Workload) {
-		s.entries[u.Workload].stream.stop(status.Error(codes.Unavailable, "the workload was enrolled again: attach with the new certificate"))
+	if known && !e.sameScope(held) && s.attached(e.Workload) {
+		s.entries[e.Workload].stream.stop(status.Error(codes.Unavailable, "the workload was enrolled again: attach with the new certificate"))
 	}
-	return e, nil
 }
 
 // bind notes a use of a token, once; s.mu is held.
@@ -191,7 +207,7 @@ func (s *Site) makeRoom(now time.Time) error {
 		return nil
 	}
 	for id, e := range s.enrolments {
-		if (e.CertificateExpiry.Before(now) || s.missed(e, now)) && !s.attached(id) {
+		if (later(e.CertificateExpiry, e.JWTUntil).Before(now) || s.missed(e, now) || s.departed(e, now)) && !s.attached(id) {
 			delete(s.enrolments, id)
 		}
 	}
@@ -209,7 +225,7 @@ func (s *Site) prolong(who peer, keyHash []byte) (enrolment, error) {
 	if err != nil {
 		return enrolment{}, err
 	}
-	if err := e.mayHaveAnother(s.cfg.Clock.Now()); err != nil {
+	if err := cmp.Or(s.mayRenew(e), e.mayHaveAnother(s.cfg.Clock.Now())); err != nil {
 		return enrolment{}, err
 	}
 	if e, err = s.rekey(e, who, keyHash); err != nil {

@@ -35,6 +35,10 @@ type enrolment struct {
 	UnlistedUntil time.Time `json:"unlistedUntil,omitzero"`
 	// TokenID is the workload token that it was enrolled with last; empty for a pod.
 	TokenID string `json:"tokenId,omitempty"`
+	// Rule is the EnrolmentRule that admitted it instead. JWTIssued is that of the newest JWT shown for its name, and JWTUntil the last one's expiry.
+	Rule      string    `json:"rule,omitempty"`
+	JWTIssued time.Time `json:"jwtIssued,omitzero"`
+	JWTUntil  time.Time `json:"jwtUntil,omitzero"`
 	// CertificateExpiry is the end of the newest SVID; with it the enrolment has lost its use.
 	CertificateExpiry time.Time `json:"certificateExpiry"`
 }
@@ -95,6 +99,9 @@ func (e enrolment) admits(w model.Workload) error {
 		return status.Errorf(codes.PermissionDenied, "workload %q may not be an egress: egress gateways are supported only as pods in Kubernetes clusters", e.Workload)
 	}
 	if w.Serves() && !slices.Contains(e.Services, w.Service.Name) && !slices.Contains(e.Services, AnyService) {
+		if e.Rule != "" {
+			return status.Errorf(codes.PermissionDenied, "service %.63q may not be registered by workload %q: EnrolmentRule %s allows %s", w.Service.Name, e.Workload, e.Rule, e.allowed())
+		}
 		return status.Errorf(codes.PermissionDenied,
 			"service %q may not be registered by workload %q: its token %s allows %s; create a workload token for namespace %q that allows service %q at the site's agent and enroll with it",
 			w.Service.Name, e.Workload, e.TokenID, e.allowed(), e.Namespace, w.Service.Name)

@@ -99,16 +99,7 @@ func (s *Site) enrollPod(ctx context.Context, req *hansev1.EnrollRequest) (*hans
 	if err := s.admitPod(e); err != nil {
 		return nil, err
 	}
-	chain, err := s.issue(req.GetCsr(), e)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.saveRecent(e.Workload); err != nil {
-		return nil, s.diskError(err)
-	}
-	id := e.spiffeID(s.cfg.TrustDomain)
-	s.cfg.Logger.Info("pod enrolled", "workload", e.Workload, "namespace", pod.Namespace, "pod", pod.Name, "spiffe_id", id)
-	return &hansev1.EnrollResponse{Certificates: chain, Roots: s.cfg.Signer.Roots(), SpiffeId: id}, nil
+	return s.respond(req.GetCsr(), e, "pod enrolled", "namespace", pod.Namespace, "pod", pod.Name)
 }
 
 // enrolmentOfPod derives a pod's rights from its service account: those of the site's own namespace are its gateways and egress gateways, and

@@ -121,6 +121,7 @@ func (s *Site) covering(w model.RevokedWorkload, e enrolment, now time.Time) mod
 	for _, c := range e.unexpired(now) {
 		w.Serials = including(w.Serials, c.Serial)
 	}
+	w.Permanent = w.Permanent || e.Rule != ""
 	w.KeyHashes = including(w.KeyHashes, e.KeyHash, e.PreviousKeyHash)
 	if e.Pod != nil && w.PodUID == "" {
 		w.PodUID = e.Pod.UID
@@ -268,7 +269,7 @@ func aged(list model.Revocations, now time.Time) (next model.Revocations, change
 		if w.Active() && passed(w.Until) {
 			w.Until, w.Serials = time.Time{}, nil
 		}
-		if w.Active() || !passed(w.At.Add(revocationKept)) {
+		if w.Active() || w.Permanent || !passed(w.At.Add(revocationKept)) {
 			next.Workloads = append(next.Workloads, w)
 		}
 	}

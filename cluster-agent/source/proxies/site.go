@@ -25,6 +25,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/trust/oidc"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -70,6 +71,7 @@ type Config struct {
 	// Declarable are the namespaces in which operators of the federation may register workloads without a proxy; AnyNamespace is all, none
 	// is none.
 	Declarable []string
+	Machines   MachineConfig
 	// Region is the site's region, which declared workloads have that name none.
 	Region string
 	// SVIDTTL is the life of certificates; 0 means 24 h.
@@ -86,6 +88,7 @@ type Site struct {
 	cfg    Config
 	files  files
 	recent recent
+	rules  ruleBook
 
 	mu         sync.Mutex
 	tokens     map[string]*storedToken
@@ -128,6 +131,7 @@ func New(cfg Config) (*Site, error) {
 	s := &Site{
 		cfg: cfg, files: newFiles(cfg.Dir), recent: recent{dir: filepath.Join(cfg.Dir, "recent")},
 		tokens: map[string]*storedToken{}, enrolments: map[string]enrolment{}, entries: map[string]*entry{}, refused: map[string]refusal{}, lost: map[string]lostWorkload{},
+		rules:   ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
 		counted: map[string]countedReport{}, copied: map[string]refusal{},
 		dirty: map[string]struct{}{}, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
 	}

@@ -2,6 +2,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -37,6 +38,7 @@ type agentOptions struct {
 	svidTTL      time.Duration
 	withdrawTTL  time.Duration
 	declarable   []string
+	enrolable    []string
 	tokenFile    string
 	kube         kubeOptions
 	webhook      webhookOptions
@@ -94,6 +96,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 		"without 'hanse trust accept'; a compromised node could then replace any cluster's CA")
 	f.DurationVar(&o.withdrawTTL, "withdraw-ttl", 10*time.Second, "how long a workload stays registered after its proxy disconnects")
 	f.StringSliceVar(&o.declarable, "api-workloads", nil, "namespaces in which federation operators may register workloads without a proxy; * means all (default: none)")
+	f.StringSliceVar(&o.enrolable, "enrolment-namespaces", nil, "namespaces in which EnrolmentRules may admit machines without a token; * means all (default: none)")
 	f.BoolVar(&o.kube.enabled, "kubernetes", false, "run as the agent of the Kubernetes cluster that this pod is in")
 	f.StringVar(&o.kube.kubeconfig, "kubeconfig", "", "kubeconfig for the cluster's API server (default: the pod's service account)")
 	f.StringSliceVar(&o.kube.egress, "egress-namespace", nil, "namespace with dedicated egress gateways, whose pods reach other clusters under the namespace's identity (repeatable)")
@@ -137,7 +140,7 @@ func (o *agentOptions) validate() error {
 	if o.svidTTL < time.Minute {
 		return process.UsageError("--svid-ttl %s is too short: the minimum is 1m", o.svidTTL)
 	}
-	if err := o.validateUpstream(); err != nil {
+	if err := cmp.Or(o.validateUpstream(), o.validateEnrolment()); err != nil {
 		return err
 	}
 	return o.webhook.validate(o.kube.enabled)

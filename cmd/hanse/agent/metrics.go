@@ -15,6 +15,7 @@ func (a *agentParts) measure() {
 	process.Gauge(a.registry, "uplink_superseded", "1 while another process publishes as this cluster", func() float64 { return process.BoolGauge(a.uplink.Stats().SupersededBy != "") })
 	a.registry.MustRegister(importMetrics{func() []site.ImportStatus { return a.core.Importing(a.clock.Now()) }})
 	process.Gauge(a.registry, "workloads", "registered workloads and gateways", func() float64 { return float64(len(a.site.Workloads())) })
+	a.registry.MustRegister(prometheus.CollectorFunc(a.collectEnrolments))
 	a.measureGateways()
 	a.registry.MustRegister(foreignMetrics{a.core.ForeignStatus, a.clock.Now})
 	a.measureCA()

@@ -175,6 +175,7 @@ func (a *agentParts) runSource(ctx context.Context) error {
 				}
 			}
 		},
+		a.site.FollowRules,
 		a.witness.Run,
 		a.tellProblems,
 		a.followKeys,

@@ -31,6 +31,7 @@ type proxyOptions struct {
 	tokenFile    string
 	accountToken string
 	siteRoots    string
+	rule         ruleOptions
 	agent        string
 	name         string
 	locality     string
@@ -67,6 +68,7 @@ type proxyOptions struct {
 }
 
 func (o *proxyOptions) bind(f *pflag.FlagSet) {
+	o.rule.bind(f)
 	o.log.Bind(f)
 	o.svids.bind(f)
 	o.ingress.bind(f)
@@ -76,7 +78,7 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.accountToken, "service-account-token", "", "in a Kubernetes pod, instead of --token: file containing a projected service account token with audience "+model.TokenAudience)
 	f.StringVar(&o.siteRoots, "site-roots", "", "PEM file with the site's root certificates, for --service-account-token; the agent publishes them in the ConfigMap hanse-roots")
 	f.StringVar(&o.agent, "agent", "", "host:port of the site's agent (default: from the token, or with --service-account-token "+defaultPodAgent+")")
-	f.StringVar(&o.name, "name", "", "name of this workload, unique within the site (derived from the pod with --service-account-token)")
+	f.StringVar(&o.name, "name", "", "name of this workload, unique within the site (derived from the pod with --service-account-token, and from the proof with --enrolment-rule)")
 	f.StringVar(&o.locality, "locality", "", "locality of the workload: REGION or REGION/ZONE (with --service-account-token, omitted parts come from the pod's node)")
 	f.StringVar(&o.address, "address", os.Getenv(podIPVariable), "IP address at which the site's other Envoys and gateways reach this one (default: $"+podIPVariable+")")
 	f.Uint16Var(&o.inboundPort, "inbound-port", 7721, "port on which Envoy accepts mTLS")
@@ -320,10 +322,10 @@ func (o *proxyOptions) checkSpec() (health.Spec, error) {
 
 func (o *proxyOptions) validate() error {
 	o.leaveAgentsToken()
-	if err := o.validateProof(); err != nil {
+	if err := cmp.Or(o.validateRule(), o.validateProof()); err != nil {
 		return err
 	}
-	if !o.inPod() {
+	if !o.inPod() && (o.rule.Rule == "" || o.name != "") {
 		if err := model.ValidateLabel("--name", o.name); err != nil {
 			return process.UsageError("%w", err)
 		}
@@ -371,7 +373,7 @@ func (o *proxyOptions) leaveAgentsToken() {
 		return
 	}
 	t, err := token.Parse(text)
-	if o.token != "" || o.inPod() || err == nil && t.Kind != token.Workload {
+	if o.token != "" || o.inPod() || o.rule.Rule != "" || err == nil && t.Kind != token.Workload {
 		o.tokenFile = ""
 	}
 }

@@ -203,7 +203,7 @@ func newParts(o proxyOptions, now clock.Clock, logger *slog.Logger) *proxyParts 
 	}
 	cfg := proxy.Config{
 		Dir: o.dataDir, Agent: o.agent, Workload: o.name, Service: o.service, Gateway: o.gateway, MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),
-		Ingress: o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir),
+		Ingress: o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir), Proof: o.rule.Source, SitePin: o.rule.pin(),
 		Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, Taps: &p.taps, OnCallers: func() { run.Signal(p.callersTold) }, Clock: now, Logger: logger,
 	}
 	if o.inPod() {
@@ -223,6 +223,9 @@ func (p *proxyParts) enrol(ctx context.Context) error {
 	namespace, account, err := p.core.Enroll(ctx)
 	if err != nil {
 		return err
+	}
+	if p.opts.name == "" {
+		p.opts.name = p.core.Client.Workload()
 	}
 	if p.workload, err = p.opts.workload(namespace); err != nil {
 		return err

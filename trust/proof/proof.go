@@ -1,0 +1,37 @@
+// Package proof owns the proofs by which machines enrol for an EnrolmentRule: a JWT, or a machine certificate with a signature.
+//
+// Errors go to clients that are not authenticated, so they repeat what the proof says, but not what the rule requires.
+package proof
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// Machine is the holder of a verified proof.
+type Machine struct {
+	// Workload is its name. It does not depend on the rule's, so that renaming a rule does not undo a revocation.
+	Workload string
+	// Issued orders the JWTs of one machine, and Until is when this one is no longer accepted. Both are zero for a certificate.
+	Issued, Until time.Time
+}
+
+var separators = regexp.MustCompile(`[^a-z0-9]+`)
+
+// WorkloadName returns a claim or host name if it is a valid workload name, and otherwise a readable part of it with a hash.
+func WorkloadName(value string) string {
+	if model.ValidateLabel("workload", value) == nil && !strings.Contains(value, "--") {
+		return value
+	}
+	// In resource names, the last segment identifies the machine.
+	readable := separators.ReplaceAllString(strings.ToLower(value[strings.LastIndexByte(value, '/')+1:]), "-")
+	if readable = strings.Trim(readable[:min(len(readable), 45)], "-"); readable == "" {
+		readable = "machine"
+	}
+	return fmt.Sprintf("%s--%.8x", readable, sha256.Sum256([]byte(value)))
+}
