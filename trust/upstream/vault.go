@@ -53,8 +53,10 @@ func (v Vault) Sign(ctx context.Context, csrDER []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log in to Vault: %w", err)
 	}
+	// Peers' clocks may be behind. The time counts towards the half-life, at which the certificate is renewed.
+	backdate := min(model.CertificateSkew, v.TTL/10)
 	r, err := v.post(ctx, client, v.Path, token, map[string]any{
-		"csr": string(EncodeCSR(csrDER)), "use_csr_values": true, "format": "pem", "ttl": v.TTL.String(), "not_before_duration": model.CertificateSkew.String(),
+		"csr": string(EncodeCSR(csrDER)), "use_csr_values": true, "format": "pem", "ttl": v.TTL.String(), "not_before_duration": backdate.String(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("request a certificate from Vault: %w", err)
