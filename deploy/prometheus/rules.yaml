@@ -263,6 +263,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has no root of {{ $labels.trust_domain }} that lasts 4 more hours.'
           description: 'Without one, requests to and from that domain fail. See: hanse keys status'
+      - alert: HanseSVIDEnds
+        # The application's certificate normally expires with the proxy's, which HanseCertificateEnds covers.
+        expr: hanse_svid_expiry_seconds < hanse_certificate_expiry_seconds - 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The application of {{ $labels.instance }} has no current certificate.'
+          description: 'It was not issued or renewed with that of the proxy. See: hanse check'
       - alert: HanseIdentityRefused
         expr: sum by (job, instance) (rate(envoy_cluster_ssl_fail_verify_error[5m]) + rate(envoy_cluster_ssl_fail_verify_san[5m]) + rate(envoy_listener_ssl_fail_verify_error[5m])) > 0
         for: 10m

@@ -332,6 +332,21 @@ tests:
             exp_annotations:
               summary: A certificate of p1 expires in 1m 0s.
               description: "Renewal is overdue. When it expires, requests fail. See: hanse check"
+  - name: one application missed a renewal, the other did not
+    interval: 1m
+    input_series:
+      - {series: 'hanse_certificate_expiry_seconds{instance="p1"}', values: '86400-60x20'}
+      - {series: 'hanse_svid_expiry_seconds{instance="p1"}', values: '57600-60x20'}
+      - {series: 'hanse_certificate_expiry_seconds{instance="p2"}', values: '86400-60x20'}
+      - {series: 'hanse_svid_expiry_seconds{instance="p2"}', values: '86399-60x20'}
+    alert_rule_test:
+      - alertname: HanseSVIDEnds
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: p1}
+            exp_annotations:
+              summary: The application of p1 has no current certificate.
+              description: "It was not issued or renewed with that of the proxy. See: hanse check"
   - name: one node dies, then the last one; their pods are deleted, so that no target is left
     interval: 1m
     input_series:

@@ -245,6 +245,12 @@ server:
   service:
     type: ClusterIP
     annotations: {}
+  # SPIFFE bundle endpoints, at the Service hanse-federation.
+  bundles:
+    # Serve the https_spiffe profile on port 7705.
+    spiffe: false
+    # A TLS Secret with which to serve the https_web profile and OIDC discovery on port 7706.
+    webSecret: ""
   persistence:
     size: 4Gi
     storageClassName: ""

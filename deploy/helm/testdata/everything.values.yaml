@@ -49,6 +49,7 @@ server:
   advertise: {grpc: "$(POD_NAME).example.org:7700", raft: "$(POD_NAME).example.org:7702"}
   service: {type: LoadBalancer, annotations: {example.org/nlb: "true"}}
   persistence: {size: 8Gi, storageClassName: fast}
+  bundles: {spiffe: true, webSecret: trust-tls}
 ingress:
   enabled: true
   parameters: {replicas: 3, shutdownDelay: 60s, trustedAddresses: [10.0.0.0/8]}

@@ -1709,7 +1709,7 @@ metadata:
 spec:
   ingress:
   - ports:
-    - endPort: 7704
+    - endPort: 7706
       port: 7700
       protocol: TCP
     - port: 7703
@@ -1828,6 +1828,14 @@ spec:
     port: 7701
     protocol: TCP
     targetPort: rest
+  - appProtocol: tls
+    name: bundles
+    port: 7705
+    protocol: TCP
+  - appProtocol: tls
+    name: bundles-web
+    port: 7706
+    protocol: TCP
   selector:
     app.kubernetes.io/component: server
     app.kubernetes.io/name: hanse
@@ -3320,6 +3328,14 @@ spec:
           value: $(POD_NAME).example.org:7702
         - name: HANSE_GOSSIP_ADVERTISE
           value: $(POD_NAME).hanse-server.hanse-system.svc:7703
+        - name: HANSE_BUNDLE_LISTEN
+          value: :7705
+        - name: HANSE_BUNDLE_WEB_LISTEN
+          value: :7706
+        - name: HANSE_BUNDLE_WEB_CERT
+          value: /var/run/hanse/web/tls.crt
+        - name: HANSE_BUNDLE_WEB_KEY
+          value: /var/run/hanse/web/tls.key
         - name: HANSE_TRACES
           value: http://otel.monitoring.svc:4317
         - name: HANSE_LOG_LEVEL
@@ -3389,6 +3405,9 @@ spec:
         - mountPath: /var/run/hanse/join
           name: join
           readOnly: true
+        - mountPath: /var/run/hanse/web
+          name: web
+          readOnly: true
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
@@ -3416,6 +3435,10 @@ spec:
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
       volumes:
+      - name: web
+        secret:
+          defaultMode: 288
+          secretName: trust-tls
       - name: join
         secret:
           defaultMode: 288

@@ -42,6 +42,14 @@ spec:
             - {name: HANSE_RAFT_ADVERTISE, value: {{ .raft | default (printf "$(POD_NAME).%s:7702" $domain) | quote }}}
             - {name: HANSE_GOSSIP_ADVERTISE, value: {{ .gossip | default (printf "$(POD_NAME).%s:7703" $domain) | quote }}}
             {{- end }}
+            {{- with (.Values.server.bundles).spiffe }}
+            - {name: HANSE_BUNDLE_LISTEN, value: ":7705"}
+            {{- end }}
+            {{- with (.Values.server.bundles).webSecret }}
+            - {name: HANSE_BUNDLE_WEB_LISTEN, value: ":7706"}
+            - {name: HANSE_BUNDLE_WEB_CERT, value: /var/run/hanse/web/tls.crt}
+            - {name: HANSE_BUNDLE_WEB_KEY, value: /var/run/hanse/web/tls.key}
+            {{- end }}
             {{- with .Values.traces }}
             - {name: HANSE_TRACES, value: {{ . | quote }}}
             {{- end }}
@@ -57,7 +65,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/hanse}
             - {name: join, mountPath: /var/run/hanse/join, readOnly: true}
+            {{- with (.Values.server.bundles).webSecret }}
+            - {name: web, mountPath: /var/run/hanse/web, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with (.Values.server.bundles).webSecret }}
+        - name: web
+          secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+        {{- end }}
         # A node token for each pod, under the pod's name; each is needed once.
         - name: join
           secret: {secretName: hanse-server-join, optional: true, defaultMode: 0440}
@@ -115,4 +130,10 @@ spec:
     - {name: grpc, port: 7700, targetPort: grpc, protocol: TCP, appProtocol: tls}
     # Not https: Azure's load balancers would then ask for /, find that nobody may read it, and take the node for dead.
     - {name: rest, port: 7701, targetPort: rest, protocol: TCP, appProtocol: tls}
+    {{- with (.Values.server.bundles).spiffe }}
+    - {name: bundles, port: 7705, protocol: TCP, appProtocol: tls}
+    {{- end }}
+    {{- with (.Values.server.bundles).webSecret }}
+    - {name: bundles-web, port: 7706, protocol: TCP, appProtocol: tls}
+    {{- end }}
 {{- end }}
