@@ -5,7 +5,7 @@ import (
 	"github.com/hanse-mesh/hanse/trust/svid"
 )
 
-func (a *agentParts) jwtKeys() svid.Keys { return svid.Keys{} }
+func (a *agentParts) jwtKeys() svid.Keys { return a.siteCA.Keyring().JWT }
 
 // buildSnapshot derives the site's snapshot, and gives applications the bundles that it gives Envoys. Until the federation's state is known, the members'
 // bundles are missing, and applications keep what they have.
