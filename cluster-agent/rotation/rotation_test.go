@@ -1,0 +1,197 @@
+package rotation
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/trust/bundle"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/token"
+)
+
+func (w *world) wantProblem(code model.ProblemCode, text string) {
+	w.t.Helper()
+	if is, says := w.problem(w.cfg.Signer.Keyring()); is != code || !strings.Contains(says, text) {
+		w.t.Fatalf("problem %q: %s; want %q: %s", is, says, code, text)
+	}
+}
+
+func (w *world) rotate() {
+	_, err := w.order(model.CARotate)
+	w.must(err)
+	w.pass(0)
+}
+
+// Whatever the order of rotations, crashes and outages, both clusters accept every unexpired certificate, and the rotation ends.
+func TestEveryCertificateStaysValid(t *testing.T) {
+	// A pending JWT key saves each run the time to generate RSA keys.
+	first := newWorld(t)
+	keys := first.cfg.Signer.Keyring()
+	var err error
+	keys.JWT, err = keys.JWT.Rotate(first.clock.Now().Add(365 * day))
+	first.must(err)
+	first.must(first.store(t.Context(), keys))
+	rapid.Check(t, func(t *rapid.T) {
+		w := first.copy(t)
+		var chains [][][]byte
+		orders := 0
+		t.Repeat(map[string]func(*rapid.T){
+			"rotate": func(*rapid.T) {
+				if orders++; orders <= 7 {
+					_, _ = w.order(model.CARotate)
+				}
+			},
+			"step":    func(*rapid.T) { w.step() },
+			"crash":   func(*rapid.T) { w.restart() },
+			"wait":    func(*rapid.T) { w.clock.Advance(9 * time.Hour) },
+			"issue":   func(*rapid.T) { chains = append(chains, w.issue()) },
+			"cut off": func(*rapid.T) { w.peerAway = !w.peerAway },
+			"quorum":  func(*rapid.T) { w.noQuorum = !w.noQuorum },
+			"disk": func(t *rapid.T) {
+				w.diskErr = rapid.SampledFrom([]error{nil, nil, errors.New("full")}).Draw(t, "error")
+			},
+			"": func(*rapid.T) {
+				chains = slices.DeleteFunc(chains, func(c [][]byte) bool { return w.clock.Now().After(ca.Key{Root: c[0]}.Certificate().NotAfter) })
+				for _, c := range chains {
+					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...)))
+				}
+			},
+		})
+		w.peerAway, w.noQuorum, w.diskErr = false, false, nil
+		w.pass(0)
+		w.pass(2 * day)
+		if roots := content(w.peer).Roots; len(roots) != 1 || bundle.Fingerprint(roots[0]) != w.Status().Fingerprint {
+			t.Fatalf("the other cluster has %d roots at %+v", len(roots), w.Status())
+		}
+	})
+}
+
+// The other cluster connects once a month, another one every sixth year, and tokens are up to four years old.
+func TestTwentyYears(t *testing.T) {
+	w := newWorld(t)
+	rare, pins := w.peer, [][]byte{}
+	for today := range 20*365 + 10 {
+		w.peerAway = today%30 != 0
+		w.clock.Advance(day)
+		if w.step(); w.Status().Step == model.CASettled && today%30 != 29 {
+			continue
+		}
+		w.restart()
+		keys, chain := w.cfg.Signer.Keyring(), w.issue()
+		w.must(w.verify(chain, content(w.peer).Roots...))
+		pins = slices.CompactFunc(append(pins, token.PinOf(keys.Active.First)), bytes.Equal)
+		w.must(w.handshake(identity.PinnedClientTLS(pins[max(0, len(pins)-5)], identity.PinClock(w.clock), identity.PinRenewed()), append(chain[:1], keys.AgentChain()...)))
+		if today%(72*30) == 71*30+29 && !follow(&rare, w.view.Bundle) {
+			t.Fatalf("day %d: the bundle does not follow from that of six years ago", today)
+		}
+		w.wantProblem("", "")
+	}
+	if len(pins) != 21 {
+		t.Errorf("the CA has had %d keys", len(pins))
+	}
+}
+
+func TestRotationWaitsForOlderReleases(t *testing.T) {
+	for cause, set := range map[string]func(*world){
+		"upgrade commit": func(w *world) { w.view.Committed = false },
+		"web-1":          func(w *world) { w.issued.Older = []string{"web-1"} },
+	} {
+		w := newWorld(t)
+		before := w.Status().Fingerprint
+		set(w)
+		w.pass(400 * day)
+		if _, err := w.order(model.CARotate); err == nil || !strings.Contains(err.Error(), cause) || w.Status().Fingerprint != before {
+			t.Errorf("%s: %v, %+v", cause, err, w.Status())
+		}
+	}
+}
+
+func TestUpstreamCA(t *testing.T) {
+	w := newWorld(t)
+	w.company, w.peerAway, w.view.Foreign = w.root(), true, true
+	w.restart()
+	w.pass(0)
+	w.pass(time.Hour)
+	w.wantProblem(model.ProblemCARotation, "to reach us")
+	w.must(w.verify(w.issue(), content(w.peer).Roots...))
+	w.peerAway = false
+	w.pass(0)
+	adopted := w.Status().Fingerprint
+
+	w.upstreamErr = errors.New("sealed")
+	w.pass(17 * day)
+	w.wantProblem(model.ProblemCARotation, "sealed")
+	w.must(w.verify(w.issue(), w.company.Root()))
+	w.pass(7 * day)
+	w.wantProblem(model.ProblemCAInvalid, "sealed")
+	w.must(w.verify(w.issue(), content(w.peer).Roots...))
+	w.upstreamErr = nil
+	w.pass(time.Hour)
+	w.wantProblem("", "")
+	w.must(w.verify(w.issue(), w.company.Root()))
+
+	if w.rotate(); w.Status().Fingerprint != adopted || !strings.Contains(w.Status().Waiting, "foreign") {
+		t.Fatalf("before foreign trust domains have polled: %+v", w.Status())
+	}
+	if w.pass(foreignLead); w.Status().Fingerprint == adopted {
+		t.Fatalf("afterwards: %+v", w.Status())
+	}
+	w.must(w.verify(w.issue(), w.company.Root()))
+}
+
+func TestRestoredAgentWithdrawsNoRoot(t *testing.T) {
+	w := newWorld(t)
+	file, own := w.file, w.own
+	w.rotate()
+	chain := w.issue()[:1]
+	w.file, w.own = file, own
+	w.restart()
+	w.pass(time.Hour)
+	w.must(w.verify(chain, content(w.peer).Roots...))
+	w.wantProblem(model.ProblemCAInvalid, "restore a backup")
+	w.replace()
+	w.wantProblem("", "")
+}
+
+// replace confirms a new key, and returns its fingerprint.
+func (w *world) replace() string {
+	done, err := w.order(model.CAReplace)
+	w.must(err)
+	w.restart()
+	w.wantProblem(model.ProblemCAInvalid, "still trusted")
+	w.view.Bundle, w.view.Confirmed = done.Bundle, done.Status.Next
+	w.pass(0)
+	return done.Status.Next
+}
+
+func TestCompromisedKeyProvesNothing(t *testing.T) {
+	w := newWorld(t)
+	w.rotate()
+	stolen, before, old := w.cfg.Signer.Keyring(), w.peer, w.issue()
+	confirmed := w.replace()
+	thief := stolen
+	thief.Former = []ca.Key{{Root: w.cfg.Signer.Keyring().Active.Root}}
+	forged, err := thief.Sign(domain, 100)
+	w.must(err)
+	w.rotate()
+	w.pass(2 * day)
+	for claim, holds := range map[string]bool{
+		"the old bundle does not lead to the new one":         slices.Equal(before.Statement, w.peer.Statement),
+		"old certificates are rejected":                       w.verify(old, content(w.view.Bundle).Roots...) != nil && !w.cfg.Signer.Keyring().Vouches(ca.Key{Root: old[0]}.Certificate()),
+		"old JWT keys are gone":                               !bytes.Contains(w.view.Bundle.Statement, stolen.JWT.Public()[0].PublicKey),
+		"the fingerprint holds across a later rotation":       bundle.SignedByRoot(w.view.Bundle, confirmed),
+		"a bundle that only lists the new root is not signed": !bundle.SignedByRoot(forged, confirmed) && !follow(new(w.view.Bundle), forged),
+	} {
+		if !holds {
+			t.Error("not true: " + claim)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package ca
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/trust/bundle"
+)
+
+func rotatingKeyring(t testing.TB) Keyring {
+	first, err := NewRoot(RootOptions{TrustDomain: "eu.acme", Now: time.Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := (&WorkloadSigner{Authority: first}).Keyring().Begin(model.CAPublishing, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestOnlyACrossCertificateNamesASuccessor(t *testing.T) {
+	r := rotatingKeyring(t)
+	held, err1 := Keyring{Active: r.Active}.Sign("eu.acme", 1)
+	active, err2 := r.Active.Authority()
+	next, err3 := r.Next.Authority()
+	if err := errors.Join(err1, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	cross, err1 := active.Certify(next.Root(), time.Now())
+	leaf, err2 := active.Issue(LeafRequest{PublicKey: next.Signer().Public(), SPIFFEID: "spiffe://eu.acme/web", TTL: time.Hour, Now: time.Now()})
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	for name, link := range map[string][]byte{"cross": cross, "leaf": leaf[0], "self-signed": next.Root(), "truncated": cross[:100]} {
+		signed, unsigned := bundle.Sign(model.Bundle{TrustDomain: "eu.acme", Sequence: 2, Roots: next.Chain(), CrossCertificates: [][]byte{link}}, next.Signer())
+		if _, err := bundle.Accept(&held, signed); unsigned != nil || (err == nil) != (name == "cross") {
+			t.Errorf("%s: %v, %v", name, unsigned, err)
+		}
+	}
+}
+
+func FuzzParseKeyring(f *testing.F) {
+	text, err := rotatingKeyring(f).Text()
+	if err != nil {
+		f.Fatal(err)
+	}
+	if _, err := ParseKeyring(text[:len(text)-100]); err == nil {
+		f.Error("a truncated keyring is accepted")
+	}
+	f.Add(text)
+	f.Fuzz(func(t *testing.T, text []byte) {
+		r, err := ParseKeyring(text)
+		if err != nil {
+			return
+		}
+		_, _, _ = r.Status(), r.AgentChain(), r.Intermediates(time.Now())
+		if _, err := r.Sign(r.Active.Certificate().URIs[0].Host, 1); err != nil {
+			t.Errorf("an accepted keyring cannot sign: %v", err)
+		}
+	})
+}
