@@ -35,7 +35,9 @@ func (r *Rotator) Change(ctx context.Context, c model.CAChange) (model.CAChanged
 	case model.CARequestRenewal:
 		out.CSR, err = csrText(keys.Active)
 	case model.CAReplace:
-		out.Bundle, err = ca.Keyring{Active: keys.Next}.Sign(r.cfg.Member.TrustDomain, content(view.Bundle).Sequence+1)
+		// The site's own bundle is ahead of a restored federation's.
+		own, _ := r.cfg.Site.OwnBundle()
+		out.Bundle, err = ca.Keyring{Active: keys.Next}.Sign(r.cfg.Member.TrustDomain, max(content(view.Bundle).Sequence, content(own).Sequence)+1)
 	case model.CARotate, model.CASelfSign, model.CAInstall, model.CACancel:
 	}
 	return out, err

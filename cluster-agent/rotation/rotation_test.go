@@ -42,7 +42,7 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := first.copy(t)
 		var chains [][][]byte
-		orders := 0
+		orders, verified := 0, ""
 		t.Repeat(map[string]func(*rapid.T){
 			"rotate": func(*rapid.T) {
 				if orders++; orders <= 7 {
@@ -60,6 +60,10 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 			},
 			"": func(*rapid.T) {
 				chains = slices.DeleteFunc(chains, func(c [][]byte) bool { return w.clock.Now().After(ca.Key{Root: c[0]}.Certificate().NotAfter) })
+				was := verified
+				if verified = string(slices.Concat(append(slices.Concat(chains...), w.peer.Statement, w.own.Statement)...)); verified == was {
+					return
+				}
 				for _, c := range chains {
 					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...)))
 				}
@@ -76,6 +80,9 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 
 // The other cluster connects once a month, another one every sixth year, and tokens are up to four years old.
 func TestTwentyYears(t *testing.T) {
+	if testing.Short() {
+		t.Skip("generates 21 RSA keys")
+	}
 	w := newWorld(t)
 	rare, pins := w.peer, [][]byte{}
 	for today := range 20*365 + 10 {

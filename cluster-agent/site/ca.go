@@ -50,6 +50,16 @@ func (c *Core) RejectedCAs() (out []model.ClusterName) {
 	return out
 }
 
+// ExpectOwnCA names the root that is to replace the site's compromised one; empty for none. The site then switches with the state that confirms it, as other
+// clusters do, so that an acknowledged index means the same everywhere.
+func (c *Core) ExpectOwnCA(fingerprint string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e, _ := c.bundles.Get(c.cfg.Member.TrustDomain); e.Expected != fingerprint {
+		c.bundles, _ = c.bundles.Expect(c.cfg.Member.TrustDomain, fingerprint)
+	}
+}
+
 // Acceptance is the request and the response of 'hanse trust accept'.
 type Acceptance struct {
 	Fingerprint string `json:"fingerprint"`

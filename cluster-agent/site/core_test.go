@@ -184,7 +184,7 @@ func TestNewTrustDomainsAreAskedAboutWithWhoShowedThem(t *testing.T) {
 	replaced := sitetest.NewPeer(t, "us", 2)
 	s.out.Node = "n2:7700"
 	s.State(sitetest.View(t, own, replaced).Proto(false))
-	if len(s.out.Sights) != 0 || s.log.Count("hanse trust forget") != 1 {
+	if len(s.out.Sights) != 0 || s.log.Count("hanse trust accept") != 1 {
 		t.Errorf("a replaced CA is not refused: %v", s.out.Sights)
 	}
 	refused := func() bool { return strings.Contains(s.disbelieved["us.example.org"].Text, "CA was replaced") }

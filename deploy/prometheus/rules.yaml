@@ -159,6 +159,13 @@ groups:
         annotations:
           summary: 'The root certificate of {{ $labels.trust_domain }} expires in {{ $value | humanizeDuration }}.'
           description: 'All certificates that it signed become invalid then. See: hanse check --only certificate-expiring'
+      - alert: HanseCAProblem
+        expr: hanse_ca_problem > 0 or hanse_ca_unrenewed_proxies > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The rotation or renewal of the CA at {{ $labels.instance }} is held up.'
+          description: 'See: hanse keys status'
       - alert: HanseRootPathEnds
         # The label "within" makes each notice another alert: who has silenced one is told of the next.
         expr: |

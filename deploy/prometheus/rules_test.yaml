@@ -442,3 +442,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: hanse}
             exp_annotations: {summary: 1 proxies are down or cannot reach their agent., description: "See: hanse check --only proxy-away,workload-lost"}
+  - name: proxies that renew after a rotation are no alert, but one that does not is
+    interval: 1m
+    input_series:
+      - {series: 'hanse_ca_problem{instance="a1"}', values: '0x30'}
+      - {series: 'hanse_ca_unrenewed_proxies{instance="a1"}', values: '9 1x30'}
+      - {series: 'hanse_ca_unrenewed_proxies{instance="a2"}', values: '9 0x30'}
+    alert_rule_test:
+      - alertname: HanseCAProblem
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a1}
+            exp_annotations: {summary: The rotation or renewal of the CA at a1 is held up., description: "See: hanse keys status"}

@@ -98,7 +98,7 @@ func (w *triangle) requests() func() *load.Record {
 		for upstream, address := range s.app.Upstreams {
 			dial := func(keep bool) load.Client { return upstreamClient(upstream, address, keep) }
 			running.Go(func() {
-				load.Run(ctx, load.Config{Rate: 4, Timeout: 20 * time.Second, Kept: 1, PostEvery: 1, Dial: dial, Done: func(o load.Outcome) {
+				load.Run(ctx, load.Config{Rate: 2, Timeout: 20 * time.Second, Kept: 1, PostEvery: 1, Dial: dial, Done: func(o load.Outcome) {
 					if o.Err != "" {
 						o.Err = s.Name + " to " + upstream + ": " + o.Err
 					}

@@ -42,6 +42,8 @@ func (w *world) take(ctx context.Context) (inventory, error) {
 		}
 		// A node's record changes when it speaks another protocol version.
 		delete(out[node.name+"/v1/nodes"].(map[string]any), "etags")
+		// A bundle gains JWT keys, and so a new sequence.
+		delete(out[node.name+"/v1/trust-domains"].(map[string]any), "etags")
 	}
 	for _, m := range w.members {
 		text, err := suite.Get(ctx, http.DefaultClient, "http://"+m.health()+"/metrics")
@@ -175,7 +177,7 @@ func (i inventory) lost(later inventory) []string {
 // a newer build is and can do, and the next expiry and the key of a workload, which change when its certificate is renewed.
 var passing = map[string]bool{
 	"ageSeconds": true, "connectSeconds": true, "probeSeconds": true, "producedAt": true, "since": true,
-	"commandMax": true, "protocolMax": true, "agentVersion": true,
+	"commandMax": true, "protocolMax": true, "agentVersion": true, "sequence": true,
 	"earliestExpiry": true, "keyHash": true,
 	"connected": true, "epoch": true, "instance": true, "leader": true, "node": true, "seq": true, "bytes": true,
 }

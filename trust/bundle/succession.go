@@ -83,7 +83,8 @@ func (h Held) Replace(m model.Cluster, shown model.SignedBundle, confirmations b
 		return h, false
 	}
 	b, err := Parse(shown)
-	if err != nil || b.TrustDomain != m.TrustDomain {
+	// A restored federation may show an earlier confirmation, of a key that was compromised since.
+	if err != nil || b.TrustDomain != m.TrustDomain || !expected && b.Sequence <= e.Bundle.Sequence {
 		return h, false
 	}
 	return h.with(Entry{Signed: shown, Bundle: b, Introduced: !expected}), true

@@ -60,7 +60,9 @@ func (a Admin) Handler() http.Handler {
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { process.WriteJSON(w, a.status()) })
 	mux.HandleFunc("POST /v1/confirm-removals", a.confirmRemovals)
 	mux.HandleFunc("PUT /v1/cluster-drain", a.drain)
-	mux.HandleFunc("GET /v1/bundles", a.listBundles)
+	mux.HandleFunc("GET /v1/bundles", func(w http.ResponseWriter, _ *http.Request) {
+		process.WriteJSON(w, append(a.Core.Believed(), a.Core.BelievedForeign()...))
+	})
 	mux.HandleFunc("PUT /v1/bundles/{domain}", a.acceptCA)
 	mux.HandleFunc("DELETE /v1/bundles/{domain}", func(w http.ResponseWriter, r *http.Request) {
 		if err := a.Core.ForgetBundle(r.PathValue("domain")); err != nil {

@@ -53,6 +53,12 @@ func (s *rotatedSite) Store(ctx context.Context, text []byte) error {
 func (a *agentParts) caFile() string { return filepath.Join(a.opts.dataDir, site.SiteCAName+".pem") }
 
 func (s *rotatedSite) Use(keys ca.Keyring, own model.SignedBundle) error {
+	var replacement string
+	if keys.NextStep == model.CAUnconfirmed {
+		replacement = keys.Status().Next
+	}
+	// Deferred, because Introduce resets it.
+	defer s.core.ExpectOwnCA(replacement)
 	if err := s.certifySelf(keys); err != nil || bytes.Equal(own.Statement, s.used) {
 		return err
 	}
@@ -128,18 +134,7 @@ func (a *agentParts) measureCA() {
 		return float64(s.Proxies - s.Renewed)
 	})
 	process.Gauge(a.registry, "ca_problem", "1 while a rotation or renewal of the cluster's CA is held up or has failed", func() float64 { return float64(len(a.rotator.Problems())) })
-	process.Gauge(a.registry, "ca_rejected_members", "members whose current CA this cluster does not accept", func() float64 { return float64(len(a.core.RejectedCAs())) })
-}
 
-// listBundles serves 'hanse trust list'. It shows the site's next root without any node in between, for the confirmation of a compromise.
-func (a Admin) listBundles(w http.ResponseWriter, _ *http.Request) {
-	list := append(a.Core.Believed(), a.Core.BelievedForeign()...)
-	for i := range list {
-		if list[i].TrustDomain == a.Member.TrustDomain {
-			list[i].Next = a.CA.Keyring().Status().Next
-		}
-	}
-	process.WriteJSON(w, list)
 }
 
 // acceptCA serves 'hanse trust accept'.
