@@ -138,7 +138,8 @@ func (v *SVIDs) SignX509(ctx context.Context, req *hansev1.SignX509Request) (*ha
 		return nil, err
 	}
 	wanted := model.WorkloadCertificate{Workload: who.id, SPIFFEID: who.spiffeID, Generation: who.generation, Application: true}
-	chain, c, err := s.cfg.Signer.Issue(req.GetCsr(), wanted, who.certificate.NotAfter.Sub(s.cfg.Clock.Now()))
+	// The caller's certificate may be from a compromised CA, and then have any expiry.
+	chain, c, err := s.cfg.Signer.Issue(req.GetCsr(), wanted, min(s.cfg.SVIDTTL, who.certificate.NotAfter.Sub(s.cfg.Clock.Now())))
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "the site's CA cannot sign now: %v", err)
 	}
