@@ -69,7 +69,8 @@ func (r Keyring) Activate(now, until time.Time) (Keyring, error) {
 	for i := range next.Former {
 		next.Former[i].Private, next.Former[i].Compromised = nil, true
 	}
-	return next, nil
+	next.JWT, _, err = next.JWT.Step(now)
+	return next, err
 }
 
 // Age erases the former keys whose certificates have expired, and renews the active root when a third of its life is left. A renewed root has the same name
