@@ -55,9 +55,15 @@ func (v Vault) Sign(ctx context.Context, csrDER []byte) ([]byte, error) {
 	}
 	// Peers' clocks may be behind. The time counts towards the half-life, at which the certificate is renewed.
 	backdate := min(model.CertificateSkew, v.TTL/10)
-	r, err := v.post(ctx, client, v.Path, token, map[string]any{
+	request := map[string]any{
 		"csr": string(EncodeCSR(csrDER)), "use_csr_values": true, "format": "pem", "ttl": v.TTL.String(), "not_before_duration": backdate.String(),
-	})
+	}
+	r, err := v.post(ctx, client, v.Path, token, request)
+	if strings.Contains(strings.Join(r.Errors, " "), "notBefore") {
+		// Vault does not backdate beyond the start of a new issuer.
+		delete(request, "not_before_duration")
+		r, err = v.post(ctx, client, v.Path, token, request)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("request a certificate from Vault: %w", err)
 	}
