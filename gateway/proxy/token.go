@@ -121,7 +121,7 @@ func (c *Core) siteToken(ctx context.Context) (siteToken, error) {
 		return siteToken{}, process.UsageError("%s: %w", flag, err)
 	}
 	before, err := token.Parse(kept)
-	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID, stored: before.ID == t.ID}, nil
+	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID || c.enrolledByRule(), stored: before.ID == t.ID}, nil
 }
 
 // awaitTokenFile reads --token-file. If the token is needed, it waits until the file is there and not empty.
@@ -146,6 +146,11 @@ func (c *Core) awaitTokenFile(ctx context.Context, needed bool) (string, error) 
 func (c *Core) tokenPath() string { return filepath.Join(c.cfg.Dir, tokenFile) }
 
 func (c *Core) storeToken(t siteToken) error {
+	if c.enrolledByRule() {
+		if err := os.Remove(c.rulePath()); err != nil {
+			return err
+		}
+	}
 	if held, err := os.ReadFile(c.tokenPath()); err == nil && string(held) == t.text {
 		return nil
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
