@@ -53,7 +53,7 @@ const maxBatch = state.MaxEntry * 3 / 4
 type Scope struct {
 	// Exact also removes clusters that joined since, gives members their former keys, and undoes revocations of operator tokens.
 	Exact bool
-	// PoliciesOnly leaves members, tokens, role bindings and identity providers as they are.
+	// PoliciesOnly leaves members, tokens, role bindings, identity providers, enrolment rules and foreign trust domains as they are.
 	PoliciesOnly bool
 	// Revoked are grants that do not return.
 	Revoked []model.Ref

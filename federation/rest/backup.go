@@ -126,9 +126,9 @@ func restores(r *http.Request) bool {
 func (s *service) restoreBackup(ctx context.Context, in *struct {
 	DryRunOption
 	Exact        bool `query:"exact" doc:"Also remove clusters that joined after the backup, restore the members' former keys, and undo revocations of operator tokens"`
-	PoliciesOnly bool `query:"policiesOnly" doc:"Leave members, tokens, role bindings and identity providers unchanged"`
+	PoliciesOnly bool `query:"policiesOnly" doc:"Leave members, tokens, role bindings, identity providers, enrolment rules and foreign trust domains unchanged"`
 	// Revoke is no list, because the Go client's parameters would then no longer be comparable.
-	Revoke  string `query:"revoke" maxLength:"65536" doc:"Comma-separated members, tokens, role bindings and identity providers that must not be restored: KIND/NAME, or KIND for all of a kind"`
+	Revoke  string `query:"revoke" maxLength:"65536" doc:"Comma-separated members, tokens, role bindings, identity providers, enrolment rules and foreign trust domains that must not be restored: KIND/NAME, or KIND for all of a kind"`
 	RawBody []byte
 }) (*struct{ Body Restored }, error) {
 	if err := callerOf(ctx).May(access.Administer, nil); err != nil {

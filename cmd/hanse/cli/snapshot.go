@@ -218,7 +218,7 @@ a script, --others-are-gone confirms that unresponsive nodes are lost and not me
 	f.BoolVar(&r.dryRun, "dry-run", false, "show what would change; do not change anything")
 	f.BoolVarP(&r.yes, "yes", "y", false, "skip the confirmation prompt")
 	f.BoolVar(&r.exact, "exact", false, "also remove clusters that joined since, restore members' former keys, and undo revocations of operator tokens")
-	f.BoolVar(&r.policiesOnly, "policies-only", false, "restore only policies; do not change members, tokens, role bindings or identity providers")
+	f.BoolVar(&r.policiesOnly, "policies-only", false, "restore only policies; do not change members, tokens, role bindings, identity providers, enrolment rules or foreign trust domains")
 	f.StringSliceVar(&r.revoke, "revoke", nil, "member, token, role binding or identity provider to exclude, as KIND/NAME, or KIND for all of a kind")
 	r.out.Bind(cmd)
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
