@@ -54,6 +54,8 @@ func TestEveryCodeIsAFinding(t *testing.T) {
 		model.ProblemPolicyBypassed:      {"AuthorizationPolicy/p", "policy-bypassed AuthorizationPolicy/p"},
 		model.ProblemPolicyEscaped:       {"AuthorizationPolicy/p", "policy-escaped AuthorizationPolicy/p"},
 		model.ProblemKeysMissing:         {"JWTProvider/corp", "provider-unreachable JWTProvider/corp"},
+		model.ProblemForeignMissing:      {"ForeignTrustDomain/p", "foreign-bundle-missing ForeignTrustDomain/p"},
+		model.ProblemForeignOld:          {"ForeignTrustDomain/p", "foreign-bundle-old ForeignTrustDomain/p"},
 		model.ProblemKeysOld:             {"JWTProvider/corp", "provider-unreachable JWTProvider/corp"},
 		model.ProblemRemovalsHeld:        {"cluster/us", "mass-removal-held cluster/us"},
 		model.ProblemRemovalKept:         {"cluster/us", "removal-undone cluster/us"},

@@ -160,6 +160,10 @@ var decisions = map[string]decision{
 	"GET /v1/role-bindings/{name}":              {least: access.Read},
 	"PUT /v1/role-bindings/{name}":              {least: access.Administer, body: aRole},
 	"DELETE /v1/role-bindings/{name}":           {least: access.Administer},
+	"GET /v1/foreign-trust-domains":             {least: access.Read},
+	"GET /v1/foreign-trust-domains/{name}":      {least: access.Read},
+	"PUT /v1/foreign-trust-domains/{name}":      {least: access.Administer, body: `{"spec":{"trustDomain":"p.example","endpoint":{"url":"https://127.0.0.1/","profile":"https_web"}}}`},
+	"DELETE /v1/foreign-trust-domains/{name}":   {least: access.Administer},
 	"GET /v1/enrolment-rules":                   {least: access.Read},
 	"GET /v1/enrolment-rules/{name}":            {least: access.Read},
 	"PUT /v1/enrolment-rules/{name}":            {least: access.Administer, body: `{"spec":{"cluster":"eu","namespace":"shop","serviceAccount":"cart","jwt":{"issuer":"i","audience":"a","jwksUrl":"https://127.0.0.1/","claims":[{"name":"n","values":["v"]}]}}}`},
@@ -236,7 +240,7 @@ func TestEveryRouteHasItsRole(t *testing.T) {
 			g := newGroup(t)
 			t.Cleanup(g.started("lead"))
 			who := callers(g)[name]
-			for _, path := range []string{"failover-policies", "export-rules", "import-rules", "authorization-policies", "rate-limits", "http-routes", "grpc-routes", "traffic-policies", "tcp-routes", "rollouts", "jwt-providers", "external-services", "external-authorizers", "ingress-gateways", "tls-routes", "global-names", "cluster-drains", "enrolment-rules", "role-bindings", "identity-providers"} {
+			for _, path := range []string{"failover-policies", "export-rules", "import-rules", "authorization-policies", "rate-limits", "http-routes", "grpc-routes", "traffic-policies", "tcp-routes", "rollouts", "jwt-providers", "external-services", "external-authorizers", "ingress-gateways", "tls-routes", "global-names", "cluster-drains", "enrolment-rules", "foreign-trust-domains", "role-bindings", "identity-providers"} {
 				g.do("lead", http.MethodPut, "/v1/"+path+"/x1", decisions["PUT /v1/"+path+"/{name}"].body).ok(http.StatusOK, nil)
 			}
 			// In the order of their methods: what one deletes was there before.

@@ -17,8 +17,9 @@ type Keys struct {
 	Gossip GossipKeyStatus `json:"gossip" doc:"The key that encrypts the nodes' gossip"`
 	Nodes  []NodeKeyStatus `json:"nodes" doc:"The nodes, sorted by name"`
 	// Clusters is empty, not null, when there is none.
-	Clusters []string    `json:"clusters" doc:"The clusters whose agents have a pending key rotation, sorted by name"`
-	CAs      []ClusterCA `json:"cas,omitempty" doc:"The clusters' CAs, sorted by cluster"`
+	Clusters []string              `json:"clusters" doc:"The clusters whose agents have a pending key rotation, sorted by name"`
+	CAs      []ClusterCA           `json:"cas,omitempty" doc:"The clusters' CAs, sorted by cluster"`
+	Foreign  []model.ForeignBundle `json:"foreign,omitempty" doc:"The bundles of foreign trust domains, sorted by domain and cluster"`
 }
 
 // GossipKeyStatus is where the rotation of the gossip key stands.
@@ -57,6 +58,7 @@ func (s *service) registerKeys(api huma.API) {
 func (s *service) getKeys(ctx context.Context, _ *struct{ ReadOptions }) (*struct{ Body Keys }, error) {
 	v := s.Consensus.View()
 	out := Keys{Gossip: GossipKeyStatus{Step: gossipSteps[v.Gossip.Step], Ring: v.Gossip.Changed}, Nodes: []NodeKeyStatus{}, Clusters: []string{}, CAs: s.clusterCAs(ctx, v)}
+	out.Foreign = s.foreignBundles(ctx, v)
 	for _, n := range v.NodeList() {
 		_, ordered := v.NodeKeys[n.Name]
 		out.Nodes = append(out.Nodes, NodeKeyStatus{

@@ -71,7 +71,7 @@ var rules = []rule{
 	{path: "federation/gossip", ours: []string{"api/...", "federation/catalog", "federation/overlay", "federation/spread", "internal/..."}},
 	{path: "federation/consensus", ours: []string{"api/...", "federation/state", "internal/..."}},
 	{path: "federation/server", ours: []string{"api/...", "federation/catalog", "federation/feed", "federation/node", "federation/state", "trust/bundle", "trust/authz", "trust/records", "trust/token", "internal/..."}},
-	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
+	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},
@@ -125,7 +125,7 @@ var rules = []rule{
 	{path: "cluster-agent/vip", pure: true, ours: []string{"api/model"}},
 	// site makes all decisions of an agent. Of packages that do I/O it uses types and names, not what they do.
 	{path: "cluster-agent/site", ours: []string{
-		"api/...", "trust/authz", "trust/bundle", "trust/identity", "trust/jwt", "trust/records", "federation/catalog", "federation/state", "gateway/capture", "gateway/explain", "gateway/route", "gateway/snapshot",
+		"api/...", "trust/authz", "trust/bundle", "trust/foreign", "trust/identity", "trust/jwt", "trust/records", "federation/catalog", "federation/state", "gateway/capture", "gateway/explain", "gateway/route", "gateway/snapshot",
 		"cluster-agent/export", "cluster-agent/global", "cluster-agent/mcs", "cluster-agent/source", "cluster-agent/verdict", "cluster-agent/vip", "internal/...",
 	}},
 	{path: "cluster-agent/site/coretest", ours: []string{"gateway/explain", "cluster-agent/site", "cluster-agent/site/sitetest", "internal/..."}},

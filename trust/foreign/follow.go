@@ -3,6 +3,7 @@ package foreign
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,13 +52,22 @@ func poll(ctx context.Context, c clock.Clock, store Store, h Held) {
 			return
 		}
 		store.TakeForeign(from, b, err)
+		before := h.Bundle
 		h = store.Foreign()[from.TrustDomain]
-		pause := cmp.Or(h.Bundle.RefreshHint, longestRefresh)
-		if h.Failure != "" {
-			pause = min(pause, longestRetry)
-		}
-		if clock.Sleep(ctx, c, pause) != nil {
+		if clock.Sleep(ctx, c, h.pause(before)) != nil {
 			return
 		}
 	}
+}
+
+// pause returns the time until the next request. A withdrawal closes connections, also those of members, so an endpoint must not cause one every second.
+func (h Held) pause(before Bundle) time.Duration {
+	hint := cmp.Or(h.Bundle.RefreshHint, longestRefresh)
+	switch {
+	case h.Failure != "":
+		return min(hint, longestRetry)
+	case len(before.Roots) > 0 && !slices.ContainsFunc(before.Roots, h.Bundle.hasRoot):
+		return longestRefresh
+	}
+	return hint
 }

@@ -74,11 +74,11 @@ func TestOnlyARotationRetiresRoots(t *testing.T) {
 	a, b := foreigntest.NewCA(t), foreigntest.NewCA(t)
 	both := Held{}.given(foreigntest.Bundle(t, 1, a, b))
 	rotated := both.given(foreigntest.Bundle(t, 2, b)).given(foreigntest.Bundle(t, 0, b))
-	if !reflect.DeepEqual(rotated.Bundle.Retired, [][]byte{a.Root.Raw}) || rotated.Bundle.Sequence != 2 {
+	if !reflect.DeepEqual(rotated.Bundle.Retired, [][]byte{a.Root.Raw}) || rotated.Bundle.Sequence != 2 || rotated.pause(both.Bundle) != time.Second {
 		t.Errorf("%d roots are retired at sequence %d", len(rotated.Bundle.Retired), rotated.Bundle.Sequence)
 	}
 	for _, text := range []string{foreigntest.Bundle(t, 3, a), foreigntest.Bundle(t, 3), `{"keys":[]}`} {
-		if h := rotated.given(text); h.Failure != "" || len(h.Bundle.Retired) > 0 {
+		if h := rotated.given(text); h.Failure != "" || len(h.Bundle.Retired) > 0 || h.pause(rotated.Bundle) != longestRefresh {
 			t.Errorf("%.40s is no withdrawal: %q", text, h.Failure)
 		}
 	}

@@ -90,11 +90,8 @@ func (h Held) Fetched(b Bundle, err error, now time.Time) Held {
 // replaced returns the state with a new bundle. If that keeps one of the roots, it is a routine rotation: the others are retired, which leaves their open
 // connections alone.
 func (h Held) replaced(b Bundle, fetched time.Time) Held {
-	kept := func(root []byte) bool {
-		return slices.ContainsFunc(b.Roots, func(other []byte) bool { return bytes.Equal(root, other) })
-	}
-	if slices.ContainsFunc(h.Bundle.Roots, kept) {
-		gone := slices.DeleteFunc(slices.Concat(h.Bundle.Roots, h.Bundle.Retired), kept)
+	if slices.ContainsFunc(h.Bundle.Roots, b.hasRoot) {
+		gone := slices.DeleteFunc(slices.Concat(h.Bundle.Roots, h.Bundle.Retired), b.hasRoot)
 		b.Retired = append(b.Retired, gone[:min(len(gone), maxRoots)]...)
 	}
 	return Held{Source: h.Source, From: h.Source, Bundle: b, FetchedAt: fetched}
@@ -107,4 +104,8 @@ func (h Held) endpointRoots() ([][]byte, error) {
 		b, err = Parse(s.inlineDomain(), s.Inline)
 	}
 	return b.Roots, err
+}
+
+func (b Bundle) hasRoot(root []byte) bool {
+	return slices.ContainsFunc(b.Roots, func(other []byte) bool { return bytes.Equal(root, other) })
 }

@@ -6,6 +6,29 @@ import { admin, answer, calls, cluster, kindOf, many, now, refuse, struck, test,
 
 const heading = { level: 1 } as const
 
+const ca = { step: 'settled', fingerprint: 'ab', since: now, proxies: 4, renewed: 4 }
+const bundle = { trustDomain: 'partner.example', roots: ['cd'], expiresAt: now }
+const keys = {
+  cas: [
+    { cluster: 'ap-1', status: { ...ca, rotatesAt: now } },
+    { cluster: 'eu-1', status: { ...ca, step: 'retiring', renewed: 3, retiresAt: now }, pending: ['us-2'] },
+    { cluster: 'us-2', unknown: 'its agent is not connected' },
+  ],
+  foreign: [
+    { ...bundle, cluster: 'ap-1', ageSeconds: 0 },
+    { ...bundle, cluster: 'eu-1', ageSeconds: 7200, problem: 'https://spire.partner.example:8443: it responds with status 503' },
+    { trustDomain: 'partner.example', cluster: 'us-2', problem: 'unknown: its agent is not connected' },
+  ],
+}
+
+test('the Trust view lists rotations and old foreign bundles first', async ({ page, site }) => {
+  await answer(page, { '/v1/keys': keys, '/v1/trust-domains': { items: [] } })
+  await page.goto(`${site}trust`)
+  const rows = (name: string) => page.getByRole('table', { name }).locator('tbody tr')
+  await expect(rows('CA rotation')).toHaveText([/eu-1.*retiring.*3 of 4.*reached us-2/, /us-2.*not connected/, /ap-1.*settled/])
+  await expect(rows('Foreign bundles')).toHaveText([/eu-1.*2\sh.* ago.*status 503/, /us-2.*unavailable/, /ap-1.* ago/])
+})
+
 test('a token in the address signs in, and is gone from the address at once', async ({ page, site }) => {
   const shown: (string | undefined)[] = []
   await answer(page, { '/v1/whoami': (route: Route) => (shown.push(route.request().headers().authorization), route.fulfill({ json: viewer })) })
@@ -312,6 +335,7 @@ for (const look of [
       '/v1/events': { items: [{ sequence: 1, at: now, type: 'FeedSilent', phase: 'began', subject: { kind: 'Cluster', name: 'ap-2' }, message: 'cluster ap-2 is silent' }] },
       '/v1/audit': { items: [{ index: 7, at: now, kind: 'ExportRule', name: 'open', actor: { name: 'ana', credential: 'token x' }, after: { kind: 'ExportRule', name: 'open' } }] },
       '/v1/trust-domains': { items: [{ name: 'ap-2.example.org', cluster: 'ap-2' }] },
+      '/v1/keys': keys,
     })
     await page.goto(site)
     for (const view of ['Graph', 'Map', 'Matrix', 'Services', 'Trust', 'Timeline', 'Policies', 'Federation', 'Now']) {

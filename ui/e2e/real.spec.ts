@@ -88,6 +88,7 @@ test('7: do all proxies run what was decided?', async () => {
 
 test('8: is it trust, and on whom does it hang?', async () => {
   await open('Trust')
+  await expect(page.getByRole('table', { name: 'CA rotation' })).toContainText('settled')
   const refused = problem('trust/depot.page.test')
   await plant(federation, 'replace depot', () => expect(refused).toBeVisible({ timeout: 45_000 }), /trust\/depot/)
   await press(page, refused.getByText(/^Evidence \(\d+\)$/))

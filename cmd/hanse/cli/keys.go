@@ -34,7 +34,7 @@ see 'hanse ca'; for tokens, see 'hanse token'.`,
 func newKeysStatusCommand(opts *client.Options) *cobra.Command {
 	var out output.Output
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the progress of key rotations", Example: "  hanse keys status", Args: daemon.NoArgs,
+		Use: "status", Short: "Show the progress of key rotations, and the age of foreign bundles", Example: "  hanse keys status", Args: daemon.NoArgs,
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			k, err := keysOf(cmd.Context(), c)
 			if err != nil {
@@ -76,6 +76,7 @@ func printKeys(w io.Writer, k rest.Keys) {
 		fmt.Fprintln(w)
 		printCAs(w, k.CAs)
 	}
+	printForeignBundles(w, k.Foreign)
 }
 
 // rotation holds the flags of the commands that replace keys.

@@ -11,6 +11,7 @@
   import Table from '../parts/Table.svelte'
   import Troubles from '../parts/Troubles.svelte'
   import Word from '../parts/Word.svelte'
+  import TrustKeys from './TrustKeys.svelte'
 
   let { o }: { o: Overview } = $props()
   const domains = new Resource<TrustDomain[]>(signal => all('/v1/trust-domains', signal), 15_000)
@@ -50,10 +51,12 @@
       <b>{span(o.outageBudgetSeconds)}</b>, until the first certificate expires.
     </p>
   {/if}
-  <p class="quiet">Workload certificates are valid for a day by default and are renewed automatically. The roots below are not: when a root expires, its cluster's requests fail.</p>
+  <p class="quiet">Workload certificates are valid for a day by default and are renewed automatically. When a root expires, its cluster's requests fail.</p>
 </section>
 
 <Troubles level={2} problems={o.problems.filter(p => p.group === 'certificates' || p.group === 'clocks').map(ofTrouble)} />
+
+<TrustKeys />
 
 <section class="card">
   <h2>Trust domains and their roots</h2>
