@@ -113,6 +113,24 @@ func (e BackendReferenceKind) Valid() bool {
 	}
 }
 
+// Defines values for BundleEndpointProfile.
+const (
+	BundleEndpointProfileHttpsSpiffe BundleEndpointProfile = "https_spiffe"
+	BundleEndpointProfileHttpsWeb    BundleEndpointProfile = "https_web"
+)
+
+// Valid indicates whether the value is a known member of the BundleEndpointProfile enum.
+func (e BundleEndpointProfile) Valid() bool {
+	switch e {
+	case BundleEndpointProfileHttpsSpiffe:
+		return true
+	case BundleEndpointProfileHttpsWeb:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for CallLimitPer.
 const (
 	CallLimitPerCaller   CallLimitPer = "Caller"
@@ -242,6 +260,21 @@ func (e CookieConfigLifetimeType) Valid() bool {
 	case CookieConfigLifetimeTypePermanent:
 		return true
 	case CookieConfigLifetimeTypeSession:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for EnrolmentRuleKind.
+const (
+	EnrolmentRuleKindEnrolmentRule EnrolmentRuleKind = "EnrolmentRule"
+)
+
+// Valid indicates whether the value is a known member of the EnrolmentRuleKind enum.
+func (e EnrolmentRuleKind) Valid() bool {
+	switch e {
+	case EnrolmentRuleKindEnrolmentRule:
 		return true
 	default:
 		return false
@@ -449,6 +482,21 @@ const (
 func (e FailoverPolicyKind) Valid() bool {
 	switch e {
 	case FailoverPolicyKindFailoverPolicy:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for ForeignTrustDomainKind.
+const (
+	ForeignTrustDomainKindForeignTrustDomain ForeignTrustDomainKind = "ForeignTrustDomain"
+)
+
+// Valid indicates whether the value is a known member of the ForeignTrustDomainKind enum.
+func (e ForeignTrustDomainKind) Valid() bool {
+	switch e {
+	case ForeignTrustDomainKindForeignTrustDomain:
 		return true
 	default:
 		return false
@@ -1079,6 +1127,39 @@ const (
 func (e JWTProviderKind) Valid() bool {
 	switch e {
 	case JWTProviderKindJWTProvider:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for NewCAChangeAction.
+const (
+	NewCAChangeActionCancel         NewCAChangeAction = "cancel"
+	NewCAChangeActionInstall        NewCAChangeAction = "install"
+	NewCAChangeActionReplace        NewCAChangeAction = "replace"
+	NewCAChangeActionRequest        NewCAChangeAction = "request"
+	NewCAChangeActionRequestRenewal NewCAChangeAction = "request-renewal"
+	NewCAChangeActionRotate         NewCAChangeAction = "rotate"
+	NewCAChangeActionSelfSign       NewCAChangeAction = "self-sign"
+)
+
+// Valid indicates whether the value is a known member of the NewCAChangeAction enum.
+func (e NewCAChangeAction) Valid() bool {
+	switch e {
+	case NewCAChangeActionCancel:
+		return true
+	case NewCAChangeActionInstall:
+		return true
+	case NewCAChangeActionReplace:
+		return true
+	case NewCAChangeActionRequest:
+		return true
+	case NewCAChangeActionRequestRenewal:
+		return true
+	case NewCAChangeActionRotate:
+		return true
+	case NewCAChangeActionSelfSign:
 		return true
 	default:
 		return false
@@ -1840,10 +1921,12 @@ const (
 	WatchParamsKindAuthorizationPolicy WatchParamsKind = "AuthorizationPolicy"
 	WatchParamsKindCluster             WatchParamsKind = "Cluster"
 	WatchParamsKindClusterDrain        WatchParamsKind = "ClusterDrain"
+	WatchParamsKindEnrolmentRule       WatchParamsKind = "EnrolmentRule"
 	WatchParamsKindExportRule          WatchParamsKind = "ExportRule"
 	WatchParamsKindExternalAuthorizer  WatchParamsKind = "ExternalAuthorizer"
 	WatchParamsKindExternalService     WatchParamsKind = "ExternalService"
 	WatchParamsKindFailoverPolicy      WatchParamsKind = "FailoverPolicy"
+	WatchParamsKindForeignTrustDomain  WatchParamsKind = "ForeignTrustDomain"
 	WatchParamsKindGRPCRoute           WatchParamsKind = "GRPCRoute"
 	WatchParamsKindGateway             WatchParamsKind = "Gateway"
 	WatchParamsKindGlobalName          WatchParamsKind = "GlobalName"
@@ -1871,6 +1954,8 @@ func (e WatchParamsKind) Valid() bool {
 		return true
 	case WatchParamsKindClusterDrain:
 		return true
+	case WatchParamsKindEnrolmentRule:
+		return true
 	case WatchParamsKindExportRule:
 		return true
 	case WatchParamsKindExternalAuthorizer:
@@ -1878,6 +1963,8 @@ func (e WatchParamsKind) Valid() bool {
 	case WatchParamsKindExternalService:
 		return true
 	case WatchParamsKindFailoverPolicy:
+		return true
+	case WatchParamsKindForeignTrustDomain:
 		return true
 	case WatchParamsKindGRPCRoute:
 		return true
@@ -2180,6 +2267,76 @@ type BackendReference struct {
 // BackendReferenceKind Both kinds refer to the service of this name across the whole federation
 type BackendReferenceKind string
 
+// BundleEndpoint defines model for BundleEndpoint.
+type BundleEndpoint struct {
+	// Profile How the server is verified: by its host name, or by its SPIFFE ID
+	Profile BundleEndpointProfile `json:"profile"`
+
+	// Roots PEM-encoded CA certificates that verify the server, for https_web. Defaults to the system roots of the agent's machine
+	Roots string `json:"roots,omitempty"`
+
+	// SpiffeId The server's SPIFFE ID, for https_spiffe
+	//
+	// Example: spiffe://partner.example/spire/server
+	SpiffeId string `json:"spiffeId,omitempty"`
+
+	// Url The endpoint's URL
+	//
+	// Example: https://spire.partner.example:8443
+	Url string `json:"url"`
+}
+
+// BundleEndpointProfile How the server is verified: by its host name, or by its SPIFFE ID
+type BundleEndpointProfile string
+
+// CAChangeResult defines model for CAChangeResult.
+type CAChangeResult struct {
+	// Csr The certificate signing request as PEM
+	Csr    string   `json:"csr,omitempty"`
+	DryRun bool     `json:"dryRun,omitempty"`
+	Status CAStatus `json:"status"`
+
+	// Warnings Clusters and proxies that would not follow the change
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// CAStatus defines model for CAStatus.
+type CAStatus struct {
+	// Fingerprint Hex-encoded SHA-256 of the root certificate whose key signs
+	Fingerprint string `json:"fingerprint"`
+
+	// Next The fingerprint of the root that will replace it
+	Next    string `json:"next,omitempty"`
+	Problem string `json:"problem,omitempty"`
+
+	// Proxies Connected proxies
+	Proxies int64 `json:"proxies"`
+
+	// Renewed Connected proxies whose certificate is from the key that signs
+	Renewed int64 `json:"renewed"`
+
+	// RetiresAt When the last former root leaves the bundle
+	RetiresAt time.Time `json:"retiresAt,omitempty"`
+
+	// RotatesAt When the next automatic rotation is due
+	RotatesAt time.Time `json:"rotatesAt,omitempty"`
+
+	// Since When that key began to sign
+	Since time.Time `json:"since"`
+
+	// Step settled: one key; requested: a new key waits for the upstream CA's certificate; unconfirmed: the replacement of a compromised key waits for an admin; publishing: a new root is being distributed; retiring: the new key signs, and former roots stay until their certificates expire
+	Step string `json:"step"`
+
+	// Upstream The CA that has certified the key; absent if it is self-signed
+	Upstream string `json:"upstream,omitempty"`
+
+	// UpstreamExpiry When the upstream CA's certificate for the key expires
+	UpstreamExpiry time.Time `json:"upstreamExpiry,omitempty"`
+
+	// Waiting What the rotation waits for
+	Waiting string `json:"waiting,omitempty"`
+}
+
 // CallLimit defines model for CallLimit.
 type CallLimit struct {
 	// Burst Maximum number of requests allowed at once after an idle period. Defaults to the value of requests; 0 means the default
@@ -2224,6 +2381,11 @@ type CallerMatch struct {
 
 	// Clusters Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway
 	Clusters []string `json:"clusters,omitempty"`
+
+	// ForeignIdentities SPIFFE IDs in a ForeignTrustDomain, which need not have a namespace and service account
+	//
+	// Example: ["spiffe://partner.example/billing"]
+	ForeignIdentities []string `json:"foreignIdentities,omitempty"`
 
 	// Identities SPIFFE IDs of workloads
 	//
@@ -2438,6 +2600,22 @@ type ClusterAcknowledgement struct {
 	Waiting      []ProxyAcknowledgement `json:"waiting"`
 }
 
+// ClusterCA defines model for ClusterCA.
+type ClusterCA struct {
+	Cluster string `json:"cluster"`
+
+	// Pending After a rotation: the clusters whose Envoys are not known to have the current bundle
+	Pending []string `json:"pending,omitempty"`
+
+	// Rejecting The clusters that do not accept the current bundle
+	Rejecting   []string `json:"rejecting,omitempty"`
+	Status      CAStatus `json:"status,omitempty"`
+	TrustDomain string   `json:"trustDomain"`
+
+	// Unknown Why there is no status
+	Unknown string `json:"unknown,omitempty"`
+}
+
 // ClusterDrain defines model for ClusterDrain.
 type ClusterDrain struct {
 	// Kind Optional if the path determines the kind
@@ -2626,6 +2804,121 @@ type Endpoint struct {
 	Total      int32 `json:"total"`
 }
 
+// EnrolmentCertificate defines model for EnrolmentCertificate.
+type EnrolmentCertificate struct {
+	// DnsNames Host names, in which * matches within one label. The certificate's first matching DNS name, or its common name if it has none, gives the workload its name
+	//
+	// Example: ["*.cart.example.org"]
+	DnsNames []string `json:"dnsNames"`
+
+	// Roots PEM-encoded certificates of the machine CA, which may be an intermediate
+	Roots string `json:"roots"`
+}
+
+// EnrolmentClaim defines model for EnrolmentClaim.
+type EnrolmentClaim struct {
+	// Name The claim's name
+	//
+	// Example: project
+	Name string `json:"name"`
+
+	// Prefixes Alternatively, it may start with one of these. End each with a separator, so that it does not match longer names
+	Prefixes []string `json:"prefixes,omitempty"`
+
+	// Values The claim must equal one of these values or, if it is a list, contain one. Numbers and booleans are compared as text
+	//
+	// Example: ["shop-prod"]
+	Values []string `json:"values,omitempty"`
+
+	// Within For a nested claim, the names of the enclosing objects, outermost first
+	//
+	// Example: ["compute"]
+	Within []string `json:"within,omitempty"`
+}
+
+// EnrolmentJWT defines model for EnrolmentJWT.
+type EnrolmentJWT struct {
+	// Audience A value that the aud claim must contain. Use it for this rule only
+	//
+	// Example: hanse-eu-cart
+	Audience string `json:"audience"`
+
+	// Claims Claims that identify your group of machines; all must match. Required, because a cloud signs tokens with any audience for all its customers
+	Claims []EnrolmentClaim `json:"claims"`
+
+	// Issuer Required value of the iss claim, compared exactly
+	//
+	// Example: https://issuer.example.org
+	Issuer string `json:"issuer"`
+
+	// Jwks Inline JSON Web Key Set, for issuers that the agent cannot reach
+	Jwks string `json:"jwks,omitempty"`
+
+	// JwksRoots PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine
+	JwksRoots string `json:"jwksRoots,omitempty"`
+
+	// JwksUrl URL of the issuer's JSON Web Key Set, which the agent fetches. Set either jwksUrl or jwks
+	//
+	// Example: https://issuer.example.org/jwks
+	JwksUrl string `json:"jwksUrl,omitempty"`
+
+	// NameClaim Path to the claim that differs for each machine and gives the workload its name, outermost object first. Default: sub
+	//
+	// Example: ["sub"]
+	NameClaim []string `json:"nameClaim,omitempty"`
+}
+
+// EnrolmentRule defines model for EnrolmentRule.
+type EnrolmentRule struct {
+	// Kind Optional if the path determines the kind
+	Kind EnrolmentRuleKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string            `json:"name,omitempty"`
+	Spec EnrolmentRuleSpec `json:"spec"`
+}
+
+// EnrolmentRuleKind Optional if the path determines the kind
+type EnrolmentRuleKind string
+
+// EnrolmentRuleSpec defines model for EnrolmentRuleSpec.
+type EnrolmentRuleSpec struct {
+	Certificate EnrolmentCertificate `json:"certificate,omitempty"`
+
+	// Cluster The site at which the machines enroll
+	//
+	// Example: eu
+	Cluster string       `json:"cluster"`
+	Jwt     EnrolmentJWT `json:"jwt,omitempty"`
+
+	// MaxMachines The most machines that the agent remembers for this rule. At the limit, a new machine replaces one that has left. Default 5000, half of a site's limit
+	//
+	// Example: 500
+	MaxMachines int64 `json:"maxMachines,omitempty"`
+
+	// Namespace The machines' namespace. The site's agent must list it in --enrolment-namespaces
+	//
+	// Example: shop
+	Namespace string `json:"namespace"`
+
+	// ServiceAccount The machines' service account
+	//
+	// Example: cart
+	ServiceAccount string `json:"serviceAccount"`
+
+	// Services The services that the machines may register; * means all of the namespace. By default they are clients only
+	//
+	// Example: ["cart"]
+	Services []string `json:"services,omitempty"`
+}
+
 // Event defines model for Event.
 type Event struct {
 	At      time.Time `json:"at"`
@@ -2685,6 +2978,7 @@ type Explanation struct {
 
 	// Findings Findings of 'hanse check' that affect these requests, most severe first
 	Findings    []Finding           `json:"findings"`
+	Foreign     ForeignAccess       `json:"foreign,omitempty"`
 	Host        string              `json:"host"`
 	InForce     InForce             `json:"inForce,omitempty"`
 	Index       int64               `json:"index"`
@@ -2735,7 +3029,7 @@ type ExportRuleSpec struct {
 	// Services Limits the rule to these services. Default: all exported services in the namespaces
 	Services []string `json:"services,omitempty"`
 
-	// To The importing clusters. * matches all clusters
+	// To The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain
 	To []string `json:"to"`
 }
 
@@ -2912,6 +3206,11 @@ type ExternalTLS struct {
 	//
 	// Example: api.partner.example
 	ServerName string `json:"serverName,omitempty"`
+
+	// SpiffeId The SPIFFE ID required of the server, in a ForeignTrustDomain. Client proxies then present their workload certificate, and serverName is only sent, not verified
+	//
+	// Example: spiffe://partner.example/billing
+	SpiffeId string `json:"spiffeId,omitempty"`
 }
 
 // Failback defines model for Failback.
@@ -3039,6 +3338,76 @@ type Finding struct {
 	Remedy   string   `json:"remedy"`
 	Severity string   `json:"severity"`
 	Subject  string   `json:"subject"`
+}
+
+// ForeignAccess defines model for ForeignAccess.
+type ForeignAccess struct {
+	// Addresses The cluster's gateways, as HOST:PORT
+	Addresses []string `json:"addresses,omitempty"`
+
+	// Bundles The foreign trust domains to which the service is exported
+	Bundles []ForeignBundle `json:"bundles"`
+
+	// Servers One entry for workloads with a proxy, and one for those without. Absent if the cluster exports none
+	Servers []ForeignServerName `json:"servers,omitempty"`
+}
+
+// ForeignBundle defines model for ForeignBundle.
+type ForeignBundle struct {
+	// AgeSeconds Time since the last successful fetch. Absent before the first, and without an endpoint
+	AgeSeconds int64  `json:"ageSeconds,omitempty"`
+	Cluster    string `json:"cluster"`
+
+	// ExpiresAt When the last root expires
+	ExpiresAt time.Time `json:"expiresAt,omitempty"`
+
+	// Problem Why the bundle is missing, outdated, incomplete or unknown
+	Problem string `json:"problem,omitempty"`
+
+	// Roots SHA-256 fingerprints of the trusted root certificates
+	Roots []string `json:"roots,omitempty"`
+
+	// Sequence The bundle's sequence number, if it has one
+	Sequence    int64  `json:"sequence,omitempty"`
+	TrustDomain string `json:"trustDomain"`
+}
+
+// ForeignServerName defines model for ForeignServerName.
+type ForeignServerName struct {
+	Identities []string `json:"identities"`
+	ServerName string   `json:"serverName"`
+}
+
+// ForeignTrustDomain defines model for ForeignTrustDomain.
+type ForeignTrustDomain struct {
+	// Kind Optional if the path determines the kind
+	Kind ForeignTrustDomainKind `json:"kind,omitempty"`
+
+	// Labels Labels for selecting policies. hanse.dev/set is the set that the policy was applied with
+	//
+	// Example: {"hanse.dev/set":"shop"}
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Name Optional if the path determines the kind
+	//
+	// Example: shop
+	Name string                 `json:"name,omitempty"`
+	Spec ForeignTrustDomainSpec `json:"spec"`
+}
+
+// ForeignTrustDomainKind Optional if the path determines the kind
+type ForeignTrustDomainKind string
+
+// ForeignTrustDomainSpec defines model for ForeignTrustDomainSpec.
+type ForeignTrustDomainSpec struct {
+	// Bundle Root certificates, as PEM or as a SPIFFE bundle. Without an endpoint, these are the domain's roots. With https_spiffe, they verify the endpoint until its domain's bundle has been fetched
+	Bundle   string         `json:"bundle,omitempty"`
+	Endpoint BundleEndpoint `json:"endpoint,omitempty"`
+
+	// TrustDomain The trust domain, which cannot be the federation's or a member's. Of several policies with the same one, the oldest applies
+	//
+	// Example: partner.example
+	TrustDomain string `json:"trustDomain"`
 }
 
 // Fraction defines model for Fraction.
@@ -4114,9 +4483,15 @@ type KeptObject struct {
 
 // Keys defines model for Keys.
 type Keys struct {
+	// Cas The clusters' CAs, sorted by cluster
+	Cas []ClusterCA `json:"cas,omitempty"`
+
 	// Clusters The clusters whose agents have a pending key rotation, sorted by name
-	Clusters []string        `json:"clusters"`
-	Gossip   GossipKeyStatus `json:"gossip"`
+	Clusters []string `json:"clusters"`
+
+	// Foreign The bundles of foreign trust domains, sorted by domain and cluster
+	Foreign []ForeignBundle `json:"foreign,omitempty"`
+	Gossip  GossipKeyStatus `json:"gossip"`
 
 	// Nodes The nodes, sorted by name
 	Nodes []NodeKeyStatus `json:"nodes"`
@@ -4211,6 +4586,16 @@ type ListClusterView struct {
 	Items []ClusterView     `json:"items"`
 }
 
+// ListEnrolmentRule defines model for ListEnrolmentRule.
+type ListEnrolmentRule struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []EnrolmentRule   `json:"items"`
+}
+
 // ListEvent defines model for ListEvent.
 type ListEvent struct {
 	// Continue Pass as the continue parameter to get the next page. Absent on the last page
@@ -4259,6 +4644,16 @@ type ListFailoverPolicy struct {
 	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
 	Etags map[string]string `json:"etags,omitempty"`
 	Items []FailoverPolicy  `json:"items"`
+}
+
+// ListForeignTrustDomain defines model for ListForeignTrustDomain.
+type ListForeignTrustDomain struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string    `json:"etags,omitempty"`
+	Items []ForeignTrustDomain `json:"items"`
 }
 
 // ListGRPCRoute defines model for ListGRPCRoute.
@@ -4501,6 +4896,21 @@ type Nack struct {
 	Reason  string    `json:"reason"`
 	TypeUrl string    `json:"typeUrl"`
 }
+
+// NewCAChange defines model for NewCAChange.
+type NewCAChange struct {
+	// Action rotate: start a rotation; self-sign: rotate to a key without an upstream CA; replace: prepare the replacement of a compromised key; request, request-renewal: get a CSR for a new key or the present one; install: use the upstream CA's certificates; cancel: discard a key that is not published
+	Action NewCAChangeAction `json:"action"`
+
+	// Certificates With install: the chain as PEM
+	Certificates string `json:"certificates,omitempty"`
+
+	// Fingerprint With replace: confirms the prepared root, which takes effect at once
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// NewCAChangeAction rotate: start a rotation; self-sign: rotate to a key without an upstream CA; replace: prepare the replacement of a compromised key; request, request-renewal: get a CSR for a new key or the present one; install: use the upstream CA's certificates; cancel: discard a key that is not published
+type NewCAChangeAction string
 
 // NewOperatorCertificate defines model for NewOperatorCertificate.
 type NewOperatorCertificate struct {
@@ -6399,7 +6809,9 @@ type TroubleKind struct {
 
 // TrustBundle defines model for TrustBundle.
 type TrustBundle struct {
-	Roots []TrustRoot `json:"roots"`
+	// JwtKeys The keys that verify JWT-SVIDs
+	JwtKeys []TrustJWTKey `json:"jwtKeys,omitempty"`
+	Roots   []TrustRoot   `json:"roots"`
 
 	// Sequence Increases with every new bundle
 	Sequence int64 `json:"sequence"`
@@ -6414,9 +6826,20 @@ type TrustDomain struct {
 	Name string `json:"name"`
 }
 
+// TrustJWTKey defines model for TrustJWTKey.
+type TrustJWTKey struct {
+	// Id The kid header of its tokens
+	Id string `json:"id"`
+
+	// PublicKey Base64-encoded PKIX DER
+	PublicKey string `json:"publicKey"`
+}
+
 // TrustRoot defines model for TrustRoot.
 type TrustRoot struct {
-	NotAfter time.Time `json:"notAfter"`
+	// Certificate Base64-encoded DER
+	Certificate string    `json:"certificate,omitempty"`
+	NotAfter    time.Time `json:"notAfter"`
 
 	// Sha256 Hex-encoded SHA-256 of the DER certificate
 	Sha256  string `json:"sha256"`
@@ -6850,6 +7273,60 @@ type GetDrainageParams struct {
 	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
 }
 
+// ListEnrolmentRulesParams defines parameters for ListEnrolmentRules.
+type ListEnrolmentRulesParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteEnrolmentRuleParams defines parameters for DeleteEnrolmentRule.
+type DeleteEnrolmentRuleParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetEnrolmentRuleParams defines parameters for GetEnrolmentRule.
+type GetEnrolmentRuleParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutEnrolmentRuleParams defines parameters for PutEnrolmentRule.
+type PutEnrolmentRuleParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
 // ListEventsParams defines parameters for ListEvents.
 type ListEventsParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
@@ -7131,6 +7608,60 @@ type PutFailoverPolicyParams struct {
 
 // ReturnCallsParams defines parameters for ReturnCalls.
 type ReturnCallsParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// ListForeignTrustDomainsParams defines parameters for ListForeignTrustDomains.
+type ListForeignTrustDomainsParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Selector Label selector. All terms must match: name=value, name!=value, name, !name
+	Selector string `form:"selector,omitempty" json:"selector,omitempty"`
+}
+
+// DeleteForeignTrustDomainParams defines parameters for DeleteForeignTrustDomain.
+type DeleteForeignTrustDomainParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
+// GetForeignTrustDomainParams defines parameters for GetForeignTrustDomain.
+type GetForeignTrustDomainParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// IfNoneMatch ETags that the client has cached. If one matches the object's, the response is 304 without a body
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+}
+
+// PutForeignTrustDomainParams defines parameters for PutForeignTrustDomain.
+type PutForeignTrustDomainParams struct {
 	// DryRun Validate the request and report the changes without writing anything
 	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
 
@@ -7591,6 +8122,15 @@ type GetKeysParams struct {
 	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
 }
 
+// ChangeClusterCaParams defines parameters for ChangeClusterCa.
+type ChangeClusterCaParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
+
 // RenewAgentKeyParams defines parameters for RenewAgentKey.
 type RenewAgentKeyParams struct {
 	// DryRun Validate the request and report the changes without writing anything
@@ -7923,10 +8463,10 @@ type RestoreSnapshotParams struct {
 	// Exact Also remove clusters that joined after the backup, restore the members' former keys, and undo revocations of operator tokens
 	Exact bool `form:"exact,omitempty" json:"exact,omitempty"`
 
-	// PoliciesOnly Leave members, tokens, role bindings and identity providers unchanged
+	// PoliciesOnly Leave members, tokens, role bindings, identity providers, enrolment rules and foreign trust domains unchanged
 	PoliciesOnly bool `form:"policiesOnly,omitempty" json:"policiesOnly,omitempty"`
 
-	// Revoke Comma-separated members, tokens, role bindings and identity providers that must not be restored: KIND/NAME, or KIND for all of a kind
+	// Revoke Comma-separated members, tokens, role bindings, identity providers, enrolment rules and foreign trust domains that must not be restored: KIND/NAME, or KIND for all of a kind
 	Revoke string `form:"revoke,omitempty" json:"revoke,omitempty"`
 
 	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
@@ -8296,6 +8836,9 @@ type PutAuthorizationPolicyJSONRequestBody = AuthorizationPolicy
 // PutClusterDrainJSONRequestBody defines body for PutClusterDrain for application/json ContentType.
 type PutClusterDrainJSONRequestBody = ClusterDrain
 
+// PutEnrolmentRuleJSONRequestBody defines body for PutEnrolmentRule for application/json ContentType.
+type PutEnrolmentRuleJSONRequestBody = EnrolmentRule
+
 // PutExportRuleJSONRequestBody defines body for PutExportRule for application/json ContentType.
 type PutExportRuleJSONRequestBody = ExportRule
 
@@ -8307,6 +8850,9 @@ type PutExternalServiceJSONRequestBody = ExternalService
 
 // PutFailoverPolicyJSONRequestBody defines body for PutFailoverPolicy for application/json ContentType.
 type PutFailoverPolicyJSONRequestBody = FailoverPolicy
+
+// PutForeignTrustDomainJSONRequestBody defines body for PutForeignTrustDomain for application/json ContentType.
+type PutForeignTrustDomainJSONRequestBody = ForeignTrustDomain
 
 // PutGlobalNameJSONRequestBody defines body for PutGlobalName for application/json ContentType.
 type PutGlobalNameJSONRequestBody = GlobalName
@@ -8328,6 +8874,9 @@ type PutIngressGatewayJSONRequestBody = IngressGateway
 
 // PutJwtProviderJSONRequestBody defines body for PutJwtProvider for application/json ContentType.
 type PutJwtProviderJSONRequestBody = JWTProvider
+
+// ChangeClusterCaJSONRequestBody defines body for ChangeClusterCa for application/json ContentType.
+type ChangeClusterCaJSONRequestBody = NewCAChange
 
 // SetNodeRoleJSONRequestBody defines body for SetNodeRole for application/json ContentType.
 type SetNodeRoleJSONRequestBody = NodeRole
@@ -8605,6 +9154,41 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
 	GetDrainage(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListEnrolmentRules List enrolment-rules by name
+	//
+	// Corresponds with GET /v1/enrolment-rules (the `ListEnrolmentRules` operationId).
+	ListEnrolmentRules(ctx context.Context, params *ListEnrolmentRulesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteEnrolmentRule Delete an enrolment rule
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/enrolment-rules/{name} (the `DeleteEnrolmentRule` operationId).
+	DeleteEnrolmentRule(ctx context.Context, name string, params *DeleteEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetEnrolmentRule Get an enrolment rule
+	//
+	// Corresponds with GET /v1/enrolment-rules/{name} (the `GetEnrolmentRule` operationId).
+	GetEnrolmentRule(ctx context.Context, name string, params *GetEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutEnrolmentRuleWithBody Create or replace an enrolment rule
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+	PutEnrolmentRuleWithBody(ctx context.Context, name string, params *PutEnrolmentRuleParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutEnrolmentRule Create or replace an enrolment rule
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+	PutEnrolmentRule(ctx context.Context, name string, params *PutEnrolmentRuleParams, body PutEnrolmentRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ListEvents List this node's events, oldest first
 	//
 	// Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -8775,6 +9359,41 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/failover-policies/{name}/failback (the `ReturnCalls` operationId).
 	ReturnCalls(ctx context.Context, name string, params *ReturnCallsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListForeignTrustDomains List foreign-trust-domains by name
+	//
+	// Corresponds with GET /v1/foreign-trust-domains (the `ListForeignTrustDomains` operationId).
+	ListForeignTrustDomains(ctx context.Context, params *ListForeignTrustDomainsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteForeignTrustDomain Delete a foreign trust domain
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Corresponds with DELETE /v1/foreign-trust-domains/{name} (the `DeleteForeignTrustDomain` operationId).
+	DeleteForeignTrustDomain(ctx context.Context, name string, params *DeleteForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetForeignTrustDomain Get a foreign trust domain
+	//
+	// Corresponds with GET /v1/foreign-trust-domains/{name} (the `GetForeignTrustDomain` operationId).
+	GetForeignTrustDomain(ctx context.Context, name string, params *GetForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutForeignTrustDomainWithBody Create or replace a foreign trust domain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+	PutForeignTrustDomainWithBody(ctx context.Context, name string, params *PutForeignTrustDomainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PutForeignTrustDomain Create or replace a foreign trust domain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+	PutForeignTrustDomain(ctx context.Context, name string, params *PutForeignTrustDomainParams, body PutForeignTrustDomainJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListGateways List all gateways by cluster and name
 	//
@@ -9051,6 +9670,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/keys (the `GetKeys` operationId).
 	GetKeys(ctx context.Context, params *GetKeysParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeClusterCaWithBody Rotate a cluster's CA, or have it certified by your own
+	//
+	// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+	ChangeClusterCaWithBody(ctx context.Context, name string, params *ChangeClusterCaParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeClusterCa Rotate a cluster's CA, or have it certified by your own
+	//
+	// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+	ChangeClusterCa(ctx context.Context, name string, params *ChangeClusterCaParams, body ChangeClusterCaJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// RenewAgentKey Rotate the key of a cluster's agent
 	//
@@ -9982,6 +10619,91 @@ func (c *Client) GetDrainage(ctx context.Context, name string, params *GetDraina
 	return c.Client.Do(req)
 }
 
+// ListEnrolmentRules List enrolment-rules by name
+//
+// Corresponds with GET /v1/enrolment-rules (the `ListEnrolmentRules` operationId).
+func (c *Client) ListEnrolmentRules(ctx context.Context, params *ListEnrolmentRulesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListEnrolmentRulesRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteEnrolmentRule Delete an enrolment rule
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/enrolment-rules/{name} (the `DeleteEnrolmentRule` operationId).
+func (c *Client) DeleteEnrolmentRule(ctx context.Context, name string, params *DeleteEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteEnrolmentRuleRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetEnrolmentRule Get an enrolment rule
+//
+// Corresponds with GET /v1/enrolment-rules/{name} (the `GetEnrolmentRule` operationId).
+func (c *Client) GetEnrolmentRule(ctx context.Context, name string, params *GetEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetEnrolmentRuleRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutEnrolmentRuleWithBody Create or replace an enrolment rule
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+func (c *Client) PutEnrolmentRuleWithBody(ctx context.Context, name string, params *PutEnrolmentRuleParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutEnrolmentRuleRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutEnrolmentRule Create or replace an enrolment rule
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+func (c *Client) PutEnrolmentRule(ctx context.Context, name string, params *PutEnrolmentRuleParams, body PutEnrolmentRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutEnrolmentRuleRequest(c.Server, name, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ListEvents List this node's events, oldest first
 //
 // Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -10383,6 +11105,91 @@ func (c *Client) PutFailoverPolicy(ctx context.Context, name string, params *Put
 // Corresponds with POST /v1/failover-policies/{name}/failback (the `ReturnCalls` operationId).
 func (c *Client) ReturnCalls(ctx context.Context, name string, params *ReturnCallsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewReturnCallsRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListForeignTrustDomains List foreign-trust-domains by name
+//
+// Corresponds with GET /v1/foreign-trust-domains (the `ListForeignTrustDomains` operationId).
+func (c *Client) ListForeignTrustDomains(ctx context.Context, params *ListForeignTrustDomainsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListForeignTrustDomainsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteForeignTrustDomain Delete a foreign trust domain
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Corresponds with DELETE /v1/foreign-trust-domains/{name} (the `DeleteForeignTrustDomain` operationId).
+func (c *Client) DeleteForeignTrustDomain(ctx context.Context, name string, params *DeleteForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteForeignTrustDomainRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetForeignTrustDomain Get a foreign trust domain
+//
+// Corresponds with GET /v1/foreign-trust-domains/{name} (the `GetForeignTrustDomain` operationId).
+func (c *Client) GetForeignTrustDomain(ctx context.Context, name string, params *GetForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetForeignTrustDomainRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutForeignTrustDomainWithBody Create or replace a foreign trust domain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+func (c *Client) PutForeignTrustDomainWithBody(ctx context.Context, name string, params *PutForeignTrustDomainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutForeignTrustDomainRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PutForeignTrustDomain Create or replace a foreign trust domain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+func (c *Client) PutForeignTrustDomain(ctx context.Context, name string, params *PutForeignTrustDomainParams, body PutForeignTrustDomainJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPutForeignTrustDomainRequest(c.Server, name, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -11059,6 +11866,44 @@ func (c *Client) PutJwtProvider(ctx context.Context, name string, params *PutJwt
 // Corresponds with GET /v1/keys (the `GetKeys` operationId).
 func (c *Client) GetKeys(ctx context.Context, params *GetKeysParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetKeysRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeClusterCaWithBody Rotate a cluster's CA, or have it certified by your own
+//
+// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+func (c *Client) ChangeClusterCaWithBody(ctx context.Context, name string, params *ChangeClusterCaParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeClusterCaRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeClusterCa Rotate a cluster's CA, or have it certified by your own
+//
+// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+func (c *Client) ChangeClusterCa(ctx context.Context, name string, params *ChangeClusterCaParams, body ChangeClusterCaJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeClusterCaRequest(c.Server, name, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -13847,6 +14692,339 @@ func NewGetDrainageRequest(server string, name string, params *GetDrainageParams
 	return req, nil
 }
 
+// NewListEnrolmentRulesRequest constructs an http.Request for the ListEnrolmentRules method
+func NewListEnrolmentRulesRequest(server string, params *ListEnrolmentRulesParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/enrolment-rules")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteEnrolmentRuleRequest constructs an http.Request for the DeleteEnrolmentRule method
+func NewDeleteEnrolmentRuleRequest(server string, name string, params *DeleteEnrolmentRuleParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/enrolment-rules/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetEnrolmentRuleRequest constructs an http.Request for the GetEnrolmentRule method
+func NewGetEnrolmentRuleRequest(server string, name string, params *GetEnrolmentRuleParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/enrolment-rules/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutEnrolmentRuleRequest calls the generic PutEnrolmentRule builder with application/json body
+func NewPutEnrolmentRuleRequest(server string, name string, params *PutEnrolmentRuleParams, body PutEnrolmentRuleJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutEnrolmentRuleRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutEnrolmentRuleRequestWithBody constructs an http.Request for the PutEnrolmentRule method, with any body, and a specified content type
+func NewPutEnrolmentRuleRequestWithBody(server string, name string, params *PutEnrolmentRuleParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/enrolment-rules/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
 // NewListEventsRequest constructs an http.Request for the ListEvents method
 func NewListEventsRequest(server string, params *ListEventsParams) (*http.Request, error) {
 	var err error
@@ -15486,6 +16664,339 @@ func NewReturnCallsRequest(server string, name string, params *ReturnCallsParams
 	if err != nil {
 		return nil, err
 	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewListForeignTrustDomainsRequest constructs an http.Request for the ListForeignTrustDomains method
+func NewListForeignTrustDomainsRequest(server string, params *ListForeignTrustDomainsParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/foreign-trust-domains")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "selector", params.Selector, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteForeignTrustDomainRequest constructs an http.Request for the DeleteForeignTrustDomain method
+func NewDeleteForeignTrustDomainRequest(server string, name string, params *DeleteForeignTrustDomainParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/foreign-trust-domains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
+	}
+
+	return req, nil
+}
+
+// NewGetForeignTrustDomainRequest constructs an http.Request for the GetForeignTrustDomain method
+func NewGetForeignTrustDomainRequest(server string, name string, params *GetForeignTrustDomainParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/foreign-trust-domains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam0)
+
+	}
+
+	return req, nil
+}
+
+// NewPutForeignTrustDomainRequest calls the generic PutForeignTrustDomain builder with application/json body
+func NewPutForeignTrustDomainRequest(server string, name string, params *PutForeignTrustDomainParams, body PutForeignTrustDomainJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPutForeignTrustDomainRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewPutForeignTrustDomainRequestWithBody constructs an http.Request for the PutForeignTrustDomain method, with any body, and a specified content type
+func NewPutForeignTrustDomainRequestWithBody(server string, name string, params *PutForeignTrustDomainParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/foreign-trust-domains/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
 
 	if params != nil {
 
@@ -18200,6 +19711,89 @@ func NewGetKeysRequest(server string, params *GetKeysParams) (*http.Request, err
 	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
 	if err != nil {
 		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewChangeClusterCaRequest calls the generic ChangeClusterCa builder with application/json body
+func NewChangeClusterCaRequest(server string, name string, params *ChangeClusterCaParams, body ChangeClusterCaJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewChangeClusterCaRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewChangeClusterCaRequestWithBody constructs an http.Request for the ChangeClusterCa method, with any body, and a specified content type
+func NewChangeClusterCaRequestWithBody(server string, name string, params *ChangeClusterCaParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/keys/cas/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam0)
+
 	}
 
 	return req, nil
@@ -22956,6 +24550,47 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
 	GetDrainageWithResponse(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*GetDrainageResponse, error)
 
+	// ListEnrolmentRulesWithResponse List enrolment-rules by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/enrolment-rules (the `ListEnrolmentRules` operationId).
+	ListEnrolmentRulesWithResponse(ctx context.Context, params *ListEnrolmentRulesParams, reqEditors ...RequestEditorFn) (*ListEnrolmentRulesResponse, error)
+
+	// DeleteEnrolmentRuleWithResponse Delete an enrolment rule
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/enrolment-rules/{name} (the `DeleteEnrolmentRule` operationId).
+	DeleteEnrolmentRuleWithResponse(ctx context.Context, name string, params *DeleteEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*DeleteEnrolmentRuleResponse, error)
+
+	// GetEnrolmentRuleWithResponse Get an enrolment rule
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/enrolment-rules/{name} (the `GetEnrolmentRule` operationId).
+	GetEnrolmentRuleWithResponse(ctx context.Context, name string, params *GetEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*GetEnrolmentRuleResponse, error)
+
+	// PutEnrolmentRuleWithBodyWithResponse Create or replace an enrolment rule
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+	PutEnrolmentRuleWithBodyWithResponse(ctx context.Context, name string, params *PutEnrolmentRuleParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutEnrolmentRuleResponse, error)
+
+	// PutEnrolmentRuleWithResponse Create or replace an enrolment rule
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+	PutEnrolmentRuleWithResponse(ctx context.Context, name string, params *PutEnrolmentRuleParams, body PutEnrolmentRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*PutEnrolmentRuleResponse, error)
+
 	// ListEventsWithResponse List this node's events, oldest first
 	//
 	// Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -23158,6 +24793,47 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/failover-policies/{name}/failback (the `ReturnCalls` operationId).
 	ReturnCallsWithResponse(ctx context.Context, name string, params *ReturnCallsParams, reqEditors ...RequestEditorFn) (*ReturnCallsResponse, error)
+
+	// ListForeignTrustDomainsWithResponse List foreign-trust-domains by name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/foreign-trust-domains (the `ListForeignTrustDomains` operationId).
+	ListForeignTrustDomainsWithResponse(ctx context.Context, params *ListForeignTrustDomainsParams, reqEditors ...RequestEditorFn) (*ListForeignTrustDomainsResponse, error)
+
+	// DeleteForeignTrustDomainWithResponse Delete a foreign trust domain
+	//
+	// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/foreign-trust-domains/{name} (the `DeleteForeignTrustDomain` operationId).
+	DeleteForeignTrustDomainWithResponse(ctx context.Context, name string, params *DeleteForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*DeleteForeignTrustDomainResponse, error)
+
+	// GetForeignTrustDomainWithResponse Get a foreign trust domain
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/foreign-trust-domains/{name} (the `GetForeignTrustDomain` operationId).
+	GetForeignTrustDomainWithResponse(ctx context.Context, name string, params *GetForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*GetForeignTrustDomainResponse, error)
+
+	// PutForeignTrustDomainWithBodyWithResponse Create or replace a foreign trust domain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+	PutForeignTrustDomainWithBodyWithResponse(ctx context.Context, name string, params *PutForeignTrustDomainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutForeignTrustDomainResponse, error)
+
+	// PutForeignTrustDomainWithResponse Create or replace a foreign trust domain
+	//
+	// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+	PutForeignTrustDomainWithResponse(ctx context.Context, name string, params *PutForeignTrustDomainParams, body PutForeignTrustDomainJSONRequestBody, reqEditors ...RequestEditorFn) (*PutForeignTrustDomainResponse, error)
 
 	// ListGatewaysWithResponse List all gateways by cluster and name
 	//
@@ -23486,6 +25162,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/keys (the `GetKeys` operationId).
 	GetKeysWithResponse(ctx context.Context, params *GetKeysParams, reqEditors ...RequestEditorFn) (*GetKeysResponse, error)
+
+	// ChangeClusterCaWithBodyWithResponse Rotate a cluster's CA, or have it certified by your own
+	//
+	// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+	ChangeClusterCaWithBodyWithResponse(ctx context.Context, name string, params *ChangeClusterCaParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeClusterCaResponse, error)
+
+	// ChangeClusterCaWithResponse Rotate a cluster's CA, or have it certified by your own
+	//
+	// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+	ChangeClusterCaWithResponse(ctx context.Context, name string, params *ChangeClusterCaParams, body ChangeClusterCaJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeClusterCaResponse, error)
 
 	// RenewAgentKeyWithResponse Rotate the key of a cluster's agent
 	//
@@ -25067,6 +26761,198 @@ func (r GetDrainageResponse) ContentType() string {
 	return ""
 }
 
+type ListEnrolmentRulesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListEnrolmentRule
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListEnrolmentRulesResponse) GetJSON200() *ListEnrolmentRule {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListEnrolmentRulesResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListEnrolmentRulesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListEnrolmentRulesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListEnrolmentRulesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListEnrolmentRulesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteEnrolmentRuleResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteEnrolmentRuleResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteEnrolmentRuleResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteEnrolmentRuleResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteEnrolmentRuleResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteEnrolmentRuleResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteEnrolmentRuleResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetEnrolmentRuleResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *EnrolmentRule
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetEnrolmentRuleResponse) GetJSON200() *EnrolmentRule {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetEnrolmentRuleResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetEnrolmentRuleResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetEnrolmentRuleResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetEnrolmentRuleResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetEnrolmentRuleResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutEnrolmentRuleResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutEnrolmentRuleResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutEnrolmentRuleResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutEnrolmentRuleResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutEnrolmentRuleResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutEnrolmentRuleResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutEnrolmentRuleResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type ListEventsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -26021,6 +27907,198 @@ func (r ReturnCallsResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r ReturnCallsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListForeignTrustDomainsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListForeignTrustDomain
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListForeignTrustDomainsResponse) GetJSON200() *ListForeignTrustDomain {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListForeignTrustDomainsResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListForeignTrustDomainsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListForeignTrustDomainsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListForeignTrustDomainsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListForeignTrustDomainsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteForeignTrustDomainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r DeleteForeignTrustDomainResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteForeignTrustDomainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteForeignTrustDomainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteForeignTrustDomainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteForeignTrustDomainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteForeignTrustDomainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetForeignTrustDomainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ForeignTrustDomain
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetForeignTrustDomainResponse) GetJSON200() *ForeignTrustDomain {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetForeignTrustDomainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetForeignTrustDomainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetForeignTrustDomainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetForeignTrustDomainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetForeignTrustDomainResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PutForeignTrustDomainResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PutForeignTrustDomainResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PutForeignTrustDomainResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PutForeignTrustDomainResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PutForeignTrustDomainResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PutForeignTrustDomainResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PutForeignTrustDomainResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -27605,6 +29683,54 @@ func (r GetKeysResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r GetKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ChangeClusterCaResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CAChangeResult
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ChangeClusterCaResponse) GetJSON200() *CAChangeResult {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ChangeClusterCaResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ChangeClusterCaResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ChangeClusterCaResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ChangeClusterCaResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ChangeClusterCaResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -30867,6 +32993,77 @@ func (c *ClientWithResponses) GetDrainageWithResponse(ctx context.Context, name 
 	return ParseGetDrainageResponse(rsp)
 }
 
+// ListEnrolmentRulesWithResponse List enrolment-rules by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/enrolment-rules (the `ListEnrolmentRules` operationId).
+func (c *ClientWithResponses) ListEnrolmentRulesWithResponse(ctx context.Context, params *ListEnrolmentRulesParams, reqEditors ...RequestEditorFn) (*ListEnrolmentRulesResponse, error) {
+	rsp, err := c.ListEnrolmentRules(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListEnrolmentRulesResponse(rsp)
+}
+
+// DeleteEnrolmentRuleWithResponse Delete an enrolment rule
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/enrolment-rules/{name} (the `DeleteEnrolmentRule` operationId).
+func (c *ClientWithResponses) DeleteEnrolmentRuleWithResponse(ctx context.Context, name string, params *DeleteEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*DeleteEnrolmentRuleResponse, error) {
+	rsp, err := c.DeleteEnrolmentRule(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteEnrolmentRuleResponse(rsp)
+}
+
+// GetEnrolmentRuleWithResponse Get an enrolment rule
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/enrolment-rules/{name} (the `GetEnrolmentRule` operationId).
+func (c *ClientWithResponses) GetEnrolmentRuleWithResponse(ctx context.Context, name string, params *GetEnrolmentRuleParams, reqEditors ...RequestEditorFn) (*GetEnrolmentRuleResponse, error) {
+	rsp, err := c.GetEnrolmentRule(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetEnrolmentRuleResponse(rsp)
+}
+
+// PutEnrolmentRuleWithBodyWithResponse Create or replace an enrolment rule
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+func (c *ClientWithResponses) PutEnrolmentRuleWithBodyWithResponse(ctx context.Context, name string, params *PutEnrolmentRuleParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutEnrolmentRuleResponse, error) {
+	rsp, err := c.PutEnrolmentRuleWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutEnrolmentRuleResponse(rsp)
+}
+
+// PutEnrolmentRuleWithResponse Create or replace an enrolment rule
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/enrolment-rules/{name} (the `PutEnrolmentRule` operationId).
+func (c *ClientWithResponses) PutEnrolmentRuleWithResponse(ctx context.Context, name string, params *PutEnrolmentRuleParams, body PutEnrolmentRuleJSONRequestBody, reqEditors ...RequestEditorFn) (*PutEnrolmentRuleResponse, error) {
+	rsp, err := c.PutEnrolmentRule(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutEnrolmentRuleResponse(rsp)
+}
+
 // ListEventsWithResponse List this node's events, oldest first
 //
 // Events observed by the responding node, oldest first. Each node records its own events and keeps the last 1,000, also across
@@ -31212,6 +33409,77 @@ func (c *ClientWithResponses) ReturnCallsWithResponse(ctx context.Context, name 
 		return nil, err
 	}
 	return ParseReturnCallsResponse(rsp)
+}
+
+// ListForeignTrustDomainsWithResponse List foreign-trust-domains by name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/foreign-trust-domains (the `ListForeignTrustDomains` operationId).
+func (c *ClientWithResponses) ListForeignTrustDomainsWithResponse(ctx context.Context, params *ListForeignTrustDomainsParams, reqEditors ...RequestEditorFn) (*ListForeignTrustDomainsResponse, error) {
+	rsp, err := c.ListForeignTrustDomains(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListForeignTrustDomainsResponse(rsp)
+}
+
+// DeleteForeignTrustDomainWithResponse Delete a foreign trust domain
+//
+// With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/foreign-trust-domains/{name} (the `DeleteForeignTrustDomain` operationId).
+func (c *ClientWithResponses) DeleteForeignTrustDomainWithResponse(ctx context.Context, name string, params *DeleteForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*DeleteForeignTrustDomainResponse, error) {
+	rsp, err := c.DeleteForeignTrustDomain(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteForeignTrustDomainResponse(rsp)
+}
+
+// GetForeignTrustDomainWithResponse Get a foreign trust domain
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/foreign-trust-domains/{name} (the `GetForeignTrustDomain` operationId).
+func (c *ClientWithResponses) GetForeignTrustDomainWithResponse(ctx context.Context, name string, params *GetForeignTrustDomainParams, reqEditors ...RequestEditorFn) (*GetForeignTrustDomainResponse, error) {
+	rsp, err := c.GetForeignTrustDomain(ctx, name, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetForeignTrustDomainResponse(rsp)
+}
+
+// PutForeignTrustDomainWithBodyWithResponse Create or replace a foreign trust domain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+func (c *ClientWithResponses) PutForeignTrustDomainWithBodyWithResponse(ctx context.Context, name string, params *PutForeignTrustDomainParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PutForeignTrustDomainResponse, error) {
+	rsp, err := c.PutForeignTrustDomainWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutForeignTrustDomainResponse(rsp)
+}
+
+// PutForeignTrustDomainWithResponse Create or replace a foreign trust domain
+//
+// The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a new policy; see the created field. With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/foreign-trust-domains/{name} (the `PutForeignTrustDomain` operationId).
+func (c *ClientWithResponses) PutForeignTrustDomainWithResponse(ctx context.Context, name string, params *PutForeignTrustDomainParams, body PutForeignTrustDomainJSONRequestBody, reqEditors ...RequestEditorFn) (*PutForeignTrustDomainResponse, error) {
+	rsp, err := c.PutForeignTrustDomain(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePutForeignTrustDomainResponse(rsp)
 }
 
 // ListGatewaysWithResponse List all gateways by cluster and name
@@ -31780,6 +34048,36 @@ func (c *ClientWithResponses) GetKeysWithResponse(ctx context.Context, params *G
 		return nil, err
 	}
 	return ParseGetKeysResponse(rsp)
+}
+
+// ChangeClusterCaWithBodyWithResponse Rotate a cluster's CA, or have it certified by your own
+//
+// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+func (c *ClientWithResponses) ChangeClusterCaWithBodyWithResponse(ctx context.Context, name string, params *ChangeClusterCaParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeClusterCaResponse, error) {
+	rsp, err := c.ChangeClusterCaWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeClusterCaResponse(rsp)
+}
+
+// ChangeClusterCaWithResponse Rotate a cluster's CA, or have it certified by your own
+//
+// Requires the admin role, a committed upgrade and a connected agent. The order is recorded in the audit log; GET /v1/keys shows its progress.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/keys/cas/{name} (the `ChangeClusterCa` operationId).
+func (c *ClientWithResponses) ChangeClusterCaWithResponse(ctx context.Context, name string, params *ChangeClusterCaParams, body ChangeClusterCaJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeClusterCaResponse, error) {
+	rsp, err := c.ChangeClusterCa(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeClusterCaResponse(rsp)
 }
 
 // RenewAgentKeyWithResponse Rotate the key of a cluster's agent
@@ -33499,6 +35797,138 @@ func ParseGetDrainageResponse(rsp *http.Response) (*GetDrainageResponse, error) 
 	return response, nil
 }
 
+// ParseListEnrolmentRulesResponse parses an HTTP response from a ListEnrolmentRulesWithResponse call
+func ParseListEnrolmentRulesResponse(rsp *http.Response) (*ListEnrolmentRulesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListEnrolmentRulesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListEnrolmentRule
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteEnrolmentRuleResponse parses an HTTP response from a DeleteEnrolmentRuleWithResponse call
+func ParseDeleteEnrolmentRuleResponse(rsp *http.Response) (*DeleteEnrolmentRuleResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteEnrolmentRuleResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetEnrolmentRuleResponse parses an HTTP response from a GetEnrolmentRuleWithResponse call
+func ParseGetEnrolmentRuleResponse(rsp *http.Response) (*GetEnrolmentRuleResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetEnrolmentRuleResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest EnrolmentRule
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutEnrolmentRuleResponse parses an HTTP response from a PutEnrolmentRuleWithResponse call
+func ParsePutEnrolmentRuleResponse(rsp *http.Response) (*PutEnrolmentRuleResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutEnrolmentRuleResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseListEventsResponse parses an HTTP response from a ListEventsWithResponse call
 func ParseListEventsResponse(rsp *http.Response) (*ListEventsResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -34135,6 +36565,138 @@ func ParseReturnCallsResponse(rsp *http.Response) (*ReturnCallsResponse, error) 
 	}
 
 	response := &ReturnCallsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListForeignTrustDomainsResponse parses an HTTP response from a ListForeignTrustDomainsWithResponse call
+func ParseListForeignTrustDomainsResponse(rsp *http.Response) (*ListForeignTrustDomainsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListForeignTrustDomainsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListForeignTrustDomain
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteForeignTrustDomainResponse parses an HTTP response from a DeleteForeignTrustDomainWithResponse call
+func ParseDeleteForeignTrustDomainResponse(rsp *http.Response) (*DeleteForeignTrustDomainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteForeignTrustDomainResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetForeignTrustDomainResponse parses an HTTP response from a GetForeignTrustDomainWithResponse call
+func ParseGetForeignTrustDomainResponse(rsp *http.Response) (*GetForeignTrustDomainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetForeignTrustDomainResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ForeignTrustDomain
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePutForeignTrustDomainResponse parses an HTTP response from a PutForeignTrustDomainWithResponse call
+func ParsePutForeignTrustDomainResponse(rsp *http.Response) (*PutForeignTrustDomainResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PutForeignTrustDomainResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
 	}
@@ -35231,6 +37793,39 @@ func ParseGetKeysResponse(rsp *http.Response) (*GetKeysResponse, error) {
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest Keys
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseChangeClusterCaResponse parses an HTTP response from a ChangeClusterCaWithResponse call
+func ParseChangeClusterCaResponse(rsp *http.Response) (*ChangeClusterCaResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ChangeClusterCaResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CAChangeResult
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

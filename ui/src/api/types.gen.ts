@@ -127,6 +127,35 @@ export interface BackendReference {
   "port"?: number
 }
 
+export interface BundleEndpoint {
+  "profile": "https_web" | "https_spiffe"
+  "roots"?: string
+  "spiffeId"?: string
+  "url": string
+}
+
+export interface CAChangeResult {
+  "csr"?: string
+  "dryRun"?: boolean
+  "status": CAStatus
+  "warnings"?: Array<string>
+}
+
+export interface CAStatus {
+  "fingerprint": string
+  "next"?: string
+  "problem"?: string
+  "proxies": number
+  "renewed": number
+  "retiresAt"?: string
+  "rotatesAt"?: string
+  "since": string
+  "step": string
+  "upstream"?: string
+  "upstreamExpiry"?: string
+  "waiting"?: string
+}
+
 export interface CallLimit {
   "burst"?: number
   "every": string
@@ -145,6 +174,7 @@ export interface CallShare {
 export interface CallerMatch {
   "addresses"?: Array<string>
   "clusters"?: Array<string>
+  "foreignIdentities"?: Array<string>
   "identities"?: Array<string>
   "namespaces"?: Array<string>
   "notAddresses"?: Array<string>
@@ -246,6 +276,15 @@ export interface ClusterAcknowledgement {
   "waiting": Array<ProxyAcknowledgement>
 }
 
+export interface ClusterCA {
+  "cluster": string
+  "pending"?: Array<string>
+  "rejecting"?: Array<string>
+  "status"?: CAStatus
+  "trustDomain": string
+  "unknown"?: string
+}
+
 export interface ClusterDrain {
   "kind"?: "ClusterDrain"
   "labels"?: Record<string, string>
@@ -345,6 +384,45 @@ export interface Endpoint {
   "total": number
 }
 
+export interface EnrolmentCertificate {
+  "dnsNames": Array<string>
+  "roots": string
+}
+
+export interface EnrolmentClaim {
+  "name": string
+  "prefixes"?: Array<string>
+  "values"?: Array<string>
+  "within"?: Array<string>
+}
+
+export interface EnrolmentJWT {
+  "audience": string
+  "claims": Array<EnrolmentClaim>
+  "issuer": string
+  "jwks"?: string
+  "jwksRoots"?: string
+  "jwksUrl"?: string
+  "nameClaim"?: Array<string>
+}
+
+export interface EnrolmentRule {
+  "kind"?: "EnrolmentRule"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": EnrolmentRuleSpec
+}
+
+export interface EnrolmentRuleSpec {
+  "certificate"?: EnrolmentCertificate
+  "cluster": string
+  "jwt"?: EnrolmentJWT
+  "maxMachines"?: number
+  "namespace": string
+  "serviceAccount": string
+  "services"?: Array<string>
+}
+
 export interface Event {
   "at": string
   "message": string
@@ -387,6 +465,7 @@ export interface Explanation {
   "external"?: External
   "fails"?: string
   "findings": Array<Finding>
+  "foreign"?: ForeignAccess
   "host": string
   "inForce"?: InForce
   "index": number
@@ -486,6 +565,7 @@ export interface ExternalTLS {
   "clientCertificate"?: string
   "roots"?: string
   "serverName"?: string
+  "spiffeId"?: string
 }
 
 export interface Failback {
@@ -551,6 +631,40 @@ export interface Finding {
   "remedy": string
   "severity": string
   "subject": string
+}
+
+export interface ForeignAccess {
+  "addresses"?: Array<string>
+  "bundles": Array<ForeignBundle>
+  "servers"?: Array<ForeignServerName>
+}
+
+export interface ForeignBundle {
+  "ageSeconds"?: number
+  "cluster": string
+  "expiresAt"?: string
+  "problem"?: string
+  "roots"?: Array<string>
+  "sequence"?: number
+  "trustDomain": string
+}
+
+export interface ForeignServerName {
+  "identities": Array<string>
+  "serverName": string
+}
+
+export interface ForeignTrustDomain {
+  "kind"?: "ForeignTrustDomain"
+  "labels"?: Record<string, string>
+  "name"?: string
+  "spec": ForeignTrustDomainSpec
+}
+
+export interface ForeignTrustDomainSpec {
+  "bundle"?: string
+  "endpoint"?: BundleEndpoint
+  "trustDomain": string
 }
 
 export interface Fraction {
@@ -1024,7 +1138,9 @@ export interface KeptObject {
 }
 
 export interface Keys {
+  "cas"?: Array<ClusterCA>
   "clusters": Array<string>
+  "foreign"?: Array<ForeignBundle>
   "gossip": GossipKeyStatus
   "nodes": Array<NodeKeyStatus>
 }
@@ -1077,6 +1193,12 @@ export interface ListClusterView {
   "items": Array<ClusterView>
 }
 
+export interface ListEnrolmentRule {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<EnrolmentRule>
+}
+
 export interface ListEvent {
   "continue"?: string
   "etags"?: Record<string, string>
@@ -1105,6 +1227,12 @@ export interface ListFailoverPolicy {
   "continue"?: string
   "etags"?: Record<string, string>
   "items": Array<FailoverPolicy>
+}
+
+export interface ListForeignTrustDomain {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<ForeignTrustDomain>
 }
 
 export interface ListGRPCRoute {
@@ -1254,6 +1382,12 @@ export interface Nack {
   "at": string
   "reason": string
   "typeUrl": string
+}
+
+export interface NewCAChange {
+  "action": "rotate" | "self-sign" | "replace" | "request" | "request-renewal" | "install" | "cancel"
+  "certificates"?: string
+  "fingerprint"?: string
 }
 
 export interface NewOperatorCertificate {
@@ -2113,6 +2247,7 @@ export interface TroubleKind {
 }
 
 export interface TrustBundle {
+  "jwtKeys"?: Array<TrustJWTKey>
   "roots": Array<TrustRoot>
   "sequence": number
 }
@@ -2123,7 +2258,13 @@ export interface TrustDomain {
   "name": string
 }
 
+export interface TrustJWTKey {
+  "id": string
+  "publicKey": string
+}
+
 export interface TrustRoot {
+  "certificate"?: string
   "notAfter": string
   "sha256": string
   "subject": string
@@ -2239,10 +2380,12 @@ export interface Written {
 export const kinds: Record<string, string> = {
   AuthorizationPolicy: "authorization-policies",
   ClusterDrain: "cluster-drains",
+  EnrolmentRule: "enrolment-rules",
   ExportRule: "export-rules",
   ExternalAuthorizer: "external-authorizers",
   ExternalService: "external-services",
   FailoverPolicy: "failover-policies",
+  ForeignTrustDomain: "foreign-trust-domains",
   GRPCRoute: "grpc-routes",
   Gateway: "ingress-gateways",
   GlobalName: "global-names",

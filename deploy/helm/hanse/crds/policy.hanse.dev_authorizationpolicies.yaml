@@ -94,6 +94,14 @@ spec:
                               type: string
                             maxItems: 10000
                             type: array
+                          foreignIdentities:
+                            description: SPIFFE IDs in a ForeignTrustDomain, which
+                              need not have a namespace and service account
+                            items:
+                              maxLength: 512
+                              type: string
+                            maxItems: 100
+                            type: array
                           identities:
                             description: SPIFFE IDs of workloads
                             items:

@@ -68,10 +68,11 @@ spec:
                 maxItems: 10000
                 type: array
               to:
-                description: The importing clusters. * matches all clusters
+                description: The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain.
+                  * matches all clusters, and no foreign trust domain
                 items:
-                  maxLength: 63
-                  pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  maxLength: 264
+                  pattern: ^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$
                   type: string
                 maxItems: 10000
                 minItems: 1

@@ -209,6 +209,12 @@ spec:
                       name of each address
                     maxLength: 253
                     type: string
+                  spiffeId:
+                    description: The SPIFFE ID required of the server, in a ForeignTrustDomain.
+                      Client proxies then present their workload certificate, and
+                      serverName is only sent, not verified
+                    maxLength: 2048
+                    type: string
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
