@@ -166,6 +166,7 @@ func words(t *testing.T, line string) []string {
 
 var (
 	serialPattern = regexp.MustCompile(`SERIALNUMBER=[0-9a-f]+`)
+	derPattern    = regexp.MustCompile(`certificate: MII\S+`)
 	sha256Pattern = regexp.MustCompile(`\b[0-9a-f]{64}\b`)
 	goPattern     = regexp.MustCompile(`go1\.[0-9.]+[^\s",]*`)
 	apartPattern  = regexp.MustCompile(`\S+ behind the nodes' clocks`)
@@ -176,6 +177,7 @@ var (
 // masked replaces what differs from run to run.
 func (s *session) masked(text string) string {
 	text = sha256Pattern.ReplaceAllString(text, "SHA256")
+	text = derPattern.ReplaceAllString(text, "certificate: DER")
 	text = serialPattern.ReplaceAllString(text, "SERIALNUMBER=N")
 	text = goPattern.ReplaceAllString(text, "GO")
 	text = apartPattern.ReplaceAllString(text, "YEARS behind the nodes' clocks")
