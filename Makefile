@@ -4,7 +4,7 @@ GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
 
-.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui e2e-global e2e-trust demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-ingress bench-soak e2e e2e-matrix e2e-ordinary e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api e2e-kube-ingress bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
+.PHONY: help build test test-lifetimes test-envoys test-apiserver test-differential quick golden race race-build lint verify chart rules ui e2e-ui e2e-global e2e-trust demo dev bench bench-policy bench-steering bench-logs bench-peers bench-proxies bench-ingress bench-soak e2e e2e-matrix e2e-ordinary e2e-vault e2e-upgrade record e2e-calls e2e-truth e2e-healthy e2e-kube e2e-traces e2e-networkpolicies demo-kube e2e-mesh e2e-gateway-api e2e-kube-ingress bench-mesh bench-kube kube-up kube-image kube-down image packages test-packages fuzz sim generate docs clean
 
 help: ## Show the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -130,6 +130,11 @@ e2e-global: build ## Test GlobalNames, cluster drains and shared certificates wi
 
 e2e-trust: build ## Test CA rotation, enrollment and SPIFFE with real Envoys (RUN=TestSVID for one part)
 	@$(call E2E,) -run '$(RUN)' ./e2e/trust
+
+VAULT ?= vault
+e2e-vault: build ## Test a cluster CA as an intermediate of a real Vault; needs vault (VAULT=path) and openssl
+	@command -v $(VAULT) >/dev/null || { echo "$(VAULT) not found: install Vault, or set VAULT=path" >&2; exit 1; }
+	@$(call E2E,HANSE_VAULT="$$(realpath "$$(command -v $(VAULT))")") -run TestVault ./e2e/trust
 
 e2e-upgrade: build ## Upgrade a running federation of each release to this build, process by process, under load (FROM=commit for one release, KEEP=1 keeps logs and data, ORDER=reverse begins with the proxies)
 	@for release in $(or $(FROM),$$(cat api/released/commit api/released/earlier)); do echo "upgrading from $$release" && \

@@ -156,6 +156,10 @@ var faults = map[string]fault{
 		with(cluster("eu", func(c *Cluster) { c.LocalDrain = &model.Drain{Since: time.Unix(1, 0), Local: true} })),
 		Warning, "cluster-drained", "cluster/eu", []string{"more than a day", "--local", "undrain"}, 0,
 	},
+	"a machine that cannot enrol": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemEnrolment, Subject: "EnrolmentRule/carts", Text: "its JWT expired"}))),
+		Warning, "enrolment-refused", "EnrolmentRule/carts", []string{"JWT expired"}, 0,
+	},
 	"an ingress that is missing from a GlobalName": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemGlobalName, Subject: "GlobalName/shop", Text: "shop.test cannot use cluster eu"}))),
 		Warning, "global-name", "GlobalName/shop", []string{"cluster eu", "hanse resolve"}, 0,

@@ -61,6 +61,7 @@ func TestEveryCodeIsAFinding(t *testing.T) {
 		model.ProblemRemovalKept:         {"cluster/us", "removal-undone cluster/us"},
 		model.ProblemStateOlder:          {"cluster/eu", "state-older cluster/eu"},
 		model.ProblemMarkLost:            {"cluster/eu", "mark-lost cluster/eu"},
+		model.ProblemEnrolment:           {"EnrolmentRule/carts", "enrolment-refused EnrolmentRule/carts"},
 		model.ProblemGlobalName:          {"GlobalName/shop", "global-name GlobalName/shop"},
 		model.ProblemNetworkPolicy:       {"namespace/eu/shop", "sidecar-blocked namespace/eu/shop"},
 		model.ProblemDiskFailing:         {"cluster/eu", "agent-disk-failing cluster/eu"},
