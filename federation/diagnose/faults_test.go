@@ -164,6 +164,14 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemGlobalName, Subject: "GlobalName/shop", Text: "shop.test cannot use cluster eu"}))),
 		Warning, "global-name", "GlobalName/shop", []string{"cluster eu", "hanse resolve"}, 0,
 	},
+	"a foreign bundle that was never fetched": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemForeignMissing, Subject: "ForeignTrustDomain/p", Text: "status 503"}))),
+		Error, "foreign-bundle-missing", "ForeignTrustDomain/p", []string{"cluster eu: status 503"}, 0,
+	},
+	"a foreign bundle that cannot be refreshed": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemForeignOld, Subject: "ForeignTrustDomain/p", Text: "status 503"}))),
+		Warning, "foreign-bundle-old", "ForeignTrustDomain/p", []string{"cluster eu: status 503"}, 0,
+	},
 	"a network that rewrites TTLs": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemMarkLost, Subject: "cluster/eu", Text: "reached the agent with 64"}))),
 		Warning, "mark-lost", "cluster/eu", []string{"with 64", "inbound: dedicated"}, 0,

@@ -8,7 +8,7 @@ import (
 func TestForeignTrustDomains(t *testing.T) {
 	domain := PutPolicy{Kind: "ForeignTrustDomain", Name: "p", JSON: []byte(`{"name":"p","spec":{"trustDomain":"p.example"}}`)}
 	rule := PutPolicy{Kind: "ExportRule", Name: "p", JSON: []byte(`{"name":"p","spec":{"to":["spiffe://p.example"]}}`)}
-	s := New()
+	s := New(nil)
 	for _, put := range []PutPolicy{domain, rule} {
 		if _, err := s.putPolicy(put, versionOf(put)); err != nil || versionOf(put) != foreignDomains {
 			t.Fatalf("%s has version %d: %v", put.Kind, versionOf(put), err)
