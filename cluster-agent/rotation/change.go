@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"context"
-	"encoding/pem"
 	"errors"
 	"fmt"
 
@@ -102,5 +101,5 @@ func (r *Rotator) warnings(action model.CAAction) []string {
 
 func csrText(k ca.Key) (string, error) {
 	der, err := k.CSR()
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der})), err
+	return string(upstream.EncodeCSR(der)), err
 }

@@ -160,6 +160,14 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemEnrolment, Subject: "EnrolmentRule/carts", Text: "its JWT expired"}))),
 		Warning, "enrolment-refused", "EnrolmentRule/carts", []string{"JWT expired"}, 0,
 	},
+	"a rotation that is held up": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemCARotation, Text: "Vault is sealed"}))),
+		Warning, "ca-rotation", "cluster/eu", []string{"sealed", "hanse keys status"}, 0,
+	},
+	"a CA that peers reject": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemCAInvalid, Text: "the upstream certificate expired"}))),
+		Error, "ca-invalid", "cluster/eu", []string{"expired", "hanse keys status"}, 0,
+	},
 	"an ingress that is missing from a GlobalName": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemGlobalName, Subject: "GlobalName/shop", Text: "shop.test cannot use cluster eu"}))),
 		Warning, "global-name", "GlobalName/shop", []string{"cluster eu", "hanse resolve"}, 0,

@@ -62,6 +62,8 @@ func TestEveryCodeIsAFinding(t *testing.T) {
 		model.ProblemStateOlder:          {"cluster/eu", "state-older cluster/eu"},
 		model.ProblemMarkLost:            {"cluster/eu", "mark-lost cluster/eu"},
 		model.ProblemEnrolment:           {"EnrolmentRule/carts", "enrolment-refused EnrolmentRule/carts"},
+		model.ProblemCARotation:          {"cluster/eu", "ca-rotation cluster/eu"},
+		model.ProblemCAInvalid:           {"cluster/eu", "ca-invalid cluster/eu"},
 		model.ProblemGlobalName:          {"GlobalName/shop", "global-name GlobalName/shop"},
 		model.ProblemNetworkPolicy:       {"namespace/eu/shop", "sidecar-blocked namespace/eu/shop"},
 		model.ProblemDiskFailing:         {"cluster/eu", "agent-disk-failing cluster/eu"},

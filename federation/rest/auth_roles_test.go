@@ -58,6 +58,7 @@ var decisions = map[string]decision{
 	"GET /v1/keys":                              {least: access.Read},
 	"POST /v1/keys/gossip":                      {least: access.Administer},
 	"POST /v1/keys/nodes/{name}":                {least: access.Administer},
+	"POST /v1/keys/cas/{name}":                  {least: access.Administer, body: `{"action":"rotate"}`},
 	"POST /v1/keys/clusters/{name}":             {least: access.Administer},
 	"GET /v1/trust-domains":                     {least: access.Read},
 	"GET /v1/trust-domains/{domain}":            {least: access.Read},

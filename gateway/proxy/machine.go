@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/gateway/enroll"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
@@ -24,7 +23,7 @@ func (c *Core) useProof(cfg *enroll.Config) {
 	// An unreadable file only causes another enrolment.
 	stored, _ := os.ReadFile(c.rulePath())
 	pin := fmt.Sprintf("%x ", c.cfg.SitePin)
-	c.pinSite(cfg, c.cfg.SitePin, strings.HasPrefix(string(stored), pin))
+	c.pinSite(cfg, c.cfg.SitePin)
 	cfg.NewToken = string(stored) != pin+c.cfg.Proof.Rule
 	cfg.OnEnrolled = func() {
 		c.SetProblem("token", "")

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -16,7 +15,6 @@ import (
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/identity"
-	"github.com/hanse-mesh/hanse/trust/rpc"
 	"github.com/hanse-mesh/hanse/trust/token"
 )
 
@@ -26,8 +24,6 @@ type siteToken struct {
 	text string
 	// fresh is true if the stored token is another one, whose identity this one replaces.
 	fresh bool
-	// stored is true if it is the stored one.
-	stored bool
 }
 
 // useServiceAccount authenticates with the pod's token, to an agent that the site's roots verify. Both files are read each time, because Kubernetes
@@ -52,22 +48,6 @@ func hasRoot(roots [][]byte, pin []byte) bool {
 	return slices.ContainsFunc(roots, func(root []byte) bool { return slices.Equal(token.PinOf(root), pin) })
 }
 
-// pinSite recognises the site's agent by the pin of a root. If the proxy has enrolled with that pin before, the roots that it has received since take its place:
-// the pinned one may have retired long ago, or be compromised.
-func (c *Core) pinSite(cfg *enroll.Config, pin []byte, enrolled bool) {
-	var followed atomic.Bool
-	followed.Store(enrolled)
-	c.OnCredentials(func(identity.Credentials) error { followed.Store(true); return nil })
-	store := svidStore{c.cfg.Dir, func(stored [][]byte) bool { return followed.Load() || hasRoot(stored, pin) }}
-	cfg.Store = store
-	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
-		if _, roots, _ := store.Load(); roots != nil && !hasRoot(roots, pin) {
-			return rpc.Dial(c.cfg.Agent, identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }))
-		}
-		return rpc.Dial(c.cfg.Agent, identity.PinnedClientTLS(pin, identity.PinRenewed()))
-	}
-}
-
 // useWorkloadToken authenticates with the workload token, unless the stored certificate was issued for it.
 func (c *Core) useWorkloadToken(ctx context.Context, cfg *enroll.Config) error {
 	t, err := c.siteToken(ctx)
@@ -78,7 +58,7 @@ func (c *Core) useWorkloadToken(ctx context.Context, cfg *enroll.Config) error {
 		c.cfg.Agent = t.Addresses[0]
 	}
 	cfg.TokenID, cfg.TokenSecret, cfg.NewToken = t.ID, t.Secret, t.fresh
-	c.pinSite(cfg, t.Pin, t.stored)
+	c.pinSite(cfg, t.Pin)
 	if !t.fresh {
 		return c.storeToken(t)
 	}
@@ -121,7 +101,7 @@ func (c *Core) siteToken(ctx context.Context) (siteToken, error) {
 		return siteToken{}, process.UsageError("%s: %w", flag, err)
 	}
 	before, err := token.Parse(kept)
-	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID || c.enrolledByRule(), stored: before.ID == t.ID}, nil
+	return siteToken{Token: t, text: text, fresh: err == nil && before.ID != t.ID || c.enrolledByRule()}, nil
 }
 
 // awaitTokenFile reads --token-file. If the token is needed, it waits until the file is there and not empty.

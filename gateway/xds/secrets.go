@@ -66,7 +66,8 @@ func (s serverTrust) build(b *builder) string {
 			name += "|" + strconv.FormatInt(at, 10)
 		}
 	}
-	for _, domain := range known {
+	// The site's own domain counts too: servers deny the requests on connections that were opened with a certificate of its withdrawn root.
+	for _, domain := range append(slices.Clip(known), b.site().trustDomain) {
 		if lost := b.withdrawn(snapshot.RootOf(domain)); lost != 0 {
 			name += "|r" + strconv.FormatUint(lost, 10)
 		}

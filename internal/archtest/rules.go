@@ -37,7 +37,7 @@ var rules = []rule{
 	{path: "trust/svid", ours: []string{"api/model"}},
 	{path: "trust/rpc", ours: []string{"api/...", "trust/ca", "trust/identity", "trust/token", "internal/..."}},
 	{path: "trust/witness", ours: []string{"api/...", "trust/bundle", "internal/..."}},
-	{path: "trust/ca", ours: []string{"api/...", "trust/bundle", "trust/token", "trust/records", "internal/..."}},
+	{path: "trust/ca", ours: []string{"api/...", "trust/svid", "trust/bundle", "trust/token", "trust/records", "internal/..."}},
 	{path: "trust/identity", ours: []string{"api/...", "trust/bundle", "trust/token", "trust/records", "internal/..."}},
 
 	{path: "federation/access", pure: true, ours: []string{"api/model", "api/policy"}},

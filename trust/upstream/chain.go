@@ -25,7 +25,7 @@ const (
 // Chain reads the certificates that a company's CA has returned for a key, in any order, and checks that workloads of the trust domain can be certified under them.
 // It returns them as DER, from the intermediate upwards. The root is optional.
 func Chain(text []byte, key crypto.PublicKey, trustDomain string, now time.Time) ([][]byte, error) {
-	certs, err := parse(text)
+	certs, err := Parse(text)
 	if err != nil {
 		return nil, err
 	}
@@ -50,8 +50,8 @@ func Chain(text []byte, key crypto.PublicKey, trustDomain string, now time.Time)
 
 func named(c *x509.Certificate) string { return fmt.Sprintf("certificate %.100q", c.Subject) }
 
-// parse returns the distinct certificates of a PEM text, or the one of a DER file.
-func parse(data []byte) ([]*x509.Certificate, error) {
+// Parse returns the distinct certificates of a PEM text, or the one of a DER file.
+func Parse(data []byte) ([]*x509.Certificate, error) {
 	if len(data) > MaxText {
 		return nil, fmt.Errorf("the chain has more than %d bytes: include only the intermediate and its issuers", MaxText)
 	}

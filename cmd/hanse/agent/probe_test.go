@@ -56,7 +56,7 @@ func TestAProbeWantsTheGatewaysOwnAnswer(t *testing.T) {
 	if err := s.Introduce(us.Bundle(t), true, false); err != nil {
 		t.Fatal(err)
 	}
-	a := &agentParts{core: s.Core, siteIdentity: identity.NewSource(clock.Real{})}
+	a := &agentParts{core: s.Core, clock: clock.Real{}, siteCA: &ca.WorkloadSigner{Authority: own.Authority}, siteIdentity: identity.NewSource(clock.Real{})}
 	mine := certificateOf(t, own, model.AgentServiceAccount)
 	if err := rpc.SetCredentials(a.siteIdentity, mine.PrivateKey.(crypto.Signer), mine.Certificate); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/userfile"
+	"github.com/hanse-mesh/hanse/trust/upstream"
 )
 
 func newCARequestCommand(opts *client.Options) *cobra.Command {
@@ -62,27 +62,23 @@ sign when every cluster has received it; no request fails.`,
 			return r.changeCA(cmd, opts, args[0], change)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "PEM file with certificates (repeatable)")
+	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "PEM or DER file with certificates (repeatable)")
 	r.bind(cmd)
 	return cmd
 }
 
-// certificatesIn returns only the certificates of a PEM file, so that a private key in it is not sent.
-func certificatesIn(file string) (string, error) {
-	text, err := userfile.Text(file)
+// certificatesIn returns the certificates of a file as plain PEM. It is parsed here, so that a private key in it is not sent.
+func certificatesIn(file string) (text string, err error) {
+	data, err := userfile.Read(file, upstream.MaxText)
 	if err != nil {
 		return "", err
 	}
-	// Concatenated files may lack a line break, or have a byte order mark, between them.
-	text = strings.ReplaceAll(strings.ReplaceAll(text, "\ufeff", ""), "-----BEGIN", "\n-----BEGIN")
-	var out []string
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			out = append(out, string(pem.EncodeToMemory(block)))
-		}
+	certs, err := upstream.Parse(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	if len(out) == 0 || len(out) != strings.Count(text, "-----BEGIN CERTIFICATE-----") {
-		return "", fmt.Errorf("%s has no PEM certificate, or one that is truncated", file)
+	for _, c := range certs {
+		text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
 	}
-	return strings.Join(out, ""), nil
+	return text, nil
 }
