@@ -26,7 +26,6 @@ func (r *Rotator) Change(ctx context.Context, c model.CAChange) (model.CAChanged
 	if err := r.store(ctx, keys); err != nil {
 		return model.CAChanged{}, err
 	}
-	r.Wake()
 	out := model.CAChanged{Status: r.Status(), Warnings: r.warnings(c.Action)}
 	switch c.Action {
 	case model.CARequest:

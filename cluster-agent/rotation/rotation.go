@@ -147,6 +147,12 @@ func (r *Rotator) advance(keys ca.Keyring, view site.CAView) (_ ca.Keyring, err 
 	if keys, err = r.withRenewedRoot(keys).Age(now); err != nil {
 		return keys, err
 	}
+	// The file and the bundle of an upgraded site stay unchanged while it can roll back.
+	if _, held := r.cfg.Site.OwnBundle(); view.Committed || !held {
+		if keys.JWT, _, err = keys.JWT.Step(now); err != nil {
+			return keys, err
+		}
+	}
 	if keys.NextStep != model.CAPublishing {
 		r.spread = spread{}
 	} else if r.spread.index == 0 && slices.ContainsFunc(shown.Roots, keys.Next.Has) {
@@ -252,6 +258,8 @@ func (r *Rotator) store(ctx context.Context, keys ca.Keyring) error {
 		return fmt.Errorf("store the CA's keys: %w", err)
 	}
 	r.cfg.Signer.Set(keys)
+	// The next step may be due at once.
+	r.Wake()
 	status := keys.Status()
 	r.cfg.Logger.Info("the keys of the site's CA have changed: make a new backup of the agent", "step", status.Step, "fingerprint", status.Fingerprint, "next", status.Next)
 	return nil

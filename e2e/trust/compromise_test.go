@@ -24,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/load"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 	"github.com/hanse-mesh/hanse/trust/ca"
@@ -147,6 +148,8 @@ func TestCompromise(t *testing.T) {
 	w.run(accept + next)
 	stop := w.requests()
 	began := w.timeRejections(forged, func() { w.run("keys rotate ca eu --compromised --fingerprint " + next) })
+	// Clients notice a closed TCP connection with their next request.
+	suite.Sleep(t.Context(), 3*time.Second)
 	record := stop()
 	t.Log("on new connections: ", record.Between(began, 0, func(o load.Outcome) bool { return !o.Kept }))
 	t.Log("on kept connections: ", record.Between(began, 0, func(o load.Outcome) bool { return o.Kept }))

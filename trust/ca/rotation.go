@@ -75,15 +75,15 @@ func (r Keyring) Activate(now, until time.Time) (Keyring, error) {
 
 // Age erases the former keys whose certificates have expired, and renews the active root when a third of its life is left. A renewed root has the same name
 // and key, so nobody needs to hear of it for years.
-func (r Keyring) Age(now time.Time) (_ Keyring, err error) {
+func (r Keyring) Age(now time.Time) (Keyring, error) {
 	r.Former = slices.Clone(r.Former)
 	for i, k := range r.Former {
 		if now.After(k.Until) {
 			r.Former[i].Private = nil
 		}
 	}
-	if r.JWT, _, err = r.JWT.Step(now); err != nil || r.Active.Certificate().NotAfter.Sub(now) >= RootTTL/3 {
-		return r, err
+	if r.Active.Certificate().NotAfter.Sub(now) >= RootTTL/3 {
+		return r, nil
 	}
 	active, err := r.Active.Authority()
 	if err == nil {

@@ -39,7 +39,7 @@ func CheckAudiences(audiences []string) error {
 // Sign returns a JWT-SVID. An empty issuer is omitted: SPIFFE verifiers go by the subject's trust domain.
 func (k Keys) Sign(issuer, spiffeID string, audiences []string, now time.Time) (string, error) {
 	if k.Current == nil {
-		return "", errors.New("the cluster has no JWT signing key yet")
+		return "", errors.New("the cluster has no JWT signing key yet: after an upgrade, run 'hanse upgrade commit'")
 	}
 	key, err := x509.ParsePKCS1PrivateKey(k.Current.Private)
 	if err != nil {
