@@ -83,7 +83,10 @@ func (s *Site) Issued(keyID []byte) (out Issued) {
 	for _, e := range s.enrolments {
 		out.LastExpiry = later(out.LastExpiry, e.lastExpiry())
 	}
-	out.Revocations = len(s.revoked.Workloads) > 0
+	out.Revocations = slices.ContainsFunc(s.revoked.Workloads, func(w model.RevokedWorkload) bool {
+		// A machine's name stays in the list for ever, but not in the CRL.
+		return w.Active() || s.cfg.Clock.Now().Sub(w.At) < revocationKept
+	})
 	return out
 }
 
