@@ -150,3 +150,8 @@ func (e Enforced) Succeeds(before *Enforced) Enforced {
 	}
 	return e
 }
+
+// OldestFirst returns policies in the order of their creation, which decides between those that conflict.
+func OldestFirst[P Policy](e *Enforced, list []P) []P {
+	return slices.SortedStableFunc(slices.Values(list), func(a, b P) int { return cmp.Compare(e.Since[DocumentOf(a).Ref()], e.Since[DocumentOf(b).Ref()]) })
+}

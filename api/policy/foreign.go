@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"net/url"
 	"regexp"
 	"slices"
@@ -95,11 +94,8 @@ func (e *Enforced) ForeignByDomain() map[string]ForeignTrustDomain {
 	if e == nil || len(e.Foreign) == 0 {
 		return nil
 	}
-	byAge := slices.SortedStableFunc(slices.Values(e.Foreign), func(a, b ForeignTrustDomain) int {
-		return cmp.Compare(e.Since[DocumentOf(a).Ref()], e.Since[DocumentOf(b).Ref()])
-	})
 	out := map[string]ForeignTrustDomain{}
-	for _, p := range slices.Backward(byAge) {
+	for _, p := range slices.Backward(OldestFirst(e, e.Foreign)) {
 		out[p.Spec.TrustDomain] = p
 	}
 	return out

@@ -3,9 +3,7 @@
 package global
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -52,9 +50,7 @@ func (w World) listed(name policy.GlobalName) (out []Member) {
 
 // Names returns the GlobalNames that apply, oldest first, and a problem for each that repeats a host name.
 func Names(p *policy.Enforced) (names []policy.GlobalName, problems []model.SiteProblem) {
-	all := policy.Of[policy.GlobalName](p.Set())
-	created := func(n policy.GlobalName) uint64 { return p.Since[policy.DocumentOf(n).Ref()] }
-	slices.SortStableFunc(all, func(a, b policy.GlobalName) int { return cmp.Compare(created(a), created(b)) })
+	all := policy.OldestFirst(p, policy.Of[policy.GlobalName](p.Set()))
 	owners := map[string]string{}
 	for _, n := range all {
 		if owner, taken := owners[n.Spec.Hostname]; taken {

@@ -129,7 +129,7 @@ func (c *Core) ingressSite() global.Site {
 	if c.facts.routes != nil {
 		s.Gateways = slices.Clone(c.facts.routes.Gateways)
 	}
-	for _, p := range policy.Of[policy.Gateway](c.policies.Set()) {
+	for _, p := range policy.OldestFirst(c.policies, policy.Of[policy.Gateway](c.policies.Set())) {
 		s.Gateways = append(s.Gateways, p.Object())
 	}
 	for _, w := range c.facts.workloads {

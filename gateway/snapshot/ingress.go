@@ -50,10 +50,8 @@ func (r *router) addGateways(in *Inputs, policies policy.Set) {
 			r.addGateway(g, "")
 		}
 	}
-	documents, proxies := policy.Of[policy.Gateway](policies), in.ingressProxies()
-	since := func(g policy.Gateway) uint64 { return in.Policies.Since[policy.DocumentOf(g).Ref()] }
-	slices.SortStableFunc(documents, func(a, b policy.Gateway) int { return cmp.Compare(since(a), since(b)) })
-	for _, g := range documents {
+	proxies := in.ingressProxies()
+	for _, g := range policy.OldestFirst(in.Policies, policy.Of[policy.Gateway](policies)) {
 		if _, served := proxies[g.Key()]; !served {
 			continue
 		}
