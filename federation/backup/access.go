@@ -13,7 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
-// Grant is an object that lets somebody in: a member, a role binding, an identity provider, a JWTProvider with inline keys or a token. A backup cannot
+// Grant is an object that lets somebody in: a member, a token, or a policy that names whom to trust. A backup cannot
 // know which of them were revoked after it was saved, so a restore lists each one.
 type Grant struct {
 	model.Ref
@@ -37,18 +37,17 @@ func Grants(v *state.View, now time.Time) []Grant {
 	for _, p := range v.ProviderList() {
 		add(string(policy.KindIdentityProvider), p.Name, "users of "+p.Spec.Issuer)
 	}
-	for _, name := range v.Names(string(policy.KindJWTProvider)) {
+	for _, p := range stored[policy.JWTProvider](v) {
 		// Keys behind a URL are fetched again, so a restore cannot bring an old one back.
-		var p policy.JWTProvider
-		if json.Unmarshal(v.Object(model.Ref{Kind: string(policy.KindJWTProvider), Name: name}), &p) == nil && p.Spec.JWKS != "" {
-			add(string(policy.KindJWTProvider), name, "inline keys for tokens of "+p.Spec.Issuer)
+		if p.Spec.JWKS != "" {
+			add(string(policy.KindJWTProvider), p.Name, "inline keys for tokens of "+p.Spec.Issuer)
 		}
 	}
-	for _, name := range v.Names(string(policy.KindEnrolmentRule)) {
-		var p policy.EnrolmentRule
-		if json.Unmarshal(v.Object(model.Ref{Kind: string(policy.KindEnrolmentRule), Name: name}), &p) == nil {
-			add(string(policy.KindEnrolmentRule), name, "identity "+p.Spec.Namespace+"/"+p.Spec.ServiceAccount+" for "+p.Spec.Proof())
-		}
+	for _, p := range stored[policy.EnrolmentRule](v) {
+		add(string(policy.KindEnrolmentRule), p.Name, "identity "+p.Spec.Namespace+"/"+p.Spec.ServiceAccount+" for "+p.Spec.Proof())
+	}
+	for _, p := range stored[policy.ForeignTrustDomain](v) {
+		add(string(policy.KindForeignTrustDomain), p.Name, "workloads of trust domain "+p.Spec.TrustDomain)
 	}
 	for _, b := range v.BindingList() {
 		subjects := make([]string, len(b.Spec.Subjects))
@@ -62,6 +61,18 @@ func Grants(v *state.View, now time.Time) []Grant {
 		if !t.Revoked && len(t.BoundKey) == 0 && (t.ExpiresAt.IsZero() || now.Before(t.ExpiresAt)) {
 			add(model.KindToken, t.ID, describeToken(t))
 			out[len(out)-1].joins = t.Kind != model.TokenOperator
+		}
+	}
+	return out
+}
+
+// stored returns the readable policies of a kind.
+func stored[P policy.Policy](v *state.View) (out []P) {
+	kind := string(policy.KindOf[P]())
+	for _, name := range v.Names(kind) {
+		var p P
+		if json.Unmarshal(v.Object(model.Ref{Kind: kind, Name: name}), &p) == nil {
+			out = append(out, p)
 		}
 	}
 	return out

@@ -98,6 +98,20 @@ func TestInlineKeysReturnOnlyWhenListed(t *testing.T) {
 	}
 }
 
+func TestDelegatedTrustCanBeRevoked(t *testing.T) {
+	for _, kind := range []string{"EnrolmentRule", "ForeignTrustDomain"} {
+		s := founded()
+		apply(t, s, state.PutPolicy{Kind: kind, Name: "x", JSON: []byte(`{"name":"x","spec":{}}`)})
+		then, grants := s.View(), Grants(s.View(), start)
+		if err := Revoke(grants, []string{kind + "/x"}); err != nil {
+			t.Fatal(err)
+		}
+		if v, err := then.Refound(then.Nodes["n1"], nil, model.Actor{Name: "bo"}, start, Revoked(grants)...); err != nil || len(v.Names(kind)) > 0 {
+			t.Errorf("a restore keeps the revoked %s, or fails: %v", kind, err)
+		}
+	}
+}
+
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) {
