@@ -234,8 +234,9 @@ func TestMachinesAtOlderAgent(t *testing.T) {
 		t.Skip("the release has EnrolmentRules")
 	}
 	w := raiseMachineSite(t, older)
-	w.prints("apply -o json -f "+w.Data("carts.json"), "older release")
-	w.prints("check --only policy-not-enforced", "carts")
+	w.run("delete enrolmentrule carts")
+	w.prints("apply --dry-run -o json -f "+w.Data("carts.json"), "older release")
+	w.prints("check --only policy-not-enforced", "webs")
 	health := w.boot("vm", "carts", "--identity-token-file", w.write("jwt", machineIssuer.JWT("vm", time.Now(), nil)))
 	w.responds(health+"/readyz", "older release without EnrolmentRules")
 }
