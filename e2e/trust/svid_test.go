@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/spiffebundle"
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
@@ -23,7 +24,10 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/svid"
 )
 
 // Unmodified go-spiffe and go-oidc use the Workload API, the files and the bundle endpoints.
@@ -32,6 +36,8 @@ func TestSVID(t *testing.T) {
 	t.Run("bundle endpoints", w.endpoints)
 	t.Run("tokens", w.tokens)
 	t.Run("files", w.files)
+	t.Run("a foreign domain", w.foreignDomain)
+	t.Run("a failed write is reported", w.failedWrite)
 	t.Run("export-oidc", w.export)
 	t.Run("the application is not the proxy", w.notTheProxy)
 	t.Run("renewals and a rotation", w.rotation)
@@ -114,6 +120,45 @@ func (w *svidWorld) files(t *testing.T) {
 			return err
 		})
 	}
+}
+
+func (w *svidWorld) foreignDomain(t *testing.T) {
+	domain := spiffeid.RequireTrustDomainFromString("partner.test")
+	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: domain.Name(), Now: time.Now()})
+	must(t, err)
+	keys, _, err := svid.Keys{}.Step(time.Now())
+	must(t, err)
+	token, err := keys.Sign("", domain.IDString()+"/billing", []string{"web"}, time.Now())
+	must(t, err)
+	bundle, err := svid.MarshalBundle(model.Bundle{TrustDomain: domain.Name(), Roots: [][]byte{root.Root()}, JWTKeys: keys.Public()})
+	must(t, err)
+	await := func(trusted bool) {
+		eventually(t, func() error {
+			_, streamed := w.eu.source.GetX509BundleForTrustDomain(domain)
+			_, validated := w.eu.api.ValidateJWTSVID(t.Context(), token, "web")
+			_, written := os.Stat(w.eu.file("federated.partner.test.pem"))
+			for _, err := range []error{streamed, validated, written} {
+				if (err == nil) != trusted {
+					return errors.Join(err, fmt.Errorf("want trusted=%v", trusted))
+				}
+			}
+			return nil
+		})
+	}
+	must(t, w.Apply(t.Context(), fmt.Sprintf("{kind: ForeignTrustDomain, name: partner, spec: {trustDomain: %s, bundle: %q}}", domain, bundle)))
+	await(true)
+	w.run(t, "delete", "foreigntrustdomain/partner")
+	await(false)
+}
+
+func (w *svidWorld) failedWrite(t *testing.T) {
+	obstacle := w.us.file("federated.old")
+	must(t, os.MkdirAll(filepath.Join(obstacle, "content"), 0o700))
+	eventually(t, func() error {
+		findings, _ := w.Run(t.Context(), "check", "-o", "json") // It fails if it has findings.
+		return svidFails(errors.New(findings), "--svid-dir are not updated: directory not empty")
+	})
+	must(t, os.RemoveAll(obstacle))
 }
 
 func (w *svidWorld) export(t *testing.T) {
