@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -30,6 +29,11 @@ func TestSitesOutliveTheirFirstCA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	// A key of this age would be rotated instead.
+	f, err := suite.Wrapped(f, "hanse-unrotated", "env HANSE_CA_ROTATION_INTERVAL=0")
+	if err != nil {
+		t.Fatal(err)
+	}
 	l := raiseUnderCalls(t, ctx, f)
 	l.must(l.Processes.Signal(l.CartEU.Name, syscall.SIGTERM))
 	<-l.Processes.Done(l.CartEU.Name)
@@ -41,7 +45,7 @@ func TestSitesOutliveTheirFirstCA(t *testing.T) {
 	l.must(fleet.Eventually(ctx, time.Minute, func() error {
 		var held []agentsite.BelievedBundle
 		err := l.Read(ctx, &held, "trust", "list", "--data-dir", l.Data(l.EU.AgentName()))
-		if err == nil && (len(held) != 2 || slices.ContainsFunc(held, func(b agentsite.BelievedBundle) bool { return b.Sequence == 1 })) {
+		if err == nil && (len(held) != 2 || held[1].Sequence == 1 || len(held[1].Roots) != 1) {
 			err = fmt.Errorf("eu holds %+v", held)
 		}
 		return err

@@ -180,25 +180,28 @@ func TestCompromise(t *testing.T) {
 	w.eventually(func() error { _, err := w.Run(t.Context(), "check"); return err })
 }
 
+// revoke enrols a workload in eu and revokes it. It returns a client of us with its certificate.
+func (w *triangle) revoke(name string) *direct {
+	t, eu, us := w.t, w.sites[0], w.sites[1]
+	v := w.caller(name, eu, us)
+	must(t, w.RaiseWorkloads(t.Context(), v))
+	w.KillWorkload(v)
+	chain, err := identity.LoadChain(filepath.Join(w.Data(name), "svid.pem"))
+	must(t, err)
+	key, err := identity.LoadOrCreateKey(filepath.Join(w.Data(name), "key.pem"))
+	must(t, err)
+	d := &direct{certificate: tls.Certificate{Certificate: chain, PrivateKey: key}, to: us.app, port: local.LinesPort}
+	must(t, d.request())
+	w.run("workload revoke --yes eu/" + name)
+	w.eventually(d.rejected)
+	return d
+}
+
 // An Envoy that holds a CRL rejects every CA without one, so the rotation must wait for a cluster that is away.
 func TestRotationWithRevocation(t *testing.T) {
 	w := raiseTriangle(t, [3]string{})
-	eu, us, ap := w.sites[0], w.sites[1], w.sites[2]
-	revoke := func(name string) *direct {
-		v := w.caller(name, eu, us)
-		must(t, w.RaiseWorkloads(t.Context(), v))
-		w.KillWorkload(v)
-		chain, err := identity.LoadChain(filepath.Join(w.Data(name), "svid.pem"))
-		must(t, err)
-		key, err := identity.LoadOrCreateKey(filepath.Join(w.Data(name), "key.pem"))
-		must(t, err)
-		d := &direct{certificate: tls.Certificate{Certificate: chain, PrivateKey: key}, to: us.app, port: local.LinesPort}
-		must(t, d.request())
-		w.run("workload revoke --yes eu/" + name)
-		w.eventually(d.rejected)
-		return d
-	}
-	before := revoke("before")
+	eu, ap := w.sites[0], w.sites[2]
+	before := w.revoke("before")
 	w.eventually(func() error { _, err := w.Run(t.Context(), "check"); return err })
 	must(t, w.Stop(ap.AgentName()))
 	stop := w.requests()
@@ -212,6 +215,6 @@ func TestRotationWithRevocation(t *testing.T) {
 	must(t, before.rejected())
 	w.reaches(eu.app)
 	w.noneFailed(stop())
-	revoke("after")
+	w.revoke("after")
 	w.reaches(eu.app)
 }

@@ -125,11 +125,11 @@ func writeOIDC(cmd *cobra.Command, b model.Bundle, issuer, dir string) error {
 
 func memberBundle(ctx context.Context, c *client.Client, cluster string) (model.Bundle, error) {
 	var member rest.ClusterView
-	if err := client.Into(&member)(c.API().GetCluster(ctx, cluster, nil)); err != nil {
+	if err := client.Into(&member)(c.API().GetCluster(ctx, cluster, nil)); err != nil { //nolint:bodyclose // Into closes it.
 		return model.Bundle{}, err
 	}
 	var domain rest.TrustDomain
-	if err := client.Into(&domain)(c.API().GetTrustDomain(ctx, member.TrustDomain, nil)); err != nil {
+	if err := client.Into(&domain)(c.API().GetTrustDomain(ctx, member.TrustDomain, nil)); err != nil { //nolint:bodyclose // Into closes it.
 		return model.Bundle{}, err
 	}
 	if domain.Bundle == nil {
@@ -150,7 +150,7 @@ func memberBundle(ctx context.Context, c *client.Client, cluster string) (model.
 
 func federationBundle(ctx context.Context, c *client.Client) (model.Bundle, error) {
 	var held rest.Authorities
-	if err := client.Into(&held)(c.API().ListAuthorities(ctx, nil)); err != nil {
+	if err := client.Into(&held)(c.API().ListAuthorities(ctx, nil)); err != nil { //nolint:bodyclose // Into closes it.
 		return model.Bundle{}, err
 	}
 	roots, err := rest.DecodeChain(held.Roots)

@@ -1,0 +1,112 @@
+//go:build e2e
+
+package trust
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/rest"
+)
+
+// fails runs a command that must fail with a text.
+func (w *triangle) fails(line, says string) {
+	w.t.Helper()
+	if _, err := w.Run(w.t.Context(), strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), says) {
+		w.t.Errorf("hanse %s: %v; want %q", line, err, says)
+	}
+}
+
+// The company has two levels of RSA CAs, which write no key identifiers, and sends its chain as Windows saves it.
+func TestOwnCAByFiles(t *testing.T) {
+	w, dir := raiseTriangle(t, [3]string{}), t.TempDir()
+	eu := w.sites[0]
+	sh := func(script, input string) {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
+		cmd.Dir, cmd.Stdin = dir, strings.NewReader(input)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", script, err, out)
+		}
+	}
+	sh(`cat >ext
+		openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=root -days 90 -keyout root.key -out root.pem
+		openssl req -newkey rsa:2048 -nodes -subj /CN=issuing -keyout issuing.key | openssl x509 -req -CA root.pem -CAkey root.key -days 90 -extfile ext -out issuing.pem
+		cat root.pem issuing.pem | sed 's/$/\r/' | iconv -t UTF-16 >above.pem`,
+		"basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\nsubjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n")
+	const sign = "openssl x509 -req -CA issuing.pem -CAkey issuing.key -extfile ext -out eu.pem "
+	install := "ca install eu -f " + filepath.Join(dir, "above.pem") + " -f " + filepath.Join(dir, "eu.pem")
+	stop := w.requests()
+
+	sh(sign, w.run("ca request eu"))
+	w.run("keys rotate ca eu --cancel")
+	w.fails(install, "no certificate was requested")
+	csr := w.run("ca request eu")
+	w.fails(install, "another key")
+	sh(sign+"; truncate -s 500 eu.pem", csr)
+	w.fails(install, "truncated")
+	sh(sign+"-subj /CN=eu -days 10", csr)
+	w.fails(install+" -f "+filepath.Join(dir, "root.key"), "only certificates")
+	w.run(install)
+	chain := filepath.Join(w.Data(eu.app.Name), "svid.pem")
+	sh("openssl verify -CAfile root.pem -untrusted "+chain+" "+chain, "")
+
+	first := w.keyring(eu).Status()
+	sh(sign+"-days 60", w.run("ca request eu --renew"))
+	w.run(install)
+	if is := w.keyring(eu).Status(); is.Fingerprint != first.Fingerprint || !is.UpstreamExpiry.After(first.UpstreamExpiry) {
+		t.Errorf("%+v is no renewal of %+v", is, first)
+	}
+	w.fails("keys rotate ca eu", "--self-signed")
+	sh(sign+"-subj /CN=eu", w.run("ca request eu"))
+	w.fails(install, "same subject")
+	w.run("keys rotate ca eu --cancel")
+
+	revoked := w.revoke("revoked")
+	w.reaches(eu.app)
+	// These fill the bundle, each root with a CRL.
+	for range 6 {
+		w.run("keys rotate ca eu --self-signed")
+		w.reaches(eu.app)
+	}
+	w.fails("keys rotate ca eu", "which is the limit")
+	must(t, revoked.rejected())
+	w.noneFailed(stop())
+}
+
+func TestRestoreFromBeforeARotation(t *testing.T) {
+	w, backup := raiseTriangle(t, [3]string{"", "--trust-confirmations", "--trust-confirmations"}), t.TempDir()
+	eu := w.sites[0]
+	dir := w.Data(eu.AgentName())
+	must(t, w.Stop(eu.AgentName()))
+	must(t, exec.CommandContext(t.Context(), "cp", "-aT", dir, backup).Run())
+	w.restart(eu)
+	w.awaitCA(eu, func(rest.ClusterCA) bool { return true })
+	w.run("keys rotate ca eu")
+
+	stop := w.requests()
+	w.Processes.Kill(eu.AgentName())
+	must(t, os.RemoveAll(dir))
+	must(t, os.Rename(backup, dir))
+	w.restart(eu)
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return strings.Contains(c.Status.Problem, "restore a backup") })
+	w.fails("keys rotate ca eu", "current keys")
+	w.reaches(eu.app)
+	w.noneFailed(stop())
+
+	w.fails("keys rotate ca eu --compromised --timeout 3s --fingerprint "+w.prepare(eu), "not rotated")
+	// Proxies with certificates of the lost key need new tokens.
+	w.Processes.Kill(eu.GatewayName())
+	w.KillWorkload(eu.app)
+	eu.app.Token = ""
+	must(t, w.StartGateway(t.Context(), eu.Site))
+	must(t, w.RaiseWorkloads(t.Context(), eu.app))
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.Step == model.CASettled && c.Status.Problem == "" })
+	for _, s := range w.sites {
+		w.reaches(s.app)
+	}
+}
