@@ -13,7 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/keypair"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/trust/foreign/foreigntest"
 )
 
 // external returns an ExternalService with one port.
@@ -25,7 +28,11 @@ func external(namespace, name, from string, port int, protocol, fields string) s
 // serveTLS starts a server for *.example.com in the plain pod. It responds with the Host header and the name in the client's certificate.
 func (s shop) serveTLS(at string, clients tls.ClientAuthType) {
 	leaf, key := s.issue(&x509.Certificate{DNSNames: []string{"*.example.com"}}, "partner")
-	config := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{leaf.Raw}, PrivateKey: key}}, ClientAuth: clients, ClientCAs: x509.NewCertPool()}
+	s.serveAs(tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: key}, at, clients)
+}
+
+func (s shop) serveAs(own tls.Certificate, at string, clients tls.ClientAuthType) {
+	config := &tls.Config{Certificates: []tls.Certificate{own}, ClientAuth: clients, ClientCAs: x509.NewCertPool()}
 	config.ClientCAs.AddCert(s.root)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
@@ -57,6 +64,7 @@ func TestExternalServicesOfCapturedPods(t *testing.T) {
 	s := newShop(t)
 	s.testMatches()
 	s.testClientCertificates()
+	s.testForeignServer()
 }
 
 func (s shop) testMatches() {
@@ -134,4 +142,18 @@ func (s shop) testClientCertificates() {
 	check(0, "test as=first", "the previous one is used")
 	write("shop/own", "second", "tls.crt", "tls.key")
 	check(24*time.Hour, "test as=second", "expired")
+}
+
+func (s shop) testForeignServer() {
+	partner := foreigntest.NewCA(s.t)
+	svid := partner.SVID("/billing")
+	s.serveAs(tls.Certificate{Certificate: [][]byte{svid.Certificates[0].Raw}, PrivateKey: svid.PrivateKey}, ":8444", tls.RequireAndVerifyClientCert)
+	s.change(func(in *snapshot.Inputs) {
+		in.Bundles = append(in.Bundles, model.Bundle{TrustDomain: foreigntest.Domain, Roots: [][]byte{partner.Root.Raw}})
+	})
+	service := external("shop", "billing", "client", 8444, "http", fmt.Sprintf("match: {cidrs: [10.9.3.2/32]}, tls: {spiffeId: %q}", svid.ID))
+	s.enforce(service + "{kind: ForeignTrustDomain, name: p, spec: {trustDomain: partner.example, bundle: unread}}")
+	s.await(map[string]exchange{"a foreign server": {s.client.get, s.plain.at(8444), "test as=spiffe://" + testDomain + "/ns/shop/sa/client"}})
+	s.enforce(service)
+	s.await(map[string]exchange{"no plaintext without the domain": {s.client.get, s.plain.at(8444), closed}})
 }

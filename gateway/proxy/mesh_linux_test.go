@@ -300,6 +300,8 @@ func (m *mesh) enforce(documents string) {
 			all.HTTPRoutes = append(all.HTTPRoutes, *p)
 		case *policy.ExternalService:
 			all.External = append(all.External, *p)
+		case *policy.ForeignTrustDomain:
+			all.Foreign = append(all.Foreign, *p)
 		case *policy.RateLimit:
 			all.RateLimits = append(all.RateLimits, *p)
 		}
