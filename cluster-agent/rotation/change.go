@@ -18,7 +18,7 @@ func (r *Rotator) Change(ctx context.Context, c model.CAChange) (model.CAChanged
 	view := r.cfg.Site.CAView()
 	keys, err := r.changed(r.cfg.Signer.Keyring(), c, view)
 	if err != nil {
-		return model.CAChanged{}, &model.QueryError{Code: model.QueryInvalid, Message: fmt.Sprintf("the CA of cluster %s is unchanged: %v", r.cfg.Member.Cluster, err)}
+		return model.CAChanged{}, &model.QueryError{Code: model.QueryInvalid, Message: "the CA is unchanged: " + err.Error()}
 	}
 	if c.DryRun {
 		return model.CAChanged{Status: r.Status(), Warnings: r.warnings(c.Action)}, nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -23,7 +24,7 @@ func (w *triangle) fails(line, says string) {
 
 // The company has two levels of RSA CAs, which write no key identifiers, and sends its chain as Windows saves it.
 func TestOwnCAByFiles(t *testing.T) {
-	w, dir := raiseTriangle(t, [3]string{}), t.TempDir()
+	w, dir := raiseTriangle(t, [3]string{"--svid-ttl 480h"}), t.TempDir()
 	eu := w.sites[0]
 	sh := func(script, input string) {
 		t.Helper()
@@ -61,6 +62,11 @@ func TestOwnCAByFiles(t *testing.T) {
 	if is := w.keyring(eu).Status(); is.Fingerprint != first.Fingerprint || !is.UpstreamExpiry.After(first.UpstreamExpiry) {
 		t.Errorf("%+v is no renewal of %+v", is, first)
 	}
+	// The first intermediate expires before the workload's certificate, which must therefore be replaced.
+	later := strconv.FormatInt(first.UpstreamExpiry.Unix()+1, 10)
+	w.eventually(func() error {
+		return exec.CommandContext(t.Context(), "openssl", "verify", "-attime", later, "-CAfile", filepath.Join(dir, "root.pem"), "-untrusted", chain, chain).Run()
+	})
 	w.fails("keys rotate ca eu", "--self-signed")
 	sh(sign+"-subj /CN=eu", w.run("ca request eu"))
 	w.fails(install, "same subject")

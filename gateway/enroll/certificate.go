@@ -44,6 +44,8 @@ type certificate struct {
 	begins  time.Time
 	expiry  time.Time
 	renewAt time.Time
+	// chainExpiry is the first expiry in its chain.
+	chainExpiry time.Time
 }
 
 // Ensure loads the stored certificate. It enrols with the token when there is no certificate for this key and workload, when it has expired, and when
@@ -348,7 +350,7 @@ func (c *Client) accept(chain, roots [][]byte, key crypto.Signer) (stored bool, 
 func (c *Client) use(chain, roots [][]byte, key crypto.Signer, cert certificate) {
 	c.mu.Lock()
 	c.cert, c.key = cert, key
-	c.noteIssuer(chain[0])
+	c.noteIssuer(chain)
 	c.mu.Unlock()
 	if c.cfg.OnCertificate != nil {
 		c.cfg.OnCertificate(chain, roots)

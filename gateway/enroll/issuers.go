@@ -19,18 +19,20 @@ func (c *Client) hearIssuers(former *hansev1.FormerIssuers) {
 }
 
 // noteIssuer records the key that has signed a new certificate, which a rotation may have replaced while the response was under way; c.mu is held.
-func (c *Client) noteIssuer(leaf []byte) {
-	if cert, err := x509.ParseCertificate(leaf); err == nil {
-		c.proxyState.issuer = string(cert.AuthorityKeyId)
-	}
+func (c *Client) noteIssuer(chain [][]byte) {
+	// check has parsed them before.
+	certs, _ := x509.ParseCertificates(slices.Concat(chain...))
+	c.proxyState.issuer = string(certs[0].AuthorityKeyId)
+	c.cert.chainExpiry = slices.MinFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 	c.renewIfFormer()
 	// An agent that was restored from a backup signs with a former key again, and must not be asked without end.
 	c.formerIssuers = nil
 }
 
-// renewIfFormer brings the renewal forward if a former key has signed the certificate; c.mu is held.
+// renewIfFormer brings the renewal forward if a former key has signed the certificate, or a former chain cuts its life short; c.mu is held.
 func (c *Client) renewIfFormer() {
-	if slices.ContainsFunc(c.formerIssuers.GetKeyIds(), func(id []byte) bool { return string(id) == c.proxyState.issuer }) {
+	cutShort := c.cert.chainExpiry.Before(c.cert.expiry) && c.cert.chainExpiry.Before(c.formerIssuers.GetUpstreamExpiry().AsTime())
+	if cutShort || slices.ContainsFunc(c.formerIssuers.GetKeyIds(), func(id []byte) bool { return string(id) == c.proxyState.issuer }) {
 		delay := rand.N(max(1, c.formerIssuers.GetWithin().AsDuration()))
 		c.cert.renewAt = clock.Sooner(c.cert.renewAt, c.cfg.Clock.Now().Round(0).Add(delay))
 		run.Signal(c.due)

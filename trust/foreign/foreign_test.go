@@ -105,6 +105,16 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestAmbiguousRootsAreReported(t *testing.T) {
+	a, b := foreigntest.NewCA(t), foreigntest.NewCA(t)
+	sameID := func(c *x509.Certificate) { c.SubjectKeyId = []byte{1} }
+	for reported, text := range map[bool]string{false: foreigntest.Bundle(t, 1, a, b), true: foreigntest.Bundle(t, 1, a.With(sameID), b.With(sameID))} {
+		if got, err := Parse(foreigntest.Domain, text); err != nil || strings.Contains(got.Ignored, "same subject") != reported {
+			t.Errorf("reported %q, want %v: %v", got.Ignored, reported, err)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	a := foreigntest.NewCA(f)
 	f.Add(foreigntest.Bundle(f, 1, a))

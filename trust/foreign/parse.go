@@ -125,6 +125,8 @@ func (b *Bundle) finish() (Bundle, error) {
 		return Bundle{}, errors.New(b.Ignored)
 	case len(b.Roots) > maxRoots:
 		return Bundle{}, fmt.Errorf("it has %d roots, more than the %d allowed", len(b.Roots), maxRoots)
+	case b.Ignored == "" && ambiguous(certificates(b.Roots)):
+		b.Ignored = "two roots have the same subject and no distinct key identifiers, so Envoy uses only one of them"
 	}
 	return *b, nil
 }

@@ -38,6 +38,16 @@ func checkRoot(domain string, der []byte) error {
 	return nil
 }
 
+// ambiguous reports whether Envoy cannot tell the roots of two keys apart. It tries only the first one that fits.
+func ambiguous(roots []*x509.Certificate) bool {
+	return slices.ContainsFunc(roots, func(a *x509.Certificate) bool {
+		return slices.ContainsFunc(roots, func(b *x509.Certificate) bool {
+			return bytes.Equal(a.RawSubject, b.RawSubject) && !bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) &&
+				(len(a.SubjectKeyId) == 0 || bytes.Equal(a.SubjectKeyId, b.SubjectKeyId))
+		})
+	})
+}
+
 func supportedKey(key any) bool {
 	switch k := key.(type) {
 	case *ecdsa.PublicKey:

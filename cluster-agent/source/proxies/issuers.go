@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
@@ -18,12 +19,15 @@ const renewalSpacing = 5 * time.Millisecond
 // maxKeyID bounds a key identifier in a proxy's report, in bytes.
 const maxKeyID = 64
 
-// FollowCA signs the revocations with the CA's present keys, and asks the proxies whose certificates are from former ones to renew.
-func (s *Site) FollowCA(formerKeyIDs [][]byte) error {
+// FollowCA signs the revocations with the CA's present keys, and asks the proxies whose certificates are from former ones, or have an upstream chain that
+// expires too soon, to renew.
+func (s *Site) FollowCA(formerKeyIDs [][]byte, upstreamExpiry time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.EqualFunc(formerKeyIDs, s.formerIssuers.GetKeyIds(), bytes.Equal) {
-		s.formerIssuers = &hansev1.FormerIssuers{KeyIds: formerKeyIDs, Within: durationpb.New(time.Duration(len(s.entries)) * renewalSpacing)}
+	if told := s.formerIssuers; len(formerKeyIDs) > 0 && (!slices.EqualFunc(formerKeyIDs, told.GetKeyIds(), bytes.Equal) || !upstreamExpiry.Equal(told.GetUpstreamExpiry().AsTime())) {
+		s.formerIssuers = &hansev1.FormerIssuers{
+			KeyIds: formerKeyIDs, UpstreamExpiry: timestamppb.New(upstreamExpiry), Within: durationpb.New(time.Duration(len(s.entries)) * renewalSpacing),
+		}
 		for _, e := range s.entries {
 			if e.stream != nil {
 				run.Signal(e.stream.wake)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
@@ -35,8 +36,9 @@ func (a *agentParts) assembleRotator(ctx context.Context) error {
 // rotatedSite is the agent as a rotation.Site.
 type rotatedSite struct {
 	policyFederation
-	// used is the statement of the bundle that is in force.
-	used []byte
+	// used is the statement of the bundle that is in force, and upstreamExpiry that of the chain in use.
+	used           []byte
+	upstreamExpiry time.Time
 }
 
 func (s *rotatedSite) CAView() site.CAView                   { return s.core.CAView() }
@@ -59,18 +61,19 @@ func (s *rotatedSite) Use(keys ca.Keyring, own model.SignedBundle) error {
 	}
 	// Deferred, because Introduce resets it.
 	defer s.core.ExpectOwnCA(replacement)
-	if err := s.certifySelf(keys); err != nil || bytes.Equal(own.Statement, s.used) {
+	expiry := keys.Status().UpstreamExpiry
+	if err := s.certifySelf(keys); err != nil || bytes.Equal(own.Statement, s.used) && expiry.Equal(s.upstreamExpiry) {
 		return err
 	}
 	var former [][]byte
 	for _, k := range keys.Former {
 		former = append(former, k.Certificate().SubjectKeyId)
 	}
-	if err := errors.Join(s.site.FollowCA(former), s.core.Introduce(own, false, false)); err != nil {
+	if err := errors.Join(s.site.FollowCA(former, expiry), s.core.Introduce(own, false, false)); err != nil {
 		return err
 	}
 	s.uplink.SetBundle(own)
-	s.used = own.Statement
+	s.used, s.upstreamExpiry = own.Statement, expiry
 	return nil
 }
 

@@ -2196,9 +2196,11 @@ type FormerIssuers struct {
 	// key_ids are subject key identifiers.
 	KeyIds [][]byte `protobuf:"bytes,1,rep,name=key_ids,json=keyIds,proto3" json:"key_ids,omitempty"`
 	// within is the time over which the site's proxies spread their renewals.
-	Within        *durationpb.Duration `protobuf:"bytes,2,opt,name=within,proto3" json:"within,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Within *durationpb.Duration `protobuf:"bytes,2,opt,name=within,proto3" json:"within,omitempty"`
+	// upstream_expiry is that of the present chain from an upstream CA. A proxy also renews if its own chain expires before that, and before its certificate.
+	UpstreamExpiry *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=upstream_expiry,json=upstreamExpiry,proto3" json:"upstream_expiry,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FormerIssuers) Reset() {
@@ -2241,6 +2243,13 @@ func (x *FormerIssuers) GetKeyIds() [][]byte {
 func (x *FormerIssuers) GetWithin() *durationpb.Duration {
 	if x != nil {
 		return x.Within
+	}
+	return nil
+}
+
+func (x *FormerIssuers) GetUpstreamExpiry() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UpstreamExpiry
 	}
 	return nil
 }
@@ -2612,10 +2621,11 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\acallers\x18\x04 \x01(\v2\x1a.hanse.v1.CallersConfirmedH\x00R\acallers\x12\x12\n" +
 	"\x03tap\x18\x05 \x01(\fH\x00R\x03tap\x12@\n" +
 	"\x0eformer_issuers\x18\x06 \x01(\v2\x17.hanse.v1.FormerIssuersH\x00R\rformerIssuersB\t\n" +
-	"\amessage\"[\n" +
+	"\amessage\"\xa0\x01\n" +
 	"\rFormerIssuers\x12\x17\n" +
 	"\akey_ids\x18\x01 \x03(\fR\x06keyIds\x121\n" +
-	"\x06within\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06within\"*\n" +
+	"\x06within\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06within\x12C\n" +
+	"\x0fupstream_expiry\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x0eupstreamExpiry\"*\n" +
 	"\fCallsCounted\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x93\x01\n" +
 	"\rAttachWelcome\x12\x1a\n" +
@@ -2717,18 +2727,19 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	30, // 29: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
 	27, // 30: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
 	36, // 31: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	36, // 32: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 33: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	4,  // 34: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	6,  // 35: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	3,  // 36: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	5,  // 37: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	26, // 38: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	36, // [36:39] is the sub-list for method output_type
-	33, // [33:36] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	35, // 32: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
+	36, // 33: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 34: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 35: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 36: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	3,  // 37: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 38: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	26, // 39: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	37, // [37:40] is the sub-list for method output_type
+	34, // [34:37] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
