@@ -61,7 +61,7 @@ type ExportRuleSpec struct {
 	// Services limits the rule to these services; empty is every exported service of the namespaces.
 	Services []string `json:"services,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the rule to these services. Default: all exported services in the namespaces"`
 	// To are the importing clusters; "*" is every member. See also ForeignDomains.
-	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"264" pattern:"^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, *, or spiffe://DOMAIN for a foreign trust domain" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain"`
+	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, *, or spiffe://DOMAIN for a foreign trust domain" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain"`
 }
 
 // Exports reports whether rules and membership let importer call service of origin.

@@ -71,7 +71,7 @@ spec:
                 description: The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain.
                   * matches all clusters, and no foreign trust domain
                 items:
-                  maxLength: 264
+                  maxLength: 63
                   pattern: ^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$
                   type: string
                 maxItems: 10000
