@@ -39,6 +39,7 @@ type Site interface {
 	// OwnBundle returns the bundle that is in force at the site.
 	OwnBundle() (model.SignedBundle, bool)
 	Issued(keyID []byte) proxies.Issued
+	Stranded(by time.Time) []string
 	// Followed asks the federation which clusters' Envoys have the state of an index.
 	Followed(ctx context.Context, index uint64) ([]model.ClusterFollows, error)
 	// Store returns when the CA's file is durable.
@@ -258,6 +259,8 @@ func (r *Rotator) store(ctx context.Context, keys ca.Keyring) error {
 		return fmt.Errorf("store the CA's keys: %w", err)
 	}
 	r.cfg.Signer.Set(keys)
+	r.waiting = ""
+	r.told.Store(new(r.progress))
 	// The next step may be due at once.
 	r.Wake()
 	status := keys.Status()

@@ -43,7 +43,8 @@ func (r *Rotator) problem(keys ca.Keyring) (model.ProblemCode, string) {
 	case keys.NextStep == model.CAUnconfirmed:
 		return model.ProblemCAInvalid, fmt.Sprintf("the compromised CA is still trusted: run 'hanse keys rotate ca %s --compromised' again to confirm its replacement, or --cancel", cluster)
 	case p.outdated:
-		return model.ProblemCAInvalid, fmt.Sprintf("the federation has a CA key that the agent lacks: restore a backup made after the last rotation, or run 'hanse keys rotate ca %s --compromised'", cluster)
+		return model.ProblemCAInvalid, fmt.Sprintf("the federation has a CA key that the agent lacks: restore a backup made after the last rotation. "+
+			"Without one, run 'hanse keys rotate ca %s --compromised': the site's requests then fail until each VM's proxy has a new token", cluster)
 	case !expiry.IsZero() && now.After(expiry):
 		return model.ProblemCAInvalid, fmt.Sprintf("the CA's upstream certificate expired at %s, so peers that trust only the upstream root reject the cluster's workloads: %s", stamp(expiry), remedy)
 	case p.failed != nil:
@@ -54,6 +55,11 @@ func (r *Rotator) problem(keys ca.Keyring) (model.ProblemCode, string) {
 		return model.ProblemCARotation, fmt.Sprintf("the CA's upstream certificate expires at %s: %s", stamp(expiry), remedy)
 	case p.waiting != "" && now.Sub(keys.Next.Since) > patience:
 		return model.ProblemCARotation, "the rotation of the CA waits for " + p.waiting
+	}
+	if len(keys.Former) > 0 && keys.Former[0].Compromised {
+		if names := r.cfg.Site.Stranded(keys.Former[0].Until); len(names) > 0 {
+			return model.ProblemCARotation, "disconnected workloads have only a certificate of the withdrawn CA, and need a new token if their proxies are running: " + model.Few(names, 5)
+		}
 	}
 	return "", ""
 }

@@ -119,6 +119,7 @@ func (w *world) order(action model.CAAction) (model.CAChanged, error) {
 
 func (w *world) CAView() site.CAView                   { return w.view }
 func (w *world) OwnBundle() (model.SignedBundle, bool) { return w.own, w.own.Statement != nil }
+func (w *world) Stranded(time.Time) []string           { return nil }
 func (w *world) Issued([]byte) proxies.Issued          { return w.issued }
 
 func (w *world) Followed(context.Context, uint64) ([]model.ClusterFollows, error) {

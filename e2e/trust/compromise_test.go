@@ -160,6 +160,7 @@ func TestCompromise(t *testing.T) {
 	if _, err = hansev1.NewSiteServiceClient(conn).Renew(t.Context(), &hansev1.RenewRequest{Csr: csr}); err == nil || !strings.Contains(err.Error(), "compromised") {
 		t.Errorf("renewing a forged certificate: %v", err)
 	}
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return strings.HasSuffix(c.Status.Problem, ": off") })
 	must(t, w.RaiseWorkloads(t.Context(), off))
 	w.reaches(off)
 

@@ -57,7 +57,7 @@ func TestOwnCAByFiles(t *testing.T) {
 	sh("openssl verify -CAfile root.pem -untrusted "+chain+" "+chain, "")
 
 	first := w.keyring(eu).Status()
-	sh(sign+"-days 60", w.run("ca request eu --renew"))
+	sh("cp eu.pem first.pem; "+sign+"-days 60", w.run("ca request eu --renew"))
 	w.run(install)
 	if is := w.keyring(eu).Status(); is.Fingerprint != first.Fingerprint || !is.UpstreamExpiry.After(first.UpstreamExpiry) {
 		t.Errorf("%+v is no renewal of %+v", is, first)
@@ -67,6 +67,7 @@ func TestOwnCAByFiles(t *testing.T) {
 	w.eventually(func() error {
 		return exec.CommandContext(t.Context(), "openssl", "verify", "-attime", later, "-CAfile", filepath.Join(dir, "root.pem"), "-untrusted", chain, chain).Run()
 	})
+	w.fails("ca install eu -f "+filepath.Join(dir, "first.pem"), "older than")
 	w.fails("keys rotate ca eu", "--self-signed")
 	sh(sign+"-subj /CN=eu", w.run("ca request eu"))
 	w.fails(install, "same subject")
@@ -104,7 +105,7 @@ func TestRestoreFromBeforeARotation(t *testing.T) {
 	w.reaches(eu.app)
 	w.noneFailed(stop())
 
-	w.fails("keys rotate ca eu --compromised --timeout 3s --fingerprint "+w.prepare(eu), "not rotated")
+	w.fails("keys rotate ca eu --compromised --timeout 3s --fingerprint "+w.prepare(eu), "restarted with a new token")
 	// Proxies with certificates of the lost key need new tokens.
 	w.Processes.Kill(eu.GatewayName())
 	w.KillWorkload(eu.app)

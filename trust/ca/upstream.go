@@ -48,6 +48,11 @@ func (r Keyring) Install(chain [][]byte, now time.Time) (Keyring, error) {
 		if !sameName(r.Active) || len(given.SubjectKeyId) > 0 && !bytes.Equal(given.SubjectKeyId, r.Active.Certificate().SubjectKeyId) {
 			return r, fmt.Errorf("a renewed certificate must keep the subject %q and its key identifier: have a new key certified instead", r.Active.Certificate().Subject)
 		}
+		if len(r.Active.Upstream) > 0 {
+			if held := certificate(r.Active.Upstream[0]); given.NotAfter.Before(held.NotAfter) && !given.NotBefore.After(held.NotBefore) {
+				return r, fmt.Errorf("the certificate is older than the installed one, which lasts until %s", stamp(held.NotAfter))
+			}
+		}
 		r.Active.Upstream = chain
 		return r, nil
 	}

@@ -94,6 +94,20 @@ func (s *Site) Issued(keyID []byte) (out Issued) {
 	return out
 }
 
+// Stranded returns the disconnected machines whose newest certificate is unexpired and ends by a time, sorted. Pods are left out: they enrol again by themselves.
+func (s *Site) Stranded(by time.Time) (names []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.cfg.Clock.Now()
+	for id, e := range s.enrolments {
+		if e.Pod == nil && !s.attached(id) && e.CertificateExpiry.After(now) && !e.CertificateExpiry.After(by) {
+			names = append(names, id)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // IsEnrolled reports whether a certificate has the key and the identity with which its workload is enrolled.
 func (s *Site) IsEnrolled(c model.WorkloadCertificate) bool {
 	s.mu.Lock()

@@ -43,6 +43,7 @@ type rotatedSite struct {
 
 func (s *rotatedSite) CAView() site.CAView                   { return s.core.CAView() }
 func (s *rotatedSite) OwnBundle() (model.SignedBundle, bool) { return s.core.OwnBundle() }
+func (s *rotatedSite) Stranded(by time.Time) []string        { return s.site.Stranded(by) }
 func (s *rotatedSite) Issued(keyID []byte) proxies.Issued    { return s.site.Issued(keyID) }
 
 func (s *rotatedSite) Store(ctx context.Context, text []byte) error {
@@ -112,7 +113,7 @@ func (a *agentParts) workloadPeer(ctx context.Context) (model.WorkloadCertificat
 		return c, err
 	}
 	if _, leaf, err := identity.PeerID(ctx); err != nil || !a.siteCA.Keyring().Vouches(leaf) && !a.site.IsEnrolled(c) {
-		return c, errors.New("the certificate is from a compromised CA, and its key is not enrolled")
+		return c, errors.New("the certificate is from a compromised CA, and its key is not enrolled: restart the proxy with a new token")
 	}
 	return c, nil
 }
