@@ -23,7 +23,6 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/local"
-	"github.com/hanse-mesh/hanse/e2e/load"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/fleet"
@@ -146,13 +145,16 @@ func TestCompromise(t *testing.T) {
 	accept := fmt.Sprintf("trust accept eu.%s --data-dir %s --fingerprint ", w.Name, w.Data(ap.AgentName()))
 	next := w.prepare(eu)
 	w.run(accept + next)
+	// The switch takes a fraction of a second, and must meet connections that are already open.
+	w.rate = 10
 	stop := w.requests()
+	suite.Sleep(t.Context(), 2*time.Second)
 	began := w.timeRejections(forged, func() { w.run("keys rotate ca eu --compromised --fingerprint " + next) })
 	// Clients notice a closed TCP connection with their next request.
 	suite.Sleep(t.Context(), 3*time.Second)
 	record := stop()
-	t.Log("on new connections: ", record.Between(began, 0, func(o load.Outcome) bool { return !o.Kept }))
-	t.Log("on kept connections: ", record.Between(began, 0, func(o load.Outcome) bool { return o.Kept }))
+	t.Log("first 30 s:", record.Between(began, 30*time.Second, nil))
+	t.Log("afterwards:", record.Between(began.Add(30*time.Second), 0, nil))
 
 	conn, err := rpc.Dial(eu.Listen, &tls.Config{Certificates: []tls.Certificate{forged}, InsecureSkipVerify: true})
 	must(t, err)

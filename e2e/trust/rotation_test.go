@@ -28,6 +28,8 @@ type triangle struct {
 	*local.Federation
 	t     *testing.T
 	sites []*corner
+	// rate is the number of requests per second to each upstream.
+	rate int
 }
 
 type corner struct {
@@ -38,7 +40,7 @@ type corner struct {
 
 // raiseTriangle starts the sites eu, us and ap, with the flags for their agents.
 func raiseTriangle(t *testing.T, flags [3]string) *triangle {
-	w, names := &triangle{Federation: newFederation(t), t: t}, []string{"eu", "us", "ap"}
+	w, names := &triangle{Federation: newFederation(t), t: t, rate: 2}, []string{"eu", "us", "ap"}
 	must(t, w.RaiseNodes(t.Context(), w.NewNode("node", "eu")))
 	must(t, w.Apply(t.Context(), `{kind: ExportRule, name: shop, spec: {from: ['*'], namespaces: [shop], to: ['*']}}`))
 	for i, name := range names {
@@ -99,7 +101,7 @@ func (w *triangle) requests() func() *load.Record {
 		for upstream, address := range s.app.Upstreams {
 			dial := func(keep bool) load.Client { return upstreamClient(upstream, address, keep) }
 			running.Go(func() {
-				load.Run(ctx, load.Config{Rate: 2, Timeout: 20 * time.Second, Kept: 1, PostEvery: 1, Dial: dial, Done: func(o load.Outcome) {
+				load.Run(ctx, load.Config{Rate: w.rate, Timeout: 20 * time.Second, Kept: 1, PostEvery: 1, Dial: dial, Done: func(o load.Outcome) {
 					if o.Err != "" {
 						o.Err = s.Name + " to " + upstream + ": " + o.Err
 					}
