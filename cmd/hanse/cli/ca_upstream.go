@@ -22,7 +22,7 @@ func newCARequestCommand(opts *client.Options) *cobra.Command {
 		Use: "request CLUSTER", Short: "Print a CSR with which your own CA certifies a cluster's CA",
 		Long: `The cluster's agent creates a key, which never leaves it. Have the request signed as an intermediate CA, and pass the
 result to 'hanse ca install'. Until then nothing changes, and the command prints a request for the same key.`,
-		Example: "  hanse ca request eu >eu.csr", Args: daemon.OneArg("the cluster's name"), ValidArgsFunction: completeNames(opts, model.KindCluster),
+		Example: "  hanse ca request eu > eu.csr", Args: daemon.OneArg("the cluster's name"), ValidArgsFunction: completeNames(opts, model.KindCluster),
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			action := model.CARequest
 			if renew {

@@ -94,7 +94,7 @@ func newTrustAcceptCommand() *cobra.Command {
 		Use: "accept DOMAIN", Short: "Accept a member's replacement CA by its fingerprint",
 		Long: `Use this when a member's CA is compromised or lost. Take the fingerprint from 'hanse trust list' at that member's own
 agent. You can run the command in advance: nothing changes until the federation presents that CA.`,
-		Example: "  hanse trust accept eu-west.example.org --fingerprint SHA256", Args: daemon.OneArg("the trust domain, see 'hanse trust list'"),
+		Example: "  hanse trust accept eu.example.org --fingerprint 6f1c0b7e52a94d38c1e7f0a2b5d68c4391e2a7f05b3c8d6e4f1a9b0c7d2e5f83", Args: daemon.OneArg("the trust domain, see 'hanse trust list'"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := bundle.ParseFingerprint(a.Fingerprint); err != nil {
 				return process.UsageError("--fingerprint: %w", err)
