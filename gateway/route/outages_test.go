@@ -147,6 +147,7 @@ func TestShiftsInNamedOutages(t *testing.T) {
 		{"the first neighbour denies", recovery, 30, outage{demand: few, errors: three{1}, denied: three{0, 1}}},
 		{"a third is always rejected", stayed, 3, outage{demand: few, errors: three{1}, rejects: 0.33}},
 		{"the receiver of a slow region rejects", ownFailed, 5, outage{demand: few, delay: three{500}, seconds: 200, later: from(90, 999, func(o *outage, on float64) { o.denied[1] = 0.3 * on })}},
+		{"the receiver fails, too", func(l []second) float64 { return recovery(l[settled:]) }, 12, outage{demand: few, delay: three{9000}, later: from(settled, 999, func(o *outage, on float64) { o.errors[1] = on })}},
 		{"the only receiver fails for 3 s", ownFailed, 6, receiverFails(3, 1)},
 		{"the only receiver fails for 20 s", ownFailed, 40, receiverFails(20, 1)},
 		{"the only receiver fails 15 %", ownFailed, 30, receiverFails(999, 0.15)},

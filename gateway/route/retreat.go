@@ -67,7 +67,7 @@ func (ps parties) mustRetreat(p *party) bool {
 		p.tolerated, p.sick, p.pause = max(rate, p.before), 0, 0
 		return false
 	}
-	return p.strikes > 0 || p.ill > 2*patience || p.ill > patience && !ps.lastResort(p)
+	return p.strikes > 0 || p.ill > 2*patience || p.ill > patience && !p.down() && !ps.lastResort(p)
 }
 
 // mistaken reports whether a young loan fails much as its sender does: its trial had only been lucky.

@@ -73,7 +73,7 @@ func (ps parties) step(jitter func() float64) {
 	}
 	var senders parties
 	for _, p := range ps {
-		if p.needsRelief() {
+		if ps.needsRelief(p) {
 			senders = append(senders, p)
 		} else if p.loan() < -negligible {
 			ps.giveBack(p)
@@ -110,11 +110,13 @@ func (p *party) age() {
 	}
 }
 
-func (p *party) needsRelief() bool {
+func (ps parties) needsRelief(p *party) bool {
 	due := p.ill >= patience || p.down() || p.loan() < -negligible
 	// A step without bad requests means nothing if few were to be expected.
 	lasts := p.calm == 0 || p.calm == 1 && p.step.requests*p.sick < fewestBad
-	return due && lasts && p.sick > 0 && !p.draining && p.loan() <= negligible && p.share > probeShare+negligible
+	// A receiver that goes down passes its loan on, because a retreat leads to a sender that may be down, too.
+	sends := p.loan() <= negligible || p.settled > 0 && p.down() && !ps.lastResort(p)
+	return due && lasts && sends && p.sick > 0 && !p.draining && p.share > probeShare+negligible
 }
 
 // moveTo gives a place an amount, which the others supply in proportion to their limits, and at most that. A negative amount goes the other way.
@@ -139,7 +141,7 @@ func (ps parties) relieve(senders parties, jitter func() float64) {
 	trying := slices.ContainsFunc(ps, func(p *party) bool { return p.trial > 0 })
 	for _, p := range ps {
 		room := p.Room - p.loan()
-		if p.pause > 0 || room <= negligible || p.loan() < -negligible || p.sick > 0 && p.Base > 0 {
+		if p.pause > 0 || room <= negligible || p.loan() < -negligible || p.sick > 0 && p.Base > 0 || slices.Contains(senders, p) {
 			continue
 		}
 		amount := 0.0
@@ -149,6 +151,9 @@ func (ps parties) relieve(senders parties, jitter func() float64) {
 		case p.share <= negligible:
 			p.forget()
 			amount, p.trial, p.lent, trying = p.firstLoan(worst), 1, 0, true
+		case p.share < trialShare-negligible && (p.strikes == 0 || p.settled > 0) && worst.down():
+			// The rest of an earlier loan would take long to give evidence.
+			amount = p.firstLoan(worst) - p.share
 		case p.proves(worst):
 			amount, p.trial = p.nextLoan(worst), 0
 		case p.trial > worst.slowSteps() && p.many.requests*worst.sick >= trialEvidence:

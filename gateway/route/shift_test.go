@@ -99,6 +99,17 @@ func report(s *Shifts, steps int, clients, failing string) {
 
 var payFlow = Flow{Service: pay, Port: 80, From: euA}
 
+func TestTheRestOfALoanDoesNotDelayTheNextOne(t *testing.T) {
+	var fresh, returning Shifts
+	rest := Shift{{Place: Place{"eu", "a"}, Gives: 0.005}, {Place: Place{Cluster: "us"}, Gets: 1}}
+	returning.Restore([]SavedShift{{Flow: payFlow, Shift: rest, UsualMillis: make([]float64, len(rest))}})
+	report(&fresh, 2, "a", "a")
+	report(&returning, 2, "a", "a")
+	if got, want := returning.Current()[payFlow].Moved, fresh.Current()[payFlow].Moved; got < want-negligible {
+		t.Errorf("%.3f has moved, and %.3f without an earlier shift", got, want)
+	}
+}
+
 func TestOneClientsFailuresMoveNothing(t *testing.T) {
 	for failing, want := range map[string]int{"a": 0, "a b": 1} {
 		var s Shifts
