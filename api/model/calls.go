@@ -220,7 +220,7 @@ type RuleRefusals struct {
 type PortAnswers struct {
 	Port  uint16 `json:"port"`
 	Calls uint64 `json:"calls"`
-	// Errors are those that were answered with 5xx, with a gRPC status that means a fault of the server, or not at all.
+	// Errors are those that were answered with 5xx, with a gRPC status that means a fault of the server, incompletely, or not at all.
 	Errors uint64 `json:"errors"`
 }
 

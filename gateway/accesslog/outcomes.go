@@ -72,11 +72,11 @@ type Counter struct {
 	model.Outcome
 	// Local is what each request adds to its client's Calls, beyond what an Envoy cluster has counted of it.
 	Local model.Calls
-	// Cluster is the Envoy cluster that a client's request has reached, if any. Errors is what that has counted of each request's status, and Cancelled is
-	// set if the client left before a response.
-	Cluster   string
-	Errors    model.Calls
-	Cancelled bool
+	// Cluster is the Envoy cluster that the request has reached, if any. Errors is what that has counted of each request's status.
+	Cluster string
+	Errors  model.Calls
+	// Cancelled is set if the client left before a response, and BrokenOff if the response failed after its headers.
+	Cancelled, BrokenOff bool
 }
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
@@ -108,17 +108,16 @@ func ParseCounter(name string) (Counter, bool) {
 	if c.Reason == model.OutcomeConnectionRefused && s.text(host) != "" {
 		c.Detail = "nothing listens on " + s.text(host)
 	}
-	switch {
-	case c.Inbound:
-	case isLocal(s) || s.stoppedAtIngress():
+	if !c.Inbound && (isLocal(s) || s.stoppedAtIngress()) {
 		c.Local = errorsOf(s)
 		if c.Local.Requests = 1; grpcFailures[s.text(grpc)] != "" && c.Local.ClientErrors == 0 && (c.Reason.Fails() || !s.atIngress()) {
 			c.Local.ServerErrors = 1
 		}
-	case breaksOff(s, c.Reason):
+		return c, true
+	}
+	c.Cluster, c.Errors, c.Cancelled, c.BrokenOff = s.text(cluster), errorsOf(s), s[status] == "0", breaksOff(s, c.Reason)
+	if c.BrokenOff && !c.Inbound {
 		c.Local.ServerErrors = 1
-	default:
-		c.Cluster, c.Errors, c.Cancelled = s.text(cluster), errorsOf(s), s[status] == "0"
 	}
 	return c, true
 }

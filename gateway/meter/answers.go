@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/accesslog"
 )
 
 // application is what an Envoy has counted of the calls to the application beside it, at one port.
@@ -59,6 +60,18 @@ func (c Counters) application(name string, n uint64) bool {
 	return true
 }
 
+// addUnfinished counts inbound requests as the application's errors if it has broken their responses off, or sent none before the client left. Impatient
+// clients and long polls affect all workloads alike, so that outlier detection ejects none for them.
+func (m *Meter) addUnfinished(c accesslog.Counter, n uint64) {
+	if port, ok := applicationPort(c.Cluster); ok && (c.Cancelled || c.BrokenOff) {
+		a := m.unfinished[port]
+		if a.errors += n; c.Cancelled {
+			a.calls += n // The cluster counts a request at its response's headers.
+		}
+		m.unfinished[port] = a
+	}
+}
+
 // answeredOverHTTP2 returns the ports at which the application has answered calls over HTTP/2 since the last reading.
 func (m *Meter) answeredOverHTTP2(now Counters) []string {
 	var out []string
@@ -75,7 +88,9 @@ func (m *Meter) answeredOverHTTP2(now Counters) []string {
 func (m *Meter) answers(before, now map[uint16]application, hostsAnswer []byte) []model.PortAnswers {
 	all := applicationErrors(hostsAnswer)
 	var out []model.PortAnswers
-	for _, port := range slices.Sorted(maps.Keys(now)) {
+	ports := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(m.unfinished))
+	slices.Sort(ports)
+	for _, port := range slices.Compact(ports) {
 		calls, errors := grown(before[port].calls, now[port].calls), grown(before[port].errors, now[port].errors)
 		if n, read := all[port]; read {
 			if errors = grown(m.failed[port], n); port == PodPort {
@@ -83,7 +98,7 @@ func (m *Meter) answers(before, now map[uint16]application, hostsAnswer []byte) 
 				errors = less(n, m.failed[port])
 			}
 		}
-		if calls > 0 {
+		if calls, errors = calls+m.unfinished[port].calls, errors+m.unfinished[port].errors; calls > 0 {
 			out = append(out, model.PortAnswers{Port: port, Calls: calls, Errors: min(errors, calls)})
 		}
 	}

@@ -66,3 +66,16 @@ cluster.pod|any-http.upstream_rq_completed: 70
 		t.Error(got)
 	}
 }
+
+func TestRequestsThatHangOrBreakOffAreTheApplicationsErrors(t *testing.T) {
+	const in = outcomePrefix + "in;http;p.80.cart.shop.svc.clusterset.local;"
+	now := Parse([]byte(`cluster.in|80.upstream_rq_completed: 9
+` + in + `in|80;200;;UC;;;;upstream_reset_after_response_started{connection_termination}: 4
+` + in + `in|80;200;;DC;;;;downstream_remote_disconnect: 2
+` + in + `in|80;404;;-;;;;via_upstream: 1
+` + in + `pod|http;0;;DC;;;;downstream_remote_disconnect: 3
+`))
+	if got := new(Meter).Read(now, nil).Answers; !slices.Equal(got, []model.PortAnswers{{Port: PodPort, Calls: 3, Errors: 3}, {Port: 80, Calls: 9, Errors: 4}}) {
+		t.Error(got)
+	}
+}

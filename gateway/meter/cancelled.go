@@ -92,7 +92,7 @@ func (m *Meter) countCancelled(d differences, before, now Counters, hosts hosts)
 			n = s.grown(now.balance(stat), int64(now.open[stat]), aborted, now.numbers[name] != before.numbers[name])
 		}
 		s.learn(unanswered[stat])
-		for to, part := range s.divide(n) {
+		for to, part := range divide(n, s.shares) {
 			if to == "" {
 				to = onlyCluster(stat)
 			}
@@ -121,17 +121,17 @@ func (s *cancellations) learn(unanswered map[place]int64) {
 }
 
 // divide returns the parts of n calls by shares.
-func (s *cancellations) divide(n uint64) map[place]uint64 {
-	if len(s.shares) == 0 {
+func divide(n uint64, shares map[place]uint64) map[place]uint64 {
+	if len(shares) == 0 {
 		return map[place]uint64{"": n}
 	}
 	var all, sum, given uint64
-	for _, share := range s.shares {
+	for _, share := range shares {
 		all += share
 	}
 	out := map[place]uint64{}
-	for _, to := range slices.Sorted(maps.Keys(s.shares)) {
-		sum += s.shares[to]
+	for _, to := range slices.Sorted(maps.Keys(shares)) {
+		sum += shares[to]
 		out[to] = n*sum/all - given
 		given += out[to]
 	}

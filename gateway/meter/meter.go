@@ -58,6 +58,9 @@ type Meter struct {
 	cancelled map[string]*cancellations
 	// abandoned counts the requests that clients have cancelled since the last reading, by Envoy cluster, as the counters of outcomes say.
 	abandoned map[string]uint64
+	// unzoned and unfinished are what only the counters of outcomes know since the last reading: of results, and of the application's answers by port.
+	unzoned    []unzoned
+	unfinished map[uint16]application
 	// failed has the errors that Envoy had counted of the application beside it, by port, as far as its endpoints were read.
 	failed map[uint16]uint64
 }
@@ -119,6 +122,7 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 		m.cancelled = map[string]*cancellations{}
 	}
 	m.failures, m.aborted, m.abandoned = map[string]*failures{}, map[string]uint64{}, map[string]uint64{}
+	m.unzoned, m.unfinished = nil, map[uint16]application{}
 	d := differences{calls: map[callKey]model.Calls{}, refusals: map[model.CallRule]model.Refusals{}, outcomes: map[model.Outcome]model.Count{}, results: results{}}
 	for name, n := range now.numbers {
 		if n = grown(m.last.numbers[name], n); n > 0 && !m.addOutcome(d, name, n) {
@@ -147,6 +151,9 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 	}
 	maps.DeleteFunc(m.services, func(_ string, s *counted[model.Calls]) bool { return s.settled() })
 	maps.DeleteFunc(m.rules, func(_ string, r *counted[model.Refusals]) bool { return r.settled() })
+	for _, u := range m.unzoned {
+		d.results.spread(u)
+	}
 	out := d.sorted()
 	out.Answers = m.answers(before.applications, now.applications, hostsAnswer)
 	out.Open, out.Results = open, d.results.sorted()

@@ -34,12 +34,16 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 		}
 		switch stat := Name(c.Cluster); {
 		case stat == "":
+		case c.Inbound:
+			m.addUnfinished(c, n)
+		case c.BrokenOff:
+			m.unzoned = append(m.unzoned, unzoned{stat, c.ServingCluster, model.Calls{ServerErrors: n}})
 		case c.Cancelled:
 			m.abandoned[stat] += n
 			m.aborted[stat] += 0
 		case c.Errors == model.Calls{} && c.Reason != "" && !c.Reason.Fails():
 			// A rejected gRPC request has the HTTP status 200.
-			d.results.add(stat, place(c.ServingCluster), model.Calls{ClientErrors: n})
+			m.unzoned = append(m.unzoned, unzoned{stat, c.ServingCluster, model.Calls{ClientErrors: n}})
 		default:
 			of(m.statuses, stat).all = of(m.statuses, stat).all.Plus(times(c.Errors))
 		}

@@ -28,6 +28,37 @@ func (rs results) add(stat string, to place, c model.Calls) {
 	}
 }
 
+// unzoned is a number of errors of which Envoy has counted the serving cluster at most, but not the zone.
+type unzoned struct {
+	stat    string
+	cluster model.ClusterName
+	errors  model.Calls
+}
+
+// spread divides errors among their cluster's places by their requests. Server errors are responses that broke off. Envoy times only those that end well, so
+// there the requests without a duration count most.
+func (rs results) spread(u unzoned) {
+	const untimedWeight = 100
+	stat, _, _ := strings.Cut(u.stat, "|+")
+	shares := map[place]uint64{}
+	for k, c := range rs {
+		if k.stat != stat || c.Requests == 0 || u.cluster != "" && k.to.cluster() != u.cluster {
+			continue
+		}
+		untimed := c.Requests
+		for _, n := range c.Durations.Counts() {
+			untimed = less(untimed, n)
+		}
+		shares[k.to] = c.Requests + min(1, u.errors.ServerErrors)*untimedWeight*untimed
+	}
+	for to, n := range divide(u.errors.ServerErrors, shares) {
+		rs.add(stat, to, model.Calls{ServerErrors: n})
+	}
+	for to, n := range divide(u.errors.ClientErrors, shares) {
+		rs.add(stat, to, model.Calls{ClientErrors: n})
+	}
+}
+
 func (rs results) sorted() (out []model.PortResults) {
 	order := func(a, b resultKey) int { return cmp.Or(cmp.Compare(a.stat, b.stat), cmp.Compare(a.to, b.to)) }
 	for _, k := range slices.SortedFunc(maps.Keys(rs), order) {

@@ -3,6 +3,8 @@ package meter
 import (
 	"fmt"
 	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func TestResultsAreByPortAndPlace(t *testing.T) {
@@ -23,5 +25,26 @@ shop/cart:81 false us/ 1 0 0
 `
 	if got != want || len(d.Calls) != 2 || d.Calls[0].ServingCluster != "eu" || d.Calls[0].Requests != 2 {
 		t.Errorf("got\n%swant\n%ssums: %+v", got, want, d.Calls)
+	}
+}
+
+func TestResponsesThatBreakOffFailInTheirPlace(t *testing.T) {
+	const stat, sni = "p_80_cart_shop", "p.80.cart.shop.svc.clusterset.local"
+	e := newEnvoy()
+	for _, zone := range []string{LocalZone("eu", "a"), LocalZone("eu", "b"), Zone("us")} {
+		for range 20 {
+			e.call(stat, zone, 200, 0)
+		}
+	}
+	e.latencies["cluster."+stat+".zone.eu-a."+LocalZone("eu", "b")+".upstream_rq_time"] = model.Latency{}
+	for cluster, n := range map[string]uint64{"eu": 20, "us": 3} {
+		e.numbers[outcomePrefix+"out;http;"+sni+";"+sni+";200;;UR;;spiffe://"+cluster+".example.test/ns/shop/sa/cart;;upstream_reset_after_response_started{remote_reset}"] = n
+	}
+	got := ""
+	for _, r := range e.read(&Meter{}).Results {
+		got += fmt.Sprintf("%s/%s %d of %d; ", r.Cluster, r.Zone, r.Failed, r.Requests)
+	}
+	if got != "eu/a 0 of 20; eu/b 20 of 20; us/ 3 of 20; " {
+		t.Error(got)
 	}
 }
