@@ -37,8 +37,9 @@ func suggest(given string, sorted []string) string {
 func Nearest(given string, names []string) (name string, ok bool) {
 	distance := 3
 	for _, n := range names {
-		// A short name of which half differs is no typing error.
-		if d := editDistance(strings.ToLower(given), strings.ToLower(n)); d < distance && 2*d <= len(n) {
+		// A short name of which half differs is no typing error. At the same distance, a name with the same letters takes precedence.
+		d := editDistance(strings.ToLower(given), strings.ToLower(n))
+		if 2*d <= len(n) && (d < distance || d == distance && name != "" && strings.Trim(n, given) == "") {
 			name, distance = n, d
 		}
 	}
@@ -52,25 +53,28 @@ func oneOf(names []string) string {
 	return "one of " + strings.Join(names, ", ")
 }
 
-// editDistance counts the insertions, deletions and replacements that lead from a to b. Names longer than any of ours are far.
+// editDistance counts the insertions, deletions, replacements and swaps of neighbors that lead from a to b. Names longer than any of ours are far.
 func editDistance(a, b string) int {
 	const tooLong = 64
 	if len(a) > tooLong || len(b) > tooLong {
 		return tooLong
 	}
-	row := make([]int, len(b)+1)
+	var older, old, row [tooLong + 1]int
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		diagonal := row[0]
+		older, old = old, row
 		row[0] = i + 1
 		for j := range len(b) {
 			cost := 1
 			if a[i] == b[j] {
 				cost = 0
 			}
-			diagonal, row[j+1] = row[j+1], min(diagonal+cost, row[j]+1, row[j+1]+1)
+			row[j+1] = min(old[j]+cost, old[j+1]+1, row[j]+1)
+			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+				row[j+1] = min(row[j+1], older[j-1]+1)
+			}
 		}
 	}
 	return row[len(b)]

@@ -161,7 +161,7 @@ func TestEditDistance(t *testing.T) {
 	for _, tt := range []struct {
 		a, b string
 		want int
-	}{{"", "", 0}, {"to", "too", 1}, {"form", "from", 2}, {"abc", "", 3}, {"kitten", "sitting", 3}, {strings.Repeat("x", 100), "x", 64}} {
+	}{{"", "", 0}, {"to", "too", 1}, {"form", "from", 1}, {"abc", "", 3}, {"kitten", "sitting", 3}, {strings.Repeat("x", 100), "x", 64}} {
 		if got := editDistance(tt.a, tt.b); got != tt.want {
 			t.Errorf("%s, %s: %d, want %d", tt.a, tt.b, got, tt.want)
 		}
