@@ -45,7 +45,29 @@ func (e enforcement) warnings(d policy.Document, wanted func(lint.Code) bool) (a
 	if clusters > maxUnenforced {
 		all = append(all, fmt.Sprintf("%d more clusters are affected", clusters-maxUnenforced))
 	}
-	return append(all, e.idle(d)...), uncovered
+	return slices.Concat(all, e.idle(d), e.movesWriter(d)), uncovered
+}
+
+// movesWriter warns of a FailoverPolicy that changes the stored one's writer without a switchover, as a file does that was not updated after one.
+func (e enforcement) movesWriter(d policy.Document) []string {
+	next, ok := d.Policy.(*policy.FailoverPolicy)
+	if !ok {
+		return nil
+	}
+	stored, _ := e.view.Failover.Get(next.Name)
+	was, _ := stored.Spec.Fence()
+	now, _ := next.Spec.Fence()
+	switch {
+	case was.Active == "" || now.Paused:
+	case now.Active == "":
+		return []string{fmt.Sprintf("removes the active cluster %s: other clusters can now get the service's requests", was.Active)}
+	case was.Paused && now.Active == was.Active:
+		return []string{fmt.Sprintf("ends the pause, and makes %s active again", now.Active)}
+	case !was.Paused && now.Active != was.Active:
+		return []string{fmt.Sprintf("makes %s active instead of %s without a pause, so both can serve for a moment: use 'hanse switchover %s --to %[1]s', or update an outdated file",
+			now.Active, was.Active, next.Name)}
+	}
+	return nil
 }
 
 // warnOfUnenforced adds those warnings to the results of a plan, which begin with those of the documents, in their order. Of an unchanged document it repeats
