@@ -231,6 +231,7 @@ func (s *Site) persist(ctx context.Context) error {
 // flush reports what it cannot write; its error only says that another attempt is due.
 func (s *Site) flush() error {
 	err := errors.Join(s.saveRegistrations(), s.saveDeclared(), s.saveUnenrolled(), s.saveAll(), s.saveLost())
-	s.cfg.Problems.ReportAs("disk", "site state is not on disk", err)
+	like := model.SiteProblem{Code: model.ProblemDiskFailing, Subject: model.ClusterSubject(s.cfg.Cluster), Text: "site state is not on disk"}
+	s.cfg.Problems.Registry().Source("workloads/disk", like).Report(err)
 	return err
 }
