@@ -44,9 +44,9 @@ const (
 	ProblemIdentityDenied ProblemCode = "identity-denied"
 	// ProblemBundleRefused: the bundle of the trust domain is not accepted.
 	ProblemBundleRefused ProblemCode = "bundle-refused"
-	// ProblemTrafficShifted: requests avoid a zone or cluster that is ready, but fails or is slow. ProblemTrafficReturning: it has recovered.
-	ProblemTrafficShifted   ProblemCode = "traffic-shifted"
-	ProblemTrafficReturning ProblemCode = "traffic-returning"
+	// ProblemTrafficShifted: requests avoid a zone or cluster that is ready, but fails or is slow. It lasts until all have returned, because only
+	// then is an overload known to have ended.
+	ProblemTrafficShifted ProblemCode = "traffic-shifted"
 	// ProblemGatewayUnreachable and ProblemPathDegraded: calls avoid this gateway of another cluster.
 	ProblemGatewayUnreachable ProblemCode = "gateway-unreachable"
 	ProblemPathDegraded       ProblemCode = "path-degraded"

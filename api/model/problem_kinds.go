@@ -82,7 +82,6 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemMore:                {"site-problem", SeverityInfo, 0},
 	ProblemPlainClients:        {"plain-clients", SeverityInfo, 0},
 	ProblemServiceOmitted:      {"config-omitted", SeverityInfo, 15 * time.Second},
-	ProblemTrafficReturning:    {"traffic-returning", SeverityInfo, 0},
 	ProblemSidecarOutdated:     {"sidecar-outdated", SeverityInfo, 0},
 }
 

@@ -96,10 +96,9 @@ func (c *Core) takeShifts(changed bool, now time.Time) {
 
 // shiftProblems describes shifts. Trials are left out: the failures that cause them have findings of their own.
 func shiftProblems(shifts map[route.Flow]route.Shifted) (out []model.SiteProblem) {
-	codes := map[route.Phase]model.ProblemCode{route.PhaseShifted: model.ProblemTrafficShifted, route.PhaseReturning: model.ProblemTrafficReturning}
 	for k, s := range shifts {
-		if code := codes[s.Phase]; code != "" && len(s.From) > 0 {
-			out = append(out, model.SiteProblem{Code: code, Subject: model.RecordKey(k.Service), Related: model.ClusterSubject(s.From[0].Cluster), Text: s.Text(k)})
+		if s.Phase != route.PhaseTrial && len(s.From) > 0 {
+			out = append(out, model.SiteProblem{Code: model.ProblemTrafficShifted, Subject: model.RecordKey(k.Service), Related: model.ClusterSubject(s.From[0].Cluster), Text: s.Text(k)})
 		}
 	}
 	return out

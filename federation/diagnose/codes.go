@@ -8,6 +8,9 @@ type Code string
 // TrafficShifted is the code of a shift away from a sick place, which events and the graph show, too.
 var TrafficShifted = trafficShifted.code
 
+// RequestsFailing is the code of failures, including those that only servers count.
+var RequestsFailing = requestsFailing.code
+
 // Group is what a fault is about.
 type Group string
 
@@ -63,7 +66,7 @@ var kinds = []kind{
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, markLost, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
-	nothingReady, failoverBlocked, trafficShifted, trafficReturning, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
+	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
 	policyNotEnforced, policyIneffective, policyBypassed, policyEscaped, onlyLifted, writerConflict, clientHeader, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
 }
@@ -75,8 +78,7 @@ var (
 	failuresRetried   = kind{"failures-retried", Warning, Traffic, "fix or remove the reported workloads: requests that cannot be retried fail there"}
 	serviceSlow       = kind{"service-slow", Warning, Traffic, "check the service's load and its last change; 'hanse top NAMESPACE/NAME' shows its latency by client and cluster"}
 
-	trafficShifted   = kind{"traffic-shifted", Warning, Services, "fix the failing or slow zone or cluster, or add capacity there; 'hanse top NAMESPACE/NAME' shows the failures by workload and reason"}
-	trafficReturning = kind{"traffic-returning", Info, Services, "nothing to do; if the requests never return completely, their preferred zone or cluster lacks capacity"}
+	trafficShifted = kind{"traffic-shifted", Warning, Services, "fix the failing or slow zone or cluster, or add capacity there if the requests never return completely; 'hanse top NAMESPACE/NAME' shows the failures by workload and reason"}
 
 	noLeader       = kind{"no-leader", Error, Nodes, "start the stopped nodes until a majority of voters is up; traffic continues meanwhile, but writes fail; if the majority is permanently lost, use 'hanse server recover'"}
 	leaderDisputed = kind{"leader-disputed", Warning, Nodes, "check again in a few seconds; if it persists, check the network between the nodes' Raft ports"}

@@ -106,10 +106,13 @@ func (d *diagnosis) addAs(s Severity, k kind, subject, message string, clusters 
 	f.Clusters = append(f.Clusters, clusters...)
 }
 
-// remedyFor puts the workload's own name into the command that asks for it, so that it can be pasted.
+// remedyFor puts the workload's or service's own name into the command that asks for it, so that it can be pasted.
 func remedyFor(k kind, subject string) string {
 	if workload, ok := strings.CutPrefix(subject, "proxy/"); ok {
 		return strings.Replace(k.remedy, "CLUSTER/NAME", workload, 1)
+	}
+	if service, ok := strings.CutPrefix(subject, "service/"); ok && strings.Count(service, "/") == 1 {
+		return strings.Replace(k.remedy, "NAMESPACE/NAME", service, 1)
 	}
 	return k.remedy
 }

@@ -366,7 +366,6 @@ var faults = map[string]fault{
 		Error, "gateway-unreachable", "gateway/us/gw-1", []string{"unreachable from eu"}, 2,
 	},
 	"a shift":            {with(cluster("eu", shift(model.ProblemTrafficShifted))), Warning, "traffic-shifted", "service/shop/cart", []string{"eu fails"}, 0},
-	"its return":         {with(cluster("eu", shift(model.ProblemTrafficReturning))), Info, "traffic-returning", "service/shop/cart", nil, 0},
 	"a gateway drains":   {with(cluster("eu", gateway("gw-1", true), gateway("gw-2", false))), Warning, "gateway-draining", "gateway/eu/gw-1", nil, 0},
 	"all gateways drain": {with(cluster("eu", gateway("gw-1", true))), Error, "no-gateway-in-rotation", "cluster/eu", nil, 1},
 	"a gateway that is not published": {

@@ -111,7 +111,7 @@ func TestLossesAreEvents(t *testing.T) {
 func TestShiftsAreNotDroppedEvents(t *testing.T) {
 	var s model.SiteStatus
 	s.SetProblems([]model.SiteProblem{
-		{Code: model.ProblemTrafficShifted, Text: "shifted"}, {Code: model.ProblemTrafficReturning, Text: "returning"}, {Code: model.ProblemSidecarOutdated, Text: "outdated"},
+		{Code: model.ProblemTrafficShifted, Text: "shifted"}, {Code: model.ProblemSidecarOutdated, Text: "outdated"},
 	})
 	if got := reports(&s); !slices.Equal(got, []string{"outdated"}) {
 		t.Errorf("got %q", got)

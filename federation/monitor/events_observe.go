@@ -279,8 +279,7 @@ func reports(s *model.SiteStatus) []string {
 		return s.Dropped
 	}
 	others := slices.DeleteFunc(slices.Clone(s.Problems), func(p model.SiteProblem) bool {
-		return p.Code == model.ProblemRemovalsHeld || p.Code == model.ProblemGatewayUnreachable ||
-			p.Code == model.ProblemTrafficShifted || p.Code == model.ProblemTrafficReturning
+		return p.Code == model.ProblemRemovalsHeld || p.Code == model.ProblemGatewayUnreachable || p.Code == model.ProblemTrafficShifted
 	})
 	return model.ProblemTexts(others)
 }
