@@ -231,6 +231,8 @@ func callsLine(o rest.Overview) string {
 	switch {
 	case o.Failing > 0:
 		text += fmt.Sprintf("%.1f/s failing", o.Failing)
+	case slices.ContainsFunc(o.Kinds, func(k overview.TroubleKind) bool { return k.Code == diagnose.RequestsFailing }):
+		text += "with failures that clients' proxies do not count"
 	case o.Calls > 0:
 		if text += "none failing"; o.Cancelled > 0 {
 			text = fmt.Sprintf("%.1f/s, no error responses", o.Calls)

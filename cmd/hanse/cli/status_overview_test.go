@@ -81,6 +81,10 @@ func TestCallsThatAreNotKnown(t *testing.T) {
 			t.Errorf("%.0f calls/s: %q, want %q", c.calls, got, c.want)
 		}
 	}
+	tcp := rest.Overview{Counting: rest.Counting{AgeSeconds: &age}}
+	if tcp.Calls, tcp.Kinds = 2, []overview.TroubleKind{{Code: diagnose.RequestsFailing}}; strings.Contains(callsLine(tcp), "none") {
+		t.Errorf("connections fail behind the server's Envoy: %q", callsLine(tcp))
+	}
 	if o.Calls, o.Clusters = 0, o.Clusters[:1]; callsLine(o) != "no data from eu" {
 		t.Errorf("the only cluster is away: %q", callsLine(o))
 	}

@@ -95,7 +95,7 @@ func (p *Supervisor) envoyStarts(text []byte, release string) {
 
 // envoyChanged records and reports that the Envoy has become live, or no longer is. Its release is unknown until it has been asked again.
 func (p *Supervisor) envoyChanged(ctx context.Context, live bool) {
-	reason := "Envoy is not live"
+	reason := "Envoy is not live, so no request passes it in either direction"
 	if live {
 		reason = ""
 		p.listening.Store(false)
