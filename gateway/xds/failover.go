@@ -99,6 +99,10 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	if k.patient || clientSlots(sp) > 0 && balancedByDefault(sp) {
 		avoidStalled(c)
 	}
+	// Local workloads would share the setting, and must return sooner. So must slots without an alternative.
+	if k.distant && clientSlots(sp) > 0 {
+		c.OutlierDetection.BaseEjectionTime = duration(slotEjection)
+	}
 	c.UpstreamBindConfig = &corev3.BindConfig{SocketOptions: []*corev3.SocketOption{unsentLimit(sendBuffer)}}
 	if sp.Plain && sp.Port.Protocol != model.ProtocolUDP {
 		beside(c, sp, k)

@@ -26,6 +26,8 @@ type kinds struct {
 	lost bool
 	// patient is set when there is nowhere to fail over to: see patience.go.
 	patient bool
+	// distant is set when several other clusters have all endpoints.
+	distant bool
 }
 
 // kindsOf adds the validation contexts of a service port, and returns its kinds.

@@ -21,21 +21,24 @@ const (
 	stallChoices = 8
 )
 
-// patient reports whether a port's connections outlast a stall. It ignores health, weights and priorities, whose changes must not replace the Envoy cluster.
+// patient reports whether a port's connections outlast a stall.
 func patient(sp *snapshot.ServicePort, a route.Assignment, own model.ClusterName) bool {
-	if sp.Local || sp.Plain || sp.Port.Protocol == model.ProtocolUDP || !balancedByDefault(sp) {
-		return false
-	}
-	var clusters []model.ClusterName
+	return remoteClusters(sp, a, own) == 1 && !sp.Plain && sp.Port.Protocol != model.ProtocolUDP && balancedByDefault(sp)
+}
+
+// remoteClusters returns the number of other clusters that have all of a port's endpoints; 0 if some are local. It ignores health, weights and priorities,
+// whose changes must not replace the Envoy cluster.
+func remoteClusters(sp *snapshot.ServicePort, a route.Assignment, own model.ClusterName) int {
+	clusters := map[model.ClusterName]bool{}
 	for _, p := range a.Priorities {
 		for _, g := range p.Groups {
-			if slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return !e.Gateway }) {
-				return false
+			if sp.Local || g.Cluster == own || slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return !e.Gateway }) {
+				return 0
 			}
-			clusters = append(clusters, g.Cluster)
+			clusters[g.Cluster] = true
 		}
 	}
-	return len(slices.Compact(clusters)) == 1 && clusters[0] != own
+	return len(clusters)
 }
 
 // balancedByDefault reports whether nobody has chosen how endpoints are picked. Other ways would keep sending requests to a stalled one.

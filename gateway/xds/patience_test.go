@@ -12,6 +12,20 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
 
+func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
+	for clusters, want := range map[string]bool{"beta gamma": true, "beta beta": false, "alpha beta gamma": false} {
+		var priorities []route.Priority
+		for _, c := range strings.Fields(clusters) {
+			priorities = append(priorities, route.Priority{Groups: []route.Group{{Cluster: model.ClusterName(c), Sidecars: 2, Slots: 2}}})
+		}
+		sp := served(payments, httpPort(8080), []string{paymentsID}, priorities...)
+		k := kinds{envoys: "trust", distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1}
+		if got := serviceCluster(sp, k).GetOutlierDetection().GetBaseEjectionTime().AsDuration(); (got == slotEjection) != want {
+			t.Errorf("%s: %v", clusters, got)
+		}
+	}
+}
+
 func TestConnectionsOutlastAStallOnlyWithoutAnAlternative(t *testing.T) {
 	for clusters, want := range map[string]bool{"beta": true, "beta beta": true, "beta gamma": false, "alpha beta": false, "alpha": false} {
 		var priorities []route.Priority

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -30,6 +31,9 @@ const (
 	// maxSlots also bounds a client's endpoints for one cluster.
 	maxSlots = snapshot.MaxSlots
 	slotKey  = "hanse.slot"
+	// slotEjection is the time for which a failed slot is ejected. It lasts until the other cluster's agent has withdrawn a frozen or vanished workload,
+	// because each earlier return delays requests by connectTimeout. The new number of sidecars then replaces all slots.
+	slotEjection = 15 * time.Second
 	// balancerMetadata is the namespace of the metadata that Envoy's load balancers read.
 	balancerMetadata = "envoy.lb"
 )
