@@ -5,10 +5,12 @@ package kube
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/e2e/kube/caller"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -44,25 +46,47 @@ func TestGrayFailures(t *testing.T) {
 			s.run(t, "", c.service)
 			client := s.pod(c.client)
 			client.awaitServed(t, address)
-			s.await(t, func() error { return equal("successes at home", client.successes(t, address, 5)[s.first.Name], 100) })
+			s.await(t, func() error { return equal("percent served at home", served(client.send(t, address, 5), s.first), 100) })
 			s.pod(c.service).sh(t, "wget -qO- --post-data= http://127.0.0.1:8080/"+c.fault)
-			began := time.Now()
+			t.Logf("95 %% succeed after %d s", secondsToRecover(client.send(t, address, 60), s.members))
 			s.await(t, func() error {
-				after, by := time.Since(began), client.successes(t, address, 10)
-				t.Logf("of 200 requests after %.0f s: %v", after.Seconds(), by)
-				return suite.Expect(by[s.first.Name]+by[s.second.Name] >= 190 && by[s.second.Name] >= 80, "successes: %v", by)
+				results := client.send(t, address, 30)
+				home, away := served(results, s.first), served(results, s.second)
+				t.Logf("then %.1f %% succeed, and %.1f %% in the other cluster", home+away, away)
+				return suite.Expect(home+away >= 98 && away >= 40, "%.1f %% are served at home and %.1f %% away", home, away)
+			})
+			s.await(t, func() error {
+				return containing(fmt.Sprint(noFindings(s.ctx)), s.namespace+"/"+c.service+":80 go to "+s.second.Name)
 			})
 		})
 	}
 }
 
-// successes sends 20 requests a second, and counts the successful ones by the cluster that has served them.
-func (p pod) successes(t *testing.T, address string, seconds int) map[string]int {
-	by := map[string]int{}
-	for _, r := range p.try(t, fmt.Sprint("--times=", 20*seconds), "--interval=50ms", "--concurrency=50", "--timeout=2s", address) {
-		if r.Err == "" {
-			by[r.Region]++
+// grayRate is each client's requests per second.
+const grayRate = 20
+
+// send sends requests for some seconds, in an open loop.
+func (p pod) send(t *testing.T, address string, seconds int) []caller.Result {
+	return p.try(t, fmt.Sprint("--times=", grayRate*seconds), fmt.Sprint("--interval=", time.Second/grayRate), "--concurrency=50", "--timeout=2s", address)
+}
+
+// served returns the percentage of the requests that succeeded in some clusters.
+func served(results []caller.Result, by ...*member) float64 {
+	n := 0
+	for _, r := range results {
+		if r.Err == "" && slices.ContainsFunc(by, func(m *member) bool { return m.Name == r.Region }) {
+			n++
 		}
 	}
-	return by
+	return 100 * float64(n) / float64(len(results))
+}
+
+// secondsToRecover returns the time from which 95 % of the results are successes: in the next two seconds, in the next ten, and until the end.
+func secondsToRecover(results []caller.Result, by []*member) (seconds int) {
+	for ; len(results) >= 10*grayRate; results, seconds = results[grayRate:], seconds+1 {
+		if min(served(results[:2*grayRate], by...), served(results[:10*grayRate], by...), served(results, by...)) >= 95 {
+			break
+		}
+	}
+	return seconds
 }
