@@ -43,6 +43,9 @@ const (
 	// standby is Envoy's preconnect ratio: the next connection is made while the present one still has requests left, because a handshake takes two
 	// round trips, or longer where packets are lost.
 	standby = 3
+	// streamLimit is the number of requests in flight on one connection where they could fail over. A dead path loses these; further ones wait for a
+	// handshake, and can be retried whatever their method. Without it, all requests until the ping timeout would be lost.
+	streamLimit = 24
 	// affinityPlaces is the size of the hash table from client addresses to endpoints (Maglev), a prime number.
 	affinityPlaces = 4093
 )
@@ -113,15 +116,23 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		unacknowledged, ping = stallLimit, stallLimit
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
-	c.TypedExtensionProtocolOptions = httpOptions(calls(ping))
+	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))
 	c.PreconnectPolicy = &clusterv3.Cluster_PreconnectPolicy{PerUpstreamPreconnectRatio: wrapperspb.Double(standby)}
 }
 
 // calls returns the options for HTTP/2 to another Envoy.
-func calls(pingTimeout time.Duration) *upstreamhttpv3.HttpProtocolOptions {
+func calls(h2 *corev3.Http2ProtocolOptions) *upstreamhttpv3.HttpProtocolOptions {
 	common := commonHTTP()
 	common.MaxRequestsPerConnection = u32(requestsPerConnection)
-	return &upstreamhttpv3.HttpProtocolOptions{CommonHttpProtocolOptions: common, UpstreamProtocolOptions: explicitHTTP2(pinged(pingTimeout))}
+	return &upstreamhttpv3.HttpProtocolOptions{CommonHttpProtocolOptions: common, UpstreamProtocolOptions: explicitHTTP2(h2)}
+}
+
+// limited sets streamLimit if the port needs it.
+func (k kinds) limited(options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
+	if k.exposed {
+		options.MaxConcurrentStreams = u32(streamLimit)
+	}
+	return options
 }
 
 func pinged(timeout time.Duration) *corev3.Http2ProtocolOptions {
@@ -140,12 +151,12 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	options.CommonHttpProtocolOptions.MaxRequestsPerConnection = u32(requestsPerConnection)
 	switch {
 	case sp.Port.Protocol != model.ProtocolHTTP:
-		if k.check != "" {
+		if k.limited(options.GetExplicitHttpConfig().GetHttp2ProtocolOptions()); k.check != "" {
 			checked(c, sp.ServerName(), k.check)
 		}
 	case k.check != "":
 		options.UpstreamProtocolOptions = &upstreamhttpv3.HttpProtocolOptions_AutoConfig{AutoConfig: &upstreamhttpv3.HttpProtocolOptions_AutoHttpConfig{
-			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: pinged(pingPatience),
+			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(pinged(pingPatience)),
 		}}
 	}
 	c.TypedExtensionProtocolOptions = httpOptions(options)

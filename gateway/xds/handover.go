@@ -63,7 +63,7 @@ func (b *builder) handOverTo(n *snapshot.NamespaceEgress) {
 	name, s := egressNames+n.Namespace, b.site()
 	c := remoteCluster(name, sessionFailures, connectTimeout)
 	c.AltStatName = namespacePrefix + n.Namespace
-	c.TypedExtensionProtocolOptions = httpOptions(calls(pingPatience))
+	c.TypedExtensionProtocolOptions = httpOptions(calls(pinged(pingPatience)))
 	var endpoints []route.Endpoint
 	if trust, ok := b.trustOf([]string{s.trustDomain}); ok {
 		c.TransportSocket = clientTLS(s.egressSNI(), []string{model.WorkloadID(s.trustDomain, n.Namespace, model.EgressServiceAccount)}, trust, "h2")

@@ -28,6 +28,8 @@ type kinds struct {
 	patient bool
 	// distant is set when several other clusters have all endpoints.
 	distant bool
+	// exposed is set when requests can be lost on a path to another cluster although they could fail over.
+	exposed bool
 }
 
 // kindsOf adds the validation contexts of a service port, and returns its kinds.

@@ -41,6 +41,15 @@ func remoteClusters(sp *snapshot.ServicePort, a route.Assignment, own model.Clus
 	return len(clusters)
 }
 
+// exposed reports whether an HTTP port has endpoints in several clusters. With a limit on its connections, streamLimit would limit its requests as well.
+func exposed(sp *snapshot.ServicePort, a route.Assignment, own model.ClusterName) bool {
+	if t := sp.Traffic; !sp.Port.Protocol.IsHTTP() || t != nil && t.Circuit != nil && t.Circuit.MaxConnections > 0 {
+		return false
+	}
+	remote := func(g route.Group) bool { return g.Cluster != own }
+	return remoteClusters(sp, a, own) != 1 && slices.ContainsFunc(a.Priorities, func(p route.Priority) bool { return slices.ContainsFunc(p.Groups, remote) })
+}
+
 // balancedByDefault reports whether nobody has chosen how endpoints are picked. Other ways would keep sending requests to a stalled one.
 func balancedByDefault(sp *snapshot.ServicePort) bool {
 	t := sp.Traffic

@@ -6,19 +6,28 @@ import (
 	"testing"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	upstreamhttpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
+
+// servedIn returns an HTTP port with a priority for each of some clusters.
+func servedIn(clusters string) *snapshot.ServicePort {
+	var priorities []route.Priority
+	for c := range strings.FieldsSeq(clusters) {
+		priorities = append(priorities, route.Priority{Groups: []route.Group{{Cluster: model.ClusterName(c), Sidecars: 2, Slots: 2}}})
+	}
+	return served(payments, httpPort(8080), []string{paymentsID}, priorities...)
+}
 
 func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 	for clusters, want := range map[string]bool{"beta gamma": true, "beta beta": false, "alpha beta gamma": false} {
-		var priorities []route.Priority
-		for _, c := range strings.Fields(clusters) {
-			priorities = append(priorities, route.Priority{Groups: []route.Group{{Cluster: model.ClusterName(c), Sidecars: 2, Slots: 2}}})
-		}
-		sp := served(payments, httpPort(8080), []string{paymentsID}, priorities...)
+		sp := servedIn(clusters)
 		k := kinds{envoys: "trust", distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1}
 		if got := serviceCluster(sp, k).GetOutlierDetection().GetBaseEjectionTime().AsDuration(); (got == slotEjection) != want {
 			t.Errorf("%s: %v", clusters, got)
@@ -26,14 +35,26 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 	}
 }
 
+func TestStreamsAreLimitedWhereRequestsCouldFailOver(t *testing.T) {
+	for clusters, want := range map[string]bool{"beta gamma": true, "alpha beta": true, "beta beta": false, "alpha": false} {
+		sp := servedIn(clusters)
+		var options upstreamhttpv3.HttpProtocolOptions
+		for _, packed := range serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, sp.Assignments[0].Assignment, "alpha")}).GetTypedExtensionProtocolOptions() {
+			suite.Must(t, packed.UnmarshalTo(&options))
+		}
+		if got := options.GetExplicitHttpConfig().GetHttp2ProtocolOptions().GetMaxConcurrentStreams().GetValue(); (got == streamLimit) != want {
+			t.Errorf("%s: %d streams", clusters, got)
+		}
+		if sp.Traffic = (&policy.TrafficPolicySpec{Circuit: &policy.TrafficCircuit{MaxConnections: 1}}); exposed(sp, sp.Assignments[0].Assignment, "alpha") {
+			t.Errorf("%s: a limit on connections would limit requests", clusters)
+		}
+	}
+}
+
 func TestConnectionsOutlastAStallOnlyWithoutAnAlternative(t *testing.T) {
 	for clusters, want := range map[string]bool{"beta": true, "beta beta": true, "beta gamma": false, "alpha beta": false, "alpha": false} {
-		var priorities []route.Priority
-		for _, c := range strings.Fields(clusters) {
-			priorities = append(priorities, route.Priority{Groups: []route.Group{{Cluster: model.ClusterName(c)}}})
-		}
 		for _, lost := range []bool{false, true} {
-			sp := served(payments, httpPort(8080), []string{paymentsID}, priorities...)
+			sp := servedIn(clusters)
 			k := kinds{envoys: "trust", check: "trust", lost: lost, patient: patient(sp, sp.Assignments[0].Assignment, "alpha")}
 			waits := slices.ContainsFunc(serviceCluster(sp, k).GetUpstreamBindConfig().GetSocketOptions(), func(o *corev3.SocketOption) bool { return proto.Equal(o, userTimeout(stallLimit)) })
 			sp.Port.Protocol = model.ProtocolTCP
