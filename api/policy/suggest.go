@@ -39,11 +39,15 @@ func Nearest(given string, names []string) (name string, ok bool) {
 	for _, n := range names {
 		// A short name of which half differs is no typing error. At the same distance, a name with the same letters takes precedence.
 		d := editDistance(strings.ToLower(given), strings.ToLower(n))
-		if 2*d <= len(n) && (d < distance || d == distance && name != "" && strings.Trim(n, given) == "") {
+		if 2*d <= len(n) && (d < distance || d == distance && name != "" && sameLetters(given, n)) {
 			name, distance = n, d
 		}
 	}
 	return name, name != ""
+}
+
+func sameLetters(a, b string) bool {
+	return slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
 }
 
 func oneOf(names []string) string {
