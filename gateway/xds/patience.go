@@ -41,13 +41,13 @@ func remoteClusters(sp *snapshot.ServicePort, a route.Assignment, own model.Clus
 	return len(clusters)
 }
 
-// exposed reports whether an HTTP port has endpoints in several clusters. With a limit on its connections, streamLimit would limit its requests as well.
-func exposed(sp *snapshot.ServicePort, a route.Assignment, own model.ClusterName) bool {
-	if t := sp.Traffic; !sp.Port.Protocol.IsHTTP() || t != nil && t.Circuit != nil && t.Circuit.MaxConnections > 0 {
+// exposed reports whether an HTTP port is served in other clusters. It reads identities, because endpoints change too often. With a circuit breaker on
+// connections or pending requests, streamLimit would reject requests.
+func exposed(sp *snapshot.ServicePort, ownDomain string) bool {
+	if t := sp.Traffic; !sp.Port.Protocol.IsHTTP() || t != nil && t.Circuit != nil && max(t.Circuit.MaxConnections, t.Circuit.MaxPending) > 0 {
 		return false
 	}
-	remote := func(g route.Group) bool { return g.Cluster != own }
-	return remoteClusters(sp, a, own) != 1 && slices.ContainsFunc(a.Priorities, func(p route.Priority) bool { return slices.ContainsFunc(p.Groups, remote) })
+	return !onlyDomain(domainsOf(slices.Concat(sp.Identities, sp.Terminators)), ownDomain)
 }
 
 // balancedByDefault reports whether nobody has chosen how endpoints are picked. Other ways would keep sending requests to a stalled one.

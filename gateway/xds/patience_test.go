@@ -36,17 +36,19 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 }
 
 func TestStreamsAreLimitedWhereRequestsCouldFailOver(t *testing.T) {
-	for clusters, want := range map[string]bool{"beta gamma": true, "alpha beta": true, "beta beta": false, "alpha": false} {
-		sp := servedIn(clusters)
+	for own, want := range map[string]bool{"other.test": true, domainsOf([]string{paymentsID})[0]: false} {
+		sp := servedIn("alpha beta")
 		var options upstreamhttpv3.HttpProtocolOptions
-		for _, packed := range serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, sp.Assignments[0].Assignment, "alpha")}).GetTypedExtensionProtocolOptions() {
+		for _, packed := range serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, own)}).GetTypedExtensionProtocolOptions() {
 			suite.Must(t, packed.UnmarshalTo(&options))
 		}
 		if got := options.GetExplicitHttpConfig().GetHttp2ProtocolOptions().GetMaxConcurrentStreams().GetValue(); (got == streamLimit) != want {
-			t.Errorf("%s: %d streams", clusters, got)
+			t.Errorf("%s: %d streams", own, got)
 		}
-		if sp.Traffic = (&policy.TrafficPolicySpec{Circuit: &policy.TrafficCircuit{MaxConnections: 1}}); exposed(sp, sp.Assignments[0].Assignment, "alpha") {
-			t.Errorf("%s: a limit on connections would limit requests", clusters)
+		for _, circuit := range []policy.TrafficCircuit{{MaxConnections: 1}, {MaxPending: 1}} {
+			if sp.Traffic = (&policy.TrafficPolicySpec{Circuit: &circuit}); exposed(sp, own) {
+				t.Errorf("%s: %+v would reject requests", own, circuit)
+			}
 		}
 	}
 }
