@@ -168,6 +168,8 @@ var (
 	apartPattern  = regexp.MustCompile(`\S+ behind the nodes' clocks`)
 	askedPattern  = regexp.MustCompile(`("federation": "acme",\s+"at": )"[^"]+"`)
 	platform      = regexp.MustCompile(`linux/[a-z0-9]+`)
+	// slowPattern is what a command prints after two seconds, which a busy machine can take.
+	slowPattern = regexp.MustCompile(`(?m)^waiting for a response …\n`)
 )
 
 // masked replaces what differs from run to run.
@@ -178,6 +180,7 @@ func (s *session) masked(text string) string {
 	text = goPattern.ReplaceAllString(text, "GO")
 	text = apartPattern.ReplaceAllString(text, "YEARS behind the nodes' clocks")
 	text = askedPattern.ReplaceAllString(text, `${1}"NOW"`)
+	text = slowPattern.ReplaceAllString(text, "")
 	text = platform.ReplaceAllString(text, "PLATFORM")
 	return strings.NewReplacer(s.home, "HOME", s.socket, "SOCKET", s.agent, "AGENT", s.proxy, "PROXY").Replace(text)
 }
