@@ -156,6 +156,9 @@ func (ps parties) relieve(senders parties, jitter func() float64) {
 			amount = p.firstLoan(worst) - p.share
 		case p.proves(worst):
 			amount, p.trial = p.nextLoan(worst), 0
+		case worst.overCeiling() && p.loan() > negligible && p.trial == 0 && p.strikes == 0 && p.sick == 0:
+			// The receiver has just carried these requests. New evidence would take as long as the sender's queue needs to overflow.
+			amount = min(p.share, worst.share-worst.ceiling)
 		case p.trial > worst.slowSteps() && p.many.requests*worst.sick >= trialEvidence:
 			ps.retreat(p, jitter())
 		case p.loan() <= negligible:
@@ -167,6 +170,9 @@ func (ps parties) relieve(senders parties, jitter func() float64) {
 		}
 	}
 }
+
+// overCeiling reports whether a place still has the share that caused its relapse.
+func (p *party) overCeiling() bool { return p.held > 0 && p.share > p.ceiling+growth }
 
 // slowSteps returns the steps that a slow response of the place takes. A younger trial looks good only because its slow responses have not ended.
 func (p *party) slowSteps() int {
@@ -196,7 +202,7 @@ func (p *party) nextLoan(sender *party) float64 {
 		return carefulGrowth
 	case sender.down():
 		return urgentGrowth * p.share
-	case sender.held > 0 && sender.share > sender.ceiling+growth:
+	case sender.overCeiling():
 		return min(p.share, sender.share-sender.ceiling)
 	case sender.step.failed == 0 && sender.calm == 0:
 		// It serves all that it gets, so it may need only a little less.
