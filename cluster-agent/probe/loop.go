@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -158,24 +159,47 @@ func (p *Prober) probe(ctx context.Context, t task) bool {
 		return false
 	}
 	before := pt.own
-	pt.own = verdict.Step(pt.own, outcome, p.cfg.Thresholds, now)
+	p.record(t.target, t.address, pt, verdict.Step(before, outcome, p.cfg.Thresholds, now))
 	pt.began = began
 	pt.probe = schedule{at: p.after(began, p.cfg.Pace.Pause(pt.own, pt.suspicious))}
-	if pt.own.State == before.State && pt.own.Degraded == before.Degraded {
+	if pt.own.Degraded != before.Degraded {
+		p.logger(t.target, t.address).Info("the path to a gateway changed", "degraded", pt.own.Degraded, "roundTrip", outcome.RoundTrip)
+	}
+	if p.gateways[gatewayKey{t.target.Cluster, t.target.Gateway}] != t.gateway {
 		return false
 	}
-	log := p.cfg.Logger.With("cluster", t.target.Cluster, "gateway", t.target.Gateway, "address", netip.AddrPortFrom(t.address, t.target.Port))
-	if pt.own.Degraded != before.Degraded {
-		log.Info("the path to a gateway changed", "degraded", pt.own.Degraded, "roundTrip", outcome.RoundTrip)
+	if pt.own.State == verdict.Bad && before.State == verdict.Good {
+		p.confirmFailures(t.target.Cluster, now)
 	}
-	switch {
-	case pt.own.State == before.State:
-	case pt.own.State == verdict.Bad:
-		log.Warn("a gateway is not reached", "before", before.State, "error", outcome.Err)
-	default:
-		log.Info("a gateway is reached", "before", before.State)
+	return pt.own.State != before.State || pt.own.Degraded != before.Degraded
+}
+
+// confirmFailures applies verdict.Confirm to the addresses of a cluster; p.mu is held.
+func (p *Prober) confirmFailures(cluster model.ClusterName, now time.Time) {
+	for key, g := range p.gateways {
+		if key.cluster != cluster {
+			continue
+		}
+		for address, pt := range g.points {
+			p.record(g.target, address, pt, verdict.Confirm(pt.own, now))
+		}
 	}
-	return p.gateways[gatewayKey{t.target.Cluster, t.target.Gateway}] == t.gateway
+}
+
+// record stores the verdict on an address, and logs a new state; p.mu is held.
+func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) {
+	switch own.State {
+	case pt.own.State, verdict.Unknown:
+	case verdict.Bad:
+		p.logger(t, address).Warn("a gateway is not reached", "before", pt.own.State, "error", own.LastError)
+	case verdict.Good:
+		p.logger(t, address).Info("a gateway is reached", "before", pt.own.State)
+	}
+	pt.own = own
+}
+
+func (p *Prober) logger(t verdict.Target, address netip.Addr) *slog.Logger {
+	return p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
 }
 
 // attempt connects and greets. The time limit of each depends on the distance.

@@ -234,3 +234,37 @@ func TestNewAddressesAreBounded(t *testing.T) {
 		t.Errorf("the other cluster's gateway was probed %d times in %d s", own, seconds)
 	}
 }
+
+func TestFailingGatewaysOfAClusterGoDownTogether(t *testing.T) {
+	var failure error
+	p := New(Config{
+		Clock: clock.NewFake(time.Unix(0, 0)), Logger: slog.New(slog.DiscardHandler),
+		Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+			a, b := net.Pipe()
+			return a, b.Close()
+		},
+		Greet: func(context.Context, net.Conn, string, model.ClusterName) error { return failure },
+	})
+	var targets []verdict.Target
+	for name, cluster := range map[string]model.ClusterName{"twice": "us", "once": "us", "never": "us", "elsewhere": "ap"} {
+		targets = append(targets, verdict.Target{Cluster: cluster, Gateway: name, Address: "192.0.2.1"})
+	}
+	p.SetTargets(targets)
+	due, _ := p.due()
+	tasks := map[string]task{}
+	for _, d := range due {
+		tasks[d.target.Gateway] = d
+		p.probe(t.Context(), d)
+	}
+	failure = errRefused
+	for i, name := range []string{"twice", "once", "elsewhere", "twice"} {
+		if changed := p.probe(t.Context(), tasks[name]); changed != (i == 3) {
+			t.Errorf("failure %d changed a state: %v", i+1, changed)
+		}
+	}
+	for _, pt := range append(p.Points("us"), p.Points("ap")...) {
+		if (pt.State == verdict.Bad) != (pt.Gateway == "twice" || pt.Gateway == "once") {
+			t.Errorf("the gateway that failed %s is %s", pt.Gateway, pt.State)
+		}
+	}
+}

@@ -37,7 +37,7 @@ type Thresholds struct {
 	Bad, Good int
 }
 
-// DefaultThresholds never let a single failure condemn an address: a refused connection is what a gateway that restarts shows for a
+// DefaultThresholds do not let a single failure condemn an address: a refused connection is what a gateway that restarts shows for a
 // moment.
 var DefaultThresholds = Thresholds{Bad: 2, Good: 1}
 
@@ -63,6 +63,15 @@ func Step(v Own, o Outcome, th Thresholds, at time.Time) Own {
 	v.LastError, v.Path = o.Err, v.step(o, at)
 	if v.State != to && v.streak >= need {
 		v.State, v.Since, v.streak = to, at, 0
+	}
+	return v
+}
+
+// Confirm returns the verdict on an address after another one of its cluster has turned Bad: if its last probe failed too, that suffices. A region that
+// fails then loses all its gateways at once, and requests do not move from the first to the next.
+func Confirm(v Own, at time.Time) Own {
+	if v.State != Bad && v.LastError != "" {
+		v.State, v.Since, v.streak = Bad, at, 0
 	}
 	return v
 }
