@@ -30,6 +30,17 @@ const (
 	envoyCurrent    = 40
 )
 
+// Features returns the runtime values that turn on optional behaviour of version 1.minor of Envoy. They are not in the bootstrap, whose change would restart
+// it. Envoy logs an error for one that it does not know.
+func Features(minor int) map[string]string {
+	const envoyWithPending = 39
+	if minor < envoyWithPending {
+		return nil
+	}
+	// Otherwise an endpoint whose handshake hangs has the fewest requests, and draws all new ones.
+	return map[string]string{"envoy.reloadable_features.least_request_lb_count_pending_requests": "true"}
+}
+
 // ForEnvoy returns a complete set of resources as version 1.minor of Envoy accepts them; 0 stands for the newest. All guards hold in every version.
 //
 //   - Before 1.40, routes cannot have a filter that verifies tokens. It moves into the listener, and the route turns it on. So new keys replace the port's

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -156,5 +158,40 @@ func TestLogsNameTheGatewayOfASlot(t *testing.T) {
 	set := Resources{EndpointType: {assignmentResource("x", "", route.Assignment{Priorities: []route.Priority{one(g)}}, nil)}}
 	if member, at := set.ClusterAt("x", hostPort(slotEndpoints(lbEndpoints(g.Endpoints), g)[1].GetEndpoint().GetAddress())); member != "beta" || at != "10.0.0.1:7722" {
 		t.Error(member, at)
+	}
+}
+
+func TestAHangingHandshakeDrawsFewRequests(t *testing.T) {
+	r := startRemote(t, 2)
+	features := Features(r.caller.minor)
+	if features == nil {
+		t.Skip("this Envoy does not count pending requests")
+	}
+	awaitListener(t, r.http)
+	(&federation{t: t, envoys: map[string]*process{"web": r.caller}}).switches("web", features)
+	// The requests at the frozen gateway stay pending, however slow the machine is.
+	service(r.near, payments, 8080).Traffic = &policy.TrafficPolicySpec{Timeouts: &policy.TrafficTimeouts{Connect: "1m"}}
+	r.push(t)
+	suite.Must(t, r.gateways[1].run.Signal(syscall.SIGSTOP))
+	const gauge = "cluster.p_8080_payments_shop.upstream_rq_pending_active"
+	var sent, served atomic.Int64
+	send := func(requests int) {
+		for range requests {
+			sent.Add(1)
+			go func() {
+				if expect(http.DefaultClient, "GET", "http://"+loopback(r.http), 200, "ok")() == nil {
+					served.Add(1)
+				}
+			}()
+			eventually(t, "each request to be served or pending", func() error {
+				return expect(r.caller.admin, "GET", "http://admin/stats?filter="+gauge, 200, fmt.Sprintln(gauge+":", sent.Load()-served.Load()))()
+			})
+		}
+	}
+	send(10)
+	eventually(t, "a connection through the other gateway", func() error { return suite.Expect(served.Load() > 0, "no request is served") })
+	before := served.Load()
+	if send(60); served.Load()-before < 45 {
+		t.Errorf("%d of 60 requests avoid the frozen gateway", served.Load()-before)
 	}
 }

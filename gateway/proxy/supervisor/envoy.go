@@ -124,6 +124,10 @@ func (p *Supervisor) catchUp(ctx context.Context) {
 		p.logger.Debug("the Envoy does not answer which version it is", "error", err)
 		return
 	}
+	if err := p.admin.SetRuntimes(ctx, xds.Features(envoy.Minor(release))); err != nil {
+		p.logger.Debug("could not turn on Envoy's optional features", "error", err)
+		return
+	}
 	p.identified(release)
 }
 

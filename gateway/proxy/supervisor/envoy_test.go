@@ -57,7 +57,7 @@ func TestABusyEnvoyIsToldAndAskedAgain(t *testing.T) {
 	for range 2 {
 		p.catchUp(t.Context())
 	}
-	if want := []string{"/runtime_modify", "/healthcheck/ok"}; p.core.Release() != "1.40.0" || !slices.Equal(e.told, want) {
+	if want := []string{"/runtime_modify", "/healthcheck/ok", "/runtime_modify"}; p.core.Release() != "1.40.0" || !slices.Equal(e.told, want) {
 		t.Errorf("release %q, told %q, want once %q", p.core.Release(), e.told, want)
 	}
 }
