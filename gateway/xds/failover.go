@@ -46,6 +46,9 @@ const (
 	// streamLimit is the number of requests in flight on one connection where they could fail over. A dead path loses these; further ones wait for a
 	// handshake, and can be retried whatever their method. Without it, all requests until the ping timeout would be lost.
 	streamLimit = 24
+	// limitedStandby replaces standby under streamLimit. Envoy multiplies the peak of requests in flight by the ratio, and keeps connections for all of them:
+	// a dead path loses that many.
+	limitedStandby = 2
 	// affinityPlaces is the size of the hash table from client addresses to endpoints (Maglev), a prime number.
 	affinityPlaces = 4093
 )
@@ -118,6 +121,9 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
 	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))
 	c.PreconnectPolicy = &clusterv3.Cluster_PreconnectPolicy{PerUpstreamPreconnectRatio: wrapperspb.Double(standby)}
+	if k.exposed {
+		c.PreconnectPolicy.PerUpstreamPreconnectRatio.Value = limitedStandby
+	}
 }
 
 // calls returns the options for HTTP/2 to another Envoy.
@@ -151,7 +157,8 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	options.CommonHttpProtocolOptions.MaxRequestsPerConnection = u32(requestsPerConnection)
 	switch {
 	case sp.Port.Protocol != model.ProtocolHTTP:
-		if k.limited(options.GetExplicitHttpConfig().GetHttp2ProtocolOptions()); k.check != "" {
+		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(http2(downloadWindow)))
+		if k.check != "" {
 			checked(c, sp.ServerName(), k.check)
 		}
 	case k.check != "":

@@ -28,7 +28,8 @@ func lost(a route.Assignment) bool {
 
 // ifLost returns the kinds for endpoints that may be lost, or without an alternative. The checks accept the gateways of all clusters.
 func (b *builder) ifLost(k kinds, sp *snapshot.ServicePort, a route.Assignment) kinds {
-	k.patient, k.distant = patient(sp, a, b.site().cluster), remoteClusters(sp, a, b.site().cluster) > 1
+	remote := remoteClusters(sp, a, b.site().cluster)
+	k.patient, k.distant = patient(sp, remote), remote > 1
 	k.exposed = !k.patient && exposed(sp, b.site().trustDomain)
 	if k.lost = lost(a); k.lost {
 		k.check = b.trustIn(slices.Concat(sp.Identities, sp.Terminators))

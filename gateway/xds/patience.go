@@ -21,9 +21,9 @@ const (
 	stallChoices = 8
 )
 
-// patient reports whether a port's connections outlast a stall.
-func patient(sp *snapshot.ServicePort, a route.Assignment, own model.ClusterName) bool {
-	return remoteClusters(sp, a, own) == 1 && !sp.Plain && sp.Port.Protocol != model.ProtocolUDP && balancedByDefault(sp)
+// patient reports whether a port's connections outlast a stall. remote is the result of remoteClusters.
+func patient(sp *snapshot.ServicePort, remote int) bool {
+	return remote == 1 && !sp.Plain && sp.Port.Protocol != model.ProtocolUDP && balancedByDefault(sp)
 }
 
 // remoteClusters returns the number of other clusters that have all of a port's endpoints; 0 if some are local. It ignores health, weights and priorities,

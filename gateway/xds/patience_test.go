@@ -57,7 +57,7 @@ func TestConnectionsOutlastAStallOnlyWithoutAnAlternative(t *testing.T) {
 	for clusters, want := range map[string]bool{"beta": true, "beta beta": true, "beta gamma": false, "alpha beta": false, "alpha": false} {
 		for _, lost := range []bool{false, true} {
 			sp := servedIn(clusters)
-			k := kinds{envoys: "trust", check: "trust", lost: lost, patient: patient(sp, sp.Assignments[0].Assignment, "alpha")}
+			k := kinds{envoys: "trust", check: "trust", lost: lost, patient: patient(sp, remoteClusters(sp, sp.Assignments[0].Assignment, "alpha"))}
 			waits := slices.ContainsFunc(serviceCluster(sp, k).GetUpstreamBindConfig().GetSocketOptions(), func(o *corev3.SocketOption) bool { return proto.Equal(o, userTimeout(stallLimit)) })
 			sp.Port.Protocol = model.ProtocolTCP
 			if keeps := !serviceCluster(sp, k).GetCloseConnectionsOnHostHealthFailure(); waits != want || keeps != want {
