@@ -1,6 +1,9 @@
 package diagnose
 
 import (
+	"slices"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -691,5 +694,17 @@ func denying(m policy.RequestMatch) func(*Report) {
 func shift(code model.ProblemCode) func(*Cluster) {
 	return func(c *Cluster) {
 		c.Status.Problems = []model.SiteProblem{{Code: code, Subject: "service/shop/cart", Related: "cluster/eu", Text: "60 % go to us: eu fails 48 %"}}
+	}
+}
+
+func TestRemediesNameTheirPolicy(t *testing.T) {
+	pending := model.SiteProblem{Code: model.ProblemFailbackPending, Subject: "service/shop/cart", Related: "cluster/eu"}
+	found := slices.Concat(
+		Diagnose(with(cartUnder(policy.RegionOrder{Failback: &policy.Failback{Manual: true}}, pending))),
+		Diagnose(with(cartUnder(policy.RegionOrder{Active: "eu", Paused: true}))))
+	for _, k := range []kind{failbackPending, importersDisagree, switchoverPaused} {
+		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Code == k.code && strings.Contains(f.Remedy, " writer") }) {
+			t.Errorf("%s does not name the policy: %v", k.code, found)
+		}
 	}
 }

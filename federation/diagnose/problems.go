@@ -56,6 +56,8 @@ func (d *diagnosis) problem(c Cluster, p model.SiteProblem) {
 		d.unreached(c, clusterOf(p.Subject), p.Subject, p.Text)
 	case model.ProblemTrafficShifted:
 		d.add(trafficShifted, p.Subject, p.Text, []model.ClusterName{cmp.Or(clusterOf(p.Related), c.Name)}, "clients in cluster "+string(c.Name)+": "+p.Text)
+	case model.ProblemFailbackPending:
+		d.pendingFailback(c, p)
 	case model.ProblemPathDegraded:
 		d.reportedPath(c, clusterOf(p.Subject), p.Text)
 	case model.ProblemForeignMissing:

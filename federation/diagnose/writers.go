@@ -1,8 +1,10 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -17,7 +19,7 @@ func (d *diagnosis) writers(policies []policy.FailoverPolicy) {
 	}
 	for _, p := range policies {
 		if o, _ := p.Spec.Fence(); o.Paused {
-			d.add(switchoverPaused, model.PolicySubject(string(policy.KindFailoverPolicy), p.Name), "is paused, so no cluster serves "+model.Few(p.Spec.Services, 5)+"; "+o.Active+" was active", nil)
+			d.add(switchoverPaused.of(p.Name), model.PolicySubject(string(policy.KindFailoverPolicy), p.Name), "is paused, so no cluster serves "+model.Few(p.Spec.Services, 5)+"; "+o.Active+" was active", nil)
 		}
 	}
 	// pending has the clusters that wait for a failback, by the subjects of the service and of the recovered cluster.
@@ -33,10 +35,10 @@ func (d *diagnosis) writers(policies []policy.FailoverPolicy) {
 		}
 	}
 	for _, s := range d.report.Services.Value() {
-		order := route.OrderFor(policies, s.ServiceKey, model.Locality{})
+		name, order := route.PolicyFor(policies, s.ServiceKey, model.Locality{})
 		for _, o := range s.Offers {
 			if order.Excludes(o.Cluster) && silent[o.Cluster] && o.Serves() {
-				d.add(importersDisagree, serviceSubject(s.ServiceKey), fmt.Sprintf("may have two writers: %s was ready when its agent fell silent, and still serves "+
+				d.add(importersDisagree.of(name), serviceSubject(s.ServiceKey), fmt.Sprintf("may have two writers: %s was ready when its agent fell silent, and still serves "+
 					"its own clients if it has missed the switchover to %s", o.Cluster, order.Active), []model.ClusterName{o.Cluster})
 			}
 			if waiting := pending[[2]string{model.RecordKey(s.ServiceKey), model.ClusterSubject(o.Cluster)}]; len(waiting) > 0 {
@@ -49,14 +51,31 @@ func (d *diagnosis) writers(policies []policy.FailoverPolicy) {
 // splitFailback reports a recovered cluster that only some of the importers with manual failback avoid: the others have never seen it fail.
 func (d *diagnosis) splitFailback(policies []policy.FailoverPolicy, service model.ServiceKey, o view.Offer, waiting []model.ClusterName) {
 	var using []model.ClusterName
+	var awaited string
 	for _, c := range d.report.Clusters.Value() {
-		if (c.Name == o.Cluster || slices.Contains(o.ImportedBy, c.Name)) && !slices.Contains(waiting, c.Name) &&
-			route.PaceOf(route.OrderFor(policies, service, model.Locality{Region: c.Region})).Manual {
+		name, order := route.PolicyFor(policies, service, model.Locality{Region: c.Region})
+		if slices.Contains(waiting, c.Name) {
+			awaited = name
+		} else if (c.Name == o.Cluster || slices.Contains(o.ImportedBy, c.Name)) && route.PaceOf(order).Manual {
 			using = append(using, c.Name)
 		}
 	}
 	if len(using) > 0 {
-		d.add(importersDisagree, serviceSubject(service), fmt.Sprintf("has split clients: those in %s avoid %s until a manual failback, and those in %s do not",
+		d.add(importersDisagree.of(awaited), serviceSubject(service), fmt.Sprintf("has split clients: those in %s avoid %s until a manual failback, and those in %s do not",
 			model.FewNames(waiting), o.Cluster, model.FewNames(using)), waiting)
 	}
+}
+
+// pendingFailback reports a service whose clients in a cluster wait for a manual failback.
+func (d *diagnosis) pendingFailback(c Cluster, p model.SiteProblem) {
+	var service model.ServiceKey
+	service.Namespace, service.Name, _ = strings.Cut(strings.TrimPrefix(p.Subject, "service/"), "/")
+	name, _ := route.PolicyFor(policy.Of[policy.FailoverPolicy](d.report.Policies.Value()), service, model.Locality{Region: c.Region})
+	d.add(failbackPending.of(name), p.Subject, p.Text, about(c), p.Text)
+}
+
+// of returns the kind with a policy's name in its remedy, unless that is empty.
+func (k kind) of(name string) kind {
+	k.remedy = strings.Replace(k.remedy, "POLICY", cmp.Or(name, "POLICY"), 1)
+	return k
 }
