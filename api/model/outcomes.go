@@ -60,6 +60,14 @@ type Outcome struct {
 	Detail   string        `json:"detail,omitempty" doc:"The reason in words" example:"nothing listens on 127.0.0.1:8081"`
 }
 
+// The beginnings of the details of OutcomeRejected, which the status follows.
+const RejectedWithStatus, RejectedWithGRPCStatus = "rejected with status ", "rejected with gRPC status "
+
+// TooMany reports whether the upstream rejected the request because of its load or a quota.
+func (o Outcome) TooMany() bool {
+	return o.Reason == OutcomeRejected && (o.Detail == RejectedWithStatus+"429" || o.Detail == RejectedWithGRPCStatus+"RESOURCE_EXHAUSTED")
+}
+
 // Compare orders outcomes by their pair, workload, reason and detail.
 func (o Outcome) Compare(p Outcome) int {
 	return cmp.Or(o.CallPair.Compare(p.CallPair), strings.Compare(o.Workload, p.Workload), cmp.Compare(o.Reason, p.Reason), strings.Compare(o.Detail, p.Detail))

@@ -73,7 +73,7 @@ var kinds = []kind{
 
 var (
 	requestsFailing   = kind{"requests-failing", Error, Traffic, "fix the reported reason; 'hanse top NAMESPACE/NAME' shows the failures by client, workload and reason"}
-	requestsRejected  = kind{"requests-rejected", Warning, Traffic, "if these clients are to be served, change the policy; 'hanse explain CLUSTER NAMESPACE/NAME' lists the policies that apply"}
+	requestsRejected  = kind{"requests-rejected", Warning, Traffic, "if these clients are to be served, change the policy, or the capacity or quota of an application that responds 429; 'hanse explain CLUSTER NAMESPACE/NAME' lists the policies that apply"}
 	requestsCancelled = kind{"requests-cancelled", Warning, Traffic, "check whether the service hangs, or its clients' timeouts are too short; 'hanse top NAMESPACE/NAME' shows the requests in flight"}
 	failuresRetried   = kind{"failures-retried", Warning, Traffic, "fix or remove the reported workloads: requests that cannot be retried fail there"}
 	serviceSlow       = kind{"service-slow", Warning, Traffic, "check the service's load and its last change; 'hanse top NAMESPACE/NAME' shows its latency by client and cluster"}

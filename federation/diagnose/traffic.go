@@ -84,6 +84,8 @@ func (s *symptom) mayFollow(other *symptom) bool {
 		return s.reason.Reason != model.OutcomeInjected && (timesOut || other.kind == serviceSlow && s.waitsFor(other)*2 >= float64(s.delay))
 	case s.kind == requestsCancelled:
 		return other.kind == requestsCancelled || other.kind == serviceSlow
+	case s.reason.TooMany():
+		return other.reason.TooMany() || other.reason.Reason == model.OutcomeRateLimited
 	case s.kind == requestsRejected || other.kind == failuresRetried:
 		return false
 	case other.kind == serviceSlow:
@@ -119,7 +121,7 @@ func (s *symptom) subject() string { return "service/" + s.service }
 func (s *symptom) finding(losses []Finding, queried []view.CallsOfCluster) Finding {
 	f := Finding{
 		Severity: s.severity, Code: s.kind.code, Group: s.kind.group, Subject: s.subject(), Message: s.message, Evidence: s.evidence,
-		Remedy: strings.ReplaceAll(s.kind.remedy, "NAMESPACE/NAME", s.service), Clusters: slices.Sorted(maps.Keys(s.clusters)),
+		Remedy: remedyFor(s.kind, s.subject()), Clusters: slices.Sorted(maps.Keys(s.clusters)),
 	}
 	if origin := s.origin(); origin != s {
 		f.Cause = origin.subject()

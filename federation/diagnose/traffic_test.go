@@ -44,6 +44,15 @@ func (w window) broken(from, to string, n uint64) window {
 	return w.sent(from, to, n, 1).seen(from, to, "", model.OutcomeError, model.Count(n)).seen(from, to, to+"-1", model.OutcomeError, model.Count(n))
 }
 
+// shed adds requests that get 429 from the server's application; workload is empty if that has no Envoy.
+func (w window) shed(from, to, workload string, n model.Count) window {
+	for _, at := range slices.Compact([]string{"", workload}) {
+		w = w.seen(from, to, at, model.OutcomeRejected, n)
+		w.Outcomes[len(w.Outcomes)-1].Detail = "rejected with status 429"
+	}
+	return w.sent(from, to, 0, 1)
+}
+
 // hung adds requests that their client has cancelled.
 func (w window) hung(from, to string) window {
 	w.Calls.Calls = append(slices.Clone(w.Calls.Calls), model.PairCalls{CallPair: pairOf(from, to), Calls: model.Calls{Cancelled: 100}})
@@ -79,6 +88,12 @@ func TestOrigins(t *testing.T) {
 		"retries hide it": {
 			w.sent("web", "cart", 0, 1).seen("web", "cart", "cart-2", model.OutcomeConnectionRefused, 50).seen("web", "cart", "", model.OutcomeRetried, 50),
 			[]string{"warning cart: cart-2 in us: connection-refused; 50% of requests from shop/web succeed only when retried"},
+		},
+		"the app sheds a little": {w.shed("web", "cart", "cart-1", 15), nil},
+		"a plain pod sheds":      {w.shed("web", "cart", "", 30), []string{"warning cart: in us: rejected with status 429; 30% of requests from shop/web are rejected"}},
+		"429 is passed on": {
+			w.shed("user", "web", "web-1", 50).shed("web", "cart", "cart-1", 50),
+			[]string{"warning cart: cart-1 in us: rejected with status 429; 50% of requests from shop/web are rejected; this affects shop/web", "web < cart"},
 		},
 		"retries of other requests": {w.sent("web", "cart", 0, 1).seen("web", "cart", "cart-2", model.OutcomeReset, 50).seen("web", "cart", "", model.OutcomeRetried, 3), nil},
 		"TCP behind the server's Envoy": {

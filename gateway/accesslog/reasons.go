@@ -160,7 +160,7 @@ func byStatus(s Said) (model.OutcomeReason, string) {
 	case code >= 500:
 		return model.OutcomeError, "responded with status " + s.text(status)
 	case code == 401 || code == 403 || code == 429:
-		return model.OutcomeRejected, "rejected with status " + s.text(status)
+		return model.OutcomeRejected, model.RejectedWithStatus + s.text(status)
 	}
 	if name, failed := grpcFailures[s.text(grpc)]; failed {
 		return model.OutcomeError, "responded with gRPC status " + name
@@ -169,7 +169,7 @@ func byStatus(s Said) (model.OutcomeReason, string) {
 		return model.OutcomeError, "responded with a gRPC status that is not defined"
 	}
 	if name, rejected := grpcRejections[s.text(grpc)]; rejected {
-		return model.OutcomeRejected, "rejected with gRPC status " + name
+		return model.OutcomeRejected, model.RejectedWithGRPCStatus + name
 	}
 	return "", ""
 }
