@@ -209,37 +209,31 @@ func lossyAndFar(c wan.Conditions) wan.Conditions {
 	return c
 }
 
-// leaderFrozen freezes the region of the Raft leader, which must not be the callers'.
+// leaderFrozen freezes the region that serves the requests while its node is the Raft leader.
 func leaderFrozen() fault {
-	region := ""
-	return fault{
-		prepare: func(ctx context.Context, w *world) (err error) {
-			region, err = w.leadElsewhere(ctx)
-			return err
-		},
-		strike: func(_ context.Context, w *world) error { w.Processes.Freeze(w.processes(region)...); return nil },
-		mend:   func(_ context.Context, w *world) error { w.Processes.Thaw(w.processes(region)...); return nil },
-	}
+	f := frozen("us")
+	f.prepare = func(ctx context.Context, w *world) error { return w.elect(ctx, "us") }
+	return f
 }
 
-// leadElsewhere makes the second region's node the leader, or after some attempts the third's, and returns its region.
-func (w *world) leadElsewhere(ctx context.Context) (string, error) {
+// elect deposes the leader until a region's node leads.
+func (w *world) elect(ctx context.Context, region string) error {
+	const mostElections = 30
 	leader, err := w.leader(ctx, "")
-	for attempt := 0; err == nil && leader != "us" && (leader == order[0] || attempt < 4); attempt++ {
-		if attempt == 10 {
-			return "", fmt.Errorf("the leader stays in %s", leader)
+	for attempt := 0; err == nil && leader != region; attempt++ {
+		if attempt == mostElections {
+			return fmt.Errorf("%s has won none of %d elections", region, attempt)
 		}
 		old := leader
-		w.Processes.Kill("node-" + old)
+		// After a frozen leader, random timeouts give every node a chance.
+		w.Processes.Freeze("node-" + old)
 		leader, err = w.leader(ctx, old)
-		if err := w.StartNode(w.sites[old].node, ""); err != nil {
-			return "", err
-		}
+		w.Processes.Thaw("node-" + old)
 		if err == nil {
 			err = fleet.Eventually(ctx, 30*time.Second, func() error { return w.whole(ctx) })
 		}
 	}
-	return leader, err
+	return err
 }
 
 // leader waits until a node leads that is not the given region's, and returns its region.
