@@ -168,7 +168,7 @@ var (
 	apartPattern  = regexp.MustCompile(`\S+ behind the nodes' clocks`)
 	askedPattern  = regexp.MustCompile(`("federation": "acme",\s+"at": )"[^"]+"`)
 	platform      = regexp.MustCompile(`linux/[a-z0-9]+`)
-	// slowPattern is what a command prints after two seconds, which a busy machine can take.
+	// slowPattern matches the note that a command prints after two seconds, which a busy machine can take.
 	slowPattern = regexp.MustCompile(`(?m)^waiting for a response …\n`)
 )
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/kube/caller"
+	"github.com/hanse-mesh/hanse/e2e/load"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -48,7 +49,10 @@ func TestGrayFailures(t *testing.T) {
 			client.awaitServed(t, address)
 			s.await(t, func() error { return equal("percent served at home", served(client.send(t, address, 5), s.first), 100) })
 			s.pod(c.service).sh(t, "wget -qO- --post-data= http://127.0.0.1:8080/"+c.fault)
-			t.Logf("95 %% succeed after %d s", secondsToRecover(client.send(t, address, 60), s.members))
+			first := client.send(t, address, 60)
+			t.Log("95 % succeed after", load.TimeToRecover(50*time.Second, time.Minute, func(after, span time.Duration) float64 {
+				return served(first[after*grayRate/time.Second:][:span*grayRate/time.Second], s.members...)
+			}))
 			s.await(t, func() error {
 				results := client.send(t, address, 30)
 				home, away := served(results, s.first), served(results, s.second)
@@ -79,14 +83,4 @@ func served(results []caller.Result, by ...*member) float64 {
 		}
 	}
 	return 100 * float64(n) / float64(len(results))
-}
-
-// secondsToRecover returns the time from which 95 % of the results are successes: in the next two seconds, in the next ten, and until the end.
-func secondsToRecover(results []caller.Result, by []*member) (seconds int) {
-	for ; len(results) >= 10*grayRate; results, seconds = results[grayRate:], seconds+1 {
-		if min(served(results[:2*grayRate], by...), served(results[:10*grayRate], by...), served(results, by...)) >= 95 {
-			break
-		}
-	}
-	return seconds
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -72,12 +71,4 @@ func (s *side) successes(after, span time.Duration) float64 {
 
 func (s *side) settled() float64 { return s.successes(settled, lasts-settled) }
 
-// recovery returns the time from which 95 % succeed: in the next two seconds, in the next ten, and until the end.
-func (s *side) recovery() string {
-	for after := time.Duration(0); after <= settled; after += time.Second {
-		if min(s.successes(after, 2*time.Second), s.successes(after, 10*time.Second), s.successes(after, lasts)) >= 95 {
-			return fmt.Sprint(after.Seconds(), " s")
-		}
-	}
-	return "never"
-}
+func (s *side) recovery() string { return load.TimeToRecover(settled, lasts, s.successes) }
