@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -159,47 +158,35 @@ func (p *Prober) probe(ctx context.Context, t task) bool {
 		return false
 	}
 	before := pt.own
-	p.record(t.target, t.address, pt, verdict.Step(before, outcome, p.cfg.Thresholds, now))
-	pt.began = began
+	changed := p.record(t.target, t.address, pt, verdict.Step(before, outcome, p.cfg.Thresholds, now))
+	pt.began, pt.handshake = began, 0
 	pt.probe = schedule{at: p.after(began, p.cfg.Pace.Pause(pt.own, pt.suspicious))}
-	if pt.own.Degraded != before.Degraded {
-		p.logger(t.target, t.address).Info("the path to a gateway changed", "degraded", pt.own.Degraded, "roundTrip", outcome.RoundTrip)
-	}
-	if p.gateways[gatewayKey{t.target.Cluster, t.target.Gateway}] != t.gateway {
+	if !changed || p.gateways[gatewayKey{t.target.Cluster, t.target.Gateway}] != t.gateway {
 		return false
 	}
 	if pt.own.State == verdict.Bad && before.State == verdict.Good {
 		p.confirmFailures(t.target.Cluster, now)
 	}
-	return pt.own.State != before.State || pt.own.Degraded != before.Degraded
+	p.confirmDelays(t.target.Cluster, now)
+	return true
 }
 
-// confirmFailures applies verdict.Confirm to the addresses of a cluster; p.mu is held.
-func (p *Prober) confirmFailures(cluster model.ClusterName, now time.Time) {
-	for key, g := range p.gateways {
-		if key.cluster != cluster {
-			continue
-		}
-		for address, pt := range g.points {
-			p.record(g.target, address, pt, verdict.Confirm(pt.own, now))
-		}
+// record stores the verdict on an address, and logs and reports a change; p.mu is held.
+func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) (changed bool) {
+	before := pt.own
+	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded {
+		return false
 	}
-}
-
-// record stores the verdict on an address, and logs a new state; p.mu is held.
-func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) {
-	switch own.State {
-	case pt.own.State, verdict.Unknown:
-	case verdict.Bad:
-		p.logger(t, address).Warn("a gateway is not reached", "before", pt.own.State, "error", own.LastError)
-	case verdict.Good:
-		p.logger(t, address).Info("a gateway is reached", "before", pt.own.State)
+	log := p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
+	if own.Degraded != before.Degraded {
+		log.Info("the path to a gateway changed", "degraded", own.Degraded, "roundTrip", pt.handshake) //nolint:sloglint // The key is released.
 	}
-	pt.own = own
-}
-
-func (p *Prober) logger(t verdict.Target, address netip.Addr) *slog.Logger {
-	return p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
+	if own.State != before.State && own.State == verdict.Bad {
+		log.Warn("a gateway is not reached", "before", before.State, "error", own.LastError)
+	} else if own.State != before.State {
+		log.Info("a gateway is reached", "before", before.State)
+	}
+	return true
 }
 
 // attempt connects and greets. The time limit of each depends on the distance.
@@ -219,6 +206,7 @@ func (p *Prober) attempt(ctx context.Context, t task) (o verdict.Outcome) {
 		o.RoundTrip, o.Lost = info.RoundTrip, info.Lost
 	}()
 	o.Connect = p.cfg.Clock.Now().Sub(began)
+	p.connected(t, tcpinfo.Of(conn).RoundTrip)
 	limit = p.cfg.Patience.ForAnswer(o.Connect)
 	bound, cancel = context.WithTimeout(ctx, limit)
 	defer cancel()

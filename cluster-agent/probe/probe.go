@@ -90,7 +90,9 @@ type point struct {
 	suspicious bool
 	// began is the time at which the last probe began.
 	began time.Time
-	probe schedule
+	// handshake is the round trip of the running probe's TCP handshake; 0 until that is known.
+	handshake time.Duration
+	probe     schedule
 }
 
 // schedule is the time at which a task is due; a busy one runs already.

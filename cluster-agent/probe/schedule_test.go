@@ -192,7 +192,7 @@ func TestAHangingGatewayIsNamedSo(t *testing.T) {
 		a, b := net.Pipe()
 		return a, b.Close()
 	}
-	if o := p.attempt(t.Context(), task{}); o.Err != "connected, but no response within 1ms" {
+	if o := p.attempt(t.Context(), task{gateway: &gateway{}}); o.Err != "connected, but no response within 1ms" {
 		t.Error(o.Err)
 	}
 }
@@ -266,5 +266,36 @@ func TestFailingGatewaysOfAClusterGoDownTogether(t *testing.T) {
 		if (pt.State == verdict.Bad) != (pt.Gateway == "twice" || pt.Gateway == "once") {
 			t.Errorf("the gateway that failed %s is %s", pt.Gateway, pt.State)
 		}
+	}
+}
+
+func TestASlowHandshakeCountsOnceAnotherPathIsDegraded(t *testing.T) {
+	const usual, slow = 80 * time.Millisecond, 300 * time.Millisecond
+	c := clock.NewFake(time.Unix(0, 0))
+	p := New(Config{Clock: c, Logger: slog.New(slog.DiscardHandler)})
+	var targets []verdict.Target
+	for _, name := range []string{"a", "b", "c"} {
+		targets = append(targets, verdict.Target{Cluster: "us", Gateway: name, Address: "192.0.2.1"})
+	}
+	p.SetTargets(targets)
+	tasks, _ := p.due()
+	at := func(i int) *point { return tasks[i].gateway.points[tasks[i].address] }
+	end := func(i int, roundTrip time.Duration) {
+		own := verdict.Step(at(i).own, verdict.Outcome{RoundTrip: roundTrip}, verdict.DefaultThresholds, c.Now())
+		*at(i) = point{own: own, began: c.Now(), probe: schedule{at: c.Now().Add(time.Second)}}
+	}
+	for i := range tasks {
+		end(i, usual)
+	}
+	c.Advance(slow)
+	p.connected(tasks[0], slow)
+	if due, _ := p.due(); len(due) != len(tasks) || at(0).own.Degraded {
+		t.Errorf("after one slow handshake, %d probes are due, and the path is %+v", len(due), at(0).own.Path)
+	}
+	end(0, slow)
+	p.connected(tasks[1], slow)
+	p.connected(tasks[2], usual)
+	if !at(1).own.Degraded || at(2).own.Degraded {
+		t.Errorf("the slow path is %+v, and the usual one %+v", at(1).own.Path, at(2).own.Path)
 	}
 }

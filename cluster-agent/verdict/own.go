@@ -67,8 +67,7 @@ func Step(v Own, o Outcome, th Thresholds, at time.Time) Own {
 	return v
 }
 
-// Confirm returns the verdict on an address after another one of its cluster has turned Bad: if its last probe failed too, that suffices. A region that
-// fails then loses all its gateways at once, and requests do not move from the first to the next.
+// Confirm returns the verdict on an address after another one of its cluster has turned Bad: if its last probe failed too, that suffices.
 func Confirm(v Own, at time.Time) Own {
 	if v.State != Bad && v.LastError != "" {
 		v.State, v.Since, v.streak = Bad, at, 0

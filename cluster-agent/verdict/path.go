@@ -36,14 +36,24 @@ type Path struct {
 	until time.Time
 }
 
+// Far reports whether a round trip is long enough for a degraded path.
+func (p Path) Far(roundTrip time.Duration) bool {
+	return p.distance > 0 && roundTrip >= farFactor*p.distance && roundTrip >= p.distance+farExcess
+}
+
+// Degrade returns the path after trouble that was seen before the end of a probe.
+func (p Path) Degrade(at time.Time) Path {
+	p.Degraded, p.until = true, at.Add(Rest)
+	return p
+}
+
 // step returns the path after one more probe.
 func (p Path) step(o Outcome, at time.Time) Path {
 	p.lost <<= 1
 	if o.Lost {
 		p.lost |= 1
 	}
-	far := p.distance > 0 && o.RoundTrip >= farFactor*p.distance && o.RoundTrip >= p.distance+farExcess
-	if far || bits.OnesCount16(p.lost) >= lossyProbes {
+	if p.Far(o.RoundTrip) || bits.OnesCount16(p.lost) >= lossyProbes {
 		p.until = at.Add(Rest)
 	}
 	p.Degraded = at.Before(p.until)
