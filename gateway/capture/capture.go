@@ -8,7 +8,7 @@ import "fmt"
 
 // The ports of a capturing proxy. In a pod they are fixed, and an application cannot use them.
 const (
-	// HealthPort serves health, metrics and the pod's rewritten probes. It is never captured.
+	// HealthPort serves health, metrics and the pod's rewritten probes. Plain text to it is not captured.
 	HealthPort = 7720
 	// TLSPort receives mTLS: marked connections are redirected to it, and with a dedicated port clients connect to it directly.
 	TLSPort = 7721

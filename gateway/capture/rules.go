@@ -135,6 +135,8 @@ type Chain string
 const (
 	Outbound Chain = "outbound"
 	Inbound  Chain = "inbound"
+	// Input follows Inbound, for connections that end on this host.
+	Input Chain = "input"
 	// Source follows Outbound, and can change the source address.
 	Source Chain = "source"
 	// Guard sees every arriving packet, before any NAT.
@@ -169,8 +171,10 @@ type Rule struct {
 	// FromProxy matches sockets of Group, and Users those of any of these user IDs.
 	FromProxy bool
 	Users     []uint32
-	// Local matches destinations on this host, and External packets that do not arrive on the loopback interface.
-	Local, External bool
+	// Loopback matches packets that leave by the loopback interface, and External those that arrive on another one.
+	Loopback, External bool
+	// Local matches destinations on this host. Pods must not use it: it needs nft_fib_inet, which the kernels of some managed clusters lack.
+	Local bool
 
 	Action     Action
 	NewAddress netip.Addr
@@ -197,7 +201,7 @@ func ParsePodIPs(list string) (addresses []netip.Addr, err error) {
 
 // PodRules returns the rules of a pod with at most one address of each family. They never change in its life, so its containers need no capability.
 func PodRules(addresses []netip.Addr, s Scope) []Rule {
-	rules := []Rule{{Chain: Inbound, Port: HealthPort}, {Chain: Inbound, Port: TLSPort}}
+	rules := []Rule{{Chain: Inbound, Port: TLSPort}, {Chain: Input, Port: TLSPort}, {Chain: Input, Port: HealthPort}}
 	for _, pod := range addresses {
 		family := netip.PrefixFrom(pod, 0).Masked()
 		rules = append(rules,
@@ -208,17 +212,20 @@ func PodRules(addresses []netip.Addr, s Scope) []Rule {
 			Rule{Chain: Outbound, FromProxy: true, To: only(pod), MinTTL: MarkTTL, MaxTTL: MarkTTL, Action: DNAT, NewAddress: pod, NewPort: TLSPort},
 			// Redirect would take the interface's first address, which need not be the pod's.
 			Rule{Chain: Inbound, To: only(pod), MinTTL: LowestMarkTTL, MaxTTL: MarkTTL, Action: DNAT, NewAddress: pod, NewPort: TLSPort},
+			// This follows the mark, because a scraper with a sidecar sends mTLS to every port.
+			Rule{Chain: Inbound, To: only(pod), Port: HealthPort},
 			Rule{Chain: Inbound, To: only(pod), Action: DNAT, NewAddress: pod, NewPort: PlainPort},
+			Rule{Chain: Input, To: only(pod), Port: PlainPort},
 		)
 	}
 	// Other addresses of the pod, such as the link-local one, must not lead past its policies. What the pod only forwards is left alone.
-	rules = append(rules, Rule{Chain: Inbound, Local: true, Action: Reject})
+	rules = append(rules, Rule{Chain: Input, External: true, Action: Reject})
 	return append(rules, outboundRules(addresses, s)...)
 }
 
 func outboundRules(addresses []netip.Addr, s Scope) []Rule {
 	const dnsPort = 53
-	rules := []Rule{{Chain: Outbound, FromProxy: true}, {Chain: Outbound, Local: true}, {Chain: Outbound, Port: dnsPort}}
+	rules := []Rule{{Chain: Outbound, FromProxy: true}, {Chain: Outbound, Loopback: true}, {Chain: Outbound, Port: dnsPort}}
 	for _, port := range s.ExcludePorts {
 		rules = append(rules, Rule{Chain: Outbound, Port: port})
 	}

@@ -73,6 +73,9 @@ func networkConditions(r capture.Rule) (out []expr.Any) {
 	if r.External {
 		out = append(out, &expr.Meta{Key: expr.MetaKeyIIF, Register: first}, &expr.Cmp{Op: expr.CmpOpNeq, Register: first, Data: hostOrder(loopbackIndex)})
 	}
+	if r.Loopback {
+		out = append(out, meta(expr.MetaKeyOIF, hostOrder(loopbackIndex)...)...)
+	}
 	if r.Local {
 		out = append(out, &expr.Fib{Register: first, FlagDADDR: true, ResultADDRTYPE: true}, equals(hostOrder(unix.RTN_LOCAL)...))
 	}

@@ -133,6 +133,7 @@ func TestPod(t *testing.T) {
 				app.expect(t, a.public, 80, "node")
 				app.expect(t, a.public, 81, "refused")
 				app.expect(t, a.pod, 8080, "application")
+				app.expect(t, a.second, 8080, "application")
 				app.expect(t, a.loopback, 8080, "application")
 				client{in: pod, ttl: capture.ReturnTTL}.expect(t, a.node, 8080, "outbound")
 				client{in: pod, ttl: capture.ResumeTTL}.expect(t, a.service, 80, "outbound")
@@ -149,10 +150,14 @@ func TestPod(t *testing.T) {
 					client{in: node, ttl: ttl}.expect(t, a.pod, 8080, want+" "+a.node)
 				}
 				client{in: node}.expect(t, a.pod, capture.TLSPort, "mtls")
-				client{in: node, ttl: capture.MarkTTL}.expect(t, a.pod, capture.HealthPort, "health")
+				client{in: node, ttl: capture.MarkTTL}.expect(t, a.pod, capture.HealthPort, "mtls")
+				client{in: node}.expect(t, a.pod, capture.HealthPort, "health")
 			}
 			client{in: node}.expect(t, v4.second, 8080, "refused")
 			client{in: node}.expect(t, v6.second, 8080, "refused")
+			if rules := pod.Run("nft list ruleset"); strings.Contains(rules, "fib ") {
+				t.Errorf("the rules need nft_fib_inet:\n%s", rules)
+			}
 		})
 	}
 }
@@ -225,6 +230,7 @@ func TestOwnFirewallOfPod(t *testing.T) {
 	toApp.expect(t, v4.node, 9000, "application")
 	client{in: pod, gid: capture.Group}.expect(t, v4.service, 5432, "refused")
 	client{in: node}.expect(t, v4.pod, 81, "plain")
+	client{in: node}.expect(t, v4.second, 81, "refused")
 	for range 2 {
 		if err := (Namespace{pod.File}).Remove(); err != nil {
 			t.Fatal(err)

@@ -24,6 +24,7 @@ var table = &nftables.Table{Family: nftables.TableFamilyINet, Name: "hanse"}
 var chains = map[capture.Chain]*nftables.Chain{
 	capture.Outbound: chain(capture.Outbound, nftables.ChainTypeNAT, nftables.ChainHookOutput, *nftables.ChainPriorityNATDest-1),
 	capture.Inbound:  chain(capture.Inbound, nftables.ChainTypeNAT, nftables.ChainHookPrerouting, *nftables.ChainPriorityNATDest-1),
+	capture.Input:    chain(capture.Input, nftables.ChainTypeNAT, nftables.ChainHookInput, *nftables.ChainPriorityNATSource-1),
 	capture.Source:   chain(capture.Source, nftables.ChainTypeNAT, nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource-1),
 	capture.Guard:    chain(capture.Guard, nftables.ChainTypeFilter, nftables.ChainHookPrerouting, *nftables.ChainPriorityNATDest-1),
 }
@@ -119,8 +120,8 @@ func explain(verb string, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		cause = "the capability NET_ADMIN is missing"
 	case errors.Is(err, unix.EPROTONOSUPPORT), errors.Is(err, unix.EAFNOSUPPORT), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.ENOENT):
-		cause = "the kernel has no nftables, or lacks one of the modules nf_tables, nft_chain_nat, nft_nat, nft_redir, nft_ct, nft_fib_inet and " +
-			"nft_reject_inet (Linux 5.9 or later is needed, and there is no fallback to iptables)"
+		cause = "the kernel has no nftables, or lacks one of the modules nf_tables, nft_chain_nat, nft_nat, nft_redir, nft_ct, nft_reject_inet and, " +
+			"to close ports of a VM, nft_fib_inet (Linux 5.9 or later is needed, and there is no fallback to iptables)"
 	default:
 		cause = "the kernel refused"
 	}
