@@ -276,3 +276,41 @@ func TestSidecarsKeepIdleConnectionsAlive(t *testing.T) {
 		})
 	}
 }
+
+func TestAMeshedScraperReachesASidecarsMetrics(t *testing.T) {
+	s := newShop(t)
+	s.server.serveBanner(fmt.Sprint(":", capture.HealthPort))
+	s.await(map[string]exchange{"the server's listeners": {s.plain.banner, mail, fromPlain}})
+	s.expect(map[string]exchange{
+		"with a sidecar": {s.client.banner, s.server.at(capture.HealthPort), fromClient},
+		"without one":    {s.plain.banner, s.server.at(capture.HealthPort), fromPlain},
+	})
+}
+
+// keepAlive sends a request, and returns the status and whether the connection is closed after it.
+func (p *testPod) keepAlive(to string) string {
+	return p.talk(func(c *net.TCPConn) (string, error) {
+		_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: app\r\n\r\n")
+		r, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprint(r.StatusCode, " close=", r.Close), r.Body.Close()
+	})(to)
+}
+
+func TestACrashedApplicationLosesItsKeepAliveClients(t *testing.T) {
+	s := newShop(t)
+	const app = "10.96.0.5:80"
+	busy := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })}
+	l := s.server.Listen(":8081")
+	go func() { _ = busy.Serve(l) }()
+	s.service("app", app, model.ProtocolHTTP, 8081, s.server)
+	s.settle()
+	both := func(want string) map[string]exchange {
+		return map[string]exchange{"in plain text": {s.plain.keepAlive, app, want}, "by address": {s.client.keepAlive, s.server.at(8081), want}}
+	}
+	s.await(both("503 close=false"))
+	suite.Must(t, busy.Close())
+	s.await(both("503 close=true"))
+}

@@ -126,12 +126,25 @@ const leaveAlways = `function envoy_on_response(response)
   response:streamInfo():drainConnectionUponCompletion()
 end`
 
+// leaveWhenGone does the same for an application that has crashed, whose socket would have closed the connection. Only responses of the application have
+// a service time.
+const leaveWhenGone = `function envoy_on_response(response)
+  local headers = response:headers()
+  if not headers:get("x-envoy-upstream-service-time") and (headers:get(":status") == "503" or headers:get("grpc-status") == "14") then
+    response:streamInfo():drainConnectionUponCompletion()
+  end
+end`
+
 // leaving configures leaveFilter in the routes of the port.
 func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *routev3.RouteConfiguration) *Resource {
-	switch direct := c.application.protocol == clientsHTTP; {
-	case direct && p.terminating:
-		config.TypedPerFilterConfig[leaveFilter] = pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inlineString(leaveAlways)}})
-	case direct, onlyDomain(own.Callers, b.site().trustDomain):
+	script := leaveWhenGone
+	if p.terminating {
+		script = leaveAlways
+	}
+	switch {
+	case c.application.protocol == clientsHTTP:
+		config.TypedPerFilterConfig[leaveFilter] = pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inlineString(script)}})
+	case onlyDomain(own.Callers, b.site().trustDomain):
 		config.TypedPerFilterConfig[leaveFilter] = disabledFilter
 	}
 	return resource(config.Name, config)
