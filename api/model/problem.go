@@ -93,6 +93,14 @@ const (
 	ProblemPlainClients ProblemCode = "plain-clients"
 	// ProblemLabelInvalid: a label or annotation of Hanse has an unknown value.
 	ProblemLabelInvalid ProblemCode = "label-invalid"
+	// ProblemLabelUnknown: the key of a label or annotation has Hanse's prefix, but no meaning.
+	ProblemLabelUnknown ProblemCode = "label-unknown"
+	// ProblemObjectRejected: the federation has not accepted a policy object of the cluster.
+	ProblemObjectRejected ProblemCode = "object-rejected"
+	// ProblemSocketLB: the cluster's network replaces the addresses of Services in connect(), which would hide them from sidecars.
+	ProblemSocketLB ProblemCode = "socket-lb"
+	// ProblemSocketLBBypass: it does so in pods with a sidecar, and the operator has not allowed that.
+	ProblemSocketLBBypass ProblemCode = "socket-lb-bypass"
 	// ProblemMarkLost: the cluster's network rewrites the TTL that marks mTLS to sidecars.
 	ProblemMarkLost ProblemCode = "mark-lost"
 	// ProblemNetworkPolicy: Kubernetes NetworkPolicies block connections that the sidecars of a namespace need.

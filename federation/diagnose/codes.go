@@ -64,11 +64,11 @@ var kinds = []kind{
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, backupOutdated, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
-	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, markLost, sidecarBlocked,
+	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
-	policyNotEnforced, policyIneffective, policyBypassed, policyEscaped, onlyLifted, writerConflict, clientHeader, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
+	policyNotEnforced, objectRejected, policyIneffective, policyBypassed, policyEscaped, onlyLifted, writerConflict, clientHeader, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
 }
 
 var (
@@ -141,6 +141,7 @@ var (
 	sidecarMissing   = kind{"sidecar-missing", Warning, Proxies, "replace the pods, for example with 'kubectl rollout restart'; label those that are to have no sidecar hanse.dev/mesh=disabled"}
 	sidecarOutdated  = kind{"sidecar-outdated", Info, Proxies, "replace the pods, for example with 'kubectl rollout restart'"}
 	plainClients     = kind{"plain-clients", Info, Proxies, "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
+	labelUnknown     = kind{"label-unknown", Warning, Proxies, "correct or remove the key in the manifest: it has no effect"}
 	labelInvalid     = kind{"label-invalid", Error, Proxies, "correct the value with 'kubectl label --overwrite' or 'kubectl annotate --overwrite', and in the manifest"}
 	configOmitted    = kind{"config-omitted", Error, Proxies, "fix the reported problem: until then, requests that need this part of Envoy's configuration fail"}
 	upstreamWrong    = kind{"upstream-wrong", Error, Proxies, "fix the reported problem in the workload's --upstream"}
@@ -169,6 +170,7 @@ var (
 	workloadUnexported  = kind{"workload-not-exported", Error, Services, "fix the reported problem in the workload's flags"}
 
 	policyNotEnforced = kind{"policy-not-enforced", Error, Policies, "upgrade the cluster's agent: until then, the policy does not apply to requests there"}
+	objectRejected    = kind{"object-rejected", Error, Policies, "fix the reported reason, or delete the object; 'kubectl get hanse --all-namespaces' lists all objects with their status"}
 	policyIneffective = kind{"policy-ineffective", Warning, Policies, "fix the reported problem in the policy; if some ports cannot support it, limit it to those that can (target.ports)"}
 	policyBypassed    = kind{"policy-bypassed", Warning, Policies, "give the pods a sidecar with the label hanse.dev/mesh=enabled, or block direct connections: use a NetworkPolicy or firewall that allows only the cluster's gateways and the sidecar port, or make an application with a sidecar listen on loopback"}
 	writerConflict    = kind{"writer-conflict", Error, Policies, "keep the service only in the policy that names its primary's cluster; change that cluster with 'hanse switchover'"}
@@ -189,6 +191,7 @@ var (
 	providerUnreachable = kind{"provider-unreachable", Error, Policies, "check that the listed nodes or clusters can reach the provider's jwksUrl, and that its certificate is signed by a public CA, a CA that the host trusts, or one in jwksRoots"}
 	authorizerSilent    = kind{"authorizer-silent", Error, Policies, "check that the authorizer's workloads are running and that the target workloads may connect to them; 'hanse get externalauthorizers' shows its service"}
 
+	socketLB       = kind{"socket-lb", Warning, Proxies, "exempt pods from socket load balancing (Cilium: socketLB.hostNamespaceOnly=true; Calico: bpfConnectTimeLoadBalancing: Disabled), then restart the reported pods"}
 	markLost       = kind{"mark-lost", Warning, Proxies, "before you label a namespace, set the chart value 'inbound: dedicated', and allow port 7721 in NetworkPolicies that list ports"}
 	sidecarBlocked = kind{"sidecar-blocked", Error, Proxies, "add the reported port to the NetworkPolicies; the chart value networkPolicy.namespaces allows a namespace to reach the agent"}
 

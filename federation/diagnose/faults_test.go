@@ -262,6 +262,18 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemMarkLost, Subject: "cluster/eu", Text: "reached the agent with 64"}))),
 		Warning, "mark-lost", "cluster/eu", []string{"with 64", "inbound: dedicated"}, 0,
 	},
+	"sidecars under a socket load balancer": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemSocketLBBypass, Subject: "cluster/eu", Text: "in the pod of web"}))),
+		Error, "socket-lb", "cluster/eu", []string{"pod of web", "hostNamespaceOnly"}, 0,
+	},
+	"a mistyped key": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemLabelUnknown, Subject: "pods/eu/shop/web", Text: "hanse.dev/mseh"}))),
+		Warning, "label-unknown", "pods/eu/shop/web", []string{"mseh"}, 0,
+	},
+	"a policy object without permission": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemObjectRejected, Subject: "object/eu/RateLimit/shop/a", Text: "is not in force"}))),
+		Error, "object-rejected", "object/eu/RateLimit/shop/a", []string{"not in force"}, 0,
+	},
 	"a NetworkPolicy that blocks the agent": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemNetworkPolicy, Subject: "namespace/eu/shop", Text: "blocked by NetworkPolicy shop/deny"}))),
 		Error, "sidecar-blocked", "namespace/eu/shop", []string{"shop/deny"}, 0,
