@@ -290,3 +290,25 @@ func TestTheStatusNamesRequestsThatAreNotCovered(t *testing.T) {
 		expect(t, "bypassed", c.saysOf(limits, "shop/busy", "Bypassed"), want)
 	}
 }
+
+func TestARejectedObjectIsAProblemUntilItIsAcceptedOrDeleted(t *testing.T) {
+	c := newCluster(t)
+	expect := func(want ...string) {
+		t.Helper()
+		c.clock.Advance(tick)
+		if c.round(); !slices.Equal(c.keeper.cfg.Problems.Registry().Texts(), want) {
+			t.Errorf("problems are %q, want %q", c.keeper.cfg.Problems.Registry().Texts(), want)
+		}
+	}
+	for _, name := range []string{"a", "b"} {
+		c.nodes.refused[name] = model.PolicyObjectResult{Refused: model.ObjectNotPermitted, Message: "no right"}
+		c.rule("shop/" + name)
+	}
+	const a, b = "ExportRule shop/a is not in force as written: no right", "ExportRule shop/b is not in force as written: no right"
+	expect(a, b)
+	c.remove("shop/a")
+	expect(b)
+	clear(c.nodes.refused)
+	c.nodes.index++
+	expect()
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -102,6 +103,8 @@ func (k *Keeper) send(ctx context.Context) {
 	}
 	if len(set.Objects)+len(set.Complete)+len(set.Deleted) == 0 {
 		k.done()
+		k.judge(nil, nil, left)
+		k.reportRejected(objects)
 		return
 	}
 	answer, err := k.cfg.Federation.ApplyObjects(ctx, set)
@@ -122,9 +125,24 @@ func (k *Keeper) send(ctx context.Context) {
 		delete(k.kindOf(o.Kind).absence.gone, key{o.Namespace, o.Name})
 	}
 	k.judge(chosen, answer.Results, left)
+	k.reportRejected(objects)
 	k.reportLeft(answer.Left)
 	k.looks.Reset()
 	k.nextLook = now.Add(k.looks.Next())
+}
+
+// reportRejected reports the objects that are not in force. Their status says so too, but kubectl apply does not show it.
+func (k *Keeper) reportRejected(objects []outgoing) {
+	var list []model.SiteProblem
+	for _, o := range objects {
+		if r := k.verdicts[o.uid].result; r.Refused != "" {
+			list = append(list, model.SiteProblem{
+				Code: model.ProblemObjectRejected, Subject: path.Join("object", string(k.cfg.Cluster), o.kind, o.namespace, o.name),
+				Text: fmt.Sprintf("%s %s/%s is not in force as written: %s", o.kind, o.namespace, o.name, r.Message),
+			})
+		}
+	}
+	k.cfg.Problems.Part("rejected").Set(list)
 }
 
 // reportLeft tells of documents that stay although their objects are gone.
