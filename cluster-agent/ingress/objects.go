@@ -22,9 +22,7 @@ const Manager = "hanse-ingress-controller"
 
 const (
 	labelManagedBy = "app.kubernetes.io/managed-by"
-	// labelIngress selects a Gateway's pods. Its value is their service account, because a Gateway's name may be too long.
-	labelIngress = "hanse.dev/ingress"
-	labelGateway = gatewayv1.GroupName + "/gateway-name"
+	labelGateway   = gatewayv1.GroupName + "/gateway-name"
 
 	defaultShutdownDelay = 30 * time.Second
 	// exitTime is the part of the grace period in which Envoy exits after its drain.
@@ -81,7 +79,7 @@ func manifestOf(k kind, g *gatewayapi.Gateway, template corev1.PodTemplateSpec) 
 }
 
 func selectorOf(g *gatewayv1.Gateway) *metav1.LabelSelector {
-	return &metav1.LabelSelector{MatchLabels: map[string]string{labelIngress: accountOf(g).Name}}
+	return &metav1.LabelSelector{MatchLabels: map[string]string{gatewayapi.LabelIngress: accountOf(g).Name}}
 }
 
 // metadataOf returns the labels and annotations of the Gateway's infrastructure, overridden by those of base and the controller's own.
@@ -98,7 +96,7 @@ func metadataOf(g *gatewayv1.Gateway, base metav1.ObjectMeta) metav1.ObjectMeta 
 	maps.Copy(out.Labels, base.Labels)
 	maps.Copy(out.Annotations, base.Annotations)
 	delete(out.Annotations, gatewayapi.AnnotationReport)
-	out.Labels[labelManagedBy], out.Labels[labelIngress] = Manager, accountOf(g).Name
+	out.Labels[labelManagedBy], out.Labels[gatewayapi.LabelIngress] = Manager, accountOf(g).Name
 	if len(validation.IsValidLabelValue(g.Name)) == 0 {
 		out.Labels[labelGateway] = g.Name
 	}

@@ -118,7 +118,7 @@ var rules = []rule{
 	{path: "cluster-agent/mcs/apply", ours: []string{"api/model", "cluster-agent/mcs", "internal/..."}},
 	{path: "cluster-agent/kube/gatewayapi", ours: []string{"api/model", "api/policy", "gateway/snapshot", "internal/..."}},
 	{path: "cluster-agent/ingress", ours: []string{"api/model", "cluster-agent/kube/gatewayapi", "gateway/capture", "gateway/keypair", "internal/..."}},
-	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/kube/gatewayapi", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
+	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/kube/gatewayapi", "cluster-agent/kube/inject", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/...", "internal/immutable"}},
 	{path: "cluster-agent/tenure", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/outlier", pure: true, ours: []string{"api/model", "api/policy", "internal/chance"}},

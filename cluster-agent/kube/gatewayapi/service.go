@@ -16,6 +16,9 @@ import (
 // AnnotationReport is the annotation of a Gateway's Service that holds a Report as JSON. It outlasts restarts of both processes, and affects only statuses.
 const AnnotationReport = "hanse.dev/ingress-report"
 
+// LabelIngress selects a Gateway's pods. Its value is their service account, because a Gateway's name may be too long.
+const LabelIngress = "hanse.dev/ingress"
+
 // Report is the ingress controller's status of a Gateway, for the agent, which reads no Secrets.
 type Report struct {
 	// Certificates has an entry for each of Gateway.Certificates.

@@ -29,6 +29,8 @@ type service struct {
 	distribution string
 	// failover is the value of capture.AnnotationFailover, in lower case.
 	failover string
+	// unknownKeys describes its mistyped labels and annotations.
+	unknownKeys string
 	// entry is set for the Service of this cluster's gateways only.
 	entry *entry
 	// ingress is set for the Service of a Gateway.
@@ -75,6 +77,8 @@ type namespace struct {
 	imports *string
 	mode    capture.Mode
 	labels  map[string]string
+	// unknownKeys describes its mistyped labels and annotations.
+	unknownKeys string
 }
 
 // export holds the fields of a ServiceExport that are used.

@@ -213,3 +213,25 @@ func TestMistypedValuesFailClosedAndAreReported(t *testing.T) {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
 }
+
+func TestMistypedKeysAreReported(t *testing.T) {
+	s := &Source{cfg: Config{Cluster: "eu"}, index: newIndex("eu", "hanse-system")}
+	shop, service, front := shopIn(""), serviceAt(reviews, "10.96.0.1"), replica("front", "10.1.0.2", "")
+	shop.Labels = map[string]string{"hanse.dev/mseh": "strict", "team": "a"}
+	service.Annotations = map[string]string{"hanse.dev/retries": "3", capture.AnnotationFailover: "false"}
+	front.Annotations = map[string]string{capture.LabelMesh: "enabled"}
+	for _, object := range []any{shop, service, front} {
+		strip(object)
+	}
+	s.index.namespaces.put(shop)
+	s.index.services.put(service)
+	s.index.pods.put(front)
+	want := []string{
+		"namespace shop: the label hanse.dev/mseh is not known (did you mean hanse.dev/mesh?)",
+		"pods of shop/front: the annotation hanse.dev/mesh belongs under metadata.labels",
+		"Service shop/reviews: the annotation hanse.dev/retries is not known",
+	}
+	if got := model.ProblemTexts(s.SidecarProblems("1", nil)); !slices.Equal(got, want) {
+		t.Errorf("got %q\nwant %q", got, want)
+	}
+}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -23,6 +24,8 @@ type pod struct {
 	// eligible is set if it runs in a network of its own without any sidecar. skipped is the reason if injection has left it out.
 	eligible bool
 	skipped  string
+	// unknownKeys describes its mistyped labels and annotations.
+	unknownKeys string
 }
 
 // readPod leaves out the pods that have ended, whose addresses others may have by now.
@@ -34,7 +37,7 @@ func readPod(p *corev1.Pod) (pod, bool) {
 		addresses: string(addresses), owner: intern(ownerOf(p)), account: intern(p.Spec.ServiceAccountName), mode: capture.Mode(intern(p.Labels[capture.LabelMesh])),
 		terminating: p.DeletionTimestamp != nil, captured: injected && !p.Spec.HostNetwork, version: intern(version), plainPorts: intern(p.Annotations[capture.AnnotationPlainPorts]),
 		eligible: !p.Spec.HostNetwork && !hasProxy && p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && !injected,
-		skipped:  intern(p.Annotations[capture.AnnotationSkipped]),
+		skipped:  intern(p.Annotations[capture.AnnotationSkipped]), unknownKeys: unknownKeys(&p.ObjectMeta),
 	}, p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 }
 
@@ -58,8 +61,8 @@ func ownerOf(p *corev1.Pod) string {
 func podMeta(p *corev1.Pod) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{
 		Namespace: p.Namespace, Name: p.Name, ResourceVersion: p.ResourceVersion, DeletionTimestamp: p.DeletionTimestamp,
-		Labels:      pick(p.Labels, capture.LabelMesh, capture.LabelSidecar, appsv1.DefaultDeploymentUniqueLabelKey),
-		Annotations: pick(p.Annotations, capture.AnnotationPlainPorts, capture.AnnotationSkipped),
+		Labels:      pick(p.Labels, appsv1.DefaultDeploymentUniqueLabelKey),
+		Annotations: pick(p.Annotations),
 	}
 	if owner := metav1.GetControllerOf(p); owner != nil {
 		m.OwnerReferences = []metav1.OwnerReference{*owner}
@@ -67,10 +70,10 @@ func podMeta(p *corev1.Pod) metav1.ObjectMeta {
 	return m
 }
 
-// pick returns some entries of a map; nil if it has none of them.
+// pick returns the entries of a map that have keyPrefix or one of some further keys; nil if there are none.
 func pick(from map[string]string, keys ...string) (out map[string]string) {
-	for _, k := range keys {
-		if v, ok := from[k]; ok {
+	for k, v := range from {
+		if strings.HasPrefix(k, keyPrefix) || slices.Contains(keys, k) {
 			if out == nil {
 				out = map[string]string{}
 			}

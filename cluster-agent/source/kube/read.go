@@ -23,7 +23,7 @@ func readService(system string) func(*corev1.Service) (service, bool) {
 		out := service{
 			kind: s.Spec.Type, headless: s.Spec.ClusterIP == corev1.ClusterIPNone,
 			affinity: string(s.Spec.SessionAffinity), ports: readPorts(s.Spec.Ports), families: readFamilies(s.Spec),
-			failover: strings.ToLower(s.Annotations[capture.AnnotationFailover]), ingress: gatewayapi.ReadService(s),
+			failover: strings.ToLower(s.Annotations[capture.AnnotationFailover]), ingress: gatewayapi.ReadService(s), unknownKeys: unknownKeys(&s.ObjectMeta),
 		}
 		if !out.headless {
 			out.clusterIPs = s.Spec.ClusterIPs
@@ -158,7 +158,7 @@ func nodeAddresses(all []corev1.NodeAddress) string {
 }
 
 func readNamespace(n *corev1.Namespace) (namespace, bool) {
-	out := namespace{active: n.DeletionTimestamp == nil, mode: capture.Mode(n.Labels[capture.LabelMesh]), labels: n.Labels}
+	out := namespace{active: n.DeletionTimestamp == nil, mode: capture.Mode(n.Labels[capture.LabelMesh]), labels: n.Labels, unknownKeys: unknownKeys(&n.ObjectMeta)}
 	if value, chosen := n.Annotations[mcs.AnnotationImports]; chosen {
 		out.imports = &value
 	}

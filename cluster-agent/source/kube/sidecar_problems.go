@@ -17,8 +17,11 @@ func (s *Source) SidecarProblems(version string, plainClients map[string][]netip
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.index
+	joined := func(_ string, texts []string) string { return strings.Join(distinct(texts), "; ") }
+	// A mistyped key may be the reason why no namespace is labelled.
+	unknown := s.byOwner(model.ProblemLabelUnknown, x.unknownLabels(), joined)
 	if !x.mesh.active && !slices.ContainsFunc(slices.Collect(maps.Values(x.namespaces.held)), func(n namespace) bool { return n.mode != "" }) {
-		return nil
+		return unknown
 	}
 	missing, outdated := map[objectKey][]string{}, map[objectKey][]string{}
 	for k, p := range x.pods.held {
@@ -30,7 +33,7 @@ func (s *Source) SidecarProblems(version string, plainClients map[string][]netip
 		}
 	}
 	return slices.Concat(
-		s.byOwner(model.ProblemLabelInvalid, x.invalidLabels(), func(_ string, texts []string) string { return strings.Join(distinct(texts), "; ") }),
+		unknown, s.byOwner(model.ProblemLabelInvalid, x.invalidLabels(), joined),
 		s.byOwner(model.ProblemSidecarMissing, missing, func(owner string, reasons []string) string {
 			why := strings.Join(distinct(reasons), "; ")
 			if why == "" {

@@ -8,8 +8,6 @@ import (
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/gatewayapi"
-	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
-	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
 // strip removes the fields that nobody here reads from an object that was just decoded. A first list holds all objects at once before they
@@ -21,7 +19,7 @@ func strip(object any) {
 		if gatewayapi.ReadService(o) != nil {
 			owners = o.OwnerReferences
 		}
-		stripMeta(&o.ObjectMeta, capture.AnnotationFailover, gatewayapi.AnnotationReport)
+		stripMeta(&o.ObjectMeta)
 		o.OwnerReferences, o.Spec.Selector = owners, nil
 		o.Status = corev1.ServiceStatus{LoadBalancer: o.Status.LoadBalancer}
 	case *discoveryv1.EndpointSlice:
@@ -35,18 +33,18 @@ func strip(object any) {
 		o.Status = corev1.NodeStatus{Addresses: o.Status.Addresses, Conditions: o.Status.Conditions}
 	case *unstructured.Unstructured:
 		o.SetManagedFields(nil)
-		o.SetAnnotations(pick(o.GetAnnotations(), gatewayapi.AnnotationDocuments))
+		o.SetAnnotations(pick(o.GetAnnotations()))
 	case *corev1.Pod:
 		stripPod(o)
 	case *corev1.Namespace:
-		stripMeta(&o.ObjectMeta, mcs.AnnotationImports)
+		stripMeta(&o.ObjectMeta)
 		o.Spec = corev1.NamespaceSpec{}
 	case *mcsv1beta1.ServiceExport:
 		stripMeta(&o.ObjectMeta)
 	}
 }
 
-// stripMeta keeps names, labels, times and some annotations. Others may hold an object's whole manifest.
-func stripMeta(m *metav1.ObjectMeta, annotations ...string) {
-	m.ManagedFields, m.Annotations, m.OwnerReferences, m.Finalizers = nil, pick(m.Annotations, annotations...), nil, nil
+// stripMeta keeps names, labels, times and Hanse's annotations. Others may hold an object's whole manifest.
+func stripMeta(m *metav1.ObjectMeta) {
+	m.ManagedFields, m.Annotations, m.OwnerReferences, m.Finalizers = nil, pick(m.Annotations), nil, nil
 }
