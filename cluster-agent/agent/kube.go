@@ -71,12 +71,12 @@ func (a *agentParts) settledSnapshot() *snapshot.Snapshot {
 	return nil
 }
 
-// mark returns the reader of proxies' marks; nil at a site where no sidecar depends on them.
-func (a *agentParts) mark() func(context.Context) (rpc.Mark, int) {
-	if a.kube == nil || a.opts.Kube.Source.DedicatedPort {
-		return nil
+// network returns the requirements of the site's sidecars.
+func (a *agentParts) network() proxies.Network {
+	if a.kube == nil {
+		return proxies.Network{}
 	}
-	return rpc.MarkOf
+	return proxies.Network{Mark: rpc.MarkOf, Dedicated: a.opts.Kube.Source.DedicatedPort, AllowSocketLB: a.opts.Kube.AllowSocketLB}
 }
 
 // pods returns the registry's view of pods; nil at a site that is no Kubernetes cluster.

@@ -44,7 +44,7 @@ func (a *agentParts) openSite(ctx context.Context) error {
 	a.assembleTaps()
 	a.site, err = proxies.New(proxies.Config{
 		Dir: filepath.Join(a.opts.DataDir, site.SiteFolder), TrustDomain: a.member.TrustDomain, Cluster: a.member.Cluster,
-		Federation: a.member.Federation, Signer: a.siteCA, Peer: a.workloadPeer, Pods: a.pods(), Mark: a.mark(), Machines: a.machines(),
+		Federation: a.member.Federation, Signer: a.siteCA, Peer: a.workloadPeer, Pods: a.pods(), Network: a.network(), Machines: a.machines(),
 		Clock: a.clock, Logger: a.logger, SVIDTTL: a.opts.SVIDTTL, WithdrawTTL: a.opts.WithdrawTTL, Declarable: a.opts.Declarable, Region: a.opts.Region,
 		Problems: a.source("workloads", model.ProblemControllerDegraded, ""), Verify: a.verifyWorkload, Outdated: a.outdated, Address: a.opts.Address,
 		Calls: a.takeCalls, Tapped: a.taps.Take, Accepted: a.accepted,

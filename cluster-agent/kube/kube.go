@@ -39,6 +39,8 @@ type Config struct {
 	// Webhook is nil without sidecar injection.
 	Webhook   net.Listener
 	Injection inject.Settings
+	// AllowSocketLB lets sidecars start under a socket load balancer.
+	AllowSocketLB bool
 }
 
 // api returns the configuration of a client that names the controller of each request.

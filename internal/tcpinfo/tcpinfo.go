@@ -1,4 +1,4 @@
-// Package tcpinfo owns reading the kernel's statistics of a TCP connection.
+// Package tcpinfo owns reading the kernel's statistics and real peer of a TCP connection.
 package tcpinfo
 
 import "time"

@@ -8,22 +8,26 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 	"github.com/hanse-mesh/hanse/internal/ttl"
 )
 
-// The headers in which a client declares its Mark. Older clients send neither, and older servers ignore both.
-const ttlHeader, requiredHeader = "hanse-ttl", "hanse-ttl-required"
+// The headers in which a client declares its Mark. Older clients omit them, and older servers ignore them.
+const ttlHeader, requiredHeader, socketLBHeader = "hanse-ttl", "hanse-ttl-required", "hanse-socket-lb"
 
 // Mark is the IP TTL with which a proxy connects to its agent, so that the agent sees whether the network preserves it. The zero value marks nothing.
 type Mark struct {
 	TTL int
-	// Required asks the agent to refuse the client if the mark is needed and was lost.
+	// Required asks the agent to refuse the client if the network is unfit for a sidecar.
 	Required bool
+	// SocketLB is set by MarkOf if the client's kernel has replaced the agent's address in connect().
+	SocketLB bool
 }
 
 // DialAgent connects to the agent of the same site, with the mark.
@@ -32,26 +36,42 @@ func (m Mark) DialAgent(address string, config *tls.Config) (*grpc.ClientConn, e
 	if proxy, _ := environmentDialer.proxyFor(&http.Request{URL: &url.URL{Scheme: "https", Host: address}}); proxy != nil || m.TTL == 0 {
 		return DialAgent(address, config)
 	}
-	return dialAgent(address, config, m, grpc.WithPerRPCCredentials(m))
+	d := &markedDialer{mark: m}
+	return dialAgent(address, config, d, grpc.WithPerRPCCredentials(d))
 }
 
-func (m Mark) dial(ctx context.Context, address string) (net.Conn, error) {
-	return redial(ctx, func(ctx context.Context) (net.Conn, error) { return ttl.Dialer(m.TTL).DialContext(ctx, "tcp", address) })
+// markedDialer makes connections with a Mark, and declares it in each request.
+type markedDialer struct {
+	mark     Mark
+	socketLB atomic.Bool
 }
 
-// GetRequestMetadata returns the headers of each request.
-func (m Mark) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	return map[string]string{ttlHeader: strconv.Itoa(m.TTL), requiredHeader: strconv.FormatBool(m.Required)}, nil
+func (d *markedDialer) dial(ctx context.Context, address string) (net.Conn, error) {
+	return redial(ctx, func(ctx context.Context) (net.Conn, error) {
+		conn, rewritten, err := tcpinfo.DialChecked(ctx, *ttl.Dialer(d.mark.TTL), address)
+		if err == nil {
+			d.socketLB.Store(rewritten)
+		}
+		return conn, err
+	})
+}
+
+// GetRequestMetadata returns the headers of each request. gRPC calls it once it has a connection.
+func (d *markedDialer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{
+		ttlHeader: strconv.Itoa(d.mark.TTL), requiredHeader: strconv.FormatBool(d.mark.Required), socketLBHeader: strconv.FormatBool(d.socketLB.Load()),
+	}, nil
 }
 
 // RequireTransportSecurity is false, because a mark is no secret.
-func (Mark) RequireTransportSecurity() bool { return false }
+func (*markedDialer) RequireTransportSecurity() bool { return false }
 
 // MarkOf returns the mark that a request's client declares, and the TTL with which its connection arrived at a ttl.Recording listener; 0 if that is unknown.
 func MarkOf(ctx context.Context) (sent Mark, arrived int) {
 	header := func(name string) string { return strings.Join(metadata.ValueFromIncomingContext(ctx, name), "") }
 	sent.TTL, _ = strconv.Atoi(header(ttlHeader))
 	sent.Required, _ = strconv.ParseBool(header(requiredHeader))
+	sent.SocketLB, _ = strconv.ParseBool(header(socketLBHeader))
 	if p, ok := peer.FromContext(ctx); ok {
 		address, _ := p.Addr.(ttl.Addr)
 		arrived = address.TTL

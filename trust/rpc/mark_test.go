@@ -3,6 +3,8 @@ package rpc
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +29,8 @@ func (markEcho) Enroll(ctx context.Context, _ *hansev1.EnrollRequest) (*hansev1.
 }
 
 func TestServerSeesTheMark(t *testing.T) {
+	defer func(d proxyDialer) { environmentDialer = d }(environmentDialer)
+	environmentDialer.proxyFor = http.ProxyURL(nil)
 	authority, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
@@ -39,8 +43,18 @@ func TestServerSeesTheMark(t *testing.T) {
 	}
 	server := NewServer(own.ServerTLS(identity.ServerOptions{}), Workloads, func(r grpc.ServiceRegistrar) { hansev1.RegisterSiteServiceServer(r, markEcho{}) })
 	defer fixture.Start(t.Context(), t, func(ctx context.Context) error { return server.Serve(ctx, ttl.Recording(l)) })()
-	for mark, want := range map[Mark]string{{190, true}: "{190 true} 190", {TTL: 77}: "{77 false} 77", {}: "{0 false} "} {
-		conn, err := mark.DialAgent(l.Addr().String(), own.ClientTLS(nil))
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	for want, c := range map[string]struct {
+		mark Mark
+		host string
+	}{
+		"{190 true false} 190": {Mark{TTL: 190, Required: true}, "127.0.0.1"},
+		"{77 false false} 77":  {Mark{TTL: 77}, "127.0.0.1"},
+		"{0 false false} ":     {Mark{}, "127.0.0.1"},
+		// Linux replaces this address in connect().
+		"{77 false true} 77": {Mark{TTL: 77}, "0.0.0.0"},
+	} {
+		conn, err := c.mark.DialAgent(net.JoinHostPort(c.host, port), own.ClientTLS(nil))
 		if err != nil {
 			t.Fatal(err)
 		}

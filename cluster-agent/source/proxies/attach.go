@@ -40,7 +40,7 @@ func (s *Site) Attach(stream hansev1.SiteService_AttachServer) error {
 	}
 	a := newAttachment(who.id)
 	a.since, a.protocol = s.cfg.Clock.Now(), protocol
-	a.lostMark, _ = s.lostMark(stream.Context())
+	a.path = s.cfg.Network.pathOf(stream.Context())
 	err = s.admit(who, a, r)
 	if !s.IsRevoked(who.id, who.generation) {
 		s.noteRefusal(who.id, err)

@@ -27,7 +27,7 @@ func TestLostMarks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster := newCluster()
 			s := newSiteOf(t, t.TempDir(), cluster)
-			s.cfg.Mark = func(context.Context) (rpc.Mark, int) { return c.sent, c.arrived }
+			s.cfg.Network.Mark = func(context.Context) (rpc.Mark, int) { return c.sent, c.arrived }
 			if _, err := s.enrollPod("cart", cluster.tokens["cart"]); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "inbound: dedicated") {
 				t.Errorf("enrollment: %v", err)
 			}
@@ -37,6 +37,40 @@ func TestLostMarks(t *testing.T) {
 				return p.Code == model.ProblemMarkLost && strings.Contains(p.Text, "payments-1") && strings.Contains(p.Text, "inbound: dedicated")
 			})
 			if reported != c.reported {
+				t.Errorf("problems: %+v", s.Troubles())
+			}
+		})
+	}
+}
+
+func TestSocketLoadBalancers(t *testing.T) {
+	for name, c := range map[string]struct {
+		sidecar, allowed, refused bool
+		want                      []model.ProblemCode
+	}{
+		"a gateway":          {want: []model.ProblemCode{model.ProblemSocketLB}},
+		"a gateway, allowed": {allowed: true},
+		"a sidecar":          {sidecar: true, refused: true, want: []model.ProblemCode{model.ProblemSocketLBBypass}},
+		"a sidecar, allowed": {sidecar: true, allowed: true, want: []model.ProblemCode{model.ProblemSocketLB}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := newCluster()
+			s := newSiteOf(t, t.TempDir(), cluster)
+			// The dedicated port excuses the lost mark, but not the load balancer.
+			s.cfg.Network = Network{Dedicated: true, AllowSocketLB: c.allowed, Mark: func(context.Context) (rpc.Mark, int) {
+				return rpc.Mark{TTL: 190, Required: c.sidecar, SocketLB: true}, 64
+			}}
+			if _, err := s.enrollPod("cart", cluster.tokens["cart"]); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "hostNamespaceOnly") {
+				t.Errorf("enrollment: %v", err)
+			}
+			s.attach(s.enrolled("payments-1"), payments())
+			var got []model.ProblemCode
+			for _, p := range s.Troubles() {
+				if strings.Contains(p.Text, "payments-1") {
+					got = append(got, p.Code)
+				}
+			}
+			if !slices.Equal(got, c.want) {
 				t.Errorf("problems: %+v", s.Troubles())
 			}
 		})

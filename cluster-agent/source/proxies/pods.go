@@ -93,7 +93,7 @@ func (s *Site) enrollPod(ctx context.Context, req *hansev1.EnrollRequest) (*hans
 	if e.Workload != req.GetWorkload() {
 		return nil, status.Errorf(codes.InvalidArgument, "workload %.80q does not match the pod's workload name %q: check that the token belongs to this pod", req.GetWorkload(), e.Workload)
 	}
-	if err := s.requireMark(ctx, e.Workload); err != nil {
+	if err := s.requireNetwork(ctx, e.Workload); err != nil {
 		return nil, err
 	}
 	if err := s.admitPod(e); err != nil {

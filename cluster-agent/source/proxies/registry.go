@@ -47,8 +47,7 @@ type attachment struct {
 	since time.Time
 	// protocol is the version that was negotiated.
 	protocol uint32
-	// lostMark is the TTL with which the stream's connection arrived if its mark was lost, else 0.
-	lostMark int
+	path     podPath
 	// end takes the reason why the stream must end.
 	end chan error
 	// wake signals that problems may have changed.

@@ -27,7 +27,6 @@ import (
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/oidc"
-	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
 // maxWorkloads bounds the workloads of one site.
@@ -60,8 +59,8 @@ type Config struct {
 	Outdated func() error
 	// Address is the one at which proxies reach the agent.
 	Address string
-	// Mark is rpc.MarkOf at a site whose sidecars need the mark; nil elsewhere.
-	Mark func(ctx context.Context) (sent rpc.Mark, arrived int)
+	// Network is zero outside Kubernetes.
+	Network Network
 	// Pods looks up the pods of a Kubernetes cluster; nil at a site that is none, which takes no service-account tokens.
 	Pods Pods
 	// Clock defaults to the machine's, Logger to silence.

@@ -84,6 +84,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.BoolVar(&o.kube.watchPods, "watch-pods", true, "in Kubernetes, watch all pods, so that pods with an unregistered sidecar get no requests")
 	f.StringVar(&o.kube.inbound, "inbound", inboundMarked, "in Kubernetes, how mTLS reaches injected sidecars: marked (at the application's port, with an IP TTL of 190) "+
 		"or dedicated (at port 7721, for networks that rewrite the TTL)")
+	f.BoolVar(&o.kube.socketLB, "allow-socket-lb", false, "in Kubernetes, let sidecars start although socket load balancing hides Services from them")
 	f.StringSliceVar(&o.kube.gateways, "gateway-address", nil, "host or host:port at which other clusters reach the gateways (default: the address of "+
 		"the Service hanse-gateway)")
 	return cmd

@@ -33,6 +33,7 @@ type kubeOptions struct {
 	watchPods bool
 	ingress   bool
 	inbound   string
+	socketLB  bool
 }
 
 // validate checks the flags and returns the gateways of --gateway-address; nil without it, when their addresses come from the API server.
@@ -83,7 +84,7 @@ func (o *agentOptions) kubeConfig() (*kube.Config, error) {
 	}
 	host, _ := os.Hostname()
 	c := &kube.Config{
-		API: api, Injection: o.webhook.settings,
+		API: api, Injection: o.webhook.settings, AllowSocketLB: o.kube.socketLB,
 		Pod: corev1.ObjectReference{
 			APIVersion: "v1", Kind: "Pod", UID: types.UID(os.Getenv("POD_UID")),
 			Namespace: cmp.Or(os.Getenv("POD_NAMESPACE"), model.SystemNamespace), Name: cmp.Or(os.Getenv("POD_NAME"), host, "agent"),

@@ -1,0 +1,23 @@
+package tcpinfo
+
+import (
+	"net"
+	"testing"
+)
+
+func TestAReplacedAddressIsNoticed(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	// Linux replaces the unspecified address in connect(), which stands in for a BPF program.
+	for host, want := range map[string]bool{"127.0.0.1": false, "localhost": false, "0.0.0.0": true} {
+		conn, rewritten, err := DialChecked(t.Context(), net.Dialer{}, net.JoinHostPort(host, port))
+		if err != nil || rewritten != want {
+			t.Fatalf("%s: rewritten: %v, %v", host, rewritten, err)
+		}
+		_ = conn.Close()
+	}
+}
