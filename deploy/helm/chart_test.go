@@ -181,8 +181,9 @@ func TestMonitorsNeedTheirKind(t *testing.T) {
 	}{
 		{"podMonitor: {}", []string{pod}, 0},
 		{"podMonitor: {enabled: true}", []string{service}, 0},
-		{"podMonitor: {enabled: true}", []string{pod}, 1},
-		{"podMonitor: {enabled: true, force: true}", nil, 1},
+		{"podMonitor: {enabled: true}", []string{pod}, 2},
+		{"podMonitor: {enabled: true, sidecars: false}", []string{pod}, 1},
+		{"podMonitor: {enabled: true, force: true}", nil, 2},
 		{"serviceMonitor: {}", []string{service}, 0},
 		{"serviceMonitor: {enabled: true}", []string{pod}, 0},
 		{"serviceMonitor: {enabled: true}", []string{service}, 2},

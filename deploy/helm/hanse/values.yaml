@@ -36,6 +36,11 @@ inbound: marked
 injection:
   # Install the webhook. Without it, use 'hanse inject'.
   enabled: true
+  # The agents' port for the webhook. The firewall of a private GKE cluster admits 10250 without a further rule.
+  port: 7712
+  # Let sidecars start although the CNI plugin's socket load balancing hides Services from them. Routes and failover then do not apply, and requests to
+  # clusterset.local leave their pod in plain text and without its identity.
+  allowSocketLB: false
   # Who writes a pod's nftables rules. init: an init container with NET_ADMIN, which the Pod Security levels baseline and restricted forbid. auto: in such
   # namespaces, a privileged DaemonSet in the namespace hanse-capture. node: that DaemonSet for all pods.
   capture: init
@@ -220,11 +225,13 @@ podMonitor:
   enabled: false
   force: false
   interval: 30s
+  # Also scrape the injected sidecars of all namespaces.
+  sidecars: true
   # Labels that your Prometheus selects, for example {release: prometheus}.
   labels: {}
 
 # A ServiceMonitor, with a Service that lists the pods, for a Prometheus that selects only ServiceMonitors. Enable either this or podMonitor: each
-# scrapes all pods.
+# scrapes all of Hanse's own pods.
 serviceMonitor:
   enabled: false
   force: false

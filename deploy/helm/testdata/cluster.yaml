@@ -1180,6 +1180,8 @@ spec:
           name: join
           readOnly: true
       enableServiceLinks: false
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -1315,6 +1317,8 @@ spec:
           periodSeconds: 2
         terminationMessagePolicy: FallbackToLogsOnError
       enableServiceLinks: false
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -1448,6 +1452,8 @@ spec:
           name: identity
           readOnly: true
       enableServiceLinks: false
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -1606,6 +1612,8 @@ spec:
           name: identity
           readOnly: true
       enableServiceLinks: false
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

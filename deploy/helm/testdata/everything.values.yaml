@@ -9,7 +9,7 @@ logLevel: debug
 accessLog: http://otel.monitoring.svc:4317
 traces: http://otel.monitoring.svc:4317
 inbound: dedicated
-injection: {capture: auto, priorityClassName: system-node-critical, resources: {limits: {memory: 512Mi}}, extraArgs: [--concurrency=2]}
+injection: {port: 10250, allowSocketLB: true, capture: auto, priorityClassName: system-node-critical, resources: {limits: {memory: 512Mi}}, extraArgs: [--concurrency=2]}
 agent:
   servers: ["n1.example.org:7700", "n2.example.org:7700"]
   joinToken: hanse-cluster-1.example

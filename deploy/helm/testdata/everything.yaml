@@ -1514,7 +1514,7 @@ spec:
       protocol: TCP
     - port: 7711
       protocol: TCP
-    - port: 7712
+    - port: 10250
       protocol: TCP
   podSelector:
     matchExpressions:
@@ -2230,6 +2230,7 @@ spec:
         - --egress-namespace=shop
         - --egress-namespace=bank
         - --inbound=dedicated
+        - --allow-socket-lb
         - --ingress
         - --token-file=/var/run/hanse/join/token
         - --listen=:7710
@@ -2263,6 +2264,8 @@ spec:
               fieldPath: metadata.uid
         - name: HANSE_INJECTION
           value: '{"args":["--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"capture":"auto","image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","pullPolicy":"Always","resources":{"limits":{"memory":"512Mi"}}}'
+        - name: HANSE_WEBHOOK_LISTEN
+          value: :10250
         image: registry.example.org:5000/hanse:v2
         imagePullPolicy: Always
         livenessProbe:
@@ -2280,7 +2283,7 @@ spec:
         - containerPort: 7711
           name: health
           protocol: TCP
-        - containerPort: 7712
+        - containerPort: 10250
           name: webhook
           protocol: TCP
         readinessProbe:
@@ -2459,6 +2462,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -2594,6 +2599,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -2753,6 +2760,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -2909,6 +2918,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -3066,6 +3077,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -3160,7 +3173,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HANSE_POD_TEMPLATE
-          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
+          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"nodeSelector":{"kubernetes.io/os":"linux"},"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
         image: registry.example.org:5000/hanse:v2
         imagePullPolicy: Always
         livenessProbe:
@@ -3215,6 +3228,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -3411,6 +3426,8 @@ spec:
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -3486,6 +3503,36 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: hanse
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  labels:
+    app.kubernetes.io/component: metrics
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.4.0-dev
+    helm.sh/chart: hanse-0.4.0-dev
+    release: prometheus
+  name: hanse-sidecars
+  namespace: hanse-system
+spec:
+  namespaceSelector:
+    any: true
+  podMetricsEndpoints:
+  - interval: 15s
+    port: hanse-health
+    relabelings:
+    - replacement: eu-1
+      targetLabel: hanse_cluster
+    - replacement: eu
+      targetLabel: hanse_region
+  selector:
+    matchExpressions:
+    - key: hanse.dev/sidecar
+      operator: Exists
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

@@ -372,6 +372,8 @@ spec:
           name: join
           readOnly: true
       enableServiceLinks: false
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

@@ -4,6 +4,11 @@
 {{- if and .Values.agent.enabled (dig "injection" "enabled" true .Values.AsMap) }}true{{ end }}
 {{- end }}
 
+{{/* hanse.webhookPort: the agents' port for the webhook. Takes the root. */}}
+{{- define "hanse.webhookPort" -}}
+{{ dig "injection" "port" 7712 .Values.AsMap | int }}
+{{- end }}
+
 {{/* hanse.capture: who writes the nftables rules of pods. Takes the root. */}}
 {{- define "hanse.capture" -}}
 {{ dig "injection" "capture" "init" .Values.AsMap }}

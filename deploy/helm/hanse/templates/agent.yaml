@@ -47,6 +47,9 @@ spec:
             {{- if eq (toString .Values.inbound) "dedicated" }}
             - --inbound=dedicated
             {{- end }}
+            {{- if dig "injection" "allowSocketLB" false .Values.AsMap }}
+            - --allow-socket-lb
+            {{- end }}
             {{- if include "hanse.ingress" . }}
             - --ingress
             {{- end }}
@@ -80,12 +83,16 @@ spec:
             # An older image ignores a variable, but would fail with a flag.
             - name: HANSE_INJECTION
               value: {{ include "hanse.injection" . | replace "$" "$$" | quote }}
+            {{- if ne (include "hanse.webhookPort" .) "7712" }}
+            - name: HANSE_WEBHOOK_LISTEN
+              value: ":{{ include "hanse.webhookPort" . }}"
+            {{- end }}
             {{- end }}
           ports:
             - {name: proxies, containerPort: 7710, protocol: TCP}
             - {name: health, containerPort: 7711, protocol: TCP}
             {{- if include "hanse.injects" . }}
-            - {name: webhook, containerPort: 7712, protocol: TCP}
+            - {name: webhook, containerPort: {{ include "hanse.webhookPort" . }}, protocol: TCP}
             {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/hanse}

@@ -1,7 +1,7 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- /* What each component's pods are asked for, by port. The kubelet's probes need no rule. */}}
 {{- $ports := dict
-  "agent" "- {port: 7710, protocol: TCP}\n- {port: 7711, protocol: TCP}\n- {port: 7712, protocol: TCP}"
+  "agent" (printf "- {port: 7710, protocol: TCP}\n- {port: 7711, protocol: TCP}\n- {port: %s, protocol: TCP}" (include "hanse.webhookPort" .))
   "gateway" "- {port: 7722, protocol: TCP}\n- {port: 7720, protocol: TCP}"
   "egress" "- {port: 20000, endPort: 59999, protocol: TCP}\n- {port: 20000, endPort: 59999, protocol: UDP}\n- {port: 7720, protocol: TCP}"
   "dns" "- {port: 8053, protocol: UDP}\n- {port: 8053, protocol: TCP}\n- {port: 8054, protocol: TCP}"

@@ -21,4 +21,24 @@ spec:
       interval: {{ $m.interval }}
       relabelings:
         {{- include "hanse.targetLabels" . | nindent 8 }}
+{{- if and .Values.agent.enabled (dig "sidecars" true $m) }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "hanse.meta" (merge (dict "name" "hanse-sidecars") $c) | nindent 2 }}
+    {{- with $m.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  namespaceSelector: {any: true}
+  selector:
+    matchExpressions:
+      - {key: hanse.dev/sidecar, operator: Exists}
+  podMetricsEndpoints:
+    - port: hanse-health
+      interval: {{ $m.interval }}
+      relabelings:
+        {{- include "hanse.targetLabels" . | nindent 8 }}
+{{- end }}
 {{- end }}
