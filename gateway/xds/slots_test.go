@@ -163,12 +163,11 @@ func TestLogsNameTheGatewayOfASlot(t *testing.T) {
 
 func TestAHangingHandshakeDrawsFewRequests(t *testing.T) {
 	r := startRemote(t, 2)
-	features := Features(r.caller.minor)
-	if features == nil {
+	if r.caller.minor == 38 {
 		t.Skip("this Envoy does not count pending requests")
 	}
 	awaitListener(t, r.http)
-	(&federation{t: t, envoys: map[string]*process{"web": r.caller}}).switches("web", features)
+	(&federation{t: t, envoys: map[string]*process{"web": r.caller}}).switches("web", Features(r.caller.minor))
 	// The requests at the frozen gateway stay pending, however slow the machine is.
 	service(r.near, payments, 8080).Traffic = &policy.TrafficPolicySpec{Timeouts: &policy.TrafficTimeouts{Connect: "1m"}}
 	r.push(t)
