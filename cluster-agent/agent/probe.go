@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
@@ -20,6 +21,15 @@ import (
 // dialGateway opens a probe's connection.
 func dialGateway(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	var d net.Dialer
+	return d.DialContext(ctx, "tcp", to.String())
+}
+
+// dialSmall is dialGateway with the segment size that every path must carry.
+func dialSmall(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	const size = 536
+	d := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, size) })
+	}}
 	return d.DialContext(ctx, "tcp", to.String())
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -146,7 +147,7 @@ func (p *Prober) perform(ctx context.Context, t task) {
 // probe makes one probe and reports whether the state changed.
 func (p *Prober) probe(ctx context.Context, t task) bool {
 	began := p.cfg.Clock.Now()
-	outcome := p.attempt(ctx, t)
+	outcome := p.attemptWithMTU(ctx, t)
 	now := p.cfg.Clock.Now()
 	outcome.RTT = now.Sub(began)
 
@@ -174,7 +175,7 @@ func (p *Prober) probe(ctx context.Context, t task) bool {
 // record stores the verdict on an address, and logs and reports a change; p.mu is held.
 func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) (changed bool) {
 	before := pt.own
-	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded {
+	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded && own.BlackHole == before.BlackHole {
 		return false
 	}
 	log := p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
@@ -189,13 +190,27 @@ func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own ver
 	return true
 }
 
+// attemptWithMTU is attempt. For an unreachable address whose connections stall, it tries small segments at the same time, so that a recovery is not delayed.
+func (p *Prober) attemptWithMTU(ctx context.Context, t task) verdict.Outcome {
+	if p.cfg.DialSmall == nil || t.own.State != verdict.Bad || !t.own.Stalled {
+		return p.attempt(ctx, t, p.cfg.Dial)
+	}
+	beside, cancel := context.WithCancel(ctx)
+	small := make(chan verdict.Outcome, 1)
+	go func() { small <- p.attempt(beside, t, p.cfg.DialSmall) }()
+	o := p.attempt(ctx, t, p.cfg.Dial)
+	cancel()
+	o.BlackHole = (<-small).Err == "" && o.Stalled
+	return o
+}
+
 // attempt connects and greets. The time limit of each depends on the distance.
-func (p *Prober) attempt(ctx context.Context, t task) (o verdict.Outcome) {
+func (p *Prober) attempt(ctx context.Context, t task, dial func(context.Context, netip.AddrPort) (net.Conn, error)) (o verdict.Outcome) {
 	began := p.cfg.Clock.Now()
 	limit := p.cfg.Patience.ForConnect(t.own)
 	bound, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	conn, err := p.cfg.Dial(bound, netip.AddrPortFrom(t.address, t.target.Port))
+	conn, err := dial(bound, netip.AddrPortFrom(t.address, t.target.Port))
 	if err != nil {
 		return verdict.Outcome{Err: "connecting failed: " + reason(bound, limit, err)}
 	}
@@ -211,6 +226,7 @@ func (p *Prober) attempt(ctx context.Context, t task) (o verdict.Outcome) {
 	bound, cancel = context.WithTimeout(ctx, limit)
 	defer cancel()
 	if err := p.cfg.Greet(bound, conn, t.target.SNI, t.target.Cluster); err != nil {
+		o.Stalled = bound.Err() != nil
 		o.Err = "connected, but " + reason(bound, limit, err)
 	}
 	return o

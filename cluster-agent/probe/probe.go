@@ -34,6 +34,8 @@ type Resolver interface {
 type Config struct {
 	// Dial makes a TCP connection. It must return when ctx ends.
 	Dial func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+	// DialSmall, if set, is Dial with small segments in both directions.
+	DialSmall func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	// Greet performs the TLS handshake as the data plane would, checks the gateway's identity, and waits for an answer. It must return when ctx
 	// ends, and leaves closing the connection to the Prober.
 	Greet    func(ctx context.Context, conn net.Conn, sni string, cluster model.ClusterName) error

@@ -184,7 +184,7 @@ func TestAHangingGatewayIsNamedSo(t *testing.T) {
 		Dial:  func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) { return nil, hang(ctx) },
 		Greet: func(ctx context.Context, _ net.Conn, _ string, _ model.ClusterName) error { return hang(ctx) },
 	})
-	if o := p.attempt(t.Context(), task{}); o.Err != "connecting failed: no response within 0s" {
+	if o := p.attemptWithMTU(t.Context(), task{}); o.Err != "connecting failed: no response within 0s" {
 		t.Error(o.Err)
 	}
 	p.cfg.Patience.Connect = time.Hour
@@ -192,7 +192,7 @@ func TestAHangingGatewayIsNamedSo(t *testing.T) {
 		a, b := net.Pipe()
 		return a, b.Close()
 	}
-	if o := p.attempt(t.Context(), task{gateway: &gateway{}}); o.Err != "connected, but no response within 1ms" {
+	if o := p.attemptWithMTU(t.Context(), task{gateway: &gateway{}}); o.Err != "connected, but no response within 1ms" {
 		t.Error(o.Err)
 	}
 }
