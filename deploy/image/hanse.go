@@ -17,8 +17,9 @@ func Hanse(name, binary, envoy string) (Image, error) {
 	if err != nil {
 		return Image{}, fmt.Errorf("%w; run `make build`", err)
 	}
+	p, _ := platformOf(envoy)
 	return Image{
-		Name: name, Layers: [][]File{append(Base(), below...), above}, Entrypoint: []string{"/usr/local/bin/hanse"}, User: "65532:65532",
+		Name: name, Layers: [][]File{append(Base(), below...), above}, Entrypoint: []string{"/usr/local/bin/hanse"}, User: "65532:65532", Architecture: p.architecture,
 	}, nil
 }
 

@@ -34,12 +34,19 @@ func Programs(installed map[string]string) ([]File, error) {
 			return nil, fmt.Errorf("image file %s: %w", at, err)
 		}
 		files[at] = File{Path: at, Source: source}
+		needed := map[string]string{}
 		for _, library := range libraries(source) {
+			needed[library] = library
+		}
+		if err := addCrossLibraries(needed, source); err != nil {
+			return nil, err
+		}
+		for inImage, library := range needed {
 			resolved, err := filepath.EvalSymlinks(library)
 			if err != nil {
 				return nil, fmt.Errorf("library of %s: %w", source, err)
 			}
-			in := usrMerged(library)
+			in := usrMerged(inImage)
 			files[in] = File{Path: in, Source: resolved}
 		}
 	}

@@ -60,12 +60,9 @@ for arch in $architectures; do
   package rpm "$arch"
   GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse:$version" -version "$version" -revision "$commit" -hanse "$binary" -arch "$arch" -to "$out/hanse-image_${version}_$arch.tar"
   GOARCH=$arch "$sbom" bin -json -std -noserial -notimestamp -version "$version" -output "$out/hanse_${version}_linux_$arch.cdx.json" "$binary"
+  [ -n "${WITHOUT_ENVOY:-}" ] || GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse-proxy:$version" -hanse "$binary" \
+    -envoy "$(deploy/scripts/envoy.sh tested "$arch")" -version "$version" -revision "$commit" -to "$out/hanse-proxy-image_${version}_$arch.tar"
 done
-if [ -z "${WITHOUT_ENVOY:-}" ]; then
-  arch=$("$go" env GOHOSTARCH)
-  GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse-proxy:$version" -hanse "$work/$arch/hanse" -envoy "$(deploy/scripts/envoy.sh tested)" \
-    -version "$version" -revision "$commit" -to "$out/hanse-proxy-image_${version}_$arch.tar"
-fi
 
 echo "Helm chart" >&2
 cp -r deploy/helm/hanse "$work/hanse"
