@@ -179,6 +179,8 @@ type Membership struct {
 	Servers []string `json:"servers"`
 	// Left are the root certificates, DER, of the federation that the agent has left by this join. Its cached state and CAs are never used again.
 	Left [][]byte `json:"left,omitempty"`
+	// LocalPolicies is PolicyObjects.Local. Only a first join sets it, so that an upgrade activates no object that had no effect.
+	LocalPolicies bool `json:"localPolicies,omitempty"`
 }
 
 // HasLeft reports whether a root certificate is one of the federation that the agent has left.

@@ -36,6 +36,8 @@ type PolicyObjects struct {
 	Complete []string `json:"complete,omitempty"`
 	// Deleted are objects, without their specs, that were seen to be deleted; their documents are deleted, whatever Complete says.
 	Deleted []PolicyObject `json:"deleted,omitempty"`
+	// Local asks that, while no RoleBinding names the cluster, its AuthorizationPolicies and RateLimits be enforced in it alone.
+	Local bool `json:"local,omitempty"`
 }
 
 // PolicyObjectsApplied answers PolicyObjects.
@@ -46,6 +48,16 @@ type PolicyObjectsApplied struct {
 	Results []PolicyObjectResult `json:"results"`
 	// Left are documents that no object stands for any more, but that the cluster may not delete, each with the reason.
 	Left []string `json:"left,omitempty"`
+	// Scope is nil from nodes of older releases.
+	Scope *ObjectScope `json:"scope,omitempty"`
+}
+
+// ObjectScope describes the policy objects that a cluster may write.
+type ObjectScope struct {
+	// Namespaces are those of its RoleBindings; "*" is all.
+	Namespaces []string `json:"namespaces,omitempty"`
+	// Local is set if it has no RoleBinding, and PolicyObjects.Local applies.
+	Local bool `json:"local,omitempty"`
 }
 
 // PolicyObjectResult is the outcome for one object.
@@ -63,6 +75,8 @@ type PolicyObjectResult struct {
 	Index uint64 `json:"index,omitempty"`
 	// Clusters are those whose Envoys have to follow; none are all.
 	Clusters []string `json:"clusters,omitempty"`
+	// Local is set if the policy is limited to its own cluster for lack of a RoleBinding.
+	Local bool `json:"local,omitempty"`
 	// Requires is the entry of ClusterFollows.Enforces that a cluster needs for the document; empty stands for its kind.
 	Requires string `json:"requires,omitempty"`
 }

@@ -83,6 +83,8 @@ func joinCluster(ctx context.Context, o Config, t token.Token, now time.Time, ke
 		Federation: resp.GetFederation(), Cluster: joined.Name, TrustDomain: joined.TrustDomain,
 		Incarnation: joined.Incarnation, Region: joined.Region, Servers: resp.GetServers(),
 	}
+	before, err := loadMember(o.DataDir, o.Cluster)
+	m.LocalPolicies = before.LocalPolicies || errors.Is(err, os.ErrNotExist)
 	if m.Left, err = leftRoots(o.DataDir, resp.GetCertificates()); err == nil && m.Left != nil {
 		// With the new certificate on disk, a repeated join could no longer tell that the federation has changed.
 		err = saveMember(o.DataDir, m)

@@ -3,9 +3,11 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"sync"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
 	"github.com/hanse-mesh/hanse/trust/records"
 )
 
@@ -18,6 +20,7 @@ func (f policyFederation) ApplyObjects(ctx context.Context, objects model.Policy
 	if err != nil {
 		return out, err
 	}
+	objects.Local = f.member.LocalPolicies
 	text, err := json.Marshal(objects)
 	if err != nil {
 		return out, err
@@ -32,6 +35,21 @@ func (f policyFederation) ApplyObjects(ctx context.Context, objects model.Policy
 	}
 	err = json.Unmarshal(answer.GetJson(), &out)
 	return out, err
+}
+
+// scope asks with an empty set of objects, which changes nothing, and at most once for each state of the federation.
+func (f policyFederation) scope() webhook.Scope {
+	var mu sync.Mutex
+	var last model.PolicyObjectsApplied
+	return func(ctx context.Context) (*model.ObjectScope, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		_, err := f.uplink.Client()
+		if err == nil && last.Index < max(1, f.StateIndex()) {
+			last, err = f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.member.Cluster})
+		}
+		return last.Scope, err
+	}
 }
 
 // Followed asks which Envoys follow an index.

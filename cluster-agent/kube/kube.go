@@ -71,7 +71,7 @@ func (c Config) NewWebhook(known *problems.Registry) (*webhook.Server, func(cont
 	client, clientErr := kubeclient.New(c.api())
 	objects, err := dynamic.NewForConfig(c.api())
 	server := webhook.New(webhook.Config{
-		Settings: c.Injection, WatchesPods: c.Source.WatchPods, Client: client, Objects: objects, Namespace: c.Pod.Namespace, Clock: c.Source.Clock,
+		Cluster: c.Source.Cluster, Settings: c.Injection, WatchesPods: c.Source.WatchPods, Client: client, Objects: objects, Namespace: c.Pod.Namespace, Clock: c.Source.Clock,
 	})
 	return server, func(ctx context.Context) error {
 		return server.Run(injection.named(ctx), injection.source(known, c.Source.Cluster), c.Webhook)

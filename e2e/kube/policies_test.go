@@ -15,7 +15,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
 // The kinds of policies that are written as objects here.
@@ -46,7 +45,7 @@ spec: {target: {namespaces: [default]}, action: Allow}
 `
 )
 
-// A policy that somebody applies in a cluster refuses calls as soon as an administrator has let the cluster write any, and no longer than it is there.
+// A policy that somebody applies in a cluster denies requests there without a further step, and no longer than it exists.
 func TestPoliciesAsObjects(t *testing.T) {
 	s := labStage(t, 5*time.Minute)
 	must(t, s.crew(s.second, "crew"))
@@ -54,16 +53,6 @@ func TestPoliciesAsObjects(t *testing.T) {
 	begin := time.Now()
 	if err := s.apply(s.second, strings.ReplaceAll(refusalManifest, "CALLER", s.first.Name)+"---\n"+straysManifest); err != nil {
 		t.Fatal(err)
-	}
-	refused, err := s.awaitObject(s.second, authorizations, "keep-out", "Accepted=False NotPermitted")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, binding, _ := strings.Cut(refused, "'hanse apply': ")
-	binding, _, _ = strings.Cut(binding, "\n")
-	file := processtest.WriteFile(t, "binding.yaml", binding)
-	if _, err := world.lab.Federation.CLI(s.ctx, "apply", "-f", file); err != nil {
-		t.Fatalf("what the condition says cannot be applied: %v", err)
 	}
 	for _, step := range []struct {
 		policy string
@@ -81,7 +70,7 @@ func TestPoliciesAsObjects(t *testing.T) {
 	if err := s.awaitCall(t, "with the policy", "403"); err != nil {
 		t.Fatal(err)
 	}
-	err = s.second.Dynamic.Resource(authorizations).Namespace(s.namespace).Delete(s.ctx, "keep-out", metav1.DeleteOptions{})
+	err := s.second.Dynamic.Resource(authorizations).Namespace(s.namespace).Delete(s.ctx, "keep-out", metav1.DeleteOptions{})
 	if err == nil {
 		err = s.awaitCall(t, "after its deletion", "200")
 	}

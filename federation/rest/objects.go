@@ -36,11 +36,12 @@ func (a *API) ApplyObjects(ctx context.Context, in model.PolicyObjects) (model.P
 // applyObjects compares the objects with the state and writes the difference, or as much of it as fits into one entry of the log: then more is true.
 func (s *service) applyObjects(ctx context.Context, in model.PolicyObjects) (out model.PolicyObjectsApplied, more bool, err error) {
 	w := s.objectWriter(in.Cluster)
+	w.local = in.Local
 	for _, o := range in.Objects {
 		w.put(o)
 	}
 	w.prune(in)
-	out = model.PolicyObjectsApplied{Index: w.view.Index, Results: w.answers, Left: w.left}
+	out = model.PolicyObjectsApplied{Index: w.view.Index, Results: w.answers, Left: w.left, Scope: w.scope()}
 	if len(w.command.Put)+len(w.command.Delete) == 0 {
 		return out, false, nil
 	}
@@ -58,7 +59,9 @@ type objectWriter struct {
 	service *service
 	cluster model.ClusterName
 	caller  access.Caller
-	policy  enforcement
+	// local is model.PolicyObjects.Local.
+	local  bool
+	policy enforcement
 	// given are the documents for which there is an object.
 	given map[model.Ref]bool
 	// size is that of the planned documents in bytes; full is true once another one did not fit into the entry.
@@ -98,10 +101,16 @@ func (w *objectWriter) put(o model.PolicyObject) {
 		w.answers = append(w.answers, answer)
 		return
 	}
-	before := w.planned
-	d, err := w.document(o)
+	before, caller := w.planned, w.caller
+	if w.localize(&o, ref) {
+		caller.Grants, answer.Local = []access.Grant{{Role: model.RoleOperator}}, true
+	}
+	d, err := w.document(caller, o)
+	if err == nil && answer.Local && !w.isLocal(d) {
+		err = errors.New("spec.target.clusters: is ambiguous: specify it once")
+	}
 	if err == nil {
-		err = w.accept(d, ref)
+		err = w.accept(caller, d, ref)
 	}
 	written := w.command.Put[len(before.command.Put):]
 	switch {
@@ -138,8 +147,8 @@ func (w *objectWriter) refusal(err error, ref model.Ref) (code, text string) {
 }
 
 // document returns the document for which an object stands, after all checks that need no state. Objects of a cluster without any right are not even read.
-func (w *objectWriter) document(o model.PolicyObject) (policy.Document, error) {
-	if err := w.permitted(w.caller.Somewhere(access.WritePolicy), []string{o.Namespace}); err != nil {
+func (w *objectWriter) document(caller access.Caller, o model.PolicyObject) (policy.Document, error) {
+	if err := w.permitted(caller.Somewhere(access.WritePolicy), []string{o.Namespace}); err != nil {
 		return policy.Document{}, err
 	}
 	text, err := policy.ObjectText(w.cluster, o)
@@ -157,9 +166,9 @@ func (w *objectWriter) document(o model.PolicyObject) (policy.Document, error) {
 }
 
 // accept plans to write a document, unless it is somebody else's, or the cluster may not write it.
-func (w *objectWriter) accept(d policy.Document, ref model.Ref) error {
+func (w *objectWriter) accept(caller access.Caller, d policy.Document, ref model.Ref) error {
 	about := d.Affects()
-	if err := w.permitted(w.caller.May(verbOn(d.Kind), about), about); err != nil {
+	if err := w.permitted(caller.May(verbOn(d.Kind), about), about); err != nil {
 		return err
 	}
 	if theirs, err := w.definedElsewhere(d, ref); theirs || err != nil {
@@ -181,7 +190,7 @@ func (w *objectWriter) accept(d policy.Document, ref model.Ref) error {
 		return &objectFault{code: model.ObjectConflicted, text: fmt.Sprintf("%s already represents object %s of cluster %s: rename this object", ref, theirs, other)}
 	}
 	for _, n := range w.needs[needs:] {
-		if err := w.permitted(w.caller.May(n.verb, n.namespaces), n.namespaces); err != nil {
+		if err := w.permitted(caller.May(n.verb, n.namespaces), n.namespaces); err != nil {
 			return err
 		}
 	}
@@ -248,7 +257,9 @@ func (w *objectWriter) prune(in model.PolicyObjects) {
 		if owner, _, _ := held.Labels().Owner(); err != nil || owner != w.cluster {
 			continue
 		}
-		err = w.caller.May(verbOn(held.Kind), held.Affects())
+		if !w.isLocal(held) {
+			err = w.caller.May(verbOn(held.Kind), held.Affects())
+		}
 		if err == nil && w.fits(ref, 0) {
 			err = w.delete(held, ref)
 		}

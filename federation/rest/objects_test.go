@@ -311,3 +311,61 @@ func TestLawDocumentsFollowObjects(t *testing.T) {
 		}
 	})
 }
+
+func TestANewClusterGuardsItsOwnServersWithoutABinding(t *testing.T) {
+	g := newGroup(t)
+	joined(g, "eu", 1)
+	deny := func(target string) model.PolicyObject {
+		return object(policy.KindAuthorizationPolicy, "shop/nobody", `{`+target+`"action":"Deny","rules":[{}]}`)
+	}
+	tell := func(objects ...model.PolicyObject) model.PolicyObjectsApplied {
+		return g.tellSet(model.PolicyObjects{Cluster: "eu", Objects: objects, Complete: everyKind(), Local: true})
+	}
+	if r := g.tell("eu", deny("")).Results[0]; r.Refused != model.ObjectNotPermitted {
+		t.Errorf("an upgraded cluster: %+v", r)
+	}
+	for _, o := range []model.PolicyObject{
+		deny(`"target":{"clusters":["us"]},`), deny(`"target":{"clusters":["eu","*"]},`), deny(`"target":{"clusters":"*"},`),
+		deny(`"target":{"namespaces":["bank"]},`), object(policy.KindExportRule, "shop/open", open),
+	} {
+		if r := tell(o).Results[0]; r.Refused == "" {
+			t.Errorf("%s is accepted: %+v", o.Spec, r)
+		}
+	}
+	r := tell(deny("")).Results[0]
+	if r.Refused != "" || !slices.Equal(r.Clusters, []string{"eu"}) {
+		t.Fatalf("a new cluster: %+v", r)
+	}
+	tell()
+	g.do("lead", http.MethodGet, "/v1/authorization-policies/"+r.Document, "").ok(http.StatusNotFound, nil)
+	g.permit("eu", "bank")
+	if r := tell(deny("")).Results[0]; r.Refused != model.ObjectNotPermitted {
+		t.Errorf("outside of its binding: %+v", r)
+	}
+	g.permit("eu")
+	if r := tell(deny("")).Results[0]; r.Refused != "" || len(r.Clusters) > 0 {
+		t.Errorf("with a binding: %+v", r)
+	}
+	g.do("lead", http.MethodDelete, "/v1/role-bindings/eu", "")
+	if r := tell(deny("")).Results[0]; r.Refused != model.ObjectNotPermitted || len(tell().Left) != 1 {
+		t.Errorf("other clusters lose the policy with the binding: %+v", r)
+	}
+}
+
+func TestTheScopePredictsWhichObjectsAreRejected(t *testing.T) {
+	g := newGroup(t)
+	joined(g, "eu", 1)
+	objects := []model.PolicyObject{
+		object(policy.KindExportRule, "shop/a", open), object(policy.KindExportRule, "bank/a", open), object(policy.KindExportRule, "shop/b", `{"to":["no cluster"]}`),
+		object(policy.KindAuthorizationPolicy, "bank/a", `{"action":"Allow"}`), object(policy.KindAuthorizationPolicy, "shop/b", `{"action":"Allow","target":{"clusters":["us"]}}`),
+	}
+	for step, permit := range []func(){func() {}, func() {}, func() { g.permit("eu", "shop") }, func() { g.permit("eu") }} {
+		permit()
+		out := g.tellSet(model.PolicyObjects{Cluster: "eu", Objects: objects, Local: step > 0})
+		for i, o := range objects {
+			if err := policy.CheckObject("eu", o, out.Scope); (err != nil) != (out.Results[i].Refused != "") {
+				t.Errorf("step %d, object %d: predicted %v, got %+v", step, i, err, out.Results[i])
+			}
+		}
+	}
+}

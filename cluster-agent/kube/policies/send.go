@@ -70,7 +70,7 @@ func (k *Keeper) outdated() bool {
 	for _, v := range k.verdicts {
 		switch v.result.Refused {
 		case "":
-			if k.cfg.Federation.PolicyIndex(model.Ref{Kind: v.kind, Name: v.result.Document}) != v.result.Index {
+			if v.result.Local || k.cfg.Federation.PolicyIndex(model.Ref{Kind: v.kind, Name: v.result.Document}) != v.result.Index {
 				return true
 			}
 		case model.ObjectNotPermitted, model.ObjectConflicted:

@@ -69,6 +69,8 @@ func (s objectStatus) after(v *verdict, now metav1.Time) objectStatus {
 		does.Status, does.Reason, does.Message = metav1.ConditionFalse, notAccepted, "the object was not accepted"
 	case !v.programmed:
 		does.Status, does.Reason, does.Message = metav1.ConditionFalse, pending, bounded("not yet applied by: "+v.waiting)
+	case r.Local:
+		does.Message += ", in this cluster only: a RoleBinding for the cluster extends it to the others"
 	}
 	s = s.with(now, is, does)
 	if len(r.Uncovered) > 0 {

@@ -36,10 +36,10 @@ inbound: marked
 injection:
   # Install the webhook. Without it, use 'hanse inject'.
   enabled: true
-  # The agents' port for the webhook. The firewall of a private GKE cluster admits 10250 without a further rule.
+  # The agents' port for the webhook. The firewall of a private GKE cluster admits 10250 without a further rule, so 'hanse cluster join'
+  # uses that for new installations.
   port: 7712
-  # Let sidecars start although the CNI plugin's socket load balancing hides Services from them. Routes and failover then do not apply, and requests to
-  # clusterset.local leave their pod in plain text and without its identity.
+  # Let sidecars start although the CNI plugin's socket load balancing hides Services from them. Routes and failover then do not apply to ordinary names.
   allowSocketLB: false
   # Who writes a pod's nftables rules. init: an init container with NET_ADMIN, which the Pod Security levels baseline and restricted forbid. auto: in such
   # namespaces, a privileged DaemonSet in the namespace hanse-capture. node: that DaemonSet for all pods.

@@ -1056,6 +1056,29 @@ webhooks:
     scope: Namespaced
   sideEffects: None
   timeoutSeconds: 10
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: hanse-webhook
+      namespace: hanse-system
+      path: /policies
+      port: 443
+  failurePolicy: Ignore
+  name: warnings.policy.hanse.dev
+  rules:
+  - apiGroups:
+    - policy.hanse.dev
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - '*'
+    scope: Namespaced
+  sideEffects: None
+  timeoutSeconds: 3
 ---
 apiVersion: apps/v1
 kind: Deployment

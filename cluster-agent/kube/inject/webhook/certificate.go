@@ -27,13 +27,15 @@ import (
 
 var configurations = schema.GroupVersionResource{Group: "admissionregistration.k8s.io", Version: "v1", Resource: "mutatingwebhookconfigurations"}
 
+func (s *Server) host() string { return Name + "." + s.cfg.Namespace + ".svc" }
+
 // certificate returns the certificate that all agents share. The first one to find no Secret creates it.
 func (s *Server) certificate(ctx context.Context) (tls.Certificate, error) {
 	secrets := s.cfg.Client.CoreV1().Secrets(s.cfg.Namespace)
 	secret, err := secrets.Get(ctx, Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		secret = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: Name, Labels: standby.OwnLabels}}
-		if secret.Data, err = selfSigned(Name + "." + s.cfg.Namespace + ".svc"); err != nil {
+		if secret.Data, err = selfSigned(s.host()); err != nil {
 			return tls.Certificate{}, err
 		}
 		if secret, err = secrets.Create(ctx, secret, metav1.CreateOptions{}); apierrors.IsAlreadyExists(err) {

@@ -1,6 +1,6 @@
-// Package webhook owns the admission webhook that injects sidecars: its HTTPS server, its certificate, and what it reads from the API server.
+// Package webhook owns the admission webhook that injects sidecars and warns of policies without effect: its HTTPS server, its certificate, and what it reads from the API server.
 //
-// Active and standby agents serve it alike, so it uses nothing of the site's state.
+// Active and standby agents serve it alike, so injection uses nothing of the site's state.
 package webhook
 
 import (
@@ -19,8 +19,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/dynamic"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	discoveryclient "k8s.io/client-go/kubernetes/typed/discovery/v1"
 	networkingclient "k8s.io/client-go/kubernetes/typed/networking/v1"
 
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -43,11 +46,13 @@ const (
 // Client is the part of client-go's Clientset that a Server needs.
 type Client interface {
 	CoreV1() coreclient.CoreV1Interface
+	DiscoveryV1() discoveryclient.DiscoveryV1Interface
 	NetworkingV1() networkingclient.NetworkingV1Interface
 }
 
 // Config holds the settings and dependencies of a Server. All fields are required.
 type Config struct {
+	Cluster  model.ClusterName
 	Settings inject.Settings
 	// WatchesPods is false if the agent may not see pods, so that it would not know their sidecars.
 	WatchesPods bool
@@ -63,6 +68,7 @@ type Server struct {
 	cfg Config
 	// cluster is nil until it has been read once.
 	cluster atomic.Pointer[cluster]
+	scope   atomic.Pointer[Scope]
 }
 
 // New returns a Server that does nothing until Run.
@@ -97,12 +103,20 @@ func (s *Server) Run(ctx context.Context, to *problems.Source, l net.Listener) e
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == scopePath {
+		s.serveScope(w, r)
+		return
+	}
 	var review admissionv1.AdmissionReview
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxReview)).Decode(&review); err != nil || review.Request == nil {
 		http.Error(w, "the request is not an AdmissionReview", http.StatusBadRequest)
 		return
 	}
-	response, err := s.admit(r.Context(), review.Request)
+	admit := s.admit
+	if review.Request.Kind.Group == policy.ObjectGroup {
+		admit = s.warn
+	}
+	response, err := admit(r.Context(), review.Request)
 	if err != nil {
 		response = &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: err.Error()}}
 	}

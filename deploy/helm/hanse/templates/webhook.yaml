@@ -45,4 +45,14 @@ webhooks:
     admissionReviewVersions: [v1]
     timeoutSeconds: 10
   {{- end }}
+  # It only warns of policies that will not be in force.
+  - name: warnings.policy.hanse.dev
+    rules:
+      - {apiGroups: [policy.hanse.dev], apiVersions: [v1], resources: ["*"], operations: [CREATE, UPDATE], scope: Namespaced}
+    clientConfig:
+      service: {namespace: {{ $.Release.Namespace }}, name: hanse-webhook, port: 443, path: /policies}
+    failurePolicy: Ignore
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    timeoutSeconds: 3
 {{- end }}

@@ -1,0 +1,55 @@
+package policy
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// Localizable reports whether only servers enforce a kind, so that a policy can be limited to one cluster without any effect on the others.
+func (k Kind) Localizable() bool { return k == KindAuthorizationPolicy || k == KindRateLimit }
+
+// Localized returns an object whose target is limited to a cluster. It returns false for another kind, and if the object names other clusters.
+func Localized(cluster model.ClusterName, o model.PolicyObject) (model.PolicyObject, bool) {
+	var spec map[string]any
+	if !Kind(o.Kind).Localizable() || json.Unmarshal(o.Spec, &spec) != nil || spec == nil {
+		return o, false
+	}
+	if spec["target"] == nil {
+		spec["target"] = map[string]any{}
+	}
+	target, ok := spec["target"].(map[string]any)
+	if named, _ := target["clusters"].([]any); !ok || target["clusters"] != nil && (len(named) != 1 || named[0] != string(cluster)) {
+		return o, false
+	}
+	target["clusters"] = []model.ClusterName{cluster}
+	o.Spec, _ = json.Marshal(spec) // It came from JSON.
+	return o, true
+}
+
+// CheckObject returns why the federation will reject an object, as far as that is known without its state. scope may be nil.
+func CheckObject(cluster model.ClusterName, o model.PolicyObject, scope *model.ObjectScope) error {
+	text, err := ObjectText(cluster, o)
+	if err != nil {
+		return err
+	}
+	var fields map[string]any
+	if err := json.Unmarshal(text, &fields); err != nil {
+		return err
+	}
+	d, err := ParseFields(Kind(o.Kind), fields)
+	if err == nil {
+		_, err = d.Validate(nil)
+	}
+	if _, local := Localized(cluster, o); err != nil || scope == nil || scope.Local && local || slices.Contains(scope.Namespaces, Any) {
+		return err
+	}
+	for _, namespace := range d.Affects() {
+		if !slices.Contains(scope.Namespaces, namespace) {
+			return fmt.Errorf("cluster %s has no RoleBinding for namespace %s: 'hanse check' prints the one to apply", cluster, namespace)
+		}
+	}
+	return nil
+}

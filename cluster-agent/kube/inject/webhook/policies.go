@@ -1,0 +1,90 @@
+package webhook
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/standby"
+	"github.com/hanse-mesh/hanse/internal/process"
+)
+
+const (
+	// scopePath is where the active agent tells the standby the cluster's scope.
+	scopePath = "/scope"
+	// scopeTimeout is below the timeout of the chart's webhook for policies.
+	scopeTimeout = 2 * time.Second
+)
+
+// Scope returns the policy objects that the cluster may write; nil if the federation does not tell.
+type Scope func(context.Context) (*model.ObjectScope, error)
+
+// SetScope is called by the active agent, which alone has a session with the federation, and with nil when it stops.
+func (s *Server) SetScope(scope *Scope) { s.scope.Store(scope) }
+
+// warn returns the warnings for a policy object that will not be in force. It denies nothing: the permission may follow the object.
+func (s *Server) warn(ctx context.Context, request *admissionv1.AdmissionRequest) (*admissionv1.AdmissionResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, scopeTimeout)
+	defer cancel()
+	o := model.PolicyObject{Namespace: request.Namespace, Name: request.Name}
+	_ = json.Unmarshal(request.Object.Raw, &o) // CheckObject reports what is missing.
+	ask := s.scopeFromActive
+	if own := s.scope.Load(); own != nil {
+		ask = *own
+	}
+	scope, unknown := ask(ctx)
+	response := &admissionv1.AdmissionResponse{Allowed: true}
+	if err := policy.CheckObject(s.cfg.Cluster, o, scope); err != nil {
+		// The API server drops a warning with a line break.
+		response.Warnings = []string{fmt.Sprintf("%s %s is not in force: %s", o.Kind, o.Name, strings.Join(strings.Fields(err.Error()), " "))}
+	} else if unknown != nil {
+		response.Warnings = []string{fmt.Sprintf("%s %s may not be in force, because the federation cannot be asked: see its status", o.Kind, o.Name)}
+	}
+	return response, nil
+}
+
+func (s *Server) serveScope(w http.ResponseWriter, r *http.Request) {
+	if own := s.scope.Load(); own != nil {
+		if scope, err := (*own)(r.Context()); err == nil {
+			process.WriteJSON(w, scope)
+			return
+		}
+	}
+	w.WriteHeader(http.StatusServiceUnavailable)
+}
+
+// scopeFromActive asks the active agent, whose webhook has the same port and certificate.
+func (s *Server) scopeFromActive(ctx context.Context) (scope *model.ObjectScope, err error) {
+	list, err := s.cfg.Client.DiscoveryV1().EndpointSlices(s.cfg.Namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + standby.AgentService})
+	own, served := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	if err != nil || !served || len(list.Items) == 0 || len(list.Items[0].Endpoints) == 0 {
+		return nil, errors.New("no agent is active")
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+net.JoinHostPort(list.Items[0].Endpoints[0].Addresses[0], fmt.Sprint(own.Port))+scopePath, nil)
+	if err != nil {
+		return nil, err
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS13, ServerName: s.host(), RootCAs: x509.NewCertPool()}
+	config.RootCAs.AddCert(s.cluster.Load().certificate.Leaf)
+	response, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	err = json.NewDecoder(io.LimitReader(response.Body, maxReview)).Decode(&scope)
+	return scope, err
+}
