@@ -4,7 +4,10 @@
 // It is pure.
 package capture
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // The ports of a capturing proxy. In a pod they are fixed, and an application cannot use them.
 const (
@@ -24,7 +27,7 @@ const (
 // and OpenShift gives one to all containers of a pod.
 const Group = 57721
 
-// Connections carry three signals in their IP TTL (hop limit), because that socket option needs no privilege and survives NAT.
+// Connections carry signals in their IP TTL (hop limit), because that socket option needs no privilege and survives NAT.
 const (
 	// MarkTTL marks mTLS to a pod's application port. A dedicated port would be blocked by every NetworkPolicy that lists ports, and detecting TLS
 	// delays servers that speak first. Operating systems start at 64, 128 or 255. The mark only selects the listener: the certificate authenticates.
@@ -36,6 +39,16 @@ const (
 	ReturnTTL = 1
 	// ResumeTTL marks Envoy's connection to the original destination of a first connection, which the rules redirect to ResumePort.
 	ResumeTTL = 2
+	// BypassTTL and RecaptureTTL mark the proxy's connections that add their destination to the bypass set, or remove it. The rules reset them.
+	BypassTTL, RecaptureTTL = 3, 4
+)
+
+// The bypass set has the addresses for which the mesh does nothing. They are not captured, so that connect() fails if their server is down.
+const (
+	// BypassTimeout is the lifetime of an element. A restarted proxy cannot read the set.
+	BypassTimeout = time.Minute
+	// MaxBypassed is the number of addresses that a proxy keeps in it.
+	MaxBypassed = 1024
 )
 
 // The labels and annotations of namespaces and pods.
@@ -51,6 +64,8 @@ const (
 	AnnotationSkipped = "hanse.dev/skipped"
 	// AnnotationFailover, if "false" on an exported Service, keeps its ordinary name in its own cluster.
 	AnnotationFailover = "hanse.dev/failover"
+	// AnnotationDetect, if "true", turns on protocol detection. That of a Service overrides that of its namespace.
+	AnnotationDetect = "hanse.dev/detect-protocols"
 )
 
 // Mode is a value of LabelMesh.

@@ -15,7 +15,14 @@ type Cluster struct {
 	Pods       treap.Map[*Pod]
 	Namespaces treap.Map[int]
 	Addresses  Addresses
+	// Neighbourhoods has the number of captured pods' addresses in each Neighbourhood.
+	Neighbourhoods treap.Map[int]
+	// Forwards are those of nodes, load balancers and egress gateways, by the Key of the address.
+	Forwards treap.Map[*Forwards]
 }
+
+// Forwards maps the ports of an address to the Service ports or captured pods to which the network forwards them.
+type Forwards map[uint16]netip.AddrPort
 
 // Service is a Service of the cluster under its ordinary name.
 type Service struct {
@@ -43,6 +50,10 @@ type Pod struct {
 	PlainPorts []uint16
 	// Ports are the Service ports that it is an endpoint of, sorted by target, service and number.
 	Ports []Port
+	// Former are the Service ports that it was an endpoint of, the latest first. Their open connections continue.
+	Former []Port
+	// Detect are the ports whose protocol its sidecar is to detect.
+	Detect []uint16
 }
 
 // Port is a Service port, and the pod's port behind it.
@@ -63,6 +74,8 @@ type Address struct {
 	Federated, NodeLocal bool
 	// Namespace and ServiceAccount are a pod's identity.
 	Namespace, ServiceAccount string
+	// CountedAs is the Service for which connections to a pod's address are counted; zero if none selects it.
+	CountedAs model.ServiceKey
 	// Dedicated is set if clients connect to a pod's TLSPort instead of marking their connections.
 	Dedicated bool
 }
@@ -77,4 +90,10 @@ const Shards = 64
 func Key(ip netip.Addr) string {
 	raw := ip.AsSlice()
 	return string(append([]byte{raw[len(raw)-1] % Shards}, raw...))
+}
+
+// AddressOf is the inverse of Key.
+func AddressOf(key string) netip.Addr {
+	ip, _ := netip.AddrFromSlice([]byte(key[1:]))
+	return ip
 }

@@ -158,6 +158,9 @@ const (
 	SwapSource
 	// Reject resets it.
 	Reject
+	// Bypass and Recapture reset it too, and add its destination to the bypass set or remove it.
+	Bypass
+	Recapture
 )
 
 // Rule is an nftables rule for TCP. The first one that matches in a chain decides. Conditions with zero values match everything.
@@ -175,6 +178,8 @@ type Rule struct {
 	Loopback, External bool
 	// Local matches destinations on this host. Pods must not use it: it needs nft_fib_inet, which the kernels of some managed clusters lack.
 	Local bool
+	// Bypassed matches destinations in the bypass set of the family of To.
+	Bypassed bool
 
 	Action     Action
 	NewAddress netip.Addr
@@ -208,6 +213,8 @@ func PodRules(addresses []netip.Addr, s Scope) []Rule {
 			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: ReturnTTL, MaxTTL: ReturnTTL, Action: DNAT, NewAddress: pod},
 			Rule{Chain: Source, FromProxy: true, To: family, MinTTL: ReturnTTL, MaxTTL: ReturnTTL, Action: SwapSource},
 			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: ResumeTTL, MaxTTL: ResumeTTL, Action: Redirect, NewPort: ResumePort},
+			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: BypassTTL, MaxTTL: BypassTTL, Action: Bypass},
+			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: RecaptureTTL, MaxTTL: RecaptureTTL, Action: Recapture},
 			// A pod that reaches itself through its Service does not pass Inbound.
 			Rule{Chain: Outbound, FromProxy: true, To: only(pod), MinTTL: MarkTTL, MaxTTL: MarkTTL, Action: DNAT, NewAddress: pod, NewPort: TLSPort},
 			// Redirect would take the interface's first address, which need not be the pod's.
@@ -233,6 +240,10 @@ func outboundRules(addresses []netip.Addr, s Scope) []Rule {
 		rules = append(rules, Rule{Chain: Outbound, To: p})
 	}
 	for _, pod := range addresses {
+		// A pod that captures all addresses does so to count their connections.
+		if family := netip.PrefixFrom(pod, 0).Masked(); !slices.Contains(s.Include, family) {
+			rules = append(rules, Rule{Chain: Outbound, To: family, Bypassed: true})
+		}
 		for _, p := range capturedRanges(pod, s) {
 			rules = append(rules, Rule{Chain: Outbound, To: p, Action: Redirect, NewPort: OutboundPort})
 		}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -15,17 +16,28 @@ import (
 // The registers. Conditions use the first.
 const first, second = 1, 2
 
-// family has the protocol number of an address family, and the offsets in its header.
+// family has the protocol number of an address family, the offsets in its header, and the type of its addresses.
 type family struct {
 	proto            byte
 	ttl, destination uint32
+	address          nftables.SetDatatype
+}
+
+func (f family) loadDestination() expr.Any {
+	return load(expr.PayloadBaseNetworkHeader, f.destination, int(f.address.Bytes))
+}
+
+func (f family) bypassSet() *nftables.Set {
+	return &nftables.Set{
+		Table: table, Name: "bypass_" + f.address.Name, ID: uint32(f.proto), KeyType: f.address, Dynamic: true, HasTimeout: true, Timeout: capture.BypassTimeout,
+	}
 }
 
 func familyOf(a netip.Addr) family {
 	if a.Is4() {
-		return family{proto: unix.NFPROTO_IPV4, ttl: 8, destination: 16}
+		return family{proto: unix.NFPROTO_IPV4, ttl: 8, destination: 16, address: nftables.TypeIPAddr}
 	}
-	return family{proto: unix.NFPROTO_IPV6, ttl: 7, destination: 24}
+	return family{proto: unix.NFPROTO_IPV6, ttl: 7, destination: 24, address: nftables.TypeIP6Addr}
 }
 
 // compile returns the expressions of each chain's rules. A rule with several users becomes one for each.
@@ -65,7 +77,10 @@ func networkConditions(r capture.Rule) (out []expr.Any) {
 		out = meta(expr.MetaKeyNFPROTO, f.proto)
 	}
 	if r.To.Bits() > 0 {
-		out = append(out, load(expr.PayloadBaseNetworkHeader, f.destination, to.BitLen()/8), mask(net.CIDRMask(r.To.Bits(), to.BitLen())...), equals(to.AsSlice()...))
+		out = append(out, f.loadDestination(), mask(net.CIDRMask(r.To.Bits(), to.BitLen())...), equals(to.AsSlice()...))
+	}
+	if r.Bypassed {
+		out = append(out, f.loadDestination(), &expr.Lookup{SourceRegister: first, SetName: f.bypassSet().Name})
 	}
 	if r.MaxTTL != 0 {
 		out = append(out, load(expr.PayloadBaseNetworkHeader, f.ttl, 1), &expr.Range{Register: first, FromData: []byte{r.MinTTL}, ToData: []byte{r.MaxTTL}})
@@ -84,7 +99,8 @@ func networkConditions(r capture.Rule) (out []expr.Any) {
 
 func action(r capture.Rule) []expr.Any {
 	port := &expr.Immediate{Register: second, Data: networkOrder(r.NewPort)}
-	proto := uint32(familyOf(r.To.Addr()).proto)
+	f, reset := familyOf(r.To.Addr()), &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}
+	proto := uint32(f.proto)
 	switch r.Action {
 	case capture.Redirect:
 		return []expr.Any{port, &expr.Redir{RegisterProtoMin: second}}
@@ -100,7 +116,12 @@ func action(r capture.Rule) []expr.Any {
 		// The library omits the direction of the keys for one address family, which the kernel requires.
 		return []expr.Any{&expr.Ct{Register: first, Key: expr.CtKeyDST}, &expr.NAT{Type: expr.NATTypeSourceNAT, Family: proto, RegAddrMin: first}}
 	case capture.Reject:
-		return []expr.Any{&expr.Reject{Type: unix.NFT_REJECT_TCP_RST}}
+		return []expr.Any{reset}
+	case capture.Bypass:
+		return []expr.Any{f.loadDestination(), &expr.Dynset{SrcRegKey: first, SetName: f.bypassSet().Name, Operation: unix.NFT_DYNSET_OP_UPDATE}, reset}
+	case capture.Recapture:
+		const dynsetDelete = 2
+		return []expr.Any{f.loadDestination(), &expr.Dynset{SrcRegKey: first, SetName: f.bypassSet().Name, Operation: dynsetDelete}, reset}
 	default:
 		return []expr.Any{&expr.Verdict{Kind: expr.VerdictReturn}}
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
@@ -309,5 +310,14 @@ func TestErrorsNameTheCause(t *testing.T) {
 		if !strings.Contains(got, "the kernel has no nftables") || strings.Contains(got, "\n") {
 			t.Errorf("%v: %s", errno, got)
 		}
+	}
+}
+
+func TestAMissingModuleIsNamed(t *testing.T) {
+	pod := netnstest.New(t)
+	// The kernel rejects an unknown set with the same error as an unknown expression.
+	absent := module{"absent", []expr.Any{load(expr.PayloadBaseNetworkHeader, 0, 4), &expr.Lookup{SourceRegister: first, SetName: "absent"}}}
+	if got, left := (Namespace{pod.File}).firstMissing(append(slices.Clone(modules), absent)), pod.Run("nft list ruleset"); got != absent.name || left != "" {
+		t.Errorf("missing: %q; rules: %s", got, left)
 	}
 }

@@ -1,4 +1,4 @@
-// Package nft owns the nftables table "inet hanse": it writes capture rules over netlink, into any network namespace, and touches no other table.
+// Package nft owns the nftables table "inet hanse": it writes capture rules over netlink, into any network namespace, and changes no other table.
 package nft
 
 import (
@@ -60,6 +60,14 @@ func (n Namespace) Write(rules []capture.Rule) error {
 	c := n.conn()
 	deleteTable(c)
 	c.AddTable(table)
+	for _, r := range rules {
+		if r.Action != capture.Bypass {
+			continue
+		}
+		if err := c.AddSet(familyOf(r.To.Addr()).bypassSet(), nil); err != nil {
+			return err
+		}
+	}
 	comment := commentOf(rules)
 	for name, compiled := range compile(rules) {
 		c.AddChain(chains[name])
@@ -67,7 +75,13 @@ func (n Namespace) Write(rules []capture.Rule) error {
 			c.AddRule(&nftables.Rule{Table: table, Chain: chains[name], Exprs: exprs, UserData: comment})
 		}
 	}
-	return explain("write", c.Flush())
+	err := c.Flush()
+	if errors.Is(err, unix.ENOENT) {
+		if name := n.firstMissing(modules); name != "" {
+			return fmt.Errorf("cannot write the nftables table inet hanse: the kernel lacks the module %s: load it on the node", name)
+		}
+	}
+	return explain("write", err)
 }
 
 // Remove deletes the table, if there is one.
@@ -120,8 +134,7 @@ func explain(verb string, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		cause = "the capability NET_ADMIN is missing"
 	case errors.Is(err, unix.EPROTONOSUPPORT), errors.Is(err, unix.EAFNOSUPPORT), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.ENOENT):
-		cause = "the kernel has no nftables, or lacks one of the modules nf_tables, nft_chain_nat, nft_nat, nft_redir, nft_ct, nft_reject_inet and, " +
-			"to close ports of a VM, nft_fib_inet (Linux 5.9 or later is needed, and there is no fallback to iptables)"
+		cause = "the kernel has no nftables (the module nf_tables of Linux 5.9 or later is needed, and there is no fallback to iptables)"
 	default:
 		cause = "the kernel refused"
 	}
