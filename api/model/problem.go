@@ -89,6 +89,12 @@ const (
 	// ProblemSidecarMissing and ProblemSidecarOutdated: pods of a labelled namespace have no sidecar, or one of another release than the agent.
 	ProblemSidecarMissing  ProblemCode = "sidecar-missing"
 	ProblemSidecarOutdated ProblemCode = "sidecar-outdated"
+	// ProblemStrictRejected: pods in strict mode close connections in plain text.
+	ProblemStrictRejected ProblemCode = "strict-rejected"
+	// ProblemWrongProtocol: clients send another protocol to a port that is declared as HTTP.
+	ProblemWrongProtocol ProblemCode = "wrong-protocol"
+	// ProblemPortOpaque: a Service port of pods with sidecars declares no protocol.
+	ProblemPortOpaque ProblemCode = "port-opaque"
 	// ProblemPlainClients: clients without a sidecar connect to pods with one, which strict mode would prevent.
 	ProblemPlainClients ProblemCode = "plain-clients"
 	// ProblemLabelInvalid: a label or annotation of Hanse has an unknown value.

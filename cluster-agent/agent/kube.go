@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -55,11 +56,17 @@ func (a *agentParts) standBy(ctx context.Context) error {
 // control runs the Kubernetes controllers.
 func (a *agentParts) control(ctx context.Context, port int) error {
 	a.known.Derive("sidecars", func() []model.SiteProblem {
-		return append(a.kube.Unregistered(a.site.Registered), a.kube.SidecarProblems(inject.LabelValue(process.Version), a.site.PlainClients())...)
+		return append(a.kube.Unregistered(a.site.Registered), a.kube.SidecarProblems(inject.LabelValue(process.Version), a.site.PodReports())...)
 	})
+	if a.webhook != nil {
+		a.webhook.SetScope(new(policyFederation{a}.scope()))
+		defer a.webhook.SetScope(nil)
+	}
 	return a.kube.Control(ctx, kube.Site{
 		Core: a.core, TrustDomain: a.member.TrustDomain, Federation: policyFederation{a}, Port: port, Snapshot: a.settledSnapshot, Proxies: a.gatewayProxies,
-		Feed: func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) },
+		Feed: func(ctx context.Context) error {
+			return run.Group(ctx, a.restoreProtocols(), func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) })
+		},
 	})
 }
 

@@ -64,7 +64,7 @@ var kinds = []kind{
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, backupOutdated, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
-	sidecarMissing, sidecarOutdated, plainClients, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
+	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
@@ -141,6 +141,9 @@ var (
 	sidecarMissing   = kind{"sidecar-missing", Warning, Proxies, "replace the pods, for example with 'kubectl rollout restart'; label those that are to have no sidecar hanse.dev/mesh=disabled"}
 	sidecarOutdated  = kind{"sidecar-outdated", Info, Proxies, "replace the pods, for example with 'kubectl rollout restart'"}
 	plainClients     = kind{"plain-clients", Info, Proxies, "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
+	strictRejected   = kind{"strict-rejected", Warning, Proxies, "if the clients are legitimate, give them a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
+	wrongProtocol    = kind{"wrong-protocol", Warning, Proxies, "if the port carries TLS or another protocol, set 'appProtocol: tcp' on the Service port; otherwise correct the client"}
+	portOpaque       = kind{"port-opaque", Info, Proxies, "set the port's appProtocol to http, grpc or tcp, or annotate the Service or its namespace with hanse.dev/detect-protocols=true"}
 	labelUnknown     = kind{"label-unknown", Warning, Proxies, "correct or remove the key in the manifest: it has no effect"}
 	labelInvalid     = kind{"label-invalid", Error, Proxies, "correct the value with 'kubectl label --overwrite' or 'kubectl annotate --overwrite', and in the manifest"}
 	configOmitted    = kind{"config-omitted", Error, Proxies, "fix the reported problem: until then, requests that need this part of Envoy's configuration fail"}
@@ -192,7 +195,7 @@ var (
 	authorizerSilent    = kind{"authorizer-silent", Error, Policies, "check that the authorizer's workloads are running and that the target workloads may connect to them; 'hanse get externalauthorizers' shows its service"}
 
 	socketLB       = kind{"socket-lb", Warning, Proxies, "exempt pods from socket load balancing (Cilium: socketLB.hostNamespaceOnly=true; Calico: bpfConnectTimeLoadBalancing: Disabled), then restart the reported pods"}
-	markLost       = kind{"mark-lost", Warning, Proxies, "before you label a namespace, set the chart value 'inbound: dedicated', and allow port 7721 in NetworkPolicies that list ports"}
+	markLost       = kind{"mark-lost", Warning, Proxies, "set the chart value 'inbound: dedicated', and allow port 7721 in NetworkPolicies that list ports"}
 	sidecarBlocked = kind{"sidecar-blocked", Error, Proxies, "add the reported port to the NetworkPolicies; the chart value networkPolicy.namespaces allows a namespace to reach the agent"}
 
 	podsCutOff  = kind{"pods-cut-off", Error, Services, "check the reported pods in that cluster: run 'kubectl --namespace hanse-system get pods', and 'kubectl describe' for any that is not ready"}

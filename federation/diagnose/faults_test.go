@@ -201,6 +201,18 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemPlainClients, Subject: "pods/eu/shop/cart", Text: "shop/cart has received plain text from jobs/report"}))),
 		Info, "plain-clients", "pods/eu/shop/cart", []string{"jobs/report", "strict"}, 0,
 	},
+	"plain text to a strict pod": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStrictRejected, Subject: "pods/eu/shop/cart", Text: "port 8080"}))),
+		Warning, "strict-rejected", "pods/eu/shop/cart", []string{"port 8080", "plain-ports"}, 0,
+	},
+	"TLS to an HTTP port": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemWrongProtocol, Subject: "pods/eu/shop/cart", Text: "port 8080"}))),
+		Warning, "wrong-protocol", "pods/eu/shop/cart", []string{"port 8080", "appProtocol"}, 0,
+	},
+	"a port without a protocol": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemPortOpaque, Subject: "pods/eu/shop/cart", Text: "port 8080"}))),
+		Info, "port-opaque", "pods/eu/shop/cart", []string{"port 8080", "detect-protocols"}, 0,
+	},
 	"a forgotten drain": {
 		with(cluster("eu", func(c *Cluster) { c.LocalDrain = &model.Drain{Since: time.Unix(1, 0), Local: true} })),
 		Warning, "cluster-drained", "cluster/eu", []string{"more than a day", "--local", "undrain"}, 0,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"reflect"
 	"slices"
 	"time"
 
@@ -213,7 +214,7 @@ func (c *Client) sendChanges(stream hansev1.SiteService_AttachClient, w model.Wo
 		}
 	}
 	if !slices.Equal(now.nacks, known.nacks) || now.envoyVersion != known.envoyVersion || !now.expiry.Equal(known.expiry) || now.issuer != known.issuer ||
-		now.acknowledged != known.acknowledged || !slices.Equal(now.troubles, known.troubles) || !slices.Equal(now.plainClients, known.plainClients) {
+		now.acknowledged != known.acknowledged || !slices.Equal(now.troubles, known.troubles) || !reflect.DeepEqual(now.pod, known.pod) {
 		m := &hansev1.AttachRequest_Report{Report: reportToProto(now)}
 		m.Report.MetricsAddress = c.cfg.MetricsAddress
 		if err := send(stream, &hansev1.AttachRequest{Message: m}); err != nil {
@@ -279,9 +280,7 @@ func reportToProto(s proxyState) *hansev1.ProxyReport {
 	if !s.expiry.IsZero() {
 		r.CertificateExpiry = timestamppb.New(s.expiry)
 	}
-	for _, client := range s.plainClients {
-		r.PlainClients = append(r.PlainClients, client.String())
-	}
+	codec.AddPodReport(r, s.pod)
 	for _, n := range s.nacks {
 		r.Nacks = append(r.Nacks, &hansev1.Nack{TypeUrl: n.TypeURL, Reason: n.Reason, At: timestamppb.New(n.At)})
 	}

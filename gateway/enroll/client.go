@@ -140,8 +140,7 @@ type proxyState struct {
 	acknowledged string
 	// bootstrap is the version of the bootstrap that the Envoy was started with; 0 while it is unknown.
 	bootstrap uint32
-	// plainClients are those of a captured pod.
-	plainClients []netip.AddrPort
+	pod       model.PodReport
 	// destinations are those of a capturing proxy; another list is another pointer.
 	destinations *[]netip.AddrPort
 	withdraw     bool
@@ -212,9 +211,9 @@ func (c *Client) SetDestinations(list []netip.AddrPort) {
 	c.change(func(s *proxyState) { s.destinations = &list })
 }
 
-// SetPlainClients tells the agent the clients that connect to a captured pod without a sidecar.
-func (c *Client) SetPlainClients(list []netip.AddrPort) {
-	c.change(func(s *proxyState) { s.plainClients = list[:min(len(list), model.MaxPlainClients)] })
+// SetPodReport tells the agent the observations of a captured pod's sidecar.
+func (c *Client) SetPodReport(r model.PodReport) {
+	c.change(func(s *proxyState) { s.pod = r })
 }
 
 // Attached reports whether the agent has accepted the registration and the stream is open.

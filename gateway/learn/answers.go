@@ -69,21 +69,30 @@ func (l *Learner) decide(w World, r *request) (*xds.DirectoryEntry, time.Time) {
 		return nil, deadline
 	}
 	e := l.lookUp(w, r.to)
+	if l.strict && w.Connected && e.ServerName == "" {
+		// The directory of a slow agent may lack a new Service with sidecars.
+		if deadline = r.since.Add(listenerTimeout); w.Now.Before(deadline) {
+			return nil, deadline
+		}
+		e.Closed = true
+	}
 	if e.Host && d.entry == nil {
 		l.setEntry(d, e)
 	}
 	return &e, time.Time{}
 }
 
-// lookUp returns the entry for a destination without the agent's help. A strict pod does not connect to an unknown address near its own, which is likely a
-// pod's: it would send plain text to a server that expects mTLS.
+// lookUp returns the entry for a destination without the agent's help. A strict pod sends no plain text to an address that may lead to a sidecar.
 func (l *Learner) lookUp(w World, to netip.AddrPort) xds.DirectoryEntry {
 	ports := w.Directory(to.Addr())
 	if i := slices.IndexFunc(ports, func(e xds.DirectoryEntry) bool { return e.Address == to }); i >= 0 {
-		return ports[i]
+		e := ports[i]
+		e.Closed = e.Closed || l.strict && e.Downgraded
+		return e
 	}
 	e := xds.Unknown(to)
 	e.Host = len(ports) == 0
-	e.Closed = e.Closed || l.strict && slices.ContainsFunc(w.PodIPs, func(own netip.Addr) bool { return capture.Neighbourhood(own).Contains(to.Addr()) })
+	near := capture.Neighbourhood(to.Addr())
+	e.Closed = e.Closed || l.strict && (slices.Contains(l.neighbourhoods, near) || slices.ContainsFunc(w.PodIPs, near.Contains))
 	return e
 }

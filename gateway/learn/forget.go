@@ -14,6 +14,8 @@ const (
 	UseInterval = time.Hour
 	// idleLimit is the time without a connection after which a destination is forgotten.
 	idleLimit = 24 * time.Hour
+	// fewDestinations is the number up to which bypassed hosts are never idle: their connections are not seen, and a first one cannot be refused.
+	fewDestinations = 256
 	// minAge is the age from which a host may be evicted: its next connection then has another minute in its name.
 	minAge = time.Minute + margin
 )
@@ -21,7 +23,11 @@ const (
 // ForgetIdle forgets the destinations that have had no connection for a day, by Envoy's statistics of xds.UseFilter. Removing a listener would close its
 // connections. Those of a host go on, so hosts are simply learned again each day.
 func (l *Learner) ForgetIdle(stats map[string]uint64, now time.Time) {
+	few := len(l.destinations) <= fewDestinations
 	for to, d := range l.destinations {
+		if few && d.entry != nil && d.entry.Bypassed() {
+			continue
+		}
 		if total, open := xds.Use(stats, to); open || total != d.connections {
 			d.used, d.connections = now, total
 		} else if now.Sub(d.used) >= idleLimit {

@@ -38,7 +38,9 @@ type Learner struct {
 	// hosts is the last Output.Hosts, and promoted has its addresses.
 	hosts    []xds.DirectoryEntry
 	promoted map[netip.Addr]bool
-	strict   bool
+	// strict and neighbourhoods are those of the table.
+	strict         bool
+	neighbourhoods []netip.Prefix
 	// listChanged, hostsAdded and hostsChanged are set while the last Output lacks a change. Added hosts wait until rested.
 	listChanged, hostsAdded, hostsChanged bool
 	rested                                time.Time
@@ -105,7 +107,7 @@ func (l *Learner) SetTable(t xds.Table, now time.Time) {
 		}
 		l.setEntry(d, e)
 	}
-	l.forgotten, l.strict = still, t.Strict
+	l.forgotten, l.strict, l.neighbourhoods = still, t.Strict, t.Neighbourhoods
 }
 
 func (l *Learner) setEntry(d *destination, e xds.DirectoryEntry) {

@@ -13,6 +13,7 @@ import (
 
 var (
 	noon          = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
+	mixed         = netip.AddrPortFrom(web.Addr(), 81)
 	web, neighbor = netip.MustParseAddrPort("10.96.0.1:80"), netip.MustParseAddrPort("10.1.0.7:80")
 )
 
@@ -31,7 +32,7 @@ func newProxy() *proxy {
 		if ip != web.Addr() {
 			return nil
 		}
-		return []xds.DirectoryEntry{{Address: web, ServerName: "web"}}
+		return []xds.DirectoryEntry{{Address: web, ServerName: "web"}, {Address: mixed, Downgraded: true}}
 	}
 	return p
 }
@@ -76,15 +77,30 @@ func TestAConnectionWaitsForItsListenerAndRoutes(t *testing.T) {
 }
 
 func TestWithoutTheAgentTheDirectoryAnswers(t *testing.T) {
-	far := netip.MustParseAddrPort("172.16.0.1:5432")
+	distantPod, far := netip.MustParseAddrPort("10.7.0.1:80"), netip.MustParseAddrPort("172.16.0.1:5432")
+	for _, strict := range []bool{false, true} {
+		p := newProxy()
+		p.Connected = false
+		p.SetTable(xds.Table{Strict: strict, Neighbourhoods: []netip.Prefix{netip.MustParsePrefix("10.7.0.0/16")}}, p.Now)
+		for to, closed := range map[netip.AddrPort]bool{web: false, mixed: strict, neighbor: strict, distantPod: strict, far: false} {
+			name := p.connect(to)
+			if got := p.step(0).Answers[name]; got.Closed != closed || (got.ServerName == "web") != (to == web) {
+				t.Errorf("strict %v, to %s: %+v", strict, to, got)
+			}
+		}
+	}
+}
+
+func TestASlowAgentCausesNoPlainTextInStrictMode(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		p := newProxy()
 		p.SetTable(xds.Table{Strict: strict}, p.Now)
-		service, pod, other := p.connect(web), p.connect(neighbor), p.connect(far)
-		// An agent that does not answer is as good as none.
-		got := p.step(agentTimeout).Answers
-		if len(got) != 3 || got[service].ServerName != "web" || got[pod].Closed != strict || got[other].Closed {
+		known, unknown := p.connect(web), p.connect(netip.MustParseAddrPort("10.96.0.2:80"))
+		if got := p.step(agentTimeout).Answers; got[known].ServerName != "web" || (got[unknown] == nil) != strict {
 			t.Errorf("strict %v: %+v", strict, got)
+		}
+		if strict && !p.step(listenerTimeout).Answers[unknown].Closed {
+			t.Error("the connection is forwarded in plain text after its timeout")
 		}
 	}
 }

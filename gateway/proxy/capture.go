@@ -32,8 +32,8 @@ type CaptureConfig struct {
 
 // Capture serves the first connections of a capturing proxy. It is safe for concurrent use.
 type Capture struct {
-	cfg  CaptureConfig
-	wake chan struct{}
+	cfg                CaptureConfig
+	wake, hostsChanged chan struct{}
 
 	// requested are the names that Envoy has asked for since the last step. They have their own lock, because the xDS cache reports them with its lock held.
 	requesting sync.Mutex
@@ -46,11 +46,14 @@ type Capture struct {
 	table   *xds.Resource
 	answers map[string]*xds.DirectoryEntry
 	ready   bool
+	// hosts are those of the capture listener, and detect is that of the table.
+	hosts  []xds.DirectoryEntry
+	detect []uint16
 }
 
 // NewCapture returns a Capture, and keeps the proxy unready until Envoy has its listeners.
 func NewCapture(cfg CaptureConfig) *Capture {
-	c := &Capture{cfg: cfg, wake: make(chan struct{}, 1), resources: xds.Interception{Loopback: cfg.Loopback}}
+	c := &Capture{cfg: cfg, wake: make(chan struct{}, 1), hostsChanged: make(chan struct{}, 1), resources: xds.Interception{Loopback: cfg.Loopback}}
 	c.Step()
 	return c
 }
@@ -103,8 +106,9 @@ func (c *Capture) Step() time.Time {
 	defer c.mu.Unlock()
 	set, now := c.cfg.State.Relayed(), c.cfg.Clock.Now()
 	if table := set.Destinations(); table != c.table {
-		c.table = table
-		c.learner.SetTable(xds.ReadTable(table), now)
+		t := xds.ReadTable(table)
+		c.table, c.detect = table, t.Detect
+		c.learner.SetTable(t, now)
 	}
 	c.takeRequests(now)
 	out := c.learner.Step(learn.World{Now: now, Connected: c.cfg.Connected(), Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs})
@@ -112,7 +116,9 @@ func (c *Capture) Step() time.Time {
 		c.cfg.Register(out.Destinations)
 	}
 	if out.Hosts != nil {
+		c.hosts = out.Hosts
 		c.resources.SetHosts(out.Hosts)
+		run.Signal(c.hostsChanged)
 	}
 	if out.Hosts != nil || !maps.Equal(out.Answers, c.answers) {
 		own := c.resources.Resources(out.Answers)
@@ -121,6 +127,13 @@ func (c *Capture) Step() time.Time {
 	}
 	c.reportReadiness(set)
 	return out.Next
+}
+
+// ToDetect returns the pod's ports whose protocol the agent asks for.
+func (c *Capture) ToDetect() []uint16 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.detect
 }
 
 func (c *Capture) takeRequests(now time.Time) {

@@ -302,12 +302,7 @@ func TestServicesOfDifferentProtocolsOnOnePort(t *testing.T) {
 	})
 	s.enforce("kind: RateLimit\nname: a\nspec: {target: {namespaces: [shop], services: [web, both]}, limits: [{requests: 1, every: 1h, per: Workload}]}")
 	s.await(map[string]exchange{"a limit by the TCP Service": {s.client.get, opaque, "429"}, "a limit by the TLS Service": {s.client.get, secure, "429"}})
-	suite.Eventually(s.t, "the end of the drain", func() error {
-		if n := fixture.Must(s.server.admin.Stats(t.Context(), "total_filter_chains_draining"))["listener_manager.total_filter_chains_draining"]; n > 0 {
-			return fmt.Errorf("%d filter chains drain", n)
-		}
-		return nil
-	})
+	s.awaitDrain()
 	for _, c := range []net.Conn{plain, direct} {
 		if _, _ = io.WriteString(c, "still\n"); readLine(c) != "still" {
 			t.Error("a new Service has closed a session of its pod")
@@ -340,6 +335,15 @@ func TestTerminatingPodSendsItsPlainClientsAway(t *testing.T) {
 	suite.Eventually(s.t, "Connection: close", func() error {
 		if !lastResponse() {
 			return io.ErrNoProgress
+		}
+		return nil
+	})
+}
+
+func (s shop) awaitDrain() {
+	suite.Eventually(s.t, "the end of the drain", func() error {
+		if n := fixture.Must(s.server.admin.Stats(s.t.Context(), "total_filter_chains_draining"))["listener_manager.total_filter_chains_draining"]; n > 0 {
+			return fmt.Errorf("%d filter chains drain", n)
 		}
 		return nil
 	})

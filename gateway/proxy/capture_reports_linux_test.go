@@ -256,6 +256,10 @@ func TestOnePortServesHTTPAndItsOwnTLS(t *testing.T) {
 func TestSidecarsKeepIdleConnectionsAlive(t *testing.T) {
 	s := newShop(t)
 	s.await(map[string]exchange{"the server's listeners": {s.plain.banner, mail, fromPlain}})
+	// A host with a forwarded port stays captured.
+	s.change(func(in *snapshot.Inputs) {
+		in.Capture.Forwards = in.Capture.Forwards.With(capture.Key(s.plain.v4), &capture.Forwards{30080: netip.MustParseAddrPort(web)})
+	})
 	for _, to := range []string{s.plain.at(9000), s.server.at(9100)} {
 		// A first connection and a later one use different clusters.
 		for range 2 {

@@ -22,9 +22,11 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
 	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -36,6 +38,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/telemetry"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
@@ -65,11 +68,12 @@ type mesh struct {
 // testPod is a network namespace with both families. Without a sidecar, state is nil.
 type testPod struct {
 	*netnstest.Namespace
-	name   string
-	v4, v6 netip.Addr
-	state  *State
-	cache  *serve.Cache
-	admin  *envoy.Admin
+	name       string
+	v4, v6     netip.Addr
+	state      *State
+	cache      *serve.Cache
+	admin      *envoy.Admin
+	rejections Rejections
 }
 
 func newMesh(t *testing.T) *mesh {
@@ -181,7 +185,9 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "", nil }, Events: events{m.t, c}, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 	}).Register(server)
+	telemetry.ServeLogs(server, func(logs *logsv1.LogsData) { p.rejections.Take(logs, time.Time{}) })
 	var running sync.WaitGroup
+	running.Go(func() { _ = c.KeepBypass(m.t.Context(), p.signalRules) })
 	socket := fixture.Must(net.Listen("unix", in("xds")))
 	running.Go(func() { _ = server.Serve(socket) })
 	running.Go(func() { _ = c.Run(m.t.Context()) })
@@ -194,6 +200,14 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 		}
 		return nil
 	})
+}
+
+func (p *testPod) signalRules(ctx context.Context, ip netip.Addr, signal int) (ok bool) {
+	_ = p.Do(func() error {
+		ok = syscall.Setfsgid(capture.Group) == nil && SignalRules(ctx, ip, signal)
+		return nil
+	})
+	return ok
 }
 
 func (m *mesh) startEnvoy(p *testPod, dir string) {

@@ -76,14 +76,15 @@ const sharedLog = "all"
 
 // told returns the log of calls that fit one of the filters.
 func told(name, format string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
+	return proxyLog(format, &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_AndFilter{AndFilter: &accesslogv3.AndFilter{
+		Filters: []*accesslogv3.AccessLogFilter{byRuntime(logOn+name, 0), anyFilter(which...)},
+	}}})
+}
+
+// proxyLog returns an access log whose records go to the Envoy's proxy.
+func proxyLog(format string, filter *accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
 	return &accesslogv3.AccessLog{
-		Name: "envoy.access_loggers.open_telemetry",
-		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_AndFilter{AndFilter: &accesslogv3.AndFilter{
-			Filters: []*accesslogv3.AccessLogFilter{
-				byRuntime(logOn+name, 0),
-				anyFilter(which...),
-			},
-		}}},
+		Name: "envoy.access_loggers.open_telemetry", Filter: filter,
 		ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: pack(&opentelemetryv3.OpenTelemetryAccessLogConfig{
 			GrpcService: toProxy(), LogName: "calls", DisableBuiltinLabels: true,
 			// One text takes a fifth of the memory of an attribute for each operator.

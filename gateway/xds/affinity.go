@@ -3,6 +3,7 @@ package xds
 import (
 	"slices"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -11,6 +12,9 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	sessionstatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/set_filter_state/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 const (
@@ -59,4 +63,39 @@ func callsByCaller(routes []*routev3.Route) []*routev3.Route {
 		}
 	}
 	return routes
+}
+
+func (b *builder) hasLocalSidecars(sp *snapshot.ServicePort) bool {
+	return slices.Contains(domainsOf(sp.Identities), b.site().trustDomain)
+}
+
+// kubeProxyCanPick reports whether a connection to a port's cluster IP suits every pod that it may reach.
+func (b *builder) kubeProxyCanPick(sp *snapshot.ServicePort) bool {
+	alike := sp.Marked && !sp.Plain || !b.hasLocalSidecars(sp)
+	return alike && sp.Local && sp.ClusterIP.IsValid() && !sp.Fenced && (sp.Traffic == nil || sessionHash(sp.Traffic.Session) == nil)
+}
+
+// byKubeProxy replaces the cluster's own pods with the Service's cluster IP. kube-proxy remembers the pod of each client, whereas a hash moves clients when
+// pods are added. Each connection of the application gets one of its own, because a pooled one would stay with a pod that is no longer ready.
+func byKubeProxy(c *clusterv3.Cluster, sp *snapshot.ServicePort, a route.Assignment) route.Assignment {
+	c.ConnectionPoolPerDownstreamConnection, c.PreconnectPolicy = sp.Port.Protocol.IsHTTP(), nil
+	// A failed health check of one pod would close the sessions of all.
+	c.CloseConnectionsOnHostHealthFailure = false
+	var first *route.Group
+	for _, p := range a.Priorities {
+		for i := range p.Groups {
+			switch g := &p.Groups[i]; {
+			case g.Endpoints[0].Gateway:
+			case first == nil:
+				healthy := slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return e.Healthy })
+				first, g.Endpoints = g, []route.Endpoint{{Address: sp.ClusterIP.String(), Port: sp.Port.Number, Healthy: healthy, Via: g.Endpoints[0].Via}}
+			default:
+				first.Weight, g.Endpoints = first.Weight+g.Weight, nil
+			}
+		}
+		if first != nil {
+			first = &route.Group{} // The weights of later priorities do not count.
+		}
+	}
+	return only(a, func(route.Endpoint) bool { return true })
 }

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,9 +22,10 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 	}
 	var t Table
 	pod := w.CapturesPod()
-	if pod {
-		p := use(b, podInput{w.ID})
-		t.Strict = p != nil && p.Strict
+	if p := use(b, podInput{w.ID}); pod && p != nil {
+		if t.Strict, t.Detect = p.Strict, p.Detect; p.Strict {
+			t.Neighbourhoods = use(b, neighbourhoodsInput{})
+		}
 	}
 	for _, to := range w.Capture.Destinations {
 		// A declared upstream may have a virtual address.
@@ -45,19 +47,54 @@ type destination struct {
 func (d destination) build(b *builder) DirectoryEntry {
 	switch a := use(b, addressInput{d.pod, capture.Key(d.to.Addr())}); {
 	case a == nil:
-		return Unknown(d.to)
+		return d.forwarded(b)
 	case !a.Service.IsZero():
-		return d.service(b, a)
+		return d.service(b, a, d.to.Port())
 	default:
-		e := DirectoryEntry{Address: d.to, Host: true}
-		if a.Dedicated {
-			e.Endpoints = []netip.AddrPort{netip.AddrPortFrom(a.IP, capture.TLSPort)}
-		}
-		return b.secured(e, portText(d.to.Port()), []string{model.WorkloadID(b.site().trustDomain, a.Namespace, a.ServiceAccount)})
+		return b.toPod(DirectoryEntry{Address: d.to, Host: true}, a, d.to.Port())
 	}
 }
 
-// Unknown returns the entry for an address of neither a service nor a captured pod, whose connections pass through. Loopback is closed: a virtual address
+// toPod completes an entry that leads to a port of a captured pod.
+func (b *builder) toPod(e DirectoryEntry, a *capture.Address, port uint16) DirectoryEntry {
+	if e.Stat = b.connectionsStat(a.CountedAs); a.Dedicated {
+		e.Endpoints = []netip.AddrPort{netip.AddrPortFrom(a.IP, capture.TLSPort)}
+	}
+	return b.secured(e, portText(port), []string{model.WorkloadID(b.site().trustDomain, a.Namespace, a.ServiceAccount)})
+}
+
+// connectionsStat returns the name under which the meter counts TCP connections to a Service in this cluster. Port 0 keeps them apart from its requests.
+func (b *builder) connectionsStat(k model.ServiceKey) string {
+	if k.IsZero() {
+		return ""
+	}
+	return statName(model.PassthroughSNI(k, 0)) + "|" + string(b.site().cluster)
+}
+
+// forwarded returns the entry for an address of neither a service nor a captured pod. At a node port, host port or load balancer, the connection keeps its
+// destination, so that traffic policies keep their meaning, and only gains mTLS. An egress gateway's port is what a socket load balancer makes of an import.
+func (d destination) forwarded(b *builder) DirectoryEntry {
+	e := Unknown(d.to)
+	if !d.pod {
+		return e
+	}
+	forwards := use(b, forwardsInput{capture.Key(d.to.Addr())})
+	to, ok := forwards[d.to.Port()]
+	if !ok {
+		e.Except = slices.Sorted(maps.Keys(forwards))
+		return e
+	}
+	switch a := use(b, addressInput{true, capture.Key(to.Addr())}); {
+	case a == nil:
+		return DirectoryEntry{Address: d.to}
+	case a.Service.IsZero():
+		return d.listen(b, d.asTCP(b, b.toPod(DirectoryEntry{Address: d.to}, a, to.Port())), "")
+	default:
+		return d.service(b, &capture.Address{Service: a.Service, Ports: a.Ports, Federated: a.Federated, NodeLocal: !a.Federated}, to.Port())
+	}
+}
+
+// Unknown returns the entry for an address outside the mesh, whose connections pass through. Loopback is closed: a virtual address
 // without a service would reach a local server, and the capture port itself.
 func Unknown(to netip.AddrPort) DirectoryEntry {
 	return DirectoryEntry{Address: to, Host: true, Closed: to.Addr().IsLoopback()}
@@ -65,30 +102,44 @@ func Unknown(to netip.AddrPort) DirectoryEntry {
 
 // service adds the listener for a port of a service's address. It is that of a declared upstream, but binds nothing: the capture listener hands it its
 // connections. If the port cannot be offered, the listener closes them.
-func (d destination) service(b *builder, a *capture.Address) DirectoryEntry {
-	e, name, at := DirectoryEntry{Address: d.to, Listener: true}, ListenerFor(d.to), address{host: a.IP.String(), port: d.to.Port()}
-	listener := outboundListener(name, at)
-	switch sp := b.port(keyAt(a, at.port)).From(d.consumer); {
-	case sp == nil || !slices.Contains(a.Ports, at.port):
+func (d destination) service(b *builder, a *capture.Address, port uint16) DirectoryEntry {
+	listener, routes := outboundListener(ListenerFor(d.to), d.at()), ""
+	switch sp := b.port(keyAt(a, port)).From(d.consumer); {
+	case sp == nil || !slices.Contains(a.Ports, port):
 	case a.NodeLocal:
-		b.add(ClusterType, resource(name, b.throughKubeProxy(DirectoryEntry{Address: d.to}, sp).cluster(name)))
-		listener = outboundListener(name, at, tcpProxy(passStat, name))
+		listener = d.asTCP(b, b.throughKubeProxy(DirectoryEntry{Address: d.to, Stat: b.connectionsStat(a.Service)}, sp))
 	case b.offer(sp, d.client):
 		b.offerBackends(sp, d.client)
-		if listener = callListener(name, at, sp); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {
-			e.Routes = sp.SNI
+		if listener = callListener(listener.Name, d.at(), sp); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {
+			routes = sp.SNI
 			use(b, upstreamRoutes{sp.SNI, d.consumer})
 		}
 	}
+	return d.listen(b, listener, routes)
+}
+
+func (d destination) at() address { return address{host: d.to.Addr().String(), port: d.to.Port()} }
+
+// asTCP adds the cluster of an entry, and returns a listener that forwards connections to it.
+func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
+	name := ListenerFor(d.to)
+	b.add(ClusterType, resource(name, e.cluster(name)))
+	return outboundListener(name, d.at(), tcpProxy(passStat, name))
+}
+
+// listen adds the destination's listener, and returns its entry.
+func (d destination) listen(b *builder, listener *Resource, routes string) DirectoryEntry {
 	body := listener.Body
 	body.Value = slices.Clone(body.GetValue())
 	extend(body, &listenerv3.Listener{BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to)})
-	b.add(ListenerType, packed(name, body))
-	return e
+	b.add(ListenerType, packed(listener.Name, body))
+	return DirectoryEntry{Address: d.to, Listener: true, Routes: routes}
 }
 
+const learnedPrefix = "to|"
+
 // ListenerFor returns the name of the listener for a destination.
-func ListenerFor(to netip.AddrPort) string { return "to|" + to.String() }
+func ListenerFor(to netip.AddrPort) string { return learnedPrefix + to.String() }
 
 func listenerStat(to netip.AddrPort) string {
 	return "learned_" + strings.NewReplacer(".", "_", ":", "_", "[", "", "]", "").Replace(to.String())

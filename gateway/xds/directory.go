@@ -40,6 +40,12 @@ type DirectoryEntry struct {
 	Service model.ServiceKey `json:"service,omitzero"`
 	// Host is set if the entry holds for every port of the address.
 	Host bool `json:"host,omitempty"`
+	// Except are the ports of a host that have entries of their own, sorted.
+	Except []uint16 `json:"except,omitempty"`
+	// Stat is the name of its connections in statistics, if they count for a Service.
+	Stat string `json:"stat,omitempty"`
+	// Downgraded is set if plain text may reach pods with a sidecar. A strict pod does not use such an entry of the directory.
+	Downgraded bool `json:"downgraded,omitempty"`
 	// Listener is set if the agent has sent a listener for the address. Routes names its route configuration, if that is a resource.
 	Listener bool   `json:"listener,omitempty"`
 	Routes   string `json:"routes,omitempty"`
@@ -52,10 +58,19 @@ type DirectoryEntry struct {
 	Endpoints []netip.AddrPort `json:"endpoints,omitempty"`
 }
 
+// Bypassed reports whether the mesh does nothing for any port of the address.
+func (e DirectoryEntry) Bypassed() bool {
+	return e.Host && !e.Closed && e.ServerName == "" && len(e.Except) == 0
+}
+
 // Table is a list of entries, with the settings of the proxy that it is for.
 type Table struct {
 	// Strict is set if the proxy's pod is in strict mode.
-	Strict  bool             `json:"strict,omitempty"`
+	Strict bool `json:"strict,omitempty"`
+	// Neighbourhoods are the ranges with captured pods; only a strict pod gets them.
+	Neighbourhoods []netip.Prefix `json:"neighbourhoods,omitempty"`
+	// Detect is that of capture.Pod.
+	Detect  []uint16         `json:"detect,omitempty"`
 	Entries []DirectoryEntry `json:"entries"`
 }
 
@@ -152,7 +167,7 @@ func (s directoryShard) build(b *builder) none {
 	for _, a := range use(b, shardInput{s.pod, s.shard}) {
 		for _, port := range a.Ports {
 			// Pods reach the other addresses through kube-proxy, as they do those that the directory does not have.
-			if e := use(b, directoryEntry{s.directory, netip.AddrPortFrom(a.IP, port), keyAt(a, port)}); e.Closed || e.ServerName != "" || len(e.Endpoints) > 0 {
+			if e := use(b, directoryEntry{s.directory, netip.AddrPortFrom(a.IP, port), keyAt(a, port)}); e.Closed || e.Downgraded || e.ServerName != "" || len(e.Endpoints) > 0 {
 				t.Entries = append(t.Entries, e)
 			}
 		}
@@ -217,6 +232,7 @@ func (b *builder) throughKubeProxy(e DirectoryEntry, sp *snapshot.ServicePort) D
 	if sp == nil || !sp.Marked || sp.Plain {
 		// Plain text would pass no fence.
 		e.Closed = sp != nil && sp.Fenced
+		e.Downgraded = sp != nil && b.hasLocalSidecars(sp)
 		return e
 	}
 	return b.secured(e, sp.ServerName(), sp.Identities)

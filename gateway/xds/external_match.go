@@ -44,15 +44,17 @@ type matchedDestination struct {
 func (d matchedDestination) build(b *builder) DirectoryEntry {
 	ports := d.covering(b)
 	if len(ports) == 0 {
-		return Unknown(d.to)
+		return d.forwarded(b)
 	}
 	if ports = slices.DeleteFunc(ports, func(sp *snapshot.ServicePort) bool { return sp.Port.Number != d.to.Port() }); len(ports) == 0 {
 		// With an entry for the whole host, the proxy would never ask about the ports that do match.
-		return DirectoryEntry{Address: d.to}
+		e := d.forwarded(b)
+		e.Host, e.Except = false, nil
+		return e
 	}
 	d.denied = d.deniedAmong(b, ports)
 	if i := slices.IndexFunc(ports, func(sp *snapshot.ServicePort) bool { return len(sp.External.Spec.Match.Hosts) == 0 }); i >= 0 {
-		return d.service(b, &capture.Address{IP: d.to.Addr(), Service: ports[i].Service, Federated: true, Ports: []uint16{d.to.Port()}})
+		return d.service(b, &capture.Address{Service: ports[i].Service, Federated: true, Ports: []uint16{d.to.Port()}}, d.to.Port())
 	}
 	return d.byServerName(b, ports)
 }
@@ -83,7 +85,7 @@ func (d matchedDestination) deniedAmong(b *builder, ports []*snapshot.ServicePor
 func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePort) DirectoryEntry {
 	name := ListenerFor(d.to)
 	l := &listenerv3.Listener{
-		Name: name, Address: address{host: d.to.Addr().String(), port: d.to.Port()}.proto(), BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to),
+		Name: name, Address: d.at().proto(), BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to),
 		TrafficDirection: corev3.TrafficDirection_OUTBOUND, DrainType: listenerv3.Listener_MODIFY_ONLY, PerConnectionBufferLimitBytes: u32(sendBuffer),
 		ListenerFilters:        []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.listener.tls_inspector", &tlsinspectorv3.TlsInspector{})},
 		ListenerFiltersTimeout: seconds(1), ContinueOnListenerFiltersTimeout: true,

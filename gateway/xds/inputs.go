@@ -2,6 +2,7 @@ package xds
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -39,6 +40,9 @@ type (
 		pod   bool
 		shard byte
 	}
+	// forwardsInput has the forwarded ports of an address, by its capture.Key, and neighbourhoodsInput the ranges with captured pods.
+	forwardsInput       struct{ key string }
+	neighbourhoodsInput struct{}
 	// exportsInput lists the SNIs that gateways accept.
 	exportsInput     struct{}
 	passthroughInput struct{ sni string }
@@ -147,6 +151,17 @@ func (in addressInput) build(b *builder) *capture.Address {
 	return addressesOf(b.graph.snapshot, in.pod).At(in.key)
 }
 
+func (in forwardsInput) build(b *builder) capture.Forwards {
+	return *cmp.Or(b.graph.snapshot.Forwards.At(in.key), new(capture.Forwards))
+}
+
+func (neighbourhoodsInput) build(b *builder) (out []netip.Prefix) {
+	for _, text := range b.graph.snapshot.Neighbourhoods.Names() {
+		out = append(out, netip.MustParsePrefix(text))
+	}
+	return out
+}
+
 func (in shardInput) build(b *builder) (out []*capture.Address) {
 	for _, a := range addressesOf(b.graph.snapshot, in.pod).Prefixed(string([]byte{in.shard})) {
 		if !a.Service.IsZero() {
@@ -171,6 +186,9 @@ func changedCapture(prev, next *snapshot.Snapshot, out map[any]bool) {
 	for id := range next.Pods.Changed(prev.Pods) {
 		out[podInput{id}] = true
 	}
+	for key := range next.Forwards.Changed(prev.Forwards) {
+		out[forwardsInput{key}] = true
+	}
 	for _, pod := range []bool{false, true} {
 		for key := range addressesOf(next, pod).Changed(addressesOf(prev, pod)) {
 			out[addressInput{pod, key}], out[shardInput{pod, key[0]}] = true, true
@@ -180,7 +198,7 @@ func changedCapture(prev, next *snapshot.Snapshot, out map[any]bool) {
 
 // changedInputs returns the input sections that may differ between two snapshots. A part that has not changed is the same pointer in both.
 func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
-	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true}
+	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true, neighbourhoodsInput{}: true}
 	for _, s := range []*snapshot.Snapshot{prev, next} {
 		for n := range s.Consumers {
 			if prev.Consumers[n] != next.Consumers[n] {

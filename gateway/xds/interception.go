@@ -1,6 +1,8 @@
 package xds
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -52,7 +54,7 @@ type Interception struct {
 	// Loopback are the addresses that the listeners bind.
 	Loopback []netip.Addr
 
-	// chains are all that the capture listener has ever had: removing one would close its connections. There is one for each identity of pods.
+	// chains are all that the capture listener has ever had: removing one would close its connections. There is one for each identity and Service of pods.
 	chains    map[string]*listenerv3.FilterChain
 	listeners []*Resource
 	shared    []*Resource
@@ -75,19 +77,17 @@ func (i *Interception) SetHosts(hosts []DirectoryEntry) {
 			FirstPrefix: {Name: FirstPrefix, Filters: []*listenerv3.Filter{setState("envoy.tcp_proxy.cluster", firstFormat), tcpProxyFilter(once(first))}},
 		}
 	}
-	addresses := map[string][]netip.Addr{}
+	made := map[string]bool{closedChain: true}
 	i.shared = nil
 	for _, e := range hosts {
-		name := e.hostChain()
-		if addresses[name] == nil && !e.Closed {
-			i.shared = append(i.shared, resource(name, e.hostCluster(name)))
+		if name := e.hostChain(); !made[name] {
+			i.shared, made[name] = append(i.shared, resource(name, e.hostCluster(name))), true
 			i.chains[name] = &listenerv3.FilterChain{Name: name, Filters: []*listenerv3.Filter{askFor(originalPort), tcpProxyFilter(once(tcpProxyConfig(passStat, name)))}}
 		}
-		addresses[name] = append(addresses[name], e.Address.Addr())
 	}
 	resume := i.listener(resumeListener, capture.ResumePort)
 	resume.FilterChains = []*listenerv3.FilterChain{{Name: closedChain}}
-	i.listeners = []*Resource{i.capture(addresses), resource(resumeListener, resume)}
+	i.listeners = []*Resource{i.capture(hosts), resource(resumeListener, resume)}
 }
 
 // once turns the retries of a TCP proxy off: the application has chosen the address, and decides itself what to try next.
@@ -107,19 +107,37 @@ func (i *Interception) listener(name string, port uint16) *listenerv3.Listener {
 	return l
 }
 
-func (i *Interception) capture(addresses map[string][]netip.Addr) *Resource {
+func (i *Interception) capture(hosts []DirectoryEntry) *Resource {
 	l := i.listener(CaptureListener, capture.OutboundPort)
-	l.FilterChainMatcher = firstOf(nil, chainNamed(FirstPrefix))
-	var known handOver
 	for _, name := range slices.Sorted(maps.Keys(i.chains)) {
-		if l.FilterChains = append(l.FilterChains, i.chains[name]); addresses[name] != nil {
-			known.callers = append(known.callers, callers{name, among(slices.Compact(addresses[name]))})
-		}
+		l.FilterChains = append(l.FilterChains, i.chains[name])
 	}
+	addresses, kinds := map[string][]netip.Addr{}, map[string]DirectoryEntry{}
+	for _, e := range hosts {
+		kind := fmt.Sprint(e.hostChain(), e.Except)
+		addresses[kind], kinds[kind] = append(addresses[kind], e.Address.Addr()), e
+	}
+	var known handOver
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		known.callers = append(known.callers, callers{kind, among(slices.Compact(addresses[kind]))})
+	}
+	l.FilterChainMatcher = firstOf(nil, chainNamed(FirstPrefix))
 	if len(known.callers) > 0 {
-		l.FilterChainMatcher = known.matcher(&networkinputsv3.DestinationIPInput{}, chainNamed(FirstPrefix), chainNamed)
+		l.FilterChainMatcher = known.matcher(&networkinputsv3.DestinationIPInput{}, chainNamed(FirstPrefix), func(kind string) *onMatch { return kinds[kind].byPort() })
 	}
 	return resource(CaptureListener, l)
+}
+
+// byPort selects the filter chain for a connection to a host.
+func (e DirectoryEntry) byPort() *onMatch {
+	if len(e.Except) == 0 {
+		return chainNamed(e.hostChain())
+	}
+	first := map[string]*onMatch{}
+	for _, port := range e.Except {
+		first[portText(port)] = chainNamed(FirstPrefix)
+	}
+	return nested(exactMap(&networkinputsv3.DestinationPortInput{}, first, chainNamed(e.hostChain())))
 }
 
 // Resources returns the listeners and clusters for the last SetHosts, and an on-demand cluster for each of the answers, by its name.
@@ -169,13 +187,13 @@ func (e DirectoryEntry) hostChain() string {
 	case e.ServerName == "":
 		return passStat
 	}
-	return "host|" + strings.Join(e.Identities, ",")
+	return "host|" + e.Stat + "|" + strings.Join(e.Identities, ",")
 }
 
 func (e DirectoryEntry) hostCluster(name string) *clusterv3.Cluster {
 	c := originalDestination(name)
 	// Envoy keeps each host for up to two intervals after its last connection, and a scraper connects to hundreds a second.
-	c.AltStatName, c.CleanupInterval = passStat, seconds(1)
+	c.CleanupInterval = seconds(1)
 	if len(e.Endpoints) > 0 {
 		c.LbConfig = &clusterv3.Cluster_OriginalDstLbConfig_{OriginalDstLbConfig: &clusterv3.Cluster_OriginalDstLbConfig{UpstreamPortOverride: u32(uint32(e.Endpoints[0].Port()))}}
 	}
@@ -188,6 +206,7 @@ func (e DirectoryEntry) hostCluster(name string) *clusterv3.Cluster {
 
 // leaving completes a cluster whose connections leave the pod.
 func (e DirectoryEntry) leaving(c *clusterv3.Cluster) *clusterv3.Cluster {
+	c.AltStatName = cmp.Or(e.Stat, passStat)
 	if c.UpstreamConnectionOptions = deadServers(); e.ServerName == "" {
 		return c
 	}

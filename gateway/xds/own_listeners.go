@@ -91,6 +91,9 @@ func ownListener(r *Resource, envoy Started) *Resource {
 	if limits {
 		limitListener(&l, managers, envoy.MaxConnections)
 	}
+	if envoy.Bootstrap >= bootstrapTransparent {
+		logRejections(&l)
+	}
 	return resource(r.Name, &l, r.Version)
 }
 

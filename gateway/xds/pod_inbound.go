@@ -27,6 +27,8 @@ const (
 	// closedChain is a filter chain without filters, which closes its connections. Every matcher names it as its default, because Envoy would otherwise
 	// go on with the default of the enclosing matcher.
 	closedChain = "closed"
+	// strictChain is the same for plain text in strict mode.
+	strictChain = "strict"
 	// originalPort is the port that a captured connection was made to.
 	originalPort = "%DOWNSTREAM_LOCAL_PORT%"
 	// portName matches the server name with which a sidecar connects to a pod's address: the port, in its only spelling.
@@ -55,14 +57,7 @@ type podListeners struct {
 
 func (l podListeners) build(b *builder) none {
 	pod := use(b, podInput{l.workload})
-	var ports []sharedPort
-	for i, p := range pod.Ports {
-		if i == 0 || p.Target != pod.Ports[i-1].Target {
-			ports = append(ports, sharedPort{number: portText(p.Target), namespace: l.namespace, terminating: pod.Terminating})
-		}
-		last := &ports[len(ports)-1]
-		last.members = append(last.members, model.PassthroughSNI(p.Service, p.Number))
-	}
+	ports := sharedPorts(b, pod, l.namespace)
 	b.add(ListenerType, l.mutualTLS(b, ports))
 	b.add(ListenerType, l.plainText(b, pod, ports))
 	return none{}
@@ -89,10 +84,10 @@ func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
 	}
 	byPort, all := map[string]*onMatch{}, maps.Clone(checks)
 	for _, port := range ports {
-		names := maps.Clone(checks)
-		names[port.number] = add(port.of(b, byAddress, l.client))
-		for _, sni := range port.members {
-			names[sni] = add(podPort{port.number + "|" + statName(sni), byService, port.number, listOf(port.members), sni, l.namespace, port.terminating, l.fence(b, sni), l.client})
+		names, direct := maps.Clone(checks), port.chains(b, byAddress, l.client)
+		names[port.number] = chainNamed(direct[0].GetName())
+		if chains = slices.Concat(chains, direct, l.serviceChains(b, port, names)); len(port.members) == 0 {
+			continue
 		}
 		byPort[port.number] = nested(exactMap(&networkinputsv3.ServerNameInput{}, names, chainNamed(closedChain)))
 		maps.Copy(all, names)
@@ -101,6 +96,25 @@ func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
 	byPort[portText(capture.TLSPort)] = nested(exactMap(&networkinputsv3.ServerNameInput{}, all, dedicated))
 	matcher := exactMap(&networkinputsv3.DestinationPortInput{}, byPort, ifPortName(add(l.unserved("other", byAddress, originalPort))))
 	return l.bound(tlsListener(InboundListener, address{}, chains), capture.TLSPort, matcher)
+}
+
+// serviceChains returns the filter chains for the clients of a port's Services, and adds those for new connections to names.
+func (l podListeners) serviceChains(b *builder, port sharedPort, names map[string]*onMatch) (out []*listenerv3.FilterChain) {
+	made := map[string]bool{}
+	add := func(sni string, former bool) *onMatch {
+		p := port.forService(b, sni, former, l.client)
+		if p.fence = l.fence(b, sni); !made[p.name] {
+			out, made[p.name] = append(out, p.chain(b)), true
+		}
+		return chainNamed(p.name)
+	}
+	for _, sni := range port.members {
+		names[sni] = add(sni, false)
+	}
+	for _, sni := range slices.Concat(port.members, port.former) {
+		add(sni, true)
+	}
+	return out
 }
 
 // fence returns the fence of a Service's port at this pod.
@@ -120,10 +134,10 @@ func ifPortName(then *onMatch) *onMatch {
 // plainText returns the listener for all other clients. It inspects nothing, so that servers can speak first. A port that strict mode closes loses its
 // filter chain, and with it its connections.
 func (l podListeners) plainText(b *builder, pod *capture.Pod, ports []sharedPort) *Resource {
-	chains := []*listenerv3.FilterChain{{Name: closedChain}}
+	chains := []*listenerv3.FilterChain{{Name: closedChain}, {Name: strictChain}}
 	add := func(p podPort, open bool) *onMatch {
 		if !open {
-			return chainNamed(closedChain)
+			return chainNamed(strictChain)
 		}
 		chains = append(chains, p.chain(b))
 		return chainNamed(p.name)
@@ -133,7 +147,14 @@ func (l podListeners) plainText(b *builder, pod *capture.Pod, ports []sharedPort
 		exempt[i] = portText(n)
 	}
 	for _, port := range ports {
-		byPort[port.number] = add(port.of(b, inPlainText, l.client), !pod.Strict || slices.Contains(exempt, port.number))
+		if pod.Strict && !slices.Contains(exempt, port.number) {
+			continue
+		}
+		// An exempt port has only one chain of its name, which takes new connections even if all its Services are former ones.
+		direct := port.chains(b, inPlainText, l.client)
+		if chains = append(chains, direct...); len(port.members) > 0 || slices.Contains(exempt, port.number) {
+			byPort[port.number] = chainNamed(direct[0].GetName())
+		}
 	}
 	for _, number := range exempt {
 		if byPort[number] == nil {

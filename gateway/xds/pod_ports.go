@@ -36,6 +36,8 @@ type podPort struct {
 	members        list
 	own, namespace string
 	terminating    bool
+	// former is set for a chain of byService that takes no new connections. Clients behind a gateway do not see that, and are told to reconnect.
+	former bool
 	// fence is set only for byService: replication and operators reach a standby by its address.
 	fence snapshot.Fence
 	client
@@ -138,11 +140,11 @@ end`
 // leaving configures leaveFilter in the routes of the port.
 func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *routev3.RouteConfiguration) *Resource {
 	script := leaveWhenGone
-	if p.terminating {
+	if p.terminating || p.former {
 		script = leaveAlways
 	}
 	switch {
-	case c.application.protocol == clientsHTTP:
+	case c.application.protocol == clientsHTTP || p.former:
 		config.TypedPerFilterConfig[leaveFilter] = pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inlineString(script)}})
 	case onlyDomain(own.Callers, b.site().trustDomain):
 		config.TypedPerFilterConfig[leaveFilter] = disabledFilter
@@ -152,7 +154,11 @@ func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *r
 
 // chain adds the port's resources, and returns its filter chain.
 func (p podPort) chain(b *builder) *listenerv3.FilterChain {
-	c, chain := use(b, p), &listenerv3.FilterChain{Name: p.name}
+	return p.complete(use(b, p), p.name)
+}
+
+func (p podPort) complete(c podChain, name string) *listenerv3.FilterChain {
+	chain := &listenerv3.FilterChain{Name: name}
 	if !c.open {
 		return chain
 	}
@@ -173,26 +179,6 @@ func (p podPort) manager(c podChain, stat string) *hcmv3.HttpConnectionManager {
 	}
 	c.filters.add(movingOn(m))
 	return m
-}
-
-// sharedPort is a port of a pod, with the SNIs of the Service ports that lead there.
-type sharedPort struct {
-	number, namespace string
-	members           []string
-	terminating       bool
-}
-
-// of returns the podPort for a way to reach the port. One that names no Service counts its requests for an HTTP member.
-func (s sharedPort) of(b *builder, e entry, c client) podPort {
-	p := podPort{name: s.number, entry: e, target: s.number, members: listOf(s.members), namespace: s.namespace, terminating: s.terminating, client: c}
-	p.own = s.members[max(0, slices.IndexFunc(s.members, func(sni string) bool {
-		served := use(b, servedInput{sni})
-		return served != nil && served.Protocol.IsHTTP()
-	}))]
-	if e == inPlainText {
-		p.name += "|plain"
-	}
-	return p
 }
 
 func portText(n uint16) string { return strconv.Itoa(int(n)) }

@@ -39,6 +39,7 @@ func (p proxy) build(b *builder) proxyResult {
 	denied := use(b, denials{w.Locality, w.Namespace, w.ServiceAccount})
 	c := client{from: w.Locality, bootstrap1: bootstrapOf(w), denied: listOf(slices.Sorted(maps.Keys(denied)))}
 	c.consumer = use(b, consumerInput{snapshot.ClientNamespace(&w.Workload)})
+	c.transparent = w.CapturesPod() && w.Bootstrap >= bootstrapTransparent
 	for _, add := range roles[w.Role()] {
 		add(b, w, c)
 	}
@@ -53,7 +54,13 @@ type client struct {
 	denied list
 	// consumer is the namespace of its applications, if that has consumer routes.
 	consumer string
+	// transparent is set for the sidecar of a captured pod, from bootstrapTransparent on.
+	transparent bool
 }
+
+// bootstrapTransparent is the version of the bootstrap from which on a captured pod keeps its streams when Services come and go, has the session affinity of
+// kube-proxy, and reports rejected connections. An older Envoy would lose connections or its affinity by the change.
+const bootstrapTransparent = 4
 
 // denials returns, by SNI, why the workloads of a service account must not reach ports outside the federation.
 type denials struct {

@@ -58,7 +58,7 @@ func (r upstreamRoutes) build(b *builder) none {
 // offer adds the cluster and endpoints of a service port, and reports whether requests can be sent there.
 func (b *builder) offer(sp *snapshot.ServicePort, c client) (ok bool) {
 	if sp.External == nil {
-		ok = use(b, upstream{sp.SNI, c.from, c.bootstrap1})
+		ok = use(b, upstream{sp.SNI, c.from, c.bootstrap1, c.transparent && sp.Affinity})
 	} else {
 		ok = b.permitted(sp, c) && use(b, externalUpstream{sni: sp.SNI, from: c.from})
 	}
@@ -93,6 +93,8 @@ type upstream struct {
 	sni        string
 	from       model.Locality
 	bootstrap1 bootstrap1
+	// kubeProxy is set for clients that leave session affinity to kube-proxy where they can.
+	kubeProxy bool
 }
 
 func (u upstream) build(b *builder) bool {
@@ -113,9 +115,13 @@ func (u upstream) build(b *builder) bool {
 	}
 	local, _ := sp.For(u.from)
 	kinds = b.ifLost(kinds, sp, local.Assignment)
-	cluster := resource(sp.SNI, serviceCluster(sp, kinds))
+	c, endpoints := serviceCluster(sp, kinds), kinds.of(local.Assignment)
+	if u.kubeProxy && b.kubeProxyCanPick(sp) {
+		endpoints = byKubeProxy(c, sp, endpoints)
+	}
+	cluster := resource(sp.SNI, c)
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, kinds.of(local.Assignment), b.checkedAs(sp, kinds)), cluster.Version))
+	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds)), cluster.Version))
 	return true
 }
 

@@ -78,6 +78,9 @@ func (x *index) callerAddresses() map[string][]netip.Addr {
 func stripPod(p *corev1.Pod) {
 	spec := sidecarSpec(p)
 	spec.HostNetwork, spec.ServiceAccountName = p.Spec.HostNetwork, p.Spec.ServiceAccountName
+	if ports := hostPorts(p); ports != nil {
+		spec.NodeName, spec.Containers = p.Spec.NodeName, append(spec.Containers, corev1.Container{Ports: ports})
+	}
 	p.ObjectMeta = podMeta(p)
 	p.Spec, p.Status = spec, corev1.PodStatus{Phase: p.Status.Phase, PodIPs: p.Status.PodIPs, StartTime: p.Status.StartTime}
 }

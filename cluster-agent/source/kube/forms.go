@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"net/netip"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +30,12 @@ type service struct {
 	distribution string
 	// failover is the value of capture.AnnotationFailover, in lower case.
 	failover string
+	// detect is that of capture.AnnotationDetect, undeclared are the ports to which it applies, and undetected those that await their result.
+	detect                 string
+	undeclared, undetected []uint16
+	// external are its other addresses that kube-proxy handles, and nodePorts maps its TCP node ports to its ports.
+	external  []string
+	nodePorts map[uint16]uint16
 	// unknownKeys describes its mistyped labels and annotations.
 	unknownKeys string
 	// entry is set for the Service of this cluster's gateways only.
@@ -67,6 +74,8 @@ type node struct {
 	// addresses are those by which it may be reached from outside the cluster: the external ones or, when there are none, the internal ones.
 	addresses string
 	podCIDRs  string
+	// ips are all its addresses.
+	ips []netip.Addr
 }
 
 // namespace holds the fields of a Namespace that are used.
@@ -77,6 +86,8 @@ type namespace struct {
 	imports *string
 	mode    capture.Mode
 	labels  map[string]string
+	// detect is the value of capture.AnnotationDetect, in lower case.
+	detect string
 	// unknownKeys describes its mistyped labels and annotations.
 	unknownKeys string
 }

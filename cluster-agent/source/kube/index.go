@@ -31,6 +31,7 @@ type index struct {
 	sidecars *table[*corev1.Pod, sidecar]
 	pods     *table[*corev1.Pod, pod]
 	mesh     mesh
+	detected Detected
 	routes   *routes
 	// sliceNames are the names of each service's slices, sorted.
 	sliceNames map[model.ServiceKey][]string
@@ -55,7 +56,10 @@ func newIndex(region, system string, callers ...string) *index {
 		sliceNames: map[model.ServiceKey][]string{}, touched: map[model.ServiceKey]struct{}{}, told: map[model.ServiceKey]statement{},
 		ending: map[objectKey]int{}, callers: map[string]*table[*corev1.Pod, caller]{},
 	}
-	x.services = newTable(readService(system), x.serviceChanged)
+	x.services = newTable(func(o *corev1.Service) (service, bool) {
+		s, ok := readService(system)(o)
+		return x.withDetected(keyOf(o), s), ok
+	}, x.serviceChanged)
 	x.slices = newTable(readSlice, x.sliceChanged)
 	x.nodes = newTable(readNode, x.nodeChanged)
 	x.namespaces = newTable(readNamespace, x.namespaceChanged)
@@ -82,6 +86,7 @@ func (x *index) serviceChanged(k objectKey, was, is *service) {
 		if s != nil {
 			x.factsChanged = x.factsChanged || x.showsFamilies(k, *s)
 			x.gatewaysChanged = x.gatewaysChanged || s.entry != nil
+			x.mesh.forwardsChanged = x.mesh.forwardsChanged || s.forwarded()
 			if s.ingress != nil {
 				x.routes.ingress.touch()
 			}
@@ -100,6 +105,7 @@ func (x *index) sliceChanged(k objectKey, was, is *slice) {
 				x.routes.ingress.touch()
 			}
 			x.factsChanged = x.factsChanged || s.service == x.systemService(EgressService) || s.service == x.systemService(NameService)
+			x.mesh.forwardsChanged = x.mesh.forwardsChanged || s.service == x.systemService(EgressService)
 			x.gatewaysChanged = x.gatewaysChanged || s.service == x.systemService(GatewayService)
 		}
 	}
@@ -126,7 +132,7 @@ func (x *index) exportChanged(k objectKey, _, _ *export) {
 
 // nodeChanged touches services with pods on a node whose region or zone has changed, which happens once in a node's life.
 func (x *index) nodeChanged(k objectKey, was, is *node) {
-	x.gatewaysChanged = true
+	x.gatewaysChanged, x.mesh.forwardsChanged = true, true
 	if place(was) == place(is) {
 		return
 	}
@@ -173,6 +179,7 @@ func (x *index) next() source.Update {
 		x.factsChanged = is.tell(&u, k, was) || x.factsChanged
 	}
 	clear(x.touched)
+	x.settleForwards()
 	if now := x.mesh.cluster; now != before {
 		u.Capture = &now
 	}

@@ -21,7 +21,7 @@ const keyPrefix = "hanse.dev/"
 var knownKeys = map[string][]string{
 	"label": {capture.LabelMesh, capture.LabelSidecar, policy.LabelNamespace, gatewayapi.LabelIngress},
 	"annotation": {
-		capture.AnnotationPlainPorts, capture.AnnotationSkipped, capture.AnnotationFailover, capture.AnnotationInclude, capture.AnnotationExclude,
+		capture.AnnotationPlainPorts, capture.AnnotationSkipped, capture.AnnotationFailover, capture.AnnotationDetect, capture.AnnotationInclude, capture.AnnotationExclude,
 		capture.AnnotationServiceCIDRs, inject.AnnotationResources, inject.AnnotationClientCertificates, inject.AnnotationWorkloadAPI, inject.AnnotationJWTSVIDs,
 		mcs.AnnotationImports, gatewayapi.AnnotationReport,
 	},
@@ -29,7 +29,9 @@ var knownKeys = map[string][]string{
 
 // unknownKeys describes an object's labels and annotations that have keyPrefix but no effect; empty if there are none.
 func unknownKeys(m *metav1.ObjectMeta) string {
-	return intern(strings.Join(append(unknownOf(m.Labels, "label", "annotation"), unknownOf(m.Annotations, "annotation", "label")...), "; "))
+	const named = 4
+	found := append(unknownOf(m.Labels, "label", "annotation"), unknownOf(m.Annotations, "annotation", "label")...)
+	return intern(strings.Join(found[:min(len(found), named)], "; "))
 }
 
 func unknownOf(entries map[string]string, kind, otherKind string) (out []string) {

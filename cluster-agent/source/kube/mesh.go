@@ -25,6 +25,8 @@ type mesh struct {
 	pods map[objectKey]bool
 	// claims has the keys in cluster.Addresses of each Service, by its path, and of each captured pod, by its workload ID.
 	claims map[string][]string
+	// forwardsChanged is set if cluster.Forwards must be derived again.
+	forwardsChanged bool
 }
 
 func (x *index) activateMesh() {
@@ -44,11 +46,17 @@ func (x *index) podChanged(k objectKey, was, is *pod) {
 	if x.mesh.active && (was == nil || is == nil || was.captured || is.captured) {
 		x.mesh.pods[k] = true
 	}
+	for _, p := range []*pod{was, is} {
+		x.mesh.forwardsChanged = x.mesh.forwardsChanged || p != nil && p.hostPorts != nil
+	}
 }
 
 func (x *index) namespaceChanged(k objectKey, was, is *namespace) {
 	x.factsChanged = true
 	x.routes.ingress.touch()
+	if cmp.Or(was, &namespace{}).detect != cmp.Or(is, &namespace{}).detect {
+		x.applyDetected()
+	}
 	if !x.mesh.active || is == nil || was != nil && was.mode == is.mode {
 		return
 	}
@@ -78,7 +86,7 @@ func (x *index) settlePods() {
 	if len(x.mesh.pods) == 0 {
 		return
 	}
-	namespaces, ports := map[string]bool{}, map[objectKey][]capture.Port{}
+	namespaces, ports, detect := map[string]bool{}, map[objectKey][]capture.Port{}, map[objectKey][]uint16{}
 	for k := range x.mesh.pods {
 		namespaces[k.namespace] = true
 	}
@@ -90,11 +98,14 @@ func (x *index) settlePods() {
 			if k := (objectKey{s.service.Namespace, e.pod}); x.mesh.pods[k] {
 				x.touch(s.service)
 				ports[k] = append(ports[k], x.portsOf(s)...)
+				for _, p := range x.toDetect(s, e) {
+					detect[k] = append(detect[k], p.Target)
+				}
 			}
 		}
 	}
 	for k := range x.mesh.pods {
-		x.settlePod(k, ports[k])
+		x.settlePod(k, ports[k], slices.Compact(slices.Sorted(slices.Values(detect[k]))))
 	}
 	x.mesh.pods = map[objectKey]bool{}
 }
@@ -110,10 +121,11 @@ func (x *index) portsOf(s slice) (out []capture.Port) {
 	return out
 }
 
-func (x *index) settlePod(k objectKey, ports []capture.Port) {
+func (x *index) settlePod(k objectKey, ports []capture.Port, detect []uint16) {
 	m, p, id := &x.mesh, x.pods.held[k], model.PodWorkloadID(k.namespace, k.name)
 	var is *capture.Pod
 	var addresses []string
+	a := capture.Address{Namespace: k.namespace, ServiceAccount: p.accountName(), Dedicated: m.dedicated}
 	if p.captured {
 		slices.SortFunc(ports, func(a, b capture.Port) int {
 			return cmp.Or(cmp.Compare(a.Target, b.Target), a.Service.Compare(b.Service), cmp.Compare(a.Number, b.Number))
@@ -121,16 +133,58 @@ func (x *index) settlePod(k objectKey, ports []capture.Port) {
 		// Injection has rejected an invalid annotation; of a later one, the valid ports count.
 		plain, _ := capture.ParsePorts(p.plainPorts)
 		is, addresses = &capture.Pod{Terminating: p.terminating, Strict: x.modeOf(k, p).Strict(), PlainPorts: plain, Ports: slices.Compact(ports)}, strings.Fields(p.addresses)
+		is.Former, is.Detect, a.CountedAs = formerPorts(m.cluster.Pods.At(id), is.Ports), detect, x.countedAs(is.Ports)
 	}
 	before := m.cluster.Pods.Len()
 	m.cluster.Pods = withEntry(m.cluster.Pods, id, is)
-	switch n := m.cluster.Namespaces.At(k.namespace) + m.cluster.Pods.Len() - before; {
-	case n == 0:
-		m.cluster.Namespaces = m.cluster.Namespaces.Without(k.namespace)
-	case m.cluster.Pods.Len() != before:
-		m.cluster.Namespaces = m.cluster.Namespaces.With(k.namespace, n)
+	m.cluster.Namespaces = withCount(m.cluster.Namespaces, k.namespace, m.cluster.Pods.Len()-before)
+	claimed := m.claims[id]
+	if m.claim(id, addresses, a); !slices.Equal(claimed, m.claims[id]) {
+		m.countNeighbours(claimed, -1)
+		m.countNeighbours(m.claims[id], 1)
 	}
-	m.claim(id, addresses, capture.Address{Namespace: k.namespace, ServiceAccount: p.accountName(), Dedicated: m.dedicated})
+}
+
+func (m *mesh) countNeighbours(keys []string, change int) {
+	for _, key := range keys {
+		m.cluster.Neighbourhoods = withCount(m.cluster.Neighbourhoods, capture.Neighbourhood(capture.AddressOf(key)).String(), change)
+	}
+}
+
+// withCount returns a map with a changed count, and without the key for zero.
+func withCount(m treap.Map[int], key string, change int) treap.Map[int] {
+	switch {
+	case change == 0:
+		return m
+	case m.At(key)+change == 0:
+		return m.Without(key)
+	}
+	return m.With(key, m.At(key)+change)
+}
+
+// formerPorts returns capture.Pod.Former after a change of the pod's ports.
+func formerPorts(was *capture.Pod, ports []capture.Port) (out []capture.Port) {
+	const most = 32
+	if was == nil {
+		return nil
+	}
+	for _, p := range slices.Concat(was.Ports, was.Former) {
+		if len(out) < most && !slices.Contains(ports, p) {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// countedAs returns capture.Address.CountedAs. Clients most likely have the address from a headless Service.
+func (x *index) countedAs(ports []capture.Port) (first model.ServiceKey) {
+	for _, p := range ports {
+		if x.services.held[objectKey{p.Service.Namespace, p.Service.Name}].headless {
+			return p.Service
+		}
+		first = cmp.Or(first, p.Service)
+	}
+	return first
 }
 
 func (p pod) accountName() string { return cmp.Or(p.account, model.DefaultServiceAccount) }
@@ -200,6 +254,7 @@ func (x *index) settleService(k model.ServiceKey) bool {
 			is.ClusterIP, _ = netip.ParseAddr(s.clusterIPs[0])
 		}
 	}
+	m.forwardsChanged = m.forwardsChanged || a.Federated || is != nil && m.cluster.Services.At(k.Path()) == nil && s.forwarded()
 	if m.cluster.Services = withEntry(m.cluster.Services, k.Path(), is); is == nil && !a.Federated {
 		s.clusterIPs = nil
 	}

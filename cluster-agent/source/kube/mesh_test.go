@@ -118,7 +118,9 @@ func TestLawTheMeshFollowsEveryChange(t *testing.T) {
 			var table func(*index) holder
 			switch rapid.IntRange(0, 4).Draw(t, "kind") {
 			case 0:
-				object, table = serviceAt(k, fmt.Sprint("10.96.0.", i+1)), func(x *index) holder { return x.services }
+				s := serviceAt(k, fmt.Sprint("10.96.0.", i+1))
+				s.Spec.ExternalIPs = rapid.SliceOfN(rapid.SampledFrom([]string{"10.8.0.1", "10.8.0.2"}), 0, 1).Draw(t, "external")
+				object, table = s, func(x *index) holder { return x.services }
 			case 1:
 				object, table = sliceOf(k, k.Name, rapid.SliceOfDistinct(rapid.SampledFrom(addresses), rapid.ID).Draw(t, "endpoints")...), func(x *index) holder { return x.slices }
 			case 2:
@@ -148,6 +150,11 @@ func TestLawTheMeshFollowsEveryChange(t *testing.T) {
 			do(fresh)
 		}
 		want := fold(fresh.all(), capture.Cluster{}, wantPods)
+		for _, id := range got.Pods.Names() {
+			p := *got.Pods.At(id)
+			p.Former = nil // It is history.
+			got.Pods = got.Pods.With(id, &p)
+		}
 		if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(knownOnly(x, pods), knownOnly(x, wantPods)) {
 			t.Fatalf("after the changes %+v with %+v\nfresh %+v with %+v", got.Pods.Values(), pods, want.Pods.Values(), wantPods)
 		}
@@ -186,11 +193,21 @@ func TestSidecarProblemsNameDeployments(t *testing.T) {
 		replica("front", "10.1.0.1", ""), replica("front", "10.1.0.2", ""), replica("reviews", "10.1.0.3", "1"), replica("ratings", "10.1.0.4", "2"), optedOut,
 	})
 	clients := []netip.AddrPort{netip.MustParseAddrPort("10.1.0.1:8080"), netip.MustParseAddrPort("10.1.0.2:8080"), netip.MustParseAddrPort("192.0.2.1:9090")}
-	got := model.ProblemTexts(s.SidecarProblems("2", map[string][]netip.AddrPort{"shop--pod-10-1-0-4": clients}))
+	rejected := func(reason model.RejectionReason, from string, n uint64) model.Rejection {
+		return model.Rejection{Reason: reason, From: netip.MustParseAddr(from), To: netip.MustParseAddrPort("10.1.0.4:80"), AtLeast: n}
+	}
+	got := model.ProblemTexts(s.SidecarProblems("2", map[string]model.PodReport{"shop--pod-10-1-0-4": {PlainClients: clients, Rejections: []model.Rejection{
+		rejected(model.RejectedStrict, "10.1.0.6", 100), rejected(model.RejectedPlainProtocol, "10.1.0.3", 1),
+		rejected(model.RejectedPlainProtocol, "192.0.2.1", 1), rejected(model.RejectedPlainProtocol, "192.0.2.2", 10),
+	}}}))
 	want := []string{
 		"shop/front has 2 pods without a sidecar, so without mTLS or policies: they were created before the label hanse.dev/mesh was set",
 		"shop/reviews has 1 pod with a sidecar of version 1, and the agent has 2",
 		"shop/ratings has received plain text in the last two minutes from 192.0.2.1 (port 9090), shop/front (port 8080)",
+		"strict mode rejects plain text to shop/ratings from shop/batch (port 80, 100 or more connections)",
+		"shop/ratings expects HTTP, and rejects another protocol from 192.0.2.2 (port 80, 10 or more connections)",
+		"connections to shop/ratings fail because they arrive without the IP TTL that marks mTLS, which the network has probably rewritten: " +
+			"from shop/reviews (port 80, 1 or more connections)",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
@@ -233,5 +250,58 @@ func TestMistypedKeysAreReported(t *testing.T) {
 	}
 	if got := model.ProblemTexts(s.SidecarProblems("1", nil)); !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+func TestForwardedPortsLeadToServicesAndPods(t *testing.T) {
+	x, s, p := newIndex("eu", "hanse-system"), serviceAt(reviews, "10.96.0.1"), replica("reviews", "10.1.0.2", "1")
+	s.Spec.Ports[0].NodePort = 30080
+	s.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{IP: "10.8.0.1"}, {IP: "10.8.0.2", IPMode: new(corev1.LoadBalancerIPModeProxy)}}
+	p.Spec.NodeName, p.Spec.Containers = "a", []corev1.Container{{Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 18080}}}}
+	strip(p)
+	x.nodes.set(objectKey{name: "a"}, node{ips: parseIPs([]string{"10.7.0.1", "fd07::1"})})
+	x.nodes.set(objectKey{name: "b"}, node{ips: parseIPs([]string{"10.7.0.2"})})
+	x.services.put(s)
+	x.pods.put(p)
+	x.next()
+	x.slices.put(sliceOf(reviews, "a", "10.1.0.2"))
+	got, forwards := map[string]capture.Forwards{}, x.next().Capture.Forwards
+	for _, key := range forwards.Names() {
+		got[capture.AddressOf(key).String()] = *forwards.At(key)
+	}
+	if want := "map[10.7.0.1:map[18080:10.1.0.2:8080 30080:10.96.0.1:80] 10.7.0.2:map[30080:10.96.0.1:80] 10.8.0.1:map[80:10.96.0.1:80]]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v\nwant %s", got, want)
+	}
+}
+
+func TestADetectedProtocolNeedsAllSidecarsAndLasts(t *testing.T) {
+	s := &Source{index: newIndex("eu", "hanse-system")}
+	x, shop, service, endpoints := s.index, shopIn(capture.ModeEnabled), serviceAt(reviews, "10.96.0.1"), sliceOf(reviews, "a", "10.1.0.1", "10.1.0.2")
+	service.Spec.Ports[0].Name, endpoints.Ports[0].Name = "web", new("web")
+	x.services.put(service)
+	x.slices.put(endpoints)
+	x.pods.replace([]*corev1.Pod{replica("reviews", "10.1.0.1", "1"), replica("reviews", "10.1.0.2", "1")})
+	for _, step := range []struct {
+		detect        string
+		first, second model.Protocol
+		want          string
+	}{
+		{"", "http", "http", "tcp, probes [], opaque [80]"},
+		{"true", "http", "", "tcp, probes [8080], opaque [80 (detection waits for its sidecars)]"},
+		{"true", "http", "http", "http, probes [], opaque []"},
+		{"true", "tcp", "tcp", "http, probes [], opaque []"},
+		{"false", "", "", "tcp, probes [], opaque [80]"},
+		{"true", "http", "http2", "tcp, probes [], opaque [80 (not detected as HTTP)]"},
+	} {
+		shop.Annotations = map[string]string{capture.AnnotationDetect: step.detect}
+		x.namespaces.put(shop)
+		s.SetDetected(s.Detect(map[string]model.PodReport{
+			"shop--pod-10-1-0-1": {Protocols: map[uint16]model.Protocol{8080: step.first}}, "shop--pod-10-1-0-2": {Protocols: map[uint16]model.Protocol{8080: step.second}},
+		}))
+		c := x.all().Capture
+		got := fmt.Sprintf("%s, probes %v, opaque %v", c.Services.At(reviews.Path()).Ports[0].Protocol, c.Pods.At("shop--pod-10-1-0-1").Detect, x.opaquePorts()[objectKey{"shop", "reviews"}])
+		if got != step.want {
+			t.Fatalf("%+v: %s", step, got)
+		}
 	}
 }

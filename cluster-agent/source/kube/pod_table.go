@@ -24,6 +24,9 @@ type pod struct {
 	// eligible is set if it runs in a network of its own without any sidecar. skipped is the reason if injection has left it out.
 	eligible bool
 	skipped  string
+	// hostPorts are those of a captured pod on its node.
+	hostPorts []corev1.ContainerPort
+	node      string
 	// unknownKeys describes its mistyped labels and annotations.
 	unknownKeys string
 }
@@ -37,7 +40,7 @@ func readPod(p *corev1.Pod) (pod, bool) {
 		addresses: string(addresses), owner: intern(ownerOf(p)), account: intern(p.Spec.ServiceAccountName), mode: capture.Mode(intern(p.Labels[capture.LabelMesh])),
 		terminating: p.DeletionTimestamp != nil, captured: injected && !p.Spec.HostNetwork, version: intern(version), plainPorts: intern(p.Annotations[capture.AnnotationPlainPorts]),
 		eligible: !p.Spec.HostNetwork && !hasProxy && p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && !injected,
-		skipped:  intern(p.Annotations[capture.AnnotationSkipped]), unknownKeys: unknownKeys(&p.ObjectMeta),
+		skipped:  intern(p.Annotations[capture.AnnotationSkipped]), unknownKeys: unknownKeys(&p.ObjectMeta), hostPorts: hostPorts(p), node: intern(p.Spec.NodeName),
 	}, p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 }
 

@@ -24,6 +24,7 @@ func readService(system string) func(*corev1.Service) (service, bool) {
 			kind: s.Spec.Type, headless: s.Spec.ClusterIP == corev1.ClusterIPNone,
 			affinity: string(s.Spec.SessionAffinity), ports: readPorts(s.Spec.Ports), families: readFamilies(s.Spec),
 			failover: strings.ToLower(s.Annotations[capture.AnnotationFailover]), ingress: gatewayapi.ReadService(s), unknownKeys: unknownKeys(&s.ObjectMeta),
+			detect: strings.ToLower(s.Annotations[capture.AnnotationDetect]), undeclared: undeclaredPorts(s.Spec.Ports), external: externalIPs(s), nodePorts: nodePorts(s),
 		}
 		if !out.headless {
 			out.clusterIPs = s.Spec.ClusterIPs
@@ -133,6 +134,11 @@ func readNode(n *corev1.Node) (node, bool) {
 		region: intern(n.Labels[corev1.LabelTopologyRegion]), zone: intern(n.Labels[corev1.LabelTopologyZone]),
 		podCIDRs: strings.Join(n.Spec.PodCIDRs, " "), addresses: nodeAddresses(n.Status.Addresses),
 	}
+	for _, a := range n.Status.Addresses {
+		if ip, err := netip.ParseAddr(a.Address); err == nil {
+			out.ips = append(out.ips, ip)
+		}
+	}
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
 			out.ready = c.Status == corev1.ConditionTrue
@@ -159,6 +165,7 @@ func nodeAddresses(all []corev1.NodeAddress) string {
 
 func readNamespace(n *corev1.Namespace) (namespace, bool) {
 	out := namespace{active: n.DeletionTimestamp == nil, mode: capture.Mode(n.Labels[capture.LabelMesh]), labels: n.Labels, unknownKeys: unknownKeys(&n.ObjectMeta)}
+	out.detect = strings.ToLower(n.Annotations[capture.AnnotationDetect])
 	if value, chosen := n.Annotations[mcs.AnnotationImports]; chosen {
 		out.imports = &value
 	}

@@ -3,7 +3,6 @@ package kube
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -11,9 +10,9 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
-// SidecarProblems reports, by Deployment or other owner, the pods that lack their sidecar, those with one of another version than the agent's, and the
-// clients that connect in plain text. plainClients has their addresses, each with the pod's port, by the workload ID of the sidecar that they connect to.
-func (s *Source) SidecarProblems(version string, plainClients map[string][]netip.AddrPort) []model.SiteProblem {
+// SidecarProblems reports, by Deployment or other owner, the pods that lack their sidecar, those with one of another version than the agent's, opaque
+// ports, and the clients in the reports of sidecars.
+func (s *Source) SidecarProblems(version string, reports map[string]model.PodReport) []model.SiteProblem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.index
@@ -44,19 +43,26 @@ func (s *Source) SidecarProblems(version string, plainClients map[string][]netip
 		s.byOwner(model.ProblemSidecarOutdated, outdated, func(owner string, versions []string) string {
 			return fmt.Sprintf("%s has %s with a sidecar of version %s, and the agent has %s", owner, podCount(len(versions)), model.Few(distinct(versions), 3), version)
 		}),
-		s.byOwner(model.ProblemPlainClients, x.plainClientsOf(plainClients), func(owner string, clients []string) string {
-			return fmt.Sprintf("%s has received plain text in the last two minutes from %s", owner, model.Few(distinct(clients), 8))
-		}))
+		s.byOwner(model.ProblemPortOpaque, x.opaquePorts(), func(service string, ports []string) string {
+			return fmt.Sprintf("Service %s declares no protocol for port %s, so its requests and their errors are not seen", service, model.Few(ports, 8))
+		}),
+		s.clientProblems(reports))
 }
 
 // invalidLabels describes the labels and annotations whose values are unknown. Kubernetes accepts any value, and the webhook sees only new pods.
 func (x *index) invalidLabels() map[objectKey][]string {
 	const effect = "New pods get no sidecar, and existing sidecars accept only mTLS"
 	out := map[objectKey][]string{}
+	boolean := func(k objectKey, object, key, value, effect string) {
+		if value != "" && value != "true" && value != "false" {
+			out[k] = append(out[k], fmt.Sprintf("%s: annotation %s: %.20q is neither true nor false, so %s", object, key, value, effect))
+		}
+	}
 	for k, n := range x.namespaces.held {
 		if err := n.mode.Validate(); err != nil {
 			out[objectKey{k.name, "*"}] = []string{fmt.Sprintf("namespace %s: %v. %s", k.name, err, effect)}
 		}
+		boolean(objectKey{k.name, "*"}, "namespace "+k.name, capture.AnnotationDetect, n.detect, "detection is off")
 	}
 	for k, p := range x.pods.held {
 		if err, owner := p.mode.Validate(), (objectKey{k.namespace, p.owner}); err != nil {
@@ -64,9 +70,8 @@ func (x *index) invalidLabels() map[objectKey][]string {
 		}
 	}
 	for k, s := range x.services.held {
-		if s.failover != "" && s.failover != "true" && s.failover != "false" {
-			out[k] = append(out[k], fmt.Sprintf("Service %s/%s: annotation %s: %.20q is neither true nor false, so it fails over", k.namespace, k.name, capture.AnnotationFailover, s.failover))
-		}
+		boolean(k, "Service "+serviceKey(k).Path(), capture.AnnotationFailover, s.failover, "it fails over")
+		boolean(k, "Service "+serviceKey(k).Path(), capture.AnnotationDetect, s.detect, "detection is off")
 	}
 	return out
 }
@@ -76,36 +81,6 @@ func (s *Source) byOwner(code model.ProblemCode, found map[objectKey][]string, t
 	for _, k := range slices.SortedFunc(maps.Keys(found), objectKey.compare) {
 		name := serviceKey(k).Path()
 		out = append(out, model.SiteProblem{Code: code, Subject: "pods/" + string(s.cfg.Cluster) + "/" + name, Text: text(name, found[k])})
-	}
-	return out
-}
-
-// plainClientsOf returns the clients of each owner's pods, named by their own owner where they are pods.
-func (x *index) plainClientsOf(byWorkload map[string][]netip.AddrPort) map[objectKey][]string {
-	if len(byWorkload) == 0 {
-		return nil
-	}
-	names, servers := map[string]string{}, map[string]objectKey{}
-	for k, p := range x.pods.held {
-		owner := objectKey{k.namespace, p.owner}
-		for _, address := range strings.Fields(p.addresses) {
-			names[address] = serviceKey(owner).Path()
-		}
-		if p.captured {
-			servers[model.PodWorkloadID(k.namespace, k.name)] = owner
-		}
-	}
-	out := map[objectKey][]string{}
-	for id, clients := range byWorkload {
-		for _, c := range clients {
-			name, isPod := names[c.Addr().String()]
-			if !isPod {
-				name = c.Addr().String()
-			}
-			if server, known := servers[id]; known {
-				out[server] = append(out[server], fmt.Sprintf("%s (port %d)", name, c.Port()))
-			}
-		}
 	}
 	return out
 }

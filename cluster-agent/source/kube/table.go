@@ -38,6 +38,10 @@ func (t *table[O, V]) put(object O) {
 		t.drop(k)
 		return
 	}
+	t.set(k, is)
+}
+
+func (t *table[O, V]) set(k objectKey, is V) {
 	was, known := t.held[k]
 	if known && reflect.DeepEqual(was, is) {
 		return

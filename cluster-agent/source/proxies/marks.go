@@ -18,8 +18,8 @@ import (
 
 const (
 	markRemedy     = "set the chart value inbound: dedicated"
-	socketLBEffect = "socket load balancing hides Services from sidecars, so routes and failover do not apply, and requests to clusterset.local leave " +
-		"their pod in plain text and without its identity"
+	socketLBEffect = "socket load balancing hides Services from sidecars, so routes and failover do not apply to ordinary names; while no agent is reachable, " +
+		"first connections leave their pod in plain text and without its identity"
 )
 
 // Network holds the requirements of a cluster's sidecars.

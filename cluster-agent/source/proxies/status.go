@@ -3,13 +3,13 @@ package proxies
 import (
 	"maps"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/grpc/status"
 
+	"github.com/hanse-mesh/hanse/api/codec"
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -37,7 +37,7 @@ type report struct {
 	acknowledged *string
 	// metricsAddress is the host:port of its metrics for other machines.
 	metricsAddress string
-	plainClients   []netip.AddrPort
+	pod            model.PodReport
 }
 
 func readReport(r *hansev1.ProxyReport) report {
@@ -52,11 +52,7 @@ func readReport(r *hansev1.ProxyReport) report {
 	for _, t := range r.GetTroubles()[:min(maxTroubles, len(r.GetTroubles()))] {
 		out.troubles = append(out.troubles, text(t))
 	}
-	for _, text := range r.GetPlainClients()[:min(model.MaxPlainClients, len(r.GetPlainClients()))] {
-		if client, err := netip.ParseAddrPort(text); err == nil {
-			out.plainClients = append(out.plainClients, client)
-		}
-	}
+	out.pod = codec.PodReportFromProto(r)
 	if t := r.GetCertificateExpiry(); t != nil && t.IsValid() {
 		out.certificateExpiry = t.AsTime()
 	}
@@ -86,14 +82,14 @@ func (s *Site) Workloads() []model.Workload {
 	return s.workloads(all)
 }
 
-// PlainClients returns the clients without a sidecar that connected proxies report, by workload.
-func (s *Site) PlainClients() map[string][]netip.AddrPort {
+// PodReports returns the reports of connected sidecars that have observed something, by workload.
+func (s *Site) PodReports() map[string]model.PodReport {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := map[string][]netip.AddrPort{}
+	out := map[string]model.PodReport{}
 	for id, e := range s.entries {
-		if e.stream != nil && len(e.report.plainClients) > 0 {
-			out[id] = e.report.plainClients
+		if r := e.report.pod; e.stream != nil && len(r.PlainClients)+len(r.Rejections)+len(r.Protocols) > 0 {
+			out[id] = r
 		}
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -115,6 +116,7 @@ func printCalls(w io.Writer, calls rest.Calls, wide bool) {
 		}
 		output.Row(w, cells...)
 	}
+	printOpaque(w, calls)
 	printOutcomes(w, calls)
 	for _, r := range calls.Refusals {
 		by := "because no policy allows them"
@@ -149,6 +151,18 @@ func printCalls(w io.Writer, calls rest.Calls, wide bool) {
 		if c.Uncounted > 0 {
 			fmt.Fprintf(w, "traffic from %d proxies in cluster %s is not counted: upgrade them if they run an older release\n", c.Uncounted, c.Cluster)
 		}
+	}
+}
+
+// printOpaque names the services of which only connections are counted, because their error rate says nothing about their requests.
+func printOpaque(w io.Writer, calls rest.Calls) {
+	sums := map[string]model.Calls{}
+	for _, c := range calls.Calls {
+		sums[c.Service] = sums[c.Service].Plus(c.Calls)
+	}
+	maps.DeleteFunc(sums, func(_ string, c model.Calls) bool { return c.Connections == 0 || c.Requests > 0 })
+	if len(sums) > 0 {
+		fmt.Fprintf(w, "opaque TCP, so failed requests are not seen: %s. If a port is HTTP, set 'appProtocol: http' on it\n", model.Few(slices.Sorted(maps.Keys(sums)), 5))
 	}
 }
 

@@ -5,9 +5,12 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/detect"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -34,21 +37,54 @@ func (p *Supervisor) runCapture(ctx context.Context) error {
 	if p.capture == nil {
 		return nil
 	}
-	return run.Group(ctx, p.capture.Run, p.reportPlainClients)
+	if !p.workload.CapturesPod() {
+		return p.capture.Run(ctx)
+	}
+	return run.Group(ctx, p.capture.Run, p.reportPod, func(ctx context.Context) error { return p.capture.KeepBypass(ctx, proxy.SignalRules) })
 }
 
-// plainClientsInterval is the interval at which a captured pod's clients without a sidecar are read. Envoy remembers each for at least a minute.
-const plainClientsInterval = 5 * time.Second
+// podReportInterval is the interval of a sidecar's observations. Envoy remembers a client in plain text for at least a minute.
+const podReportInterval = 5 * time.Second
 
-func (p *Supervisor) reportPlainClients(ctx context.Context) error {
-	for p.workload.CapturesPod() && clock.Sleep(ctx, p.clock, plainClientsInterval) == nil {
+func (p *Supervisor) reportPod(ctx context.Context) error {
+	var r model.PodReport
+	for clock.Sleep(ctx, p.clock, podReportInterval) == nil {
 		request, cancel := context.WithTimeout(ctx, countPatience)
 		if hosts, err := p.admin.Get(request, xds.PlainClientsPath()); err == nil {
-			p.core.Client.SetPlainClients(xds.ReadPlainClients(hosts))
+			r.PlainClients = xds.ReadPlainClients(hosts)
 		}
 		cancel()
+		r.Protocols, r.Rejections = p.detectProtocols(ctx, r.Protocols), p.rejections.Recent(p.clock.Now())
+		p.core.Client.SetPodReport(r)
 	}
 	return nil
+}
+
+// detectProtocols returns the protocols that the agent asks for, and probes only the ports that are not known.
+func (p *Supervisor) detectProtocols(ctx context.Context, known map[uint16]model.Protocol) map[uint16]model.Protocol {
+	out := map[uint16]model.Protocol{}
+	for _, port := range p.capture.ToDetect() {
+		protocol, ok := known[port]
+		for _, ip := range p.workload.Capture.PodIPs {
+			if !ok {
+				protocol, ok = detect.Port(ctx, netip.AddrPortFrom(ip, port), detect.Timeout)
+			}
+		}
+		if ok {
+			out[port] = protocol
+		}
+	}
+	return out
+}
+
+var rejectedConnections = process.CounterFamily("rejected_connections_total", "captured connections that were closed because of strict mode or their protocol", "reason")
+
+func (p *Supervisor) writeRejections(t *process.Table) {
+	t.Begin(rejectedConnections)
+	totals := p.rejections.Totals()
+	for _, reason := range []model.RejectionReason{model.RejectedStrict, model.RejectedProtocol, model.RejectedPlainProtocol} {
+		t.Sample(rejectedConnections, rejectedConnections.Labels(string(reason)), "", totals[reason])
+	}
 }
 
 // configurationChanged signals that the Envoy is offered another configuration, or has responded to one.

@@ -12,6 +12,7 @@ func (p *Supervisor) measure() {
 	process.Gauge(p.registry, "agent_connected", "1 while the proxy is receiving configuration from its agent", func() float64 { return process.BoolGauge(p.relay.Connected()) })
 	process.Gauge(p.registry, "agent_attached", "1 while the registration stream to the agent is open", func() float64 { return process.BoolGauge(p.core.Client.Attached()) })
 	p.registry.AddTable(p.writeCertificates)
+	p.registry.AddTable(p.writeRejections)
 	p.registry.MustRegister(p.core.Registry, newEnvoyCollector(p.admin.Get, p.process.Pid, p.clock.Now))
 	process.Gauge(p.registry, "nacks", "configurations currently rejected by Envoy", func() float64 { return float64(len(p.cache.Nacks(selfClass))) })
 	process.Gauge(p.registry, "configuration_settled", "1 while Envoy has accepted all of its configuration", func() float64 { return process.BoolGauge(p.cache.Settled(selfClass)) })

@@ -72,8 +72,9 @@ type Supervisor struct {
 	callersTold chan struct{}
 	acks        *acknowledging
 	// capture is nil without --capture.
-	capture *proxy.Capture
-	svids   svidParts
+	capture    *proxy.Capture
+	rejections proxy.Rejections
+	svids      svidParts
 	// relayed is the configuration by which the log finds the clusters of hosts. It is no part of state, whose lock is held while the log is told of a
 	// new one.
 	relayed atomic.Pointer[xds.Resources]

@@ -78,6 +78,7 @@ func (p *Supervisor) clusterAt(name, host string) (member, address string) {
 }
 
 func (p *Supervisor) takeLogs(told *logsv1.LogsData) {
+	p.rejections.Take(told, p.clock.Now())
 	p.tapLogs(told)
 	if p.calls != nil {
 		p.calls.Take(told)

@@ -1292,7 +1292,11 @@ type ProxyReport struct {
 	// plain_clients are recent clients without a sidecar of a captured pod: their IP, with the port of the pod.
 	PlainClients []string `protobuf:"bytes,7,rep,name=plain_clients,json=plainClients,proto3" json:"plain_clients,omitempty"`
 	// issuer_key_id is the authority key identifier of the certificate in use.
-	IssuerKeyId   []byte `protobuf:"bytes,8,opt,name=issuer_key_id,json=issuerKeyId,proto3" json:"issuer_key_id,omitempty"`
+	IssuerKeyId []byte `protobuf:"bytes,8,opt,name=issuer_key_id,json=issuerKeyId,proto3" json:"issuer_key_id,omitempty"`
+	// rejections are those of a captured pod in the last minutes.
+	Rejections []*RejectedConnections `protobuf:"bytes,9,rep,name=rejections,proto3" json:"rejections,omitempty"`
+	// protocols are the detected protocols of a captured pod's ports.
+	Protocols     map[uint32]string `protobuf:"bytes,10,rep,name=protocols,proto3" json:"protocols,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1383,6 +1387,89 @@ func (x *ProxyReport) GetIssuerKeyId() []byte {
 	return nil
 }
 
+func (x *ProxyReport) GetRejections() []*RejectedConnections {
+	if x != nil {
+		return x.Rejections
+	}
+	return nil
+}
+
+func (x *ProxyReport) GetProtocols() map[uint32]string {
+	if x != nil {
+		return x.Protocols
+	}
+	return nil
+}
+
+// RejectedConnections are connections from one IP to one IP and port that a sidecar has closed without forwarding them.
+type RejectedConnections struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	AtLeast       uint64                 `protobuf:"varint,4,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RejectedConnections) Reset() {
+	*x = RejectedConnections{}
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RejectedConnections) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RejectedConnections) ProtoMessage() {}
+
+func (x *RejectedConnections) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RejectedConnections.ProtoReflect.Descriptor instead.
+func (*RejectedConnections) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RejectedConnections) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RejectedConnections) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *RejectedConnections) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *RejectedConnections) GetAtLeast() uint64 {
+	if x != nil {
+		return x.AtLeast
+	}
+	return 0
+}
+
 // Acknowledgement names the newest configuration of which an Envoy has accepted all that it asked for.
 type Acknowledgement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1394,7 +1481,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1493,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[18]
+	mi := &file_hanse_v1_site_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1506,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{18}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Acknowledgement) GetSet() string {
@@ -1453,7 +1540,7 @@ type CallReport struct {
 
 func (x *CallReport) Reset() {
 	*x = CallReport{}
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1552,7 @@ func (x *CallReport) String() string {
 func (*CallReport) ProtoMessage() {}
 
 func (x *CallReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[19]
+	mi := &file_hanse_v1_site_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1565,7 @@ func (x *CallReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallReport.ProtoReflect.Descriptor instead.
 func (*CallReport) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{19}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CallReport) GetInstance() string {
@@ -1566,7 +1653,7 @@ type PortResults struct {
 
 func (x *PortResults) Reset() {
 	*x = PortResults{}
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1665,7 @@ func (x *PortResults) String() string {
 func (*PortResults) ProtoMessage() {}
 
 func (x *PortResults) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[20]
+	mi := &file_hanse_v1_site_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1678,7 @@ func (x *PortResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortResults.ProtoReflect.Descriptor instead.
 func (*PortResults) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{20}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PortResults) GetService() string {
@@ -1676,7 +1763,7 @@ type ServiceOutcome struct {
 
 func (x *ServiceOutcome) Reset() {
 	*x = ServiceOutcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1688,7 +1775,7 @@ func (x *ServiceOutcome) String() string {
 func (*ServiceOutcome) ProtoMessage() {}
 
 func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[21]
+	mi := &file_hanse_v1_site_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1701,7 +1788,7 @@ func (x *ServiceOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOutcome.ProtoReflect.Descriptor instead.
 func (*ServiceOutcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{21}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ServiceOutcome) GetService() string {
@@ -1770,7 +1857,7 @@ type OpenCalls struct {
 
 func (x *OpenCalls) Reset() {
 	*x = OpenCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +1869,7 @@ func (x *OpenCalls) String() string {
 func (*OpenCalls) ProtoMessage() {}
 
 func (x *OpenCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[22]
+	mi := &file_hanse_v1_site_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +1882,7 @@ func (x *OpenCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCalls.ProtoReflect.Descriptor instead.
 func (*OpenCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{22}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OpenCalls) GetServices() []*ServiceOpen {
@@ -1817,7 +1904,7 @@ type ServiceOpen struct {
 
 func (x *ServiceOpen) Reset() {
 	*x = ServiceOpen{}
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1916,7 @@ func (x *ServiceOpen) String() string {
 func (*ServiceOpen) ProtoMessage() {}
 
 func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[23]
+	mi := &file_hanse_v1_site_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1929,7 @@ func (x *ServiceOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceOpen.ProtoReflect.Descriptor instead.
 func (*ServiceOpen) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{23}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ServiceOpen) GetService() string {
@@ -1880,7 +1967,7 @@ type PortAnswers struct {
 
 func (x *PortAnswers) Reset() {
 	*x = PortAnswers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +1979,7 @@ func (x *PortAnswers) String() string {
 func (*PortAnswers) ProtoMessage() {}
 
 func (x *PortAnswers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[24]
+	mi := &file_hanse_v1_site_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +1992,7 @@ func (x *PortAnswers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortAnswers.ProtoReflect.Descriptor instead.
 func (*PortAnswers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{24}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PortAnswers) GetPort() uint32 {
@@ -1958,7 +2045,7 @@ type ServiceCalls struct {
 
 func (x *ServiceCalls) Reset() {
 	*x = ServiceCalls{}
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2057,7 @@ func (x *ServiceCalls) String() string {
 func (*ServiceCalls) ProtoMessage() {}
 
 func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[25]
+	mi := &file_hanse_v1_site_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2070,7 @@ func (x *ServiceCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceCalls.ProtoReflect.Descriptor instead.
 func (*ServiceCalls) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{25}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ServiceCalls) GetService() string {
@@ -2109,7 +2196,7 @@ type ServiceRefusals struct {
 
 func (x *ServiceRefusals) Reset() {
 	*x = ServiceRefusals{}
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2208,7 @@ func (x *ServiceRefusals) String() string {
 func (*ServiceRefusals) ProtoMessage() {}
 
 func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[26]
+	mi := &file_hanse_v1_site_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2221,7 @@ func (x *ServiceRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRefusals.ProtoReflect.Descriptor instead.
 func (*ServiceRefusals) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{26}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ServiceRefusals) GetService() string {
@@ -2196,7 +2283,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2295,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[27]
+	mi := &file_hanse_v1_site_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2308,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{27}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AttachResponse) GetMessage() isAttachResponse_Message {
@@ -2344,7 +2431,7 @@ type FormerIssuers struct {
 
 func (x *FormerIssuers) Reset() {
 	*x = FormerIssuers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2356,7 +2443,7 @@ func (x *FormerIssuers) String() string {
 func (*FormerIssuers) ProtoMessage() {}
 
 func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[28]
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2369,7 +2456,7 @@ func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerIssuers.ProtoReflect.Descriptor instead.
 func (*FormerIssuers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{28}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FormerIssuers) GetKeyIds() [][]byte {
@@ -2402,7 +2489,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2501,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2514,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2450,7 +2537,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2462,7 +2549,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2562,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2517,7 +2604,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2616,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2629,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2561,7 +2648,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2660,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2673,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2688,7 +2775,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x0eWorkloadHealth\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\bR\x05ready\x12\x1a\n" +
 	"\bdraining\x18\x02 \x01(\bR\bdraining\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xf0\x02\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xb1\x04\n" +
 	"\vProxyReport\x12$\n" +
 	"\x05nacks\x18\x01 \x03(\v2\x0e.hanse.v1.NackR\x05nacks\x12#\n" +
 	"\renvoy_version\x18\x02 \x01(\tR\fenvoyVersion\x12I\n" +
@@ -2697,7 +2784,20 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\btroubles\x18\x05 \x03(\tR\btroubles\x12'\n" +
 	"\x0fmetrics_address\x18\x06 \x01(\tR\x0emetricsAddress\x12#\n" +
 	"\rplain_clients\x18\a \x03(\tR\fplainClients\x12\"\n" +
-	"\rissuer_key_id\x18\b \x01(\fR\vissuerKeyId\"#\n" +
+	"\rissuer_key_id\x18\b \x01(\fR\vissuerKeyId\x12=\n" +
+	"\n" +
+	"rejections\x18\t \x03(\v2\x1d.hanse.v1.RejectedConnectionsR\n" +
+	"rejections\x12B\n" +
+	"\tprotocols\x18\n" +
+	" \x03(\v2$.hanse.v1.ProxyReport.ProtocolsEntryR\tprotocols\x1a<\n" +
+	"\x0eProtocolsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"l\n" +
+	"\x13RejectedConnections\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\x12\x19\n" +
+	"\bat_least\x18\x04 \x01(\x04R\aatLeast\"#\n" +
 	"\x0fAcknowledgement\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\"\x8f\x03\n" +
 	"\n" +
@@ -2806,7 +2906,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*MachineProof)(nil),          // 1: hanse.v1.MachineProof
@@ -2826,26 +2926,28 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*EgressRegistration)(nil),    // 15: hanse.v1.EgressRegistration
 	(*WorkloadHealth)(nil),        // 16: hanse.v1.WorkloadHealth
 	(*ProxyReport)(nil),           // 17: hanse.v1.ProxyReport
-	(*Acknowledgement)(nil),       // 18: hanse.v1.Acknowledgement
-	(*CallReport)(nil),            // 19: hanse.v1.CallReport
-	(*PortResults)(nil),           // 20: hanse.v1.PortResults
-	(*ServiceOutcome)(nil),        // 21: hanse.v1.ServiceOutcome
-	(*OpenCalls)(nil),             // 22: hanse.v1.OpenCalls
-	(*ServiceOpen)(nil),           // 23: hanse.v1.ServiceOpen
-	(*PortAnswers)(nil),           // 24: hanse.v1.PortAnswers
-	(*ServiceCalls)(nil),          // 25: hanse.v1.ServiceCalls
-	(*ServiceRefusals)(nil),       // 26: hanse.v1.ServiceRefusals
-	(*AttachResponse)(nil),        // 27: hanse.v1.AttachResponse
-	(*FormerIssuers)(nil),         // 28: hanse.v1.FormerIssuers
-	(*CallsCounted)(nil),          // 29: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 30: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 31: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 32: hanse.v1.Problems
-	(*Locality)(nil),              // 33: hanse.v1.Locality
-	(*Port)(nil),                  // 34: hanse.v1.Port
-	(*Nack)(nil),                  // 35: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 37: google.protobuf.Duration
+	(*RejectedConnections)(nil),   // 18: hanse.v1.RejectedConnections
+	(*Acknowledgement)(nil),       // 19: hanse.v1.Acknowledgement
+	(*CallReport)(nil),            // 20: hanse.v1.CallReport
+	(*PortResults)(nil),           // 21: hanse.v1.PortResults
+	(*ServiceOutcome)(nil),        // 22: hanse.v1.ServiceOutcome
+	(*OpenCalls)(nil),             // 23: hanse.v1.OpenCalls
+	(*ServiceOpen)(nil),           // 24: hanse.v1.ServiceOpen
+	(*PortAnswers)(nil),           // 25: hanse.v1.PortAnswers
+	(*ServiceCalls)(nil),          // 26: hanse.v1.ServiceCalls
+	(*ServiceRefusals)(nil),       // 27: hanse.v1.ServiceRefusals
+	(*AttachResponse)(nil),        // 28: hanse.v1.AttachResponse
+	(*FormerIssuers)(nil),         // 29: hanse.v1.FormerIssuers
+	(*CallsCounted)(nil),          // 30: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 31: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 32: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 33: hanse.v1.Problems
+	nil,                           // 34: hanse.v1.ProxyReport.ProtocolsEntry
+	(*Locality)(nil),              // 35: hanse.v1.Locality
+	(*Port)(nil),                  // 36: hanse.v1.Port
+	(*Nack)(nil),                  // 37: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 38: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 39: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	2,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
@@ -2854,9 +2956,9 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	16, // 3: hanse.v1.AttachRequest.health:type_name -> hanse.v1.WorkloadHealth
 	17, // 4: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
 	7,  // 5: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
-	19, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
+	20, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
 	11, // 7: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	33, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	35, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
 	12, // 9: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
 	13, // 10: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
 	14, // 11: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
@@ -2864,36 +2966,38 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	15, // 13: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
 	10, // 14: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
 	9,  // 15: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	34, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	35, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	36, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
-	18, // 19: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
-	25, // 20: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
-	26, // 21: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
-	24, // 22: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
-	22, // 23: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
-	21, // 24: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
-	20, // 25: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
-	23, // 26: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	30, // 27: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	32, // 28: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	29, // 29: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	31, // 30: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	28, // 31: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
-	37, // 32: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	36, // 33: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
-	37, // 34: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 35: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	4,  // 36: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	6,  // 37: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	3,  // 38: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	5,  // 39: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	27, // 40: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	38, // [38:41] is the sub-list for method output_type
-	35, // [35:38] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	36, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	37, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	38, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	19, // 19: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
+	18, // 20: hanse.v1.ProxyReport.rejections:type_name -> hanse.v1.RejectedConnections
+	34, // 21: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
+	26, // 22: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
+	27, // 23: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
+	25, // 24: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
+	23, // 25: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
+	22, // 26: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
+	21, // 27: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
+	24, // 28: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
+	31, // 29: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	33, // 30: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	30, // 31: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	32, // 32: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	29, // 33: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	39, // 34: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	38, // 35: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
+	39, // 36: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 37: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 38: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 39: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	3,  // 40: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 41: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	28, // 42: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	40, // [40:43] is the sub-list for method output_type
+	37, // [37:40] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -2910,7 +3014,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachRequest_Calls)(nil),
 		(*AttachRequest_Tapped)(nil),
 	}
-	file_hanse_v1_site_proto_msgTypes[27].OneofWrappers = []any{
+	file_hanse_v1_site_proto_msgTypes[28].OneofWrappers = []any{
 		(*AttachResponse_Welcome)(nil),
 		(*AttachResponse_Problems)(nil),
 		(*AttachResponse_Counted)(nil),
@@ -2924,7 +3028,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
