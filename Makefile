@@ -25,7 +25,7 @@ LOUD  = $(TESTS) $(if $(QUIET),,-v) -count=1 -timeout 60m $(if $(RUN),-run '$(RU
 # Many tests wait, so more of them run at once than there are cores, and the longest packages start first. Vet is part of make lint.
 JOBS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 GO_TEST = $(TESTS) -p $$(($(JOBS) + 2)) -parallel $(JOBS)
-ALL     = ./gateway/xds ./cmd/hanse ./federation/consensus ./federation/gossip ./e2e/sim ./gateway/envoy ./gateway/proxy ./...
+ALL     = ./gateway/xds ./cmd/hanse ./federation/rest ./federation/consensus ./federation/node ./federation/gossip ./e2e/sim ./gateway/envoy ./gateway/proxy ./...
 
 test: ## Run the tests that need at most an Envoy
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" $(GO_TEST) -timeout 30m $(ALL)
@@ -215,7 +215,7 @@ KUBE_ROUTER := deploy/scripts/compiled.sh kube-router github.com/cloudnativelabs
 kube-says = while IFS= read -r said && [ "$$said" != "\# done" ]; do printf '%s\n' "$$said"; done \
 	< <(touch $(KUBE_DIR)/up.log; exec tail -n +$(1) --pid=$$pid -f $(KUBE_DIR)/up.log); kill -0 $$pid
 
-e2e-kube: build #: Test against real Kubernetes clusters, as root (CLUSTERS=3, NODES=2, PROXY_MODE=iptables, RUN=TestMCS; KUBECONFIGS=a,b for clusters that are there)
+e2e-kube: build #: Test against real Kubernetes clusters, as root (CLUSTERS=3, NODES=2, PROXY_MODE=iptables, CNI=ptp, RUN=TestMCS; KUBECONFIGS=a,b for clusters that are there)
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BINARY="$(CURDIR)/$(BIN)" \
 	$(LOUD) -tags e2ekube -parallel 6 -timeout $(if $(FAILFAST),20m,3h) ./e2e/kube
 
@@ -230,7 +230,7 @@ demo-kube: #: Put an unchanged application on two real Kubernetes clusters into 
 
 e2e-mesh: #: Test injected sidecars in two real Kubernetes clusters of two nodes, as root (RUN=TestMesh/scraper)
 	@router="$$($(KUBE_ROUTER))" && HANSE_KUBE_ROUTER="$$router" NODES=2 PROXY_MODE=$${PROXY_MODE:-nftables,iptables} \
-	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestMesh|TestTTLMark)'
+	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestMesh|TestTTLMark|TestLabel)'
 
 e2e-gateway-api: #: Run Gateway API's mesh conformance suite, and routes to a ServiceImport, in two real Kubernetes clusters, as root
 	CGO_ENABLED=0 $(GO) test -C e2e/kube/conformance -c -o $(CURDIR)/bin/conformance/suite

@@ -24,6 +24,7 @@ var trafficSituations = []situation{
 	{"a server speaks first at any port", mesh.serverFirst},
 	{"a server is reached at the pod's address and not at localhost", mesh.boundAddresses},
 	{"PostgreSQL and Redis serve plain and meshed clients", mesh.databases},
+	{"protocol detection finds HTTP and gRPC, and leaves MariaDB and PostgreSQL alone", mesh.detection},
 	{"capture needs no legacy iptables", mesh.noIptables},
 	{"StatefulSet peers reach each other and themselves", mesh.statefulSet},
 	{"ports without a Service work under strict", mesh.undeclaredPorts},
@@ -126,6 +127,31 @@ func (m mesh) databases(t *testing.T) {
 	m.pod("db").delete(t)
 }
 
+// mariaDBScript starts Debian's MariaDB, whose server speaks first.
+const mariaDBScript = `mkdir /tmp/maria
+/usr/sbin/mariadbd --no-defaults --datadir=/tmp/maria --socket=/tmp/maria.sock --skip-grant-tables --skip-name-resolve --skip-innodb --default-storage-engine=Aria &
+`
+
+func (m mesh) detection(t *testing.T) {
+	if _, err := exec.LookPath("mariadb"); err != nil {
+		t.Fatalf("%v; run\n  apt-get install -y --no-install-recommends mariadb-server-core mariadb-client-core", err)
+	}
+	s := m.another(t, m.namespace+"-detect", capture.LabelMesh+": enabled")
+	s.run(t, app{name: "all", script: "(" + serveHTTP + " --grpc=:9000) &\n" + mariaDBScript + databaseScript, spec: onSecondNode + withPrograms + "securityContext: {runAsUser: 65534}",
+		container: usesPrograms + "readinessProbe: {tcpSocket: {port: 5432}, periodSeconds: 2, timeoutSeconds: 5}"}.pod()+
+		manifest("v1", "Service", "all, annotations: {"+capture.AnnotationDetect+": 'true'}", `spec: {selector: {app: all}, ports: [{name: web, port: 80, targetPort: 8080},
+  {name: rpc, port: 9000}, {name: a, port: 1001, targetPort: 3306}, {name: b, port: 1002, targetPort: 5432}, {name: c, port: 1003, targetPort: 6379}]}`), "all")
+	host := "all." + s.namespace
+	m.await(t, func() error {
+		return containing(fmt.Sprint(noFindings(m.ctx)), "port 1001 (not detected as HTTP), 1002 (not detected as HTTP), 1003 (not detected as HTTP), so")
+	})
+	m.client.awaitResponse(t, m.client.identity(t), host)
+	for _, from := range []pod{m.plain, m.client} {
+		out := from.sh(t, fmt.Sprintf("mariadb -h %[1]s -P 1001 -u root -Ne 'select 41'; /usr/lib/postgresql/*/bin/psql -h %[1]s -p 1002 -U postgres -Atc 'select 42'", host))
+		must(t, containing(out, "41\n42"))
+	}
+}
+
 func (m mesh) noIptables(t *testing.T) {
 	m.client.getByMTLS(t, "server:80")
 	out := m.server.sh(t, "cat /proc/net/ip_tables_names /proc/net/ip6_tables_names 2>/dev/null || true")
@@ -214,10 +240,12 @@ spec: {target: {namespaces: [%[1]s], services: [guarded]}, action: Allow, rules:
 }
 
 // envoyClusters returns the endpoints of all clusters in the Envoy of a pod.
-func (p pod) envoyClusters(t *testing.T) string {
+func (p pod) envoyClusters(t *testing.T) string { return p.envoyAdmin(t, "/clusters") }
+
+func (p pod) envoyAdmin(t *testing.T, path string) string {
 	pids, err := p.stage.first.Processes(p.stage.ctx, p.stage.namespace, p.name, inject.ProxyContainer)
 	must(t, err)
-	curl := exec.CommandContext(p.stage.ctx, "curl", "-sSf", "--unix-socket", dataDirOf(pids[0])+"envoy/admin.sock", "http://envoy/clusters")
+	curl := exec.CommandContext(p.stage.ctx, "curl", "-sSf", "--unix-socket", dataDirOf(pids[0])+"envoy/admin.sock", "http://envoy"+path)
 	curl.Stderr = os.Stderr
 	out, err := curl.Output()
 	must(t, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
 // releasedImage has the newest release.
@@ -52,6 +53,34 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	publish(t, "release.txt", table)
 	if now, err := incarnation(ctx, m); err != nil || now != joined {
 		t.Errorf("the cluster was member %d, and is %d: %v", joined, now, err)
+	}
+}
+
+// Strict pods with the newest release's sidecars get this build's agent, and then its sidecars, without a failed request or a cut stream.
+func TestSidecarsOfTheRelease(t *testing.T) {
+	needLab(t)
+	m, released := world.members[0], filepath.Join(t.TempDir(), "hanse")
+	must(t, importRelease(world.ctx, m, released), leave(world.ctx, m), world.lab.Federation.JoinBy(world.ctx, released, m.Cluster, releasedImage))
+	s := &side{stage: labStage(t, 15*time.Minute).another(t, "released", capture.LabelMesh+": strict"), labelled: true}
+	s.expectInjection(t)
+	part := func(name, flags string) string {
+		a := app{name: name, grace: 30, script: serveHTTP + " --drain=8s" + flags, container: "readinessProbe: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 2, timeoutSeconds: 10}"}
+		return a.controller("Deployment", "replicas: 2, minReadySeconds: 3") + httpService(name, name)
+	}
+	s.run(t, part("front", " --next=http://back")+part("back", "")+app{name: "client"}.pod()+colour("blue", "yes")+httpService("blue", "blue"), "client", "blue")
+	must(t, s.awaitRollouts(m))
+	s.pod("client").awaitServed(t, "front:80", "blue:80")
+	client, blue := s.pod("client").visitor(t), s.pod("blue").addresses(t)[0]
+	s.held = map[string]*visit{"HTTP": client.hold(t, target{blue + ":8080", true}), "TCP": client.hold(t, target{blue + ":7000", false})}
+	calls := calling{stage: s.stage, from: m, pod: "load", began: time.Now()}
+	s.run(t, app{name: "load", script: "exec /sample load --address=front:80 --rate=50 --kept=2 --timeout=10s --for=1h"}.pod(), "load")
+	must(t, world.lab.Federation.Join(s.ctx, m.Cluster, lab.HanseImage), s.restartAll(m), s.awaitRollouts(m))
+	s.expectHeld(t, true)
+	record, err := calls.soFar(s.ctx)
+	must(t, err)
+	w := record.Between(calls.began, 0, nil)
+	if t.Log(w); w.Failed > 0 || len(w.Instances) < 4 {
+		t.Errorf("want no failure, and responses of two old and two new pods: %v", record.Troubled(calls.began))
 	}
 }
 

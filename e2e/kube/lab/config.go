@@ -81,20 +81,18 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
   runtime_type = "io.containerd.runc.v2"
 `
 
-// cniConfig is a bridge with one range per family. A pod may reach itself through its own service: that is the hairpin.
+// cniConfig is a bridge with one range per family. A pod may reach itself through its own service: that is the hairpin. With CNI=ptp in the
+// environment, the node routes to each pod instead, as in kind and GKE.
 func (n *Node) cniConfig() ([]byte, error) {
 	type object map[string]any
 	subnets := n.addresses.subnets(n.number)
 	ranges := [][]object{{{"subnet": subnets[0].String()}}, {{"subnet": subnets[1].String()}}}
-	return json.Marshal(object{
-		"cniVersion": "0.4.0", "name": "pods", "plugins": []object{
-			{
-				"type": "bridge", "bridge": "cni0", "isDefaultGateway": true, "hairpinMode": true,
-				"ipam": object{"type": "host-local", "ranges": ranges, "dataDir": n.file("ipam")},
-			},
-			{"type": "portmap", "capabilities": object{"portMappings": true}},
-		},
-	})
+	ipam := object{"type": "host-local", "ranges": ranges, "dataDir": n.file("ipam")}
+	plugin := object{"type": "bridge", "bridge": "cni0", "isDefaultGateway": true, "hairpinMode": true, "ipam": ipam}
+	if os.Getenv("CNI") == "ptp" {
+		plugin, ipam["routes"] = object{"type": "ptp", "ipam": ipam}, []object{{"dst": "0.0.0.0/0"}, {"dst": "::/0"}}
+	}
+	return json.Marshal(object{"cniVersion": "0.4.0", "name": "pods", "plugins": []object{plugin, {"type": "portmap", "capabilities": object{"portMappings": true}}}})
 }
 
 // writeConfig writes a node's configuration files.
