@@ -237,7 +237,7 @@ func TestADryRunAndTheChartHaveTheSameObjects(t *testing.T) {
 	}
 	// Helm makes the namespace by a flag.
 	got = slices.DeleteFunc(got, func(o *unstructured.Unstructured) bool { return o.GetKind() == "Namespace" })
-	want, err := helm.Render(helm.Options{KubeVersion: "v1.36.3", Manager: "hanse-join", Values: map[string]any{"cluster": "ap", "region": "ap"}})
+	want, err := helm.Render(helm.Options{KubeVersion: "v1.36.3", Manager: "hanse-join", Values: map[string]any{"cluster": "ap", "region": "ap", "injection": map[string]any{"port": 10250.0}}})
 	if err != nil {
 		t.Fatal(err)
 	}

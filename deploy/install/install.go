@@ -74,6 +74,8 @@ type Found struct {
 	Manager string
 	// Cluster and Region are what that agent was told.
 	Cluster, Region string
+	// WebhookListen is its --webhook-listen; empty for the default.
+	WebhookListen string
 	// Keys is whether the agent has an identity's keys, Admitted whether it has joined with them at some time, Token whether it has a join token,
 	// which may be good no more.
 	Keys, Admitted, Token bool
@@ -100,6 +102,7 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 	f.Manager = agent.GetLabels()[labelManagedBy]
 	f.Manager = cmp.Or(f.Manager, "somebody")
 	f.Cluster, f.Region = argument(agent, "--cluster="), argument(agent, "--region=")
+	f.WebhookListen = argument(agent, "--webhook-listen=")
 	joinToken, err := i.get(ctx, "Secret", helm.Namespace, tokenSecret)
 	if err != nil {
 		return f, err
@@ -113,6 +116,16 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 		_, f.Admitted, _ = unstructured.NestedString(identity.Object, "data", membership)
 	}
 	return f, nil
+}
+
+// DefaultWebhookPort sets the webhook's port in chart values that have none. A new installation gets the kubelet's, the only unprivileged one that the
+// firewalls of private GKE clusters admit. An older one keeps the chart's, which its own firewall rules may name.
+func (f Found) DefaultWebhookPort(values map[string]any) {
+	const kubeletPort = 10250
+	_, set, _ := unstructured.NestedFieldNoCopy(values, "injection", "port")
+	if !set && (f.Manager == "" || f.WebhookListen == fmt.Sprint(":", kubeletPort)) {
+		_ = unstructured.SetNestedField(values, float64(kubeletPort), "injection", "port") // The chart's schema reports values of the wrong type.
+	}
 }
 
 func (i *Installer) version(ctx context.Context) (string, error) {

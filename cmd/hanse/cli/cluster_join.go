@@ -199,6 +199,7 @@ func (j *clusterJoin) makePlan(cmd *cobra.Command, opts *client.Options) (joinPl
 	if err != nil {
 		return todo, err
 	}
+	todo.found.DefaultWebhookPort(values)
 	if todo.plan, err = i.Plan(ctx, todo.found, values); err != nil || j.keepCoreDNS {
 		return todo, err
 	}

@@ -1,0 +1,23 @@
+package install
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestOnlyNewInstallationsGetTheKubeletsPort(t *testing.T) {
+	for _, c := range []struct {
+		found     Found
+		injection map[string]any
+		want      string
+	}{
+		{Found{}, map[string]any{}, "10250"},
+		{Found{}, map[string]any{"port": 9443}, "9443"},
+		{Found{Manager: Manager, WebhookListen: ":10250"}, map[string]any{}, "10250"},
+		{Found{Manager: Manager}, map[string]any{}, "<nil>"},
+	} {
+		if c.found.DefaultWebhookPort(map[string]any{"injection": c.injection}); fmt.Sprint(c.injection["port"]) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}
