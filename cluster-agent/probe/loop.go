@@ -175,7 +175,7 @@ func (p *Prober) probe(ctx context.Context, t task) bool {
 // record stores the verdict on an address, and logs and reports a change; p.mu is held.
 func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) (changed bool) {
 	before := pt.own
-	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded && own.BlackHole == before.BlackHole {
+	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded {
 		return false
 	}
 	log := p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
@@ -200,7 +200,9 @@ func (p *Prober) attemptWithMTU(ctx context.Context, t task) verdict.Outcome {
 	go func() { small <- p.attempt(beside, t, p.cfg.DialSmall) }()
 	o := p.attempt(ctx, t, p.cfg.Dial)
 	cancel()
-	o.BlackHole = (<-small).Err == "" && o.Stalled
+	if (<-small).Err == "" && o.Stalled {
+		o.Err = `only small packets pass, so the path is an MTU black hole: allow ICMP "fragmentation needed", or clamp the TCP MSS at the tunnel`
+	}
 	return o
 }
 

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -33,7 +34,7 @@ func TestAnMTUBlackHoleIsToldFromAFrozenGateway(t *testing.T) {
 			for range p.cfg.Thresholds.Bad + 1 {
 				next.own = verdict.Step(next.own, p.attemptWithMTU(t.Context(), next), p.cfg.Thresholds, p.cfg.Clock.Now())
 			}
-			if next.own.State != verdict.Bad || next.own.BlackHole == frozen {
+			if next.own.State != verdict.Bad || strings.Contains(next.own.LastError, "MTU") == frozen {
 				t.Errorf("frozen %v: %+v", frozen, next.own)
 			}
 		}

@@ -110,9 +110,6 @@ func UnreachableProblem(p verdict.Point, others verdict.Voices) model.SiteProble
 	if len(others.Good) > 0 {
 		text += "; " + model.FewNames(others.Good) + " can reach it"
 	}
-	if p.BlackHole {
-		text += "; only small packets pass, so the path is an MTU black hole: allow ICMP \"fragmentation needed\", or clamp the TCP MSS at the tunnel"
-	}
 	return model.SiteProblem{
 		Code: model.ProblemGatewayUnreachable, Subject: model.GatewaySubject(p.Cluster, p.Gateway), Related: model.ClusterSubject(p.Cluster), Text: text,
 	}

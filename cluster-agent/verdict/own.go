@@ -9,8 +9,8 @@ type Own struct {
 	Since time.Time
 	// LastError is the error of the last probe; empty when it succeeded.
 	LastError string
-	// Stalled is that of the last probe. BlackHole is set if it was for one of the stalled probes in a row.
-	Stalled, BlackHole bool
+	// Stalled is that of the last probe.
+	Stalled bool
 	// Connect is the time that the last TCP connection took: one round trip. A probe that failed later has one too.
 	Connect time.Duration
 	// RTT is the duration of the last successful probe: TCP, TLS and an answer.
@@ -32,8 +32,8 @@ type Outcome struct {
 	RoundTrip time.Duration
 	// Lost is true when something that this side sent was lost on the way.
 	Lost bool
-	// Stalled is set if it connected and then timed out, and BlackHole if a probe with small segments succeeded meanwhile.
-	Stalled, BlackHole bool
+	// Stalled is set if it connected and then timed out.
+	Stalled bool
 }
 
 // Thresholds are the numbers of outcomes in a row that change the state; values below 1 count as 1.
@@ -64,8 +64,7 @@ func Step(v Own, o Outcome, th Thresholds, at time.Time) Own {
 	default:
 		v.streak++
 	}
-	v.Stalled, v.BlackHole = o.Stalled, o.BlackHole || v.BlackHole && o.Stalled
-	v.LastError, v.Path = o.Err, v.step(o, at)
+	v.LastError, v.Stalled, v.Path = o.Err, o.Stalled, v.step(o, at)
 	if v.State != to && v.streak >= need {
 		v.State, v.Since, v.streak = to, at, 0
 	}
