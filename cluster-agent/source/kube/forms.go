@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/gatewayapi"
+	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -21,6 +22,7 @@ type service struct {
 	headless bool
 	// derived is the imported service that it stands for, if the agent itself made it.
 	derived      model.ServiceKey
+	egressPorts  map[mcs.PortKey]uint16
 	ports        []model.Port
 	families     []model.IPFamily
 	clusterIPs   []string

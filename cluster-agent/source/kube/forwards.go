@@ -53,7 +53,7 @@ func hostPorts(p *corev1.Pod) (out []corev1.ContainerPort) {
 }
 
 // forwarded reports whether other addresses than its cluster IPs lead to the Service.
-func (s service) forwarded() bool { return len(s.external)+len(s.nodePorts) > 0 || !s.derived.IsZero() }
+func (s service) forwarded() bool { return len(s.external)+len(s.nodePorts)+len(s.egressPorts) > 0 }
 
 // forwards collects capture.Cluster.Forwards.
 type forwards map[netip.Addr]capture.Forwards
@@ -91,7 +91,7 @@ func (x *index) settleForwards() {
 	m.forwardsChanged = false
 	for k, s := range x.services.held {
 		if !s.derived.IsZero() {
-			x.forwardImport(f, serviceKey(k), s)
+			x.forwardImport(f, s)
 		} else if s.forwarded() && m.cluster.Services.At(serviceKey(k).Path()) != nil {
 			x.forwardService(f, s)
 		}
@@ -140,21 +140,13 @@ func (x *index) forwardPod(f forwards, p pod) {
 }
 
 // forwardImport adds the ports of the egress gateways that stand for an imported service.
-func (x *index) forwardImport(f forwards, k model.ServiceKey, s service) {
-	var gateways []string
+func (x *index) forwardImport(f forwards, s service) {
 	for _, of := range x.slicesOf(x.systemService(EgressService)) {
 		for _, e := range of.endpoints {
-			gateways = append(gateways, e.address)
-		}
-	}
-	for _, of := range x.slicesOf(k) {
-		if !slices.ContainsFunc(of.endpoints, func(e endpoint) bool { return slices.Contains(gateways, e.address) }) {
-			continue
-		}
-		for _, ip := range parseIPs(gateways) {
-			for _, p := range s.ports {
-				if i := portIn(of.ports, p); i >= 0 && p.Protocol.Transport() == model.ProtocolTCP {
-					f.add(ip, of.ports[i].number, s.clusterIPs, p.Number)
+			ip, err := netip.ParseAddr(e.address)
+			for port, egress := range s.egressPorts {
+				if err == nil && !port.UDP {
+					f.add(ip, egress, s.clusterIPs, port.Number)
 				}
 			}
 		}

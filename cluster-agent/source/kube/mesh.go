@@ -254,7 +254,7 @@ func (x *index) settleService(k model.ServiceKey) bool {
 			is.ClusterIP, _ = netip.ParseAddr(s.clusterIPs[0])
 		}
 	}
-	m.forwardsChanged = m.forwardsChanged || a.Federated || is != nil && m.cluster.Services.At(k.Path()) == nil && s.forwarded()
+	m.forwardsChanged = m.forwardsChanged || is != nil && m.cluster.Services.At(k.Path()) == nil && s.forwarded()
 	if m.cluster.Services = withEntry(m.cluster.Services, k.Path(), is); is == nil && !a.Federated {
 		s.clusterIPs = nil
 	}

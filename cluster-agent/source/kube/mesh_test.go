@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -263,13 +264,16 @@ func TestForwardedPortsLeadToServicesAndPods(t *testing.T) {
 	x.nodes.set(objectKey{name: "b"}, node{ips: parseIPs([]string{"10.7.0.2"})})
 	x.services.put(s)
 	x.pods.put(p)
+	x.services.set(objectKey{"shop", "derived"}, service{derived: reviews, clusterIPs: []string{"10.96.0.2"}, egressPorts: map[mcs.PortKey]uint16{{Number: 80}: 20000}})
+	x.slices.put(sliceOf(x.systemService(EgressService), "a", "10.9.0.1"))
 	x.next()
 	x.slices.put(sliceOf(reviews, "a", "10.1.0.2"))
 	got, forwards := map[string]capture.Forwards{}, x.next().Capture.Forwards
 	for _, key := range forwards.Names() {
 		got[capture.AddressOf(key).String()] = *forwards.At(key)
 	}
-	if want := "map[10.7.0.1:map[18080:10.1.0.2:8080 30080:10.96.0.1:80] 10.7.0.2:map[30080:10.96.0.1:80] 10.8.0.1:map[80:10.96.0.1:80]]"; fmt.Sprint(got) != want {
+	want := "map[10.7.0.1:map[18080:10.1.0.2:8080 30080:10.96.0.1:80] 10.7.0.2:map[30080:10.96.0.1:80] 10.8.0.1:map[80:10.96.0.1:80] 10.9.0.1:map[20000:10.96.0.2:80]]"
+	if fmt.Sprint(got) != want {
 		t.Errorf("got %v\nwant %s", got, want)
 	}
 }

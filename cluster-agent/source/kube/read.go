@@ -39,6 +39,7 @@ func readService(system string) func(*corev1.Service) (service, bool) {
 			out.distribution = *s.Spec.TrafficDistribution
 		}
 		out.derived, _ = mcs.DerivedFor(s)
+		out.egressPorts = mcs.EgressPorts(s)
 		if s.Namespace == system && s.Name == GatewayService {
 			out.entry = readEntry(s)
 		}
