@@ -119,21 +119,25 @@ func (c *visit) lasts() bool {
 
 const failure = "failure"
 
-// servers returns the pods that new connections reach, with failure if one fails. It does not matter how it fails.
+// server returns the pod that a new connection reaches, or failure. It does not matter how it fails.
+func (v visitor) server(w target, timeout time.Duration) string {
+	c, err := v.open(w, timeout)
+	if err != nil {
+		return failure
+	}
+	defer func() { _ = c.Close() }()
+	if name, err := c.server(); err == nil {
+		return name
+	}
+	return failure
+}
+
+// servers returns the results of several connections.
 func (v visitor) servers(w target) string {
 	const connections, timeout = 12, 3 * time.Second
 	seen := map[string]bool{}
 	for i := 0; i < connections && !seen[failure]; i++ {
-		name := ""
-		c, err := v.open(w, timeout)
-		if err == nil {
-			name, err = c.server()
-			_ = c.Close()
-		}
-		if err != nil {
-			name = failure
-		}
-		seen[name] = true
+		seen[v.server(w, timeout)] = true
 	}
 	return strings.Join(slices.Sorted(maps.Keys(seen)), " ")
 }

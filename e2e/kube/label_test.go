@@ -25,6 +25,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
 // labelEvent is a change to an application whose Services select the pod blue. The pod green is ready, and not selected.
@@ -70,6 +71,9 @@ func TestLabelDoesNoHarm(t *testing.T) {
 				s.run(t, services+colour("blue", "yes")+colour("green", "no")+app{name: "client", spec: onFirstNode}.pod())
 			}
 			before := sameOutcomes(t, control, labelled, "blue", "blue", "green", "client")
+			if e.lasts && e.ready != "" {
+				labelled.expectNoFailure(t)
+			}
 			for _, s := range sides {
 				s.holdAll(t, before)
 				e.do(s, t)
@@ -220,6 +224,25 @@ func sameOutcomes(t *testing.T, control, labelled *side, ready string, pods ...s
 		return errors.Join(err, equal("pods of the control", strings.Join(slices.Compact(reached), " "), cmp.Or(ready, failure)))
 	})
 	return want
+}
+
+// expectNoFailure connects to the Services whose pods the sidecar picks, until the test ends.
+func (s *side) expectNoFailure(t *testing.T) {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	client := s.client
+	for name, w := range s.targets {
+		if !strings.Contains(name, "cluster IP (affinity None, internal Cluster") {
+			continue
+		}
+		running.Go(func() {
+			for clock.Sleep(t.Context(), clock.Real{}, 100*time.Millisecond) == nil {
+				if client.server(w, time.Minute) == failure {
+					t.Errorf("%s fails at %s", name, time.Now().Format(time.StampMilli))
+				}
+			}
+		})
+	}
 }
 
 func (s *side) holdAll(t *testing.T, outcomes map[string]string) {

@@ -81,21 +81,26 @@ func byKubeProxy(c *clusterv3.Cluster, sp *snapshot.ServicePort, a route.Assignm
 	c.ConnectionPoolPerDownstreamConnection, c.PreconnectPolicy = sp.Port.Protocol.IsHTTP(), nil
 	// A failed health check of one pod would close the sessions of all.
 	c.CloseConnectionsOnHostHealthFailure = false
-	var first *route.Group
-	for _, p := range a.Priorities {
-		for i := range p.Groups {
-			switch g := &p.Groups[i]; {
-			case g.Endpoints[0].Gateway:
-			case first == nil:
-				healthy := slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return e.Healthy })
-				first, g.Endpoints = g, []route.Endpoint{{Address: sp.ClusterIP.String(), Port: sp.Port.Number, Healthy: healthy, Via: g.Endpoints[0].Via}}
-			default:
-				first.Weight, g.Endpoints = first.Weight+g.Weight, nil
+	for n, p := range a.Priorities {
+		local := func(g route.Group) bool { return !g.Endpoints[0].Gateway }
+		i := slices.IndexFunc(p.Groups, local)
+		if i < 0 {
+			continue
+		}
+		merged, healthy := p.Groups[i], false
+		merged.Weight = 0
+		for _, g := range p.Groups {
+			if local(g) {
+				merged.Weight, healthy = merged.Weight+g.Weight, healthy || slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return e.Healthy })
 			}
 		}
-		if first != nil {
-			first = &route.Group{} // The weights of later priorities do not count.
+		if !healthy {
+			continue
 		}
+		merged.Endpoints = []route.Endpoint{{Address: sp.ClusterIP.String(), Port: sp.Port.Number, Healthy: true, Via: merged.Endpoints[0].Via}}
+		// With later priorities, the failures of one pod would send clients to another cluster.
+		a.Priorities[n].Groups, a.Priorities = append(slices.DeleteFunc(p.Groups, local), merged), a.Priorities[:n+1]
+		break
 	}
-	return only(a, func(route.Endpoint) bool { return true })
+	return a
 }

@@ -5,7 +5,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -124,7 +126,12 @@ func (d destination) at() address { return address{host: d.to.Addr().String(), p
 func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
 	name := ListenerFor(d.to)
 	b.add(ClusterType, resource(name, e.cluster(name)))
-	return outboundListener(name, d.at(), tcpProxy(passStat, name))
+	proxy := tcpProxyConfig(passStat, name)
+	if d.transparent {
+		// kube-proxy may pick a pod before its sidecar knows that the Service selects it.
+		proxy.BackoffOptions = &corev3.BackoffStrategy{BaseInterval: duration(200 * time.Millisecond), MaxInterval: duration(500 * time.Millisecond)}
+	}
+	return outboundListener(name, d.at(), tcpProxyFilter(proxy))
 }
 
 // listen adds the destination's listener, and returns its entry.

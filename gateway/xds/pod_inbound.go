@@ -82,19 +82,25 @@ func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
 		probe.FilterChainMatch = nil
 		chains, checks[probe.GetName()] = append(chains, probe), chainNamed(probe.GetName())
 	}
-	byPort, all := map[string]*onMatch{}, maps.Clone(checks)
+	byPort, all, other := map[string]*onMatch{}, maps.Clone(checks), add(l.unserved("other", byAddress, originalPort))
 	for _, port := range ports {
 		names, direct := maps.Clone(checks), port.chains(b, byAddress, l.client)
-		names[port.number] = chainNamed(direct[0].GetName())
-		if chains = slices.Concat(chains, direct, l.serviceChains(b, port, names)); len(port.members) == 0 {
-			continue
+		chains = slices.Concat(chains, direct, l.serviceChains(b, port, names))
+		otherwise := ifPortName(other)
+		if len(port.members) > 0 {
+			names[port.number], otherwise = chainNamed(direct[0].GetName()), chainNamed(closedChain)
 		}
-		byPort[port.number] = nested(exactMap(&networkinputsv3.ServerNameInput{}, names, chainNamed(closedChain)))
-		maps.Copy(all, names)
+		byPort[port.number] = nested(exactMap(&networkinputsv3.ServerNameInput{}, names, otherwise))
+		for name, chain := range names {
+			// After a change of its target port, a Service is a former one of the old port.
+			if all[name] == nil || !slices.Contains(port.former, name) {
+				all[name] = chain
+			}
+		}
 	}
 	dedicated := ifPortName(add(l.unserved("other|dedicated", byAddress, "%REQUESTED_SERVER_NAME%")))
 	byPort[portText(capture.TLSPort)] = nested(exactMap(&networkinputsv3.ServerNameInput{}, all, dedicated))
-	matcher := exactMap(&networkinputsv3.DestinationPortInput{}, byPort, ifPortName(add(l.unserved("other", byAddress, originalPort))))
+	matcher := exactMap(&networkinputsv3.DestinationPortInput{}, byPort, ifPortName(other))
 	return l.bound(tlsListener(InboundListener, address{}, chains), capture.TLSPort, matcher)
 }
 
@@ -112,7 +118,9 @@ func (l podListeners) serviceChains(b *builder, port sharedPort, names map[strin
 		names[sni] = add(sni, false)
 	}
 	for _, sni := range slices.Concat(port.members, port.former) {
-		add(sni, true)
+		if kept := add(sni, true); port.deselected && names[sni] == nil {
+			names[sni] = kept
+		}
 	}
 	return out
 }

@@ -36,7 +36,7 @@ type podPort struct {
 	members        list
 	own, namespace string
 	terminating    bool
-	// former is set for a chain of byService that takes no new connections. Clients behind a gateway do not see that, and are told to reconnect.
+	// former is set for a chain of byService that is kept for its open connections. Clients behind a gateway do not see that, and are told to reconnect.
 	former bool
 	// fence is set only for byService: replication and operators reach a standby by its address.
 	fence snapshot.Fence
@@ -139,14 +139,14 @@ end`
 
 // leaving configures leaveFilter in the routes of the port.
 func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *routev3.RouteConfiguration) *Resource {
-	script := leaveWhenGone
-	if p.terminating || p.former {
+	script, local := leaveWhenGone, onlyDomain(own.Callers, b.site().trustDomain)
+	if p.terminating || p.former && !local {
 		script = leaveAlways
 	}
 	switch {
-	case c.application.protocol == clientsHTTP || p.former:
+	case c.application.protocol == clientsHTTP || p.former && !local:
 		config.TypedPerFilterConfig[leaveFilter] = pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inlineString(script)}})
-	case onlyDomain(own.Callers, b.site().trustDomain):
+	case local:
 		config.TypedPerFilterConfig[leaveFilter] = disabledFilter
 	}
 	return resource(config.Name, config)

@@ -18,9 +18,9 @@ const keptMembers = 4
 
 // sharedPort is a port of a pod, with the SNIs of the Service ports that lead there, and of those that did.
 type sharedPort struct {
-	number, namespace string
-	members, former   []string
-	terminating       bool
+	number, namespace       string
+	members, former         []string
+	terminating, deselected bool
 }
 
 // sharedPorts returns the ports of a pod, sorted.
@@ -36,7 +36,7 @@ func sharedPorts(b *builder, pod *capture.Pod, namespace string) (out []sharedPo
 		default:
 			continue
 		}
-		s.number, s.namespace, s.terminating = portText(p.Target), namespace, pod.Terminating
+		s.number, s.namespace, s.terminating, s.deselected = portText(p.Target), namespace, pod.Terminating, pod.Deselected
 		ports[p.Target] = s
 	}
 	for _, target := range slices.Sorted(maps.Keys(ports)) {

@@ -78,7 +78,8 @@ func (c clients) addRejection(server objectKey, r model.Rejection) {
 	}
 	switch {
 	case r.Reason == model.RejectedStrict && meshed:
-		c.add(model.ProblemStrictRejected, server, r.From, details+"; it has a sidecar, so it should use the Service's name, or else the network rewrites the IP TTL: see mark-lost")
+		c.add(model.ProblemStrictRejected, server, r.From, details+"; it has a sidecar, so either kube-proxy picks among pods of which some have none, "+
+			"or it uses an external load balancer, or the network rewrites the IP TTL")
 	case r.Reason == model.RejectedStrict:
 		c.add(model.ProblemStrictRejected, server, r.From, details)
 	case r.Reason == model.RejectedPlainProtocol && meshed && !c.index.mesh.dedicated:

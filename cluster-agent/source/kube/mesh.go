@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -27,6 +28,7 @@ type mesh struct {
 	claims map[string][]string
 	// forwardsChanged is set if cluster.Forwards must be derived again.
 	forwardsChanged bool
+	handover        handover
 }
 
 func (x *index) activateMesh() {
@@ -34,6 +36,7 @@ func (x *index) activateMesh() {
 		return
 	}
 	x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
+	x.mesh.handover.services, x.mesh.handover.pods = map[model.ServiceKey]time.Time{}, map[objectKey]time.Time{}
 	for name := range x.services.held {
 		x.touch(serviceKey(name))
 	}
@@ -97,7 +100,9 @@ func (x *index) settlePods() {
 		for _, e := range s.endpoints {
 			if k := (objectKey{s.service.Namespace, e.pod}); x.mesh.pods[k] {
 				x.touch(s.service)
-				ports[k] = append(ports[k], x.portsOf(s)...)
+				served := x.portsOf(s)
+				ports[k] = append(ports[k], served...)
+				x.noteEndpoint(s.service, e, served)
 				for _, p := range x.toDetect(s, e) {
 					detect[k] = append(detect[k], p.Target)
 				}
@@ -133,7 +138,8 @@ func (x *index) settlePod(k objectKey, ports []capture.Port, detect []uint16) {
 		// Injection has rejected an invalid annotation; of a later one, the valid ports count.
 		plain, _ := capture.ParsePorts(p.plainPorts)
 		is, addresses = &capture.Pod{Terminating: p.terminating, Strict: x.modeOf(k, p).Strict(), PlainPorts: plain, Ports: slices.Compact(ports)}, strings.Fields(p.addresses)
-		is.Former, is.Detect, a.CountedAs = formerPorts(m.cluster.Pods.At(id), is.Ports), detect, x.countedAs(is.Ports)
+		is.Detect, a.CountedAs = detect, x.countedAs(is.Ports)
+		m.handover.follow(k, m.cluster.Pods.At(id), is)
 	}
 	before := m.cluster.Pods.Len()
 	m.cluster.Pods = withEntry(m.cluster.Pods, id, is)
@@ -160,20 +166,6 @@ func withCount(m treap.Map[int], key string, change int) treap.Map[int] {
 		return m.Without(key)
 	}
 	return m.With(key, m.At(key)+change)
-}
-
-// formerPorts returns capture.Pod.Former after a change of the pod's ports.
-func formerPorts(was *capture.Pod, ports []capture.Port) (out []capture.Port) {
-	const most = 32
-	if was == nil {
-		return nil
-	}
-	for _, p := range slices.Concat(was.Ports, was.Former) {
-		if len(out) < most && !slices.Contains(ports, p) {
-			out = append(out, p)
-		}
-	}
-	return out
 }
 
 // countedAs returns capture.Address.CountedAs. Clients most likely have the address from a headless Service.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -145,6 +146,8 @@ func TestLawTheMeshFollowsEveryChange(t *testing.T) {
 				got = fold(x.next(), got, pods)
 			}
 		}
+		got = fold(x.next(), got, pods)
+		x.advance(time.Now())
 		got = fold(x.next(), got, pods)
 		fresh, wantPods := newIndex("eu", "hanse-system"), map[model.ServiceKey][]model.Workload{}
 		for _, do := range last {
@@ -307,5 +310,29 @@ func TestADetectedProtocolNeedsAllSidecarsAndLasts(t *testing.T) {
 		if got != step.want {
 			t.Fatalf("%+v: %s", step, got)
 		}
+	}
+}
+
+func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
+	x, began, pods := newIndex("eu", "hanse-system"), time.Now(), map[model.ServiceKey][]model.Workload{}
+	x.services.put(serviceAt(reviews, "10.96.0.1"))
+	x.slices.put(sliceOf(reviews, "a", "10.1.0.1"))
+	x.pods.replace([]*corev1.Pod{replica("blue", "10.1.0.1", "1"), replica("green", "10.1.0.2", "1")})
+	c := fold(x.next(), capture.Cluster{}, pods)
+	x.slices.put(sliceOf(reviews, "a", "10.1.0.2"))
+	for _, step := range []struct {
+		after    time.Duration
+		endpoint string
+		accepted bool
+	}{{0, "10.1.0.1", true}, {selectDelay, "10.1.0.2", true}, {deselectGrace, "10.1.0.2", false}} {
+		x.advance(began.Add(step.after))
+		c = fold(x.next(), c, pods)
+		blue, green := c.Pods.At("shop--pod-10-1-0-1"), c.Pods.At("shop--pod-10-1-0-2")
+		if pods[reviews][0].Address != step.endpoint || blue.Deselected != step.accepted || len(blue.Former) != 1 || len(green.Ports) != 1 {
+			t.Errorf("after %v: %+v, %+v, %+v", step.after, pods, blue, green)
+		}
+	}
+	if x.mesh.handover.pending() {
+		t.Error("the handover never ends")
 	}
 }

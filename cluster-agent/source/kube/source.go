@@ -105,6 +105,7 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.wake:
+		case <-s.handoverTick():
 		}
 		u, ok := s.take(ctx, first)
 		if !ok {
@@ -117,6 +118,16 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 			return nil
 		}
 	}
+}
+
+// handoverTick returns nil unless a handover is pending.
+func (s *Source) handoverTick() <-chan time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.index.mesh.handover.pending() {
+		return nil
+	}
+	return s.cfg.Clock.After(selectDelay / 4)
 }
 
 // forget marks every kind as unseen: what was seen while nobody watched may be gone.
@@ -142,6 +153,7 @@ func (s *Source) take(ctx context.Context, full bool) (source.Update, bool) {
 	if s.sent = !full || !s.index.routes.ingress.waiting; !s.sent {
 		return source.Update{}, false
 	}
+	s.index.advance(s.cfg.Clock.Now())
 	var u source.Update
 	if full {
 		u = s.index.all()
