@@ -174,7 +174,7 @@ var (
 
 	policyNotEnforced = kind{"policy-not-enforced", Error, Policies, "upgrade the cluster's agent: until then, the policy does not apply to requests there"}
 	objectRejected    = kind{"object-rejected", Error, Policies, "fix the reported reason, or delete the object; 'kubectl get hanse --all-namespaces' lists all objects with their status"}
-	policyIneffective = kind{"policy-ineffective", Warning, Policies, "fix the reported problem in the policy; if some ports cannot support it, limit it to those that can (target.ports)"}
+	policyIneffective = kind{"policy-ineffective", Warning, Policies, "fix the reported problem in the policy; if some ports cannot support it, limit it to those that can (target.ports), or declare their appProtocol"}
 	policyBypassed    = kind{"policy-bypassed", Warning, Policies, "give the pods a sidecar with the label hanse.dev/mesh=enabled, or block direct connections: use a NetworkPolicy or firewall that allows only the cluster's gateways and the sidecar port, or make an application with a sidecar listen on loopback"}
 	writerConflict    = kind{"writer-conflict", Error, Policies, "keep the service only in the policy that names its primary's cluster; change that cluster with 'hanse switchover'"}
 	onlyLifted        = kind{"only-lifted", Warning, Policies, "repeat the restriction in the policy that takes precedence, unless the exception is intended; an ImportRule makes data residency binding"}

@@ -38,7 +38,7 @@ func undeclaredPorts(ports []corev1.ServicePort) (out []uint16) {
 }
 
 func (x *index) detects(k objectKey, s service) bool {
-	return len(s.undeclared) > 0 && cmp.Or(s.detect, x.namespaces.held[objectKey{name: k.namespace}].detect) == "true"
+	return len(s.undeclared) > 0 && (s.detect == "true" || s.detect != "false" && x.namespaces.held[objectKey{name: k.namespace}].detect == "true")
 }
 
 // withDetected returns a Service with the present protocols of its undeclared ports.

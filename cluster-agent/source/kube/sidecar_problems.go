@@ -71,7 +71,7 @@ func (x *index) invalidLabels() map[objectKey][]string {
 	}
 	for k, s := range x.services.held {
 		boolean(k, "Service "+serviceKey(k).Path(), capture.AnnotationFailover, s.failover, "it fails over")
-		boolean(k, "Service "+serviceKey(k).Path(), capture.AnnotationDetect, s.detect, "detection is off")
+		boolean(k, "Service "+serviceKey(k).Path(), capture.AnnotationDetect, s.detect, "its namespace decides")
 	}
 	return out
 }

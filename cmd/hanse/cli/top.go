@@ -162,7 +162,7 @@ func printOpaque(w io.Writer, calls rest.Calls) {
 	}
 	maps.DeleteFunc(sums, func(_ string, c model.Calls) bool { return c.Connections == 0 || c.Requests > 0 })
 	if len(sums) > 0 {
-		fmt.Fprintf(w, "opaque TCP, so failed requests are not seen: %s. If a port is HTTP, set 'appProtocol: http' on it\n", model.Few(slices.Sorted(maps.Keys(sums)), 5))
+		fmt.Fprintf(w, "opaque TCP, so failed requests are not seen: %s. For HTTP, set 'appProtocol: http', and call the Service's cluster IP\n", model.Few(slices.Sorted(maps.Keys(sums)), 5))
 	}
 }
 

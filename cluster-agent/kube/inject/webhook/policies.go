@@ -50,7 +50,7 @@ func (s *Server) warn(ctx context.Context, request *admissionv1.AdmissionRequest
 	response := &admissionv1.AdmissionResponse{Allowed: true}
 	if err := policy.CheckObject(s.cfg.Cluster, o, scope); err != nil {
 		// The API server drops a warning with a line break.
-		response.Warnings = []string{fmt.Sprintf("%s %s is not in force: %s", o.Kind, o.Name, strings.Join(strings.Fields(err.Error()), " "))}
+		response.Warnings = []string{fmt.Sprintf("%s %s is not in force as written: %s", o.Kind, o.Name, strings.Join(strings.Fields(err.Error()), " "))}
 	} else if unknown != nil {
 		response.Warnings = []string{fmt.Sprintf("%s %s may not be in force, because the federation cannot be asked: see its status", o.Kind, o.Name)}
 	}
