@@ -187,8 +187,7 @@ func (m mesh) dedicated(t *testing.T) {
 		m.addRules(t, n, `type filter hook forward priority 0; oifname "overlay" ip ttl set 64; oifname "overlay" ip6 hoplimit set 64`)
 	}
 	t.Run("hanse check names the cause", func(t *testing.T) {
-		// The mark is tested when a proxy connects to the agent.
-		must(t, m.first.restart(m.ctx, systemNamespace, "hanse-egress"))
+		m.client.awaitRefused(t, m.server.addresses(t)[0]+":8080")
 		m.awaitFinding(t, "mark-lost", "inbound: dedicated")
 	})
 	m.install(t, "inbound: dedicated")
