@@ -56,7 +56,8 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	}
 }
 
-// Strict pods with the newest release's sidecars get this build's agent, and then its sidecars, without a failed request or a cut stream.
+// Strict pods with the newest release's sidecars get this build's agent, and then its sidecars, without a failed request or a cut stream. A policy
+// object that had no effect does not gain one.
 func TestSidecarsOfTheRelease(t *testing.T) {
 	needLab(t)
 	m, released := world.members[0], filepath.Join(t.TempDir(), "hanse")
@@ -72,6 +73,7 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 	s.pod("client").awaitServed(t, "front:80", "blue:80")
 	client, blue := s.pod("client").visitor(t), s.pod("blue").addresses(t)[0]
 	s.held = map[string]*visit{"HTTP": client.hold(t, target{blue + ":8080", true}), "TCP": client.hold(t, target{blue + ":7000", false})}
+	s.run(t, manifest("policy.hanse.dev/v1", "AuthorizationPolicy", "dormant", "spec: {action: Deny, rules: [{}]}"))
 	calls := calling{stage: s.stage, from: m, pod: "load", began: time.Now()}
 	s.run(t, app{name: "load", script: "exec /sample load --address=front:80 --rate=50 --kept=2 --timeout=10s --for=1h"}.pod(), "load")
 	must(t, world.lab.Federation.Join(s.ctx, m.Cluster, lab.HanseImage), s.restartAll(m), s.awaitRollouts(m))

@@ -1,0 +1,63 @@
+package webhook
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fixture"
+)
+
+func TestPoliciesWithoutEffectGetAWarning(t *testing.T) {
+	c := fakeCluster()
+	c.Cluster = "eu"
+	s := refreshed(t, c)
+	for _, one := range []struct {
+		scope        *model.ObjectScope
+		action, want string
+	}{
+		{nil, "Allow", "may not be in force"},
+		{&model.ObjectScope{}, "Allow", "no RoleBinding for namespace shop"},
+		{&model.ObjectScope{Local: true}, "Alow", "action"},
+		{&model.ObjectScope{Local: true}, "Allow", ""},
+	} {
+		if one.scope != nil {
+			s.SetScope(new(Scope(func(context.Context) (*model.ObjectScope, error) { return one.scope, nil })))
+		}
+		object := runtime.RawExtension{Raw: []byte(`{"kind":"AuthorizationPolicy","spec":{"action":"` + one.action + `"}}`)}
+		r := fixture.Must(s.warn(t.Context(), &admissionv1.AdmissionRequest{Namespace: "shop", Name: "a", Object: object}))
+		if got := strings.Join(r.Warnings, ""); !r.Allowed || !strings.Contains(got, one.want) || (got == "") != (one.want == "") {
+			t.Errorf("%+v: %+v", one, r)
+		}
+	}
+}
+
+func TestTheStandbyAsksTheActiveAgent(t *testing.T) {
+	c := fakeCluster()
+	active, standby := refreshed(t, c), refreshed(t, c)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(active.serve))
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{active.cluster.Load().certificate}}
+	server.StartTLS()
+	defer server.Close()
+	fixture.Must(c.Client.DiscoveryV1().EndpointSlices(c.Namespace).Create(t.Context(), &discoveryv1.EndpointSlice{
+		ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{discoveryv1.LabelServiceName: "hanse-agent"}},
+		Endpoints:  []discoveryv1.Endpoint{{Addresses: []string{"127.0.0.1"}}},
+	}, metav1.CreateOptions{}))
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, server.Listener.Addr())
+	if scope, err := standby.scopeFromActive(ctx); err == nil {
+		t.Errorf("an agent without a session responds %+v", scope)
+	}
+	active.SetScope(new(Scope(func(context.Context) (*model.ObjectScope, error) { return &model.ObjectScope{Local: true}, nil })))
+	if scope, err := standby.scopeFromActive(ctx); err != nil || !scope.Local {
+		t.Errorf("%+v, %v", scope, err)
+	}
+}
