@@ -3,12 +3,15 @@
 package kube
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/internal/kubeclient/kubetest"
@@ -24,6 +27,19 @@ func gatewayStage(t *testing.T) *stage {
 		must(t, s.first.Apply(s.ctx, string(kubetest.GatewayAPI(t, "standard", plural))))
 	}
 	return s
+}
+
+// awaitRouteKinds waits until the agent has found the new definitions. The suite's tests of weights do not wait for their routes.
+func (s *stage) awaitRouteKinds(t *testing.T) {
+	for _, kind := range []string{"HTTPRoute", "GRPCRoute"} {
+		s.run(t, httpService("first", "none")+manifest("gateway.networking.k8s.io/v1", kind, "first", `spec: {parentRefs: [{group: "", kind: Service, name: first}]}`))
+		routes := s.first.Dynamic.Resource(gatewayResource(kind)).Namespace(s.namespace)
+		s.await(t, func() error {
+			route, err := routes.Get(s.ctx, "first", metav1.GetOptions{})
+			return cmp.Or(err, containing(brief(route), "Accepted"))
+		})
+		must(t, routes.Delete(s.ctx, "first", metav1.DeleteOptions{}))
+	}
 }
 
 // suiteCommand returns the command line for one test of the compiled suite.
@@ -44,6 +60,7 @@ func TestGatewayAPIConformance(t *testing.T) {
 	must(t, s.first.Import(s.ctx, image.Image{
 		Name: "registry.k8s.io/gateway-api/echo-advanced:v1.5.1", Layers: [][]image.File{append(image.Base(), files...)}, Entrypoint: []string{"/usr/bin/server"},
 	}))
+	s.awaitRouteKinds(t)
 	argv := suiteCommand("TestConformance", report)
 	suite := exec.CommandContext(s.ctx, argv[0], argv[1:]...)
 	suite.Env = append(os.Environ(), "KUBECONFIG="+s.first.KubeconfigFile())
