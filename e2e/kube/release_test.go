@@ -73,7 +73,7 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 	s.pod("client").awaitServed(t, "front:80", "blue:80")
 	client, blue := s.pod("client").visitor(t), s.pod("blue").addresses(t)[0]
 	s.held = map[string]*visit{"HTTP": client.hold(t, target{blue + ":8080", true}), "TCP": client.hold(t, target{blue + ":7000", false})}
-	s.run(t, manifest("policy.hanse.dev/v1", "AuthorizationPolicy", "dormant", "spec: {action: Deny, rules: [{}]}"))
+	s.run(t, manifest("policy.hanse.dev/v1", "AuthorizationPolicy", "dormant", "spec: {target: {services: [front]}, action: Deny, rules: [{}]}"))
 	calls := calling{stage: s.stage, from: m, pod: "load", began: time.Now()}
 	s.run(t, app{name: "load", script: "exec /sample load --address=front:80 --rate=50 --kept=2 --timeout=10s --for=1h"}.pod(), "load")
 	must(t, world.lab.Federation.Join(s.ctx, m.Cluster, lab.HanseImage), s.restartAll(m), s.awaitRollouts(m))

@@ -116,6 +116,8 @@ func TestForwardedPortsGetMTLS(t *testing.T) {
 	if want := []string{"shop/peers in eu: 3", "shop/web in eu: 1"}; !slices.Equal(got, want) {
 		t.Errorf("counted %q, want %q", got, want)
 	}
+	s.change(func(in *snapshot.Inputs) { in.Pods = nil })
+	s.await(map[string]exchange{"a pod that only kube-proxy knows": {s.client.get, node + ":30080", closed}})
 }
 
 func TestKubeProxyKeepsSessionAffinity(t *testing.T) {

@@ -171,6 +171,8 @@ type ServicePort struct {
 	Rules []CallRule
 	// Vacant is set for a port of RoutedNames, which has rules but no servers.
 	Vacant bool
+	// NoPods is set for a local port without any pod.
+	NoPods bool
 	// Routed is set when callers get the routes to the port as a resource of their own, because it has rules or had some.
 	Routed bool
 	// Consumers replace Rules for the clients in the namespaces that have consumer routes for the port, or had some: see From.

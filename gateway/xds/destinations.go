@@ -109,7 +109,10 @@ func (d destination) service(b *builder, a *capture.Address, port uint16) Direct
 	switch sp := b.port(keyAt(a, port)).From(d.consumer); {
 	case sp == nil || !slices.Contains(a.Ports, port):
 	case a.NodeLocal:
-		listener = d.asTCP(b, b.throughKubeProxy(DirectoryEntry{Address: d.to, Stat: b.connectionsStat(a.Service)}, sp))
+		e := b.throughKubeProxy(DirectoryEntry{Address: d.to, Stat: b.connectionsStat(a.Service)}, sp)
+		// kube-proxy may still, or already, have a pod with a sidecar, which must get no plain text.
+		e.Closed = e.Closed || sp.NoPods
+		listener = d.asTCP(b, e)
 	case b.offer(sp, d.client):
 		b.offerBackends(sp, d.client)
 		if listener = callListener(listener.Name, d.at(), sp); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {

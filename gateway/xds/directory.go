@@ -232,7 +232,7 @@ func (b *builder) throughKubeProxy(e DirectoryEntry, sp *snapshot.ServicePort) D
 	if sp == nil || !sp.Marked || sp.Plain {
 		// Plain text would pass no fence.
 		e.Closed = sp != nil && sp.Fenced
-		e.Downgraded = sp != nil && b.hasLocalSidecars(sp)
+		e.Downgraded = sp != nil && (sp.NoPods || b.hasLocalSidecars(sp))
 		return e
 	}
 	return b.secured(e, sp.ServerName(), sp.Identities)
