@@ -11,7 +11,7 @@ import (
 )
 
 // Envoy closes the connections of a filter chain that changes or goes, whereas Kubernetes closes none when a Service begins or ceases to select a pod. So a pod
-// keeps the chains that may have connections. No new connection selects them, and policies still apply to them.
+// keeps the chains that may have connections. Policies still apply to them, and they take new connections only during capture.Pod.Deselected.
 
 // keptMembers is the number of a port's Services that have a chain for direct connections. Only the first gets new ones.
 const keptMembers = 4

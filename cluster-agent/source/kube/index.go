@@ -171,7 +171,8 @@ func (x *index) next() source.Update {
 	for _, k := range slices.SortedFunc(maps.Keys(x.touched), model.ServiceKey.Compare) {
 		was := x.told[k]
 		is := x.state(k, x.settleService(k)).since(was)
-		if x.mesh.handover.holds(k) && len(is.pods) > 0 && (is.export == nil) == (was.export == nil) {
+		// A changed export does not wait, so that it agrees with the ports of the pods.
+		if x.mesh.handover.holds(k) && len(is.pods) > 0 && is.export == was.export {
 			continue
 		}
 		if is.export == nil && len(is.pods) == 0 {
