@@ -2,12 +2,14 @@ package proxy
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -70,17 +72,17 @@ func TestStreamsOutlastChangesOfServices(t *testing.T) {
 			open[from.name+" to "+to], _ = c, r.Body.Close()
 		}
 	}
-	expectOpen := func(after string, want bool) {
+	expectOpen := func(after string) {
 		s.awaitDrain()
 		for name, c := range open {
-			if _, _ = io.WriteString(c, "still\n"); (readLine(c) == "still") != want {
-				t.Fatalf("%s after %s: want open %v", name, after, want)
+			if _, _ = io.WriteString(c, "still\n"); readLine(c) != "still" {
+				t.Fatalf("%s is cut by %s", name, after)
 			}
 		}
 	}
 	s.service("a-chat", "10.96.0.10:80", model.ProtocolHTTP, 8090, s.server)
 	s.editServer(func(p *capture.Pod) { slices.Reverse(p.Ports) })
-	expectOpen("a further Service", true)
+	expectOpen("a further Service")
 	s.editServer(func(p *capture.Pod) {
 		i := slices.IndexFunc(p.Ports, func(p capture.Port) bool { return p.Service.Name == "raw" })
 		p.Ports, p.Former = p.Ports[i:i+1], slices.Delete(slices.Clone(p.Ports), i, i+1)
@@ -89,10 +91,14 @@ func TestStreamsOutlastChangesOfServices(t *testing.T) {
 	s.awaitDrain()
 	s.expect(map[string]exchange{"a client that has not moved yet": {s.client.banner, mail, fromClient}})
 	s.editServer(func(p *capture.Pod) { p.Deselected = false })
-	expectOpen("a change of the selectors", true)
+	expectOpen("a change of the selectors")
 	s.await(map[string]exchange{"a new connection by a former Service": {s.handshake("p.25.mail.shop.svc.clusterset.local"), s.server.at(9000), closed}})
 	s.enforce("kind: AuthorizationPolicy\nname: a\nspec: {target: {namespaces: [shop], services: [chat, mail]}, action: Deny, closeSessions: true, rules: [{}]}")
-	expectOpen("a policy of the former Services", false)
+	for name, c := range open {
+		if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%s outlasts a policy of its former Service", name)
+		}
+	}
 }
 
 func TestForwardedPortsGetMTLS(t *testing.T) {
