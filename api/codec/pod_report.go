@@ -10,7 +10,7 @@ import (
 
 // AddPodReport writes a sidecar's observations into its report.
 func AddPodReport(to *hansev1.ProxyReport, r model.PodReport) {
-	for _, client := range r.PlainClients[:min(len(r.PlainClients), model.MaxPlainClients)] {
+	for _, client := range r.PlainClients {
 		to.PlainClients = append(to.PlainClients, client.String())
 	}
 	for _, one := range r.Rejections {

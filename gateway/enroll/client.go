@@ -213,6 +213,8 @@ func (c *Client) SetDestinations(list []netip.AddrPort) {
 
 // SetPodReport tells the agent the observations of a captured pod's sidecar.
 func (c *Client) SetPodReport(r model.PodReport) {
+	// Changes beyond the limit must not cause a report.
+	r.PlainClients = r.PlainClients[:min(len(r.PlainClients), model.MaxPlainClients)]
 	c.change(func(s *proxyState) { s.pod = r })
 }
 

@@ -117,6 +117,9 @@ func (l podListeners) serviceChains(b *builder, port sharedPort, names map[strin
 	for _, sni := range port.members {
 		names[sni] = add(sni, false)
 	}
+	if len(port.former) == 0 {
+		return out
+	}
 	for _, sni := range slices.Concat(port.members, port.former) {
 		if kept := add(sni, true); port.deselected && names[sni] == nil {
 			names[sni] = kept

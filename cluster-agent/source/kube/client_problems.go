@@ -35,6 +35,9 @@ func (s *Source) clientProblems(reports map[string]model.PodReport) (out []model
 		}
 	}
 	for k, p := range c.index.pods.held {
+		if !p.captured {
+			continue
+		}
 		r, owner := reports[model.PodWorkloadID(k.namespace, k.name)], objectKey{k.namespace, p.owner}
 		for _, client := range r.PlainClients {
 			c.add(model.ProblemPlainClients, owner, client.Addr(), fmt.Sprint("port ", client.Port()))

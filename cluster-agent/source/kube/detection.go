@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -101,7 +100,11 @@ func (s *Source) Detect(reports map[string]model.PodReport) Detected {
 		}
 		for _, port := range service.undeclared {
 			key := detectedKey(serviceKey(k), port)
-			if found := cmp.Or(x.detected[key], x.agreed(serviceKey(k), port, reports)); found != "" {
+			found := x.detected[key]
+			if found == "" {
+				found = x.agreed(serviceKey(k), port, reports)
+			}
+			if found != "" {
 				out[key] = found
 			}
 		}

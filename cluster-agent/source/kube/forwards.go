@@ -59,8 +59,8 @@ func (s service) forwarded() bool { return len(s.external)+len(s.nodePorts)+len(
 type forwards map[netip.Addr]capture.Forwards
 
 // add forwards a port to the one of some addresses that has the same family. Of two claims the lower wins, so that their order does not matter.
-func (f forwards) add(from netip.Addr, port uint16, to []string, target uint16) {
-	for _, ip := range parseIPs(to) {
+func (f forwards) add(from netip.Addr, port uint16, to []netip.Addr, target uint16) {
+	for _, ip := range to {
 		if ip.Is4() != from.Is4() {
 			continue
 		}
@@ -112,17 +112,18 @@ func (x *index) settleForwards() {
 }
 
 func (x *index) forwardService(f forwards, s service) {
+	clusterIPs := parseIPs(s.clusterIPs)
 	for _, ip := range parseIPs(s.external) {
 		for _, p := range s.ports {
 			if p.Protocol.Transport() == model.ProtocolTCP {
-				f.add(ip, p.Number, s.clusterIPs, p.Number)
+				f.add(ip, p.Number, clusterIPs, p.Number)
 			}
 		}
 	}
 	for nodePort, port := range s.nodePorts {
 		for _, n := range x.nodes.held {
 			for _, ip := range n.ips {
-				f.add(ip, nodePort, s.clusterIPs, port)
+				f.add(ip, nodePort, clusterIPs, port)
 			}
 		}
 	}
@@ -133,7 +134,7 @@ func (x *index) forwardPod(f forwards, p pod) {
 		only, err := netip.ParseAddr(port.HostIP)
 		for _, ip := range x.nodes.held[objectKey{name: p.node}].ips {
 			if err != nil || only.IsUnspecified() || only == ip {
-				f.add(ip, portNumber(port.HostPort), strings.Fields(p.addresses), portNumber(port.ContainerPort))
+				f.add(ip, portNumber(port.HostPort), parseIPs(strings.Fields(p.addresses)), portNumber(port.ContainerPort))
 			}
 		}
 	}
@@ -141,12 +142,13 @@ func (x *index) forwardPod(f forwards, p pod) {
 
 // forwardImport adds the ports of the egress gateways that stand for an imported service.
 func (x *index) forwardImport(f forwards, s service) {
+	clusterIPs := parseIPs(s.clusterIPs)
 	for _, of := range x.slicesOf(x.systemService(EgressService)) {
 		for _, e := range of.endpoints {
 			ip, err := netip.ParseAddr(e.address)
 			for port, egress := range s.egressPorts {
 				if err == nil && !port.UDP {
-					f.add(ip, egress, s.clusterIPs, port.Number)
+					f.add(ip, egress, clusterIPs, port.Number)
 				}
 			}
 		}

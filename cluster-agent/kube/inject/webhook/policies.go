@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// scopePath is where the active agent tells the standby the cluster's scope.
+	// scopePath is the active agent's endpoint for the cluster's scope. The standby requests it.
 	scopePath = "/scope"
 	// scopeTimeout is below the timeout of the chart's webhook for policies.
 	scopeTimeout = 2 * time.Second
