@@ -11,23 +11,31 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// DialChecked connects, and reports whether the kernel has replaced the address in connect(), as a socket load balancer does. That is false if it cannot be
-// known.
-func DialChecked(ctx context.Context, d net.Dialer, address string) (conn net.Conn, rewritten bool, err error) {
-	// A host name can have several addresses, which are tried concurrently.
-	var tried sync.Map
+// Attempts records the addresses that a dialer tries: a host name can have several. The zero value is ready, and safe for concurrent use.
+type Attempts struct{ tried sync.Map }
+
+// Dial connects, and records the attempts.
+func (a *Attempts) Dial(ctx context.Context, d net.Dialer, address string) (net.Conn, error) {
 	d.ControlContext = func(_ context.Context, network, address string, c syscall.RawConn) error {
 		to, _ := netip.ParseAddrPort(address)
-		if tried.Store(to.Addr().Unmap().WithZone(""), true); d.Control == nil {
+		if a.tried.Store(to.Addr().Unmap().WithZone(""), true); d.Control == nil {
 			return nil
 		}
 		return d.Control(network, address, c)
 	}
-	if conn, err = d.DialContext(ctx, "tcp", address); err != nil {
-		return nil, false, err
+	return d.DialContext(ctx, "tcp", address)
+}
+
+// Replaced reports whether the kernel has replaced the address of a connection from Dial in connect(), as a socket load balancer does.
+func (a *Attempts) Replaced(conn net.Conn) (replaced, known bool) {
+	// A read can miss a socket while others close.
+	const reads = 3
+	for range reads {
+		if peers := peersOf(conn.LocalAddr().(*net.TCPAddr)); len(peers) > 0 {
+			return !slices.ContainsFunc(peers, func(ip netip.Addr) bool { _, ok := a.tried.Load(ip); return ok }), true
+		}
 	}
-	peers := peersOf(conn.LocalAddr().(*net.TCPAddr))
-	return conn, len(peers) > 0 && !slices.ContainsFunc(peers, func(ip netip.Addr) bool { _, ok := tried.Load(ip); return ok }), nil
+	return false, false
 }
 
 // peersOf returns the peers of a local address in the kernel's socket table. getpeername would not do: socket load balancers rewrite its result too.

@@ -26,7 +26,8 @@ type Mark struct {
 	TTL int
 	// Required asks the agent to refuse the client if the network is unfit for a sidecar.
 	Required bool
-	// SocketLB is set by MarkOf if the client's kernel has replaced the agent's address in connect().
+	// SocketLB is set by MarkOf if the client's kernel has replaced the agent's address in connect(). With Required, it is also set if the client
+	// cannot tell.
 	SocketLB bool
 }
 
@@ -47,13 +48,15 @@ type markedDialer struct {
 }
 
 func (d *markedDialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	return redial(ctx, func(ctx context.Context) (net.Conn, error) {
-		conn, rewritten, err := tcpinfo.DialChecked(ctx, *ttl.Dialer(d.mark.TTL), address)
-		if err == nil {
-			d.socketLB.Store(rewritten)
-		}
-		return conn, err
+	var attempts tcpinfo.Attempts
+	conn, err := redial(ctx, func(ctx context.Context) (net.Conn, error) {
+		return attempts.Dial(ctx, *ttl.Dialer(d.mark.TTL), address)
 	})
+	if err == nil {
+		replaced, known := attempts.Replaced(conn)
+		d.socketLB.Store(replaced || !known && d.mark.Required)
+	}
+	return conn, err
 }
 
 // GetRequestMetadata returns the headers of each request. gRPC calls it once it has a connection.

@@ -56,8 +56,8 @@ func (s *Site) requireNetwork(ctx context.Context, workload string) (err error) 
 		err = status.Errorf(codes.FailedPrecondition, "the network changed the IP TTL that marks mTLS from %d to %d, so requests between sidecars would fail: %s",
 			capture.MarkTTL, p.lostMark, markRemedy)
 	case p.Required && p.SocketLB && !s.cfg.Network.AllowSocketLB:
-		err = status.Error(codes.FailedPrecondition, "socket load balancing would bypass the sidecar: set Cilium's socketLB.hostNamespaceOnly=true, "+
-			"Calico's bpfConnectTimeLoadBalancing: Disabled, or the chart value injection.allowSocketLB")
+		err = status.Error(codes.FailedPrecondition, "socket load balancing would bypass the sidecar, or it cannot read /proc/net/tcp to rule that out: "+
+			"set Cilium's socketLB.hostNamespaceOnly=true, Calico's bpfConnectTimeLoadBalancing: Disabled, or the chart value injection.allowSocketLB")
 	default:
 		return nil
 	}
