@@ -58,6 +58,8 @@ type ObjectScope struct {
 	Namespaces []string `json:"namespaces,omitempty"`
 	// Local is set if it has no RoleBinding, and PolicyObjects.Local applies.
 	Local bool `json:"local,omitempty"`
+	// Frozen are the exceptions from Local: documents that other clusters enforce too, written under a RoleBinding that is gone.
+	Frozen []Ref `json:"frozen,omitempty"`
 }
 
 // PolicyObjectResult is the outcome for one object.

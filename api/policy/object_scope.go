@@ -43,8 +43,11 @@ func CheckObject(cluster model.ClusterName, o model.PolicyObject, scope *model.O
 	if err == nil {
 		_, err = d.Validate(nil)
 	}
-	if _, local := Localized(cluster, o); err != nil || scope == nil || scope.Local && local || slices.Contains(scope.Namespaces, Any) {
+	if err != nil || scope == nil || slices.Contains(scope.Namespaces, Any) {
 		return err
+	}
+	if _, local := Localized(cluster, o); local && scope.Local && !slices.Contains(scope.Frozen, DocumentFor(cluster, o)) {
+		return nil
 	}
 	for _, namespace := range d.Affects() {
 		if !slices.Contains(scope.Namespaces, namespace) {

@@ -249,8 +249,8 @@ func (w *objectWriter) prune(in model.PolicyObjects) {
 	for _, o := range in.Deleted {
 		gone[policy.DocumentFor(w.cluster, o)] = true
 	}
-	for _, ref := range w.absent() {
-		if !complete[ref.Kind] && !gone[ref] {
+	for _, ref := range w.owned() {
+		if w.given[ref] || !complete[ref.Kind] && !gone[ref] {
 			continue
 		}
 		held, _, err := heldDocument(w.view, ref)
@@ -269,14 +269,14 @@ func (w *objectWriter) prune(in model.PolicyObjects) {
 	}
 }
 
-// absent returns the stored documents for which no object was given. Most are of other clusters, which their text shows before it is parsed.
-func (w *objectWriter) absent() []model.Ref {
+// owned returns the stored documents that may be the cluster's. Most are of other clusters, which their text shows before it is parsed.
+func (w *objectWriter) owned() []model.Ref {
 	var out []model.Ref
 	label := fmt.Appendf(nil, "%q:%q", policy.LabelCluster, w.cluster)
 	for _, k := range policy.ObjectKinds() {
 		for _, name := range w.view.Names(string(k.Kind)) {
 			ref := model.Ref{Kind: string(k.Kind), Name: name}
-			if !w.given[ref] && bytes.Contains(w.view.Object(ref), label) {
+			if bytes.Contains(w.view.Object(ref), label) {
 				out = append(out, ref)
 			}
 		}

@@ -13,6 +13,9 @@ import (
 
 func (w *objectWriter) scope() *model.ObjectScope {
 	out := &model.ObjectScope{Local: w.local && len(w.caller.Grants) == 0}
+	if out.Local {
+		out.Frozen = slices.DeleteFunc(w.owned(), func(ref model.Ref) bool { return !policy.Kind(ref.Kind).Localizable() || w.mayLocalize(ref) })
+	}
 	if w.caller.May(access.WritePolicy, nil) == nil {
 		out.Namespaces = []string{policy.Any}
 	}
@@ -26,14 +29,17 @@ func (w *objectWriter) scope() *model.ObjectScope {
 
 // localize limits an object to its own cluster, and reports whether it is such a policy. It never narrows a document that other clusters enforce.
 func (w *objectWriter) localize(o *model.PolicyObject, ref model.Ref) (ok bool) {
-	if !w.local || len(w.caller.Grants) > 0 {
-		return false
-	}
-	if held, text, err := heldDocument(w.view, ref); err != nil || text != nil && !w.isLocal(held) {
+	if !w.local || len(w.caller.Grants) > 0 || !w.mayLocalize(ref) {
 		return false
 	}
 	*o, ok = policy.Localized(w.cluster, *o)
 	return ok
+}
+
+// mayLocalize reports whether a document is absent or such a policy.
+func (w *objectWriter) mayLocalize(ref model.Ref) bool {
+	held, text, err := heldDocument(w.view, ref)
+	return err == nil && (text == nil || w.isLocal(held))
 }
 
 // isLocal reports whether a document is such a policy of the cluster.

@@ -359,7 +359,8 @@ func TestTheScopePredictsWhichObjectsAreRejected(t *testing.T) {
 		object(policy.KindExportRule, "shop/a", open), object(policy.KindExportRule, "bank/a", open), object(policy.KindExportRule, "shop/b", `{"to":["no cluster"]}`),
 		object(policy.KindAuthorizationPolicy, "bank/a", `{"action":"Allow"}`), object(policy.KindAuthorizationPolicy, "shop/b", `{"action":"Allow","target":{"clusters":["us"]}}`),
 	}
-	for step, permit := range []func(){func() {}, func() {}, func() { g.permit("eu", "shop") }, func() { g.permit("eu") }} {
+	unbind := func() { g.do("lead", http.MethodDelete, "/v1/role-bindings/eu", "") }
+	for step, permit := range []func(){func() {}, func() {}, func() { g.permit("eu", "shop") }, func() { g.permit("eu") }, unbind} {
 		permit()
 		out := g.tellSet(model.PolicyObjects{Cluster: "eu", Objects: objects, Local: step > 0})
 		for i, o := range objects {
