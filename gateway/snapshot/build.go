@@ -38,6 +38,7 @@ func (b *builder) build() *Snapshot {
 	reached := b.reaches()
 	b.policyProblems(reached)
 	b.bypassProblems(reached)
+	b.unmatchedProblems()
 	s.Problems = uncountedOnce(model.SortProblems(b.problems))
 	return s
 }
