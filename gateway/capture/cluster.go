@@ -52,8 +52,8 @@ type Pod struct {
 	Ports []Port
 	// Former are the Service ports that it was an endpoint of, the latest first. Their open connections continue.
 	Former []Port
-	// Deselected is set for some seconds after Former has grown: they then also accept the clients that have not moved yet.
-	Deselected bool
+	// Deselected are those that have joined Former in the last seconds. They still accept the clients that have not moved yet.
+	Deselected []Port
 	// Detect are the ports whose protocol its sidecar is to detect.
 	Detect []uint16
 }

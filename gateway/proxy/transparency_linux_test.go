@@ -87,12 +87,16 @@ func TestStreamsOutlastChangesOfServices(t *testing.T) {
 		i := slices.IndexFunc(p.Ports, func(p capture.Port) bool { return p.Service.Name == "raw" })
 		p.Ports, p.Former = p.Ports[i:i+1], slices.Delete(slices.Clone(p.Ports), i, i+1)
 	})
-	s.editServer(func(p *capture.Pod) { p.Ports, p.Former, p.Deselected = nil, slices.Concat(p.Ports, p.Former), true })
+	s.editServer(func(p *capture.Pod) {
+		p.Ports, p.Former = nil, slices.Concat(p.Ports, p.Former)
+		p.Deselected = p.Former
+	})
 	s.awaitDrain()
 	s.expect(map[string]exchange{"a client that has not moved yet": {s.client.banner, mail, fromClient}})
-	s.editServer(func(p *capture.Pod) { p.Deselected = false })
+	s.editServer(func(p *capture.Pod) { p.Deselected = p.Former[:1] })
+	s.await(map[string]exchange{"a new connection by an earlier Service": {s.handshake("p.25.mail.shop.svc.clusterset.local"), s.server.at(9000), closed}})
+	s.editServer(func(p *capture.Pod) { p.Deselected = nil })
 	expectOpen("a change of the selectors")
-	s.await(map[string]exchange{"a new connection by a former Service": {s.handshake("p.25.mail.shop.svc.clusterset.local"), s.server.at(9000), closed}})
 	s.enforce("kind: AuthorizationPolicy\nname: a\nspec: {target: {namespaces: [shop], services: [chat, mail]}, action: Deny, closeSessions: true, rules: [{}]}")
 	for name, c := range open {
 		if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {

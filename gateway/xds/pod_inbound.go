@@ -121,7 +121,7 @@ func (l podListeners) serviceChains(b *builder, port sharedPort, names map[strin
 		return out
 	}
 	for _, sni := range slices.Concat(port.members, port.former) {
-		if kept := add(sni, true); port.deselected && names[sni] == nil {
+		if kept := add(sni, true); slices.Contains(port.deselected, sni) && names[sni] == nil {
 			names[sni] = kept
 		}
 	}

@@ -11,16 +11,16 @@ import (
 )
 
 // Envoy closes the connections of a filter chain that changes or goes, whereas Kubernetes closes none when a Service begins or ceases to select a pod. So a pod
-// keeps the chains that may have connections. Policies still apply to them, and they take new connections only during capture.Pod.Deselected.
+// keeps the chains that may have connections. Policies still apply to them, and they take new connections only for capture.Pod.Deselected.
 
 // keptMembers is the number of a port's Services that have a chain for direct connections. Only the first gets new ones.
 const keptMembers = 4
 
 // sharedPort is a port of a pod, with the SNIs of the Service ports that lead there, and of those that did.
 type sharedPort struct {
-	number, namespace       string
-	members, former         []string
-	terminating, deselected bool
+	number, namespace           string
+	members, former, deselected []string
+	terminating                 bool
 }
 
 // sharedPorts returns the ports of a pod, sorted.
@@ -32,11 +32,13 @@ func sharedPorts(b *builder, pod *capture.Pod, namespace string) (out []sharedPo
 		case i < len(pod.Ports):
 			s.members = append(s.members, sni)
 		case use(b, servedInput{sni}) != nil:
-			s.former = append(s.former, sni)
+			if s.former = append(s.former, sni); slices.Contains(pod.Deselected, p) {
+				s.deselected = append(s.deselected, sni)
+			}
 		default:
 			continue
 		}
-		s.number, s.namespace, s.terminating, s.deselected = portText(p.Target), namespace, pod.Terminating, pod.Deselected
+		s.number, s.namespace, s.terminating = portText(p.Target), namespace, pod.Terminating
 		ports[p.Target] = s
 	}
 	for _, target := range slices.Sorted(maps.Keys(ports)) {

@@ -66,13 +66,18 @@ func (h *handover) follow(k objectKey, was, is *capture.Pod) {
 	if was == nil {
 		return
 	}
+	recent := was.Ports
+	if _, pending := h.pods[k]; pending {
+		recent = slices.Concat(was.Ports, was.Deselected)
+	}
 	if lacksAny(is.Ports, was.Ports) {
 		h.pods[k] = h.now.Add(deselectGrace)
 	}
-	_, is.Deselected = h.pods[k]
 	for _, p := range slices.Concat(was.Ports, was.Former) {
 		if len(is.Former) < mostFormer && !slices.Contains(is.Ports, p) {
-			is.Former = append(is.Former, p)
+			if is.Former = append(is.Former, p); slices.Contains(recent, p) {
+				is.Deselected = append(is.Deselected, p)
+			}
 		}
 	}
 }

@@ -328,11 +328,28 @@ func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
 		x.advance(began.Add(step.after))
 		c = fold(x.next(), c, pods)
 		blue, green := c.Pods.At("shop--pod-10-1-0-1"), c.Pods.At("shop--pod-10-1-0-2")
-		if pods[reviews][0].Address != step.endpoint || blue.Deselected != step.accepted || len(blue.Former) != 1 || len(green.Ports) != 1 {
+		if pods[reviews][0].Address != step.endpoint || (len(blue.Deselected) > 0) != step.accepted || len(blue.Former) != 1 || len(green.Ports) != 1 {
 			t.Errorf("after %v: %+v, %+v, %+v", step.after, pods, blue, green)
 		}
 	}
 	if x.mesh.handover.pending() {
 		t.Error("the handover never ends")
+	}
+}
+
+func TestOnlyTheLatestFormerServiceAcceptsClients(t *testing.T) {
+	x, began := newIndex("eu", "hanse-system"), time.Now()
+	x.pods.put(replica("blue", "10.1.0.1", "1"))
+	for i, k := range []model.ServiceKey{reviews, reviewsV2} {
+		x.services.put(serviceAt(k, fmt.Sprint("10.96.0.", i+1)))
+		x.slices.put(sliceOf(k, k.Name, "10.1.0.1"))
+	}
+	x.next()
+	for i, k := range []model.ServiceKey{reviews, reviewsV2} {
+		x.advance(began.Add(time.Duration(i) * deselectGrace))
+		x.slices.put(sliceOf(k, k.Name))
+		if got := x.next().Capture.Pods.At("shop--pod-10-1-0-1"); len(got.Former) != i+1 || len(got.Deselected) != 1 || got.Deselected[0].Service != k {
+			t.Errorf("after %s: %+v", k, got)
+		}
 	}
 }
