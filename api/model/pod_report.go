@@ -30,6 +30,8 @@ const (
 	// RejectedProtocol is another protocol than HTTP on an HTTP port, from a pod with a sidecar. RejectedPlainProtocol is the same without mTLS.
 	RejectedProtocol      RejectionReason = "protocol"
 	RejectedPlainProtocol RejectionReason = "plain-protocol"
+	// RejectedUnreachable is the application's connection to a host that the sidecar could not connect to.
+	RejectedUnreachable RejectionReason = "unreachable"
 )
 
 // MaxRejections is the largest number of Rejections in a report.

@@ -93,6 +93,8 @@ const (
 	ProblemStrictRejected ProblemCode = "strict-rejected"
 	// ProblemWrongProtocol: clients send another protocol to a port that is declared as HTTP.
 	ProblemWrongProtocol ProblemCode = "wrong-protocol"
+	// ProblemConnectMasked: sidecars have accepted connections to servers outside the mesh that are down.
+	ProblemConnectMasked ProblemCode = "connect-masked"
 	// ProblemPortOpaque: a Service port of pods with sidecars declares no protocol.
 	ProblemPortOpaque ProblemCode = "port-opaque"
 	// ProblemPlainClients: clients without a sidecar connect to pods with one, which strict mode would prevent.

@@ -84,6 +84,7 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemWorkloadLost:        {"workload-lost", SeverityWarning, 0},
 	ProblemWrongProtocol:       {"wrong-protocol", SeverityWarning, 0},
 	ProblemBackupOutdated:      {"agent-backup-outdated", SeverityInfo, 0},
+	ProblemConnectMasked:       {"connect-masked", SeverityInfo, 0},
 	ProblemFailbackPending:     {"failback-pending", SeverityInfo, 5 * time.Second},
 	ProblemMore:                {"site-problem", SeverityInfo, 0},
 	ProblemPlainClients:        {"plain-clients", SeverityInfo, 0},

@@ -71,6 +71,12 @@ func TestLabelDoesNoHarm(t *testing.T) {
 				s.run(t, services+colour("blue", "yes")+colour("green", "no")+app{name: "client", spec: onFirstNode}.pod())
 			}
 			before := sameOutcomes(t, control, labelled, "blue", "blue", "green", "client")
+			for _, address := range control.pod("green").addresses(t) {
+				// The first connection to a server outside the mesh fails in connect(), so that a client tries its next host.
+				if _, err := labelled.client.open(target{address: net.JoinHostPort(address, "5432")}, time.Minute); !errors.Is(err, syscall.ECONNREFUSED) {
+					t.Errorf("a closed port of %s: %v", address, err)
+				}
+			}
 			if e.lasts && e.ready != "" {
 				labelled.expectNoFailure(t)
 			}

@@ -64,7 +64,7 @@ var kinds = []kind{
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, backupOutdated, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
-	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
+	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
@@ -143,6 +143,7 @@ var (
 	plainClients     = kind{"plain-clients", Info, Proxies, "before you set hanse.dev/mesh=strict, give the clients a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
 	strictRejected   = kind{"strict-rejected", Warning, Proxies, "if the clients are legitimate, give them a sidecar, or list the ports in the pods' annotation hanse.dev/plain-ports"}
 	wrongProtocol    = kind{"wrong-protocol", Warning, Proxies, "if the port carries TLS or another protocol, set 'appProtocol: tcp' on the Service port; otherwise correct the client"}
+	connectMasked    = kind{"connect-masked", Info, Proxies, "if the application tries its next host only after a failed connect(), as psql does, add the address or port to the pod's annotation hanse.dev/capture-exclude"}
 	portOpaque       = kind{"port-opaque", Info, Proxies, "set the port's appProtocol to http, grpc or tcp, or annotate the Service or its namespace with hanse.dev/detect-protocols=true"}
 	labelUnknown     = kind{"label-unknown", Warning, Proxies, "correct or remove the key in the manifest: it has no effect"}
 	labelInvalid     = kind{"label-invalid", Error, Proxies, "correct the value with 'kubectl label --overwrite' or 'kubectl annotate --overwrite', and in the manifest"}

@@ -209,6 +209,10 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemWrongProtocol, Subject: "pods/eu/shop/cart", Text: "port 8080"}))),
 		Warning, "wrong-protocol", "pods/eu/shop/cart", []string{"port 8080", "appProtocol"}, 0,
 	},
+	"a masked connect()": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemConnectMasked, Subject: "pods/eu/shop/cart", Text: "port 5432"}))),
+		Info, "connect-masked", "pods/eu/shop/cart", []string{"port 5432", "capture-exclude"}, 0,
+	},
 	"a port without a protocol": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemPortOpaque, Subject: "pods/eu/shop/cart", Text: "port 8080"}))),
 		Info, "port-opaque", "pods/eu/shop/cart", []string{"port 8080", "detect-protocols"}, 0,

@@ -4,10 +4,7 @@
 // It is pure.
 package capture
 
-import (
-	"fmt"
-	"time"
-)
+import "fmt"
 
 // The ports of a capturing proxy. In a pod they are fixed, and an application cannot use them.
 const (
@@ -39,16 +36,6 @@ const (
 	ReturnTTL = 1
 	// ResumeTTL marks Envoy's connection to the original destination of a first connection, which the rules redirect to ResumePort.
 	ResumeTTL = 2
-	// BypassTTL and RecaptureTTL mark the proxy's connections that add their destination to the bypass set, or remove it. The rules reset them.
-	BypassTTL, RecaptureTTL = 3, 4
-)
-
-// The bypass set has the addresses for which the mesh does nothing. They are not captured, so that connect() fails if their server is down.
-const (
-	// BypassTimeout is the lifetime of an element. A restarted proxy cannot read the set.
-	BypassTimeout = time.Minute
-	// MaxBypassed is the number of addresses that a proxy keeps in it.
-	MaxBypassed = 1024
 )
 
 // The labels and annotations of namespaces and pods.

@@ -19,6 +19,7 @@ type Cluster struct {
 	Neighbourhoods treap.Map[int]
 	// Forwards are those of nodes, load balancers and egress gateways, by the Key of the address.
 	Forwards treap.Map[*Forwards]
+	Extent   *Extent
 }
 
 // Forwards maps the ports of an address to the Service ports or captured pods to which the network forwards them.

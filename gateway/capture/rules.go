@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -158,9 +157,11 @@ const (
 	SwapSource
 	// Reject resets it.
 	Reject
-	// Bypass and Recapture reset it too, and add its destination to the bypass set or remove it.
-	Bypass
-	Recapture
+	// Add and Remove reset it too, after they have added its destination to Rule.Set or removed it.
+	Add
+	Remove
+	// Drop discards its packet.
+	Drop
 )
 
 // Rule is an nftables rule for TCP. The first one that matches in a chain decides. Conditions with zero values match everything.
@@ -178,12 +179,13 @@ type Rule struct {
 	Loopback, External bool
 	// Local matches destinations on this host. Pods must not use it: it needs nft_fib_inet, which the kernels of some managed clusters lack.
 	Local bool
-	// Bypassed matches destinations in the bypass set of the family of To.
-	Bypassed bool
+	// In matches destinations in all of these sets, and NotIn those in none. Like Set, they need To for their address family.
+	In, NotIn []Set
 
 	Action     Action
 	NewAddress netip.Addr
 	NewPort    uint16
+	Set        Set
 }
 
 // ParsePodIPs parses a pod's addresses as the downward API lists them.
@@ -213,8 +215,6 @@ func PodRules(addresses []netip.Addr, s Scope) []Rule {
 			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: ReturnTTL, MaxTTL: ReturnTTL, Action: DNAT, NewAddress: pod},
 			Rule{Chain: Source, FromProxy: true, To: family, MinTTL: ReturnTTL, MaxTTL: ReturnTTL, Action: SwapSource},
 			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: ResumeTTL, MaxTTL: ResumeTTL, Action: Redirect, NewPort: ResumePort},
-			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: BypassTTL, MaxTTL: BypassTTL, Action: Bypass},
-			Rule{Chain: Outbound, FromProxy: true, To: family, MinTTL: RecaptureTTL, MaxTTL: RecaptureTTL, Action: Recapture},
 			// A pod that reaches itself through its Service does not pass Inbound.
 			Rule{Chain: Outbound, FromProxy: true, To: only(pod), MinTTL: MarkTTL, MaxTTL: MarkTTL, Action: DNAT, NewAddress: pod, NewPort: TLSPort},
 			// Redirect would take the interface's first address, which need not be the pod's.
@@ -224,6 +224,7 @@ func PodRules(addresses []netip.Addr, s Scope) []Rule {
 			Rule{Chain: Inbound, To: only(pod), Action: DNAT, NewAddress: pod, NewPort: PlainPort},
 			Rule{Chain: Input, To: only(pod), Port: PlainPort},
 		)
+		rules = append(rules, signalRules(family)...)
 	}
 	// Other addresses of the pod, such as the link-local one, must not lead past its policies. What the pod only forwards is left alone.
 	rules = append(rules, Rule{Chain: Input, External: true, Action: Reject})
@@ -240,37 +241,26 @@ func outboundRules(addresses []netip.Addr, s Scope) []Rule {
 		rules = append(rules, Rule{Chain: Outbound, To: p})
 	}
 	for _, pod := range addresses {
+		family := netip.PrefixFrom(pod, 0).Masked()
+		redirect := func(ranges ...netip.Prefix) {
+			for _, p := range ranges {
+				if family.Overlaps(p) {
+					rules = append(rules, Rule{Chain: Outbound, To: p, Action: Redirect, NewPort: OutboundPort})
+				}
+			}
+		}
 		// A pod that captures all addresses does so to count their connections.
-		if family := netip.PrefixFrom(pod, 0).Masked(); !slices.Contains(s.Include, family) {
-			rules = append(rules, Rule{Chain: Outbound, To: family, Bypassed: true})
+		if !slices.Contains(s.Include, family) {
+			rules = append(rules, Rule{Chain: Outbound, To: family, In: []Set{leased, bypassed}})
 		}
-		for _, p := range capturedRanges(pod, s) {
-			rules = append(rules, Rule{Chain: Outbound, To: p, Action: Redirect, NewPort: OutboundPort})
-		}
+		// These are never narrowed, because a client can have a new Service's address before its sidecar knows the range.
+		redirect(s.Include...)
+		rules = append(rules, Rule{Chain: Outbound, To: family, In: []Set{leased, narrowed}, NotIn: []Set{blocks, neighbourhoods}})
+		redirect(clusterRanges...)
+		// In some clusters, pods have public addresses.
+		redirect(Neighbourhood(pod))
 	}
 	return rules
-}
-
-// Neighbourhood returns the range in which the other pods of a pod's cluster are assumed to be: its /16, or its /48 in IPv6.
-func Neighbourhood(pod netip.Addr) netip.Prefix {
-	bits := 48
-	if pod.Is4() {
-		bits = 16
-	}
-	return netip.PrefixFrom(pod, bits).Masked()
-}
-
-// capturedRanges returns the ranges in the address family of pod, without overlaps. The pod's neighbourhood is included for clusters whose pods have
-// public addresses.
-func capturedRanges(pod netip.Addr, s Scope) (out []netip.Prefix) {
-	all := slices.Concat(clusterRanges, s.Include, []netip.Prefix{Neighbourhood(pod)})
-	slices.SortStableFunc(all, func(a, b netip.Prefix) int { return cmp.Compare(a.Bits(), b.Bits()) })
-	for _, p := range all {
-		if p.Addr().Is4() == pod.Is4() && !slices.ContainsFunc(out, p.Overlaps) {
-			out = append(out, p)
-		}
-	}
-	return out
 }
 
 // VMRules returns the rules of a VM whose proxy has a user ID. Only the listed users may connect to virtual IPs; none means all. The closed ports reject other hosts.

@@ -2,13 +2,9 @@ package capture
 
 import (
 	"fmt"
-	"net/netip"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func TestScopeErrorsNameTheAnnotation(t *testing.T) {
@@ -54,23 +50,6 @@ func FuzzScope(f *testing.F) {
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%v became %v", want, got)
-		}
-	})
-}
-
-func TestMergedRangesCoverTheSameAddresses(t *testing.T) {
-	address := rapid.Custom(func(t *rapid.T) netip.Addr {
-		return netip.AddrFrom4([4]byte{rapid.SampledFrom([]byte{10, 11, 172, 203}).Draw(t, "a"), rapid.Byte().Draw(t, "b"), 0, 1})
-	})
-	prefix := rapid.Custom(func(t *rapid.T) netip.Prefix {
-		return netip.PrefixFrom(address.Draw(t, "base"), rapid.IntRange(0, 32).Draw(t, "bits")).Masked()
-	})
-	rapid.Check(t, func(t *rapid.T) {
-		pod, to, s := address.Draw(t, "pod"), address.Draw(t, "to"), Scope{Include: rapid.SliceOf(prefix).Draw(t, "include")}
-		covers := func(p netip.Prefix) bool { return p.Contains(to) }
-		want := slices.ContainsFunc(slices.Concat(clusterRanges, s.Include), covers) || covers(netip.PrefixFrom(pod, 16))
-		if got := slices.ContainsFunc(capturedRanges(pod, s), covers); got != want {
-			t.Fatalf("captured: %v", got)
 		}
 	})
 }

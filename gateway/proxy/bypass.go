@@ -2,67 +2,184 @@ package proxy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
 	"net/netip"
+	"os"
+	"slices"
 	"syscall"
-	"time"
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/ttl"
 )
 
-// bypassRefresh is the interval at which the elements of the bypass set are renewed.
-const bypassRefresh = capture.BypassTimeout / 3
+// leaseRenewal is the interval at which the lease of the bypass sets is renewed.
+const leaseRenewal = capture.LeaseTimeout / 6
 
-// SignalRules sends capture.BypassTTL or capture.RecaptureTTL to the pod's rules, and reports whether they have responded. Those of an older release do not.
-func SignalRules(ctx context.Context, ip netip.Addr, signal int) bool {
-	dialer := ttl.Dialer(signal)
-	dialer.Timeout = time.Second
-	conn, err := dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(ip, capture.OutboundPort).String())
-	if err == nil {
+// SignalRules sends a signal to the pod's rules. Those of an older release let it through; to the pod's own address it then reaches the health port.
+func SignalRules(ctx context.Context, ip netip.Addr, signal capture.Signal) error {
+	dialer := ttl.Dialer(int(signal))
+	// The timeout includes a busy node's delay of this process, and is over before the lease is.
+	dialer.Timeout = leaseRenewal
+	conn, err := dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(ip, capture.HealthPort).String())
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return nil
+	case err == nil:
 		_ = conn.Close()
+		return errors.New("the pod's rules are missing, or of an older release: replace the pod")
 	}
-	return errors.Is(err, syscall.ECONNREFUSED)
+	return fmt.Errorf("the pod's rules do not respond: %w", err)
 }
 
-// KeepBypass keeps the hosts outside the mesh in the pod's bypass set, until ctx ends. signal is SignalRules.
-func (c *Capture) KeepBypass(ctx context.Context, signal func(context.Context, netip.Addr, int) bool) error {
-	refresh := c.cfg.Clock.NewTimer(bypassRefresh)
-	defer refresh.Stop()
-	added := map[netip.Addr]bool{}
+// Bypass keeps the sets of a pod's rules. It is not safe for concurrent use.
+type Bypass struct {
+	// File lists the hosts that may be in the set, because a restarted proxy cannot read that.
+	File string
+	// Signal is SignalRules.
+	Signal func(context.Context, netip.Addr, capture.Signal) error
+
+	// hosts are those of the file, with true for the ones that are known to be in the set. ranges is nil until the lease is taken.
+	hosts  map[netip.Addr]bool
+	ranges map[netip.Prefix]bool
+}
+
+// KeepBypass keeps the addresses outside the mesh from being captured, until ctx ends.
+func (c *Capture) KeepBypass(ctx context.Context, b *Bypass) error {
+	renewal := c.cfg.Clock.NewTimer(leaseRenewal)
+	defer renewal.Stop()
 	for {
-		due := false
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-c.hostsChanged:
-		case <-refresh.C():
-			due = true
-			refresh.Reset(bypassRefresh)
+		case <-c.bypassChanged:
+		case <-renewal.C():
 		}
-		wanted := c.bypassed()
-		for ip := range added {
-			if !wanted[ip] && signal(ctx, ip, capture.RecaptureTTL) {
-				delete(added, ip)
-			}
+		renewal.Reset(leaseRenewal)
+		hosts, ranges, configured := c.toBypass()
+		if !configured {
+			continue
 		}
-		for ip := range wanted {
-			if (due || !added[ip]) && !signal(ctx, ip, capture.BypassTTL) {
-				break
-			}
-			added[ip] = true
+		problem := ""
+		if err := b.Apply(ctx, c.cfg.PodIPs, hosts, ranges); err != nil {
+			problem = "addresses outside the mesh are captured, so connect() to them succeeds even if their server is down: " + err.Error()
 		}
+		c.cfg.Problem(bypassTopic, problem)
+		c.cfg.State.SetUnready(bypassTopic, "")
 	}
 }
 
-func (c *Capture) bypassed() map[netip.Addr]bool {
+const bypassTopic = "bypass"
+
+// toBypass returns the arguments of Bypass.Apply, once the agent has configured capture.
+func (c *Capture) toBypass() (hosts map[netip.Addr]bool, ranges []netip.Prefix, configured bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := map[netip.Addr]bool{}
-	for _, e := range c.hosts {
-		if e.Bypassed() && len(out) < capture.MaxBypassed {
-			out[e.Address.Addr()] = true
+	hosts, ranges = c.learner.Bypassed(c.extent, c.cfg.PodIPs, c.cfg.Connected())
+	return hosts, ranges, c.table != nil
+}
+
+// Apply renews the lease, and bypasses the hosts and, unless there are none, everything outside the ranges. After an error the next call starts again.
+func (b *Bypass) Apply(ctx context.Context, podIPs []netip.Addr, hosts map[netip.Addr]bool, ranges []netip.Prefix) error {
+	// Whatever captures more comes first, because taking the lease revives the sets of an earlier proxy.
+	err := b.recapture(ctx, hosts)
+	if err == nil {
+		err = b.narrow(ctx, podIPs, ranges)
+	}
+	if err == nil {
+		err = b.add(ctx, hosts)
+	}
+	if err != nil {
+		b.hosts, b.ranges = nil, nil
+	}
+	return err
+}
+
+func (b *Bypass) send(ctx context.Context, to []netip.Addr, signals ...capture.Signal) error {
+	for _, signal := range signals {
+		for _, ip := range to {
+			if err := b.Signal(ctx, ip, signal); err != nil {
+				return err
+			}
 		}
 	}
-	return out
+	return nil
+}
+
+// recapture removes all hosts but the wanted ones.
+func (b *Bypass) recapture(ctx context.Context, wanted map[netip.Addr]bool) error {
+	if b.hosts == nil {
+		if err := b.load(); err != nil {
+			return err
+		}
+	}
+	for ip := range b.hosts {
+		if wanted[ip] {
+			continue
+		}
+		if err := b.Signal(ctx, ip, capture.SignalRecapture); err != nil {
+			return err
+		}
+		delete(b.hosts, ip)
+	}
+	return nil
+}
+
+func (b *Bypass) load() error {
+	text, err := os.ReadFile(b.File)
+	var list []netip.Addr
+	if err == nil {
+		err = json.Unmarshal(text, &list)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read %s: %w", b.File, err)
+	}
+	b.hosts = map[netip.Addr]bool{}
+	for _, ip := range list {
+		b.hosts[ip] = false
+	}
+	return nil
+}
+
+// narrow takes or renews the lease, and captures only the ranges; with none, all that the rules have.
+func (b *Bypass) narrow(ctx context.Context, podIPs []netip.Addr, ranges []netip.Prefix) error {
+	lease := []capture.Signal{capture.SignalRenew}
+	if b.ranges == nil {
+		lease, b.ranges = []capture.Signal{capture.SignalWiden, capture.SignalStart}, map[netip.Prefix]bool{}
+	}
+	if err := b.send(ctx, podIPs, lease...); err != nil {
+		return err
+	}
+	if len(ranges) == 0 {
+		return b.send(ctx, podIPs, capture.SignalWiden)
+	}
+	for _, p := range ranges {
+		if b.ranges[p] {
+			continue
+		}
+		// A range's first address can be a broadcast address, to which connect() fails before the rules.
+		if err := b.Signal(ctx, p.Addr().Next(), capture.SignalFor(p)); err != nil {
+			return err
+		}
+		b.ranges[p] = true
+	}
+	return b.send(ctx, podIPs, capture.SignalNarrow)
+}
+
+// add adds the hosts that are not known to be in the set, after the file has them.
+func (b *Bypass) add(ctx context.Context, wanted map[netip.Addr]bool) error {
+	missing := slices.DeleteFunc(slices.Collect(maps.Keys(wanted)), func(ip netip.Addr) bool { return b.hosts[ip] })
+	if len(missing) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(slices.Collect(maps.Keys(wanted))) // Addresses always marshal.
+	if err := atomicfile.Write(b.File, text, 0o600); err != nil {
+		return err
+	}
+	maps.Copy(b.hosts, wanted)
+	return b.send(ctx, missing, capture.SignalBypass)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/learn"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -32,8 +33,8 @@ type CaptureConfig struct {
 
 // Capture serves the first connections of a capturing proxy. It is safe for concurrent use.
 type Capture struct {
-	cfg                CaptureConfig
-	wake, hostsChanged chan struct{}
+	cfg                 CaptureConfig
+	wake, bypassChanged chan struct{}
 
 	// requested are the names that Envoy has asked for since the last step. They have their own lock, because the xDS cache reports them with its lock held.
 	requesting sync.Mutex
@@ -46,14 +47,19 @@ type Capture struct {
 	table   *xds.Resource
 	answers map[string]*xds.DirectoryEntry
 	ready   bool
-	// hosts are those of the capture listener, and detect is that of the table.
-	hosts  []xds.DirectoryEntry
+	// detect is that of the table.
 	detect []uint16
+	// extent is that of extentTable.
+	extentTable *xds.Resource
+	extent      *capture.Extent
 }
 
-// NewCapture returns a Capture, and keeps the proxy unready until Envoy has its listeners.
+// NewCapture returns a Capture, and keeps the proxy unready until Envoy has its listeners. A pod also needs KeepBypass.
 func NewCapture(cfg CaptureConfig) *Capture {
-	c := &Capture{cfg: cfg, wake: make(chan struct{}, 1), hostsChanged: make(chan struct{}, 1), resources: xds.Interception{Loopback: cfg.Loopback}}
+	c := &Capture{cfg: cfg, wake: make(chan struct{}, 1), bypassChanged: make(chan struct{}, 1)}
+	if c.resources = (xds.Interception{Loopback: cfg.Loopback, Pod: len(cfg.PodIPs) > 0}); c.resources.Pod {
+		cfg.State.SetUnready(bypassTopic, "the addresses outside the mesh are not yet exempt from capture")
+	}
 	c.Step()
 	return c
 }
@@ -109,6 +115,11 @@ func (c *Capture) Step() time.Time {
 		t := xds.ReadTable(table)
 		c.table, c.detect = table, t.Detect
 		c.learner.SetTable(t, now)
+		run.Signal(c.bypassChanged)
+	}
+	if table := set.Extent(); table != c.extentTable {
+		c.extentTable, c.extent = table, xds.ReadTable(table).Extent
+		run.Signal(c.bypassChanged)
 	}
 	c.takeRequests(now)
 	out := c.learner.Step(learn.World{Now: now, Connected: c.cfg.Connected(), Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs})
@@ -116,9 +127,8 @@ func (c *Capture) Step() time.Time {
 		c.cfg.Register(out.Destinations)
 	}
 	if out.Hosts != nil {
-		c.hosts = out.Hosts
 		c.resources.SetHosts(out.Hosts)
-		run.Signal(c.hostsChanged)
+		run.Signal(c.bypassChanged)
 	}
 	if out.Hosts != nil || !maps.Equal(out.Answers, c.answers) {
 		own := c.resources.Resources(out.Answers)

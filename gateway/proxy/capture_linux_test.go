@@ -270,7 +270,10 @@ func TestSimultaneousFirstConnections(t *testing.T) {
 	for i := range hosts {
 		cases = append(cases, exchange{s.client.banner, fmt.Sprintf("10.8.0.%d:9000", i+1), "plain from=10.9.1.2"})
 	}
-	s.await(map[string]exchange{"the server's listeners": {s.handshake("p.25.s9.shop.svc.clusterset.local"), s.server.at(9000), fromPlain}})
+	// One successful handshake shows only that one of the server's workers has the last Service.
+	s.settle()
+	s.awaitDrain()
+	s.expect(map[string]exchange{"the server's listeners": {s.handshake("p.25.s9.shop.svc.clusterset.local"), s.server.at(9000), fromPlain}})
 	var all sync.WaitGroup
 	for _, c := range cases {
 		all.Go(func() {

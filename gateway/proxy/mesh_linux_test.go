@@ -7,6 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -187,7 +188,7 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	}).Register(server)
 	telemetry.ServeLogs(server, func(logs *logsv1.LogsData) { p.rejections.Take(logs, time.Time{}) })
 	var running sync.WaitGroup
-	running.Go(func() { _ = c.KeepBypass(m.t.Context(), p.signalRules) })
+	running.Go(func() { _ = c.KeepBypass(m.t.Context(), &Bypass{File: in("bypassed"), Signal: p.signalRules}) })
 	socket := fixture.Must(net.Listen("unix", in("xds")))
 	running.Go(func() { _ = server.Serve(socket) })
 	running.Go(func() { _ = c.Run(m.t.Context()) })
@@ -195,6 +196,9 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	m.startEnvoy(p, dir)
 	p.admin = envoy.NewAdmin(in("admin"))
 	suite.Eventually(m.t, p.name+" to listen", func() error {
+		if reasons := p.state.Unready(); slices.ContainsFunc(reasons, func(r string) bool { return strings.Contains(r, "capture") }) {
+			return fmt.Errorf("unready: %q", reasons)
+		}
 		if active, err := p.admin.Listeners(m.t.Context()); err != nil || !slices.Contains(active, xds.InboundListener) || !slices.Contains(active, xds.CaptureListener) {
 			return fmt.Errorf("has %q: %w", active, err)
 		}
@@ -202,12 +206,8 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	})
 }
 
-func (p *testPod) signalRules(ctx context.Context, ip netip.Addr, signal int) (ok bool) {
-	_ = p.Do(func() error {
-		ok = syscall.Setfsgid(capture.Group) == nil && SignalRules(ctx, ip, signal)
-		return nil
-	})
-	return ok
+func (p *testPod) signalRules(ctx context.Context, ip netip.Addr, signal capture.Signal) error {
+	return p.Do(func() error { return errors.Join(syscall.Setfsgid(capture.Group), SignalRules(ctx, ip, signal)) })
 }
 
 func (m *mesh) startEnvoy(p *testPod, dir string) {

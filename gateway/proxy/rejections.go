@@ -50,9 +50,13 @@ func (r *Rejections) add(one model.Rejection, now time.Time) {
 		r.totals = map[model.RejectionReason]uint64{}
 	}
 	r.totals[one.Reason]++
+	limit := model.MaxRejections
+	if one.Reason == model.RejectedUnreachable {
+		limit /= 2 // A scraper's targets must leave room for rejected clients.
+	}
 	if i := slices.IndexFunc(r.recent, func(e rejected) bool { return e.Rejection == one }); i >= 0 {
 		r.recent[i] = rejected{one, r.recent[i].count + 1, now}
-	} else if len(r.recent) < model.MaxRejections {
+	} else if len(r.recent) < limit {
 		r.recent = append(r.recent, rejected{one, 1, now})
 	}
 }

@@ -32,27 +32,6 @@ func (s shop) editServer(edit func(*capture.Pod)) {
 	s.settle()
 }
 
-// connect returns the result of connect() alone.
-func (p *testPod) connect(to string) string {
-	c, _ := p.Dial(to)
-	if c == nil {
-		return "refused"
-	}
-	defer func() { _ = c.Close() }()
-	readLine(c)
-	return "connected"
-}
-
-func TestHostsOutsideTheMeshAreNotCaptured(t *testing.T) {
-	s := newShop(t)
-	v4, v6 := s.plain.at(5432), s.plain.like(s.plain.v6, 5432)
-	s.await(map[string]exchange{"IPv4": {s.client.connect, v4, "refused"}, "IPv6": {s.client.connect, v6, "refused"}})
-	s.change(func(in *snapshot.Inputs) {
-		in.Capture.Addresses = in.Capture.Addresses.With(capture.Key(s.plain.v4), &capture.Address{IP: s.plain.v4, Namespace: "shop", ServiceAccount: "next"})
-	})
-	s.await(map[string]exchange{"the address of a new pod with a sidecar": {s.client.connect, v4, "connected"}})
-}
-
 func TestStreamsOutlastChangesOfServices(t *testing.T) {
 	s := newShop(t)
 	const chat, raw, upgrade = "10.96.0.9:80", "10.96.0.11:80", "GET / HTTP/1.1\r\nHost: app\r\nConnection: Upgrade\r\nUpgrade: websocket"

@@ -28,7 +28,7 @@ func (b *builder) build() *Snapshot {
 		Services: ports, Passthrough: parts.passthrough, Terminated: parts.terminated, Workloads: b.workloadParts(),
 		Namespaces: b.namespaces(), Trust: b.trust(), Routes: b.memory.routing.statuses, Consumers: b.memory.routing.consumers,
 		Served: parts.served, Unserved: b.unserved(), Pods: b.in.Capture.Pods, Addresses: b.in.Capture.Addresses, VIPs: b.memory.vips,
-		Forwards: b.in.Capture.Forwards, Neighbourhoods: b.in.Capture.Neighbourhoods,
+		Forwards: b.in.Capture.Forwards, Neighbourhoods: b.in.Capture.Neighbourhoods, Extent: b.in.Capture.Extent,
 		Ingresses: b.withAccess(b.memory.routing.ingresses),
 	}
 	if len(b.in.Withdrawn) > 0 {

@@ -111,9 +111,10 @@ type Snapshot struct {
 	Pods treap.Map[*capture.Pod]
 	// Addresses are those to which captured pods connect, and VIPs those for captured VMs.
 	Addresses, VIPs capture.Addresses
-	// Forwards and Neighbourhoods are those of capture.Cluster.
+	// Forwards, Neighbourhoods and Extent are those of capture.Cluster.
 	Forwards       treap.Map[*capture.Forwards]
 	Neighbourhoods treap.Map[int]
+	Extent         *capture.Extent
 	// Namespaces lists the namespaces whose calls to other clusters have an identity of their own, sorted.
 	Namespaces []*NamespaceEgress
 	Trust      *Trust

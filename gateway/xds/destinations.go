@@ -37,6 +37,20 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 	}
 	b.addTable(destinationsTable, t)
 	share(b, directory{pod, c.from})
+	// An ExternalService can match any address.
+	if pod && len(use(b, externalMatches{w.Namespace})) == 0 {
+		share(b, extent{})
+	}
+}
+
+// extent holds the extent table.
+type extent struct{}
+
+func (extent) build(b *builder) none {
+	if e := use(b, extentInput{}); e != nil {
+		b.addTable(extentTable, Table{Extent: e})
+	}
+	return none{}
 }
 
 // destination holds the resources for connections to one address, and returns its entry.

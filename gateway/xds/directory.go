@@ -21,10 +21,12 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// A capturing proxy gets two tables, as resources that its Envoy never asks for (see observedCalls). The destinations table has the agent's decision for each
+// A capturing proxy gets three tables, as resources that its Envoy never asks for (see observedCalls). The destinations table has the agent's decision for each
 // address that the application has connected to. The directory has a TCP route to every service, for first connections while no agent is reachable.
+// The extent tells a pod which addresses it need not capture.
 const (
 	destinationsTable = "destinations"
+	extentTable       = "extent"
 	directoryPrefix   = "directory|"
 	tableKey          = "hanse.table"
 	// maxTable bounds a table after decompression, in bytes.
@@ -72,6 +74,7 @@ type Table struct {
 	// Detect is that of capture.Pod.
 	Detect  []uint16         `json:"detect,omitempty"`
 	Entries []DirectoryEntry `json:"entries"`
+	Extent  *capture.Extent  `json:"extent,omitempty"`
 }
 
 // addTable adds a table. It is compressed, because every proxy keeps the whole directory in memory.
@@ -104,6 +107,9 @@ func ReadTable(r *Resource) (t Table) {
 
 // Destinations returns the destinations table, for ReadTable; nil if the agent has not sent one.
 func (r Resources) Destinations() *Resource { return Layers{r}.Find(RouteType, destinationsTable) }
+
+// Extent returns the extent table, for ReadTable; nil if the agent has not sent one.
+func (r Resources) Extent() *Resource { return Layers{r}.Find(RouteType, extentTable) }
 
 // Directory yields the entries of all services.
 func (r Resources) Directory() iter.Seq[DirectoryEntry] {

@@ -43,6 +43,7 @@ type (
 	// forwardsInput has the forwarded ports of an address, by its capture.Key, and neighbourhoodsInput the ranges with captured pods.
 	forwardsInput       struct{ key string }
 	neighbourhoodsInput struct{}
+	extentInput         struct{}
 	// exportsInput lists the SNIs that gateways accept.
 	exportsInput     struct{}
 	passthroughInput struct{ sni string }
@@ -162,6 +163,8 @@ func (neighbourhoodsInput) build(b *builder) (out []netip.Prefix) {
 	return out
 }
 
+func (extentInput) build(b *builder) *capture.Extent { return b.graph.snapshot.Extent }
+
 func (in shardInput) build(b *builder) (out []*capture.Address) {
 	for _, a := range addressesOf(b.graph.snapshot, in.pod).Prefixed(string([]byte{in.shard})) {
 		if !a.Service.IsZero() {
@@ -185,6 +188,9 @@ func changedCapture(prev, next *snapshot.Snapshot, out map[any]bool) {
 	differing(prev.Unserved, next.Unserved, servedSNI, served)
 	for id := range next.Pods.Changed(prev.Pods) {
 		out[podInput{id}] = true
+	}
+	if prev.Extent != next.Extent {
+		out[extentInput{}] = true
 	}
 	for key := range next.Forwards.Changed(prev.Forwards) {
 		out[forwardsInput{key}] = true

@@ -17,6 +17,7 @@ import (
 	networkinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -53,6 +54,8 @@ func ParseFirst(name string) (to netip.AddrPort, until time.Time, ok bool) {
 type Interception struct {
 	// Loopback are the addresses that the listeners bind.
 	Loopback []netip.Addr
+	// Pod is set for the sidecar of a pod.
+	Pod bool
 
 	// chains are all that the capture listener has ever had: removing one would close its connections. There is one for each identity and Service of pods.
 	chains    map[string]*listenerv3.FilterChain
@@ -109,6 +112,9 @@ func (i *Interception) listener(name string, port uint16) *listenerv3.Listener {
 
 func (i *Interception) capture(hosts []DirectoryEntry) *Resource {
 	l := i.listener(CaptureListener, capture.OutboundPort)
+	if i.Pod {
+		logRejected(l, model.RejectedUnreachable, responseFlags("UF"))
+	}
 	for _, name := range slices.Sorted(maps.Keys(i.chains)) {
 		l.FilterChains = append(l.FilterChains, i.chains[name])
 	}

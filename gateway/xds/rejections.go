@@ -16,16 +16,17 @@ const rejectionMark = "rejected "
 // logRejections makes a listener for captured connections log those that it rejects. The log must not depend on the filter chains: changing it closes all
 // connections.
 func logRejections(l *listenerv3.Listener) {
-	add := func(reason model.RejectionReason, filter *accesslogv3.AccessLogFilter) {
-		l.AccessLog = append(l.AccessLog, proxyLog(rejectionMark+string(reason)+" %DOWNSTREAM_DIRECT_REMOTE_ADDRESS% %DOWNSTREAM_LOCAL_ADDRESS%", filter))
-	}
 	switch name := l.GetName(); {
 	case name == PlainListener:
-		add(model.RejectedStrict, celFilter("xds.filter_chain_name == '"+strictChain+"'"))
-		add(model.RejectedPlainProtocol, responseFlags("DPE"))
+		logRejected(l, model.RejectedStrict, celFilter("xds.filter_chain_name == '"+strictChain+"'"))
+		logRejected(l, model.RejectedPlainProtocol, responseFlags("DPE"))
 	case name == InboundListener && l.GetFilterChainMatcher() != nil, strings.HasPrefix(name, learnedPrefix):
-		add(model.RejectedProtocol, responseFlags("DPE"))
+		logRejected(l, model.RejectedProtocol, responseFlags("DPE"))
 	}
+}
+
+func logRejected(l *listenerv3.Listener, reason model.RejectionReason, filter *accesslogv3.AccessLogFilter) {
+	l.AccessLog = append(l.AccessLog, proxyLog(rejectionMark+string(reason)+" %DOWNSTREAM_DIRECT_REMOTE_ADDRESS% %DOWNSTREAM_LOCAL_ADDRESS%", filter))
 }
 
 // ParseRejection parses a log record, and reports whether it is that of a rejected connection.

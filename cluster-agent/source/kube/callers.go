@@ -77,7 +77,7 @@ func (x *index) callerAddresses() map[string][]netip.Addr {
 // stripPod keeps what readCaller, readSidecar and readPod read.
 func stripPod(p *corev1.Pod) {
 	spec := sidecarSpec(p)
-	spec.HostNetwork, spec.ServiceAccountName = p.Spec.HostNetwork, p.Spec.ServiceAccountName
+	spec.HostNetwork, spec.ServiceAccountName, spec.Subdomain = p.Spec.HostNetwork, p.Spec.ServiceAccountName, p.Spec.Subdomain
 	if ports := hostPorts(p); ports != nil {
 		spec.NodeName, spec.Containers = p.Spec.NodeName, append(spec.Containers, corev1.Container{Ports: ports})
 	}

@@ -21,6 +21,7 @@ var clientTexts = []struct {
 	{model.ProblemStrictRejected, "strict mode rejects plain text to %s from %s"},
 	{model.ProblemWrongProtocol, "%s expects HTTP, and rejects another protocol from %s"},
 	{model.ProblemMarkLost, "connections to %s fail because they arrive without the IP TTL that marks mTLS, which the network has probably rewritten: from %s"},
+	{model.ProblemConnectMasked, "connect() in %s has succeeded because its sidecar accepted the connection, but these servers outside the mesh were unreachable: %s"},
 }
 
 // clientProblems returns the problems in the reports of sidecars, by server.
@@ -76,10 +77,15 @@ func (c clients) add(code model.ProblemCode, server objectKey, client netip.Addr
 func (c clients) addRejection(server objectKey, r model.Rejection) {
 	k, isPod := c.pods[r.From.String()]
 	meshed, details := c.index.pods.held[k].captured, fmt.Sprintf("port %d, %d or more connections", r.To.Port(), r.AtLeast)
-	if a := c.index.mesh.cluster.Addresses.At(capture.Key(r.To.Addr())); a != nil && !a.Service.IsZero() {
+	a := c.index.mesh.cluster.Addresses.At(capture.Key(r.To.Addr()))
+	if a != nil && !a.Service.IsZero() {
 		server = objectKey{a.Service.Namespace, a.Service.Name} // The client's own sidecar has rejected it.
 	}
 	switch {
+	case r.Reason == model.RejectedUnreachable:
+		if a == nil {
+			c.add(model.ProblemConnectMasked, server, r.To.Addr(), details)
+		}
 	case r.Reason == model.RejectedStrict && meshed:
 		c.add(model.ProblemStrictRejected, server, r.From, details+"; it has a sidecar, so either kube-proxy picks among pods of which some have none, "+
 			"or it uses an external load balancer, or the network rewrites the IP TTL")

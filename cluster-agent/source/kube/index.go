@@ -79,6 +79,7 @@ func serviceKey(k objectKey) model.ServiceKey {
 
 func (x *index) serviceChanged(k objectKey, was, is *service) {
 	x.touch(serviceKey(k))
+	x.mesh.extentChanged = true
 	for _, s := range x.slicesOf(serviceKey(k)) {
 		x.touchPods(s)
 	}
@@ -132,7 +133,7 @@ func (x *index) exportChanged(k objectKey, _, _ *export) {
 
 // nodeChanged touches services with pods on a node whose region or zone has changed, which happens once in a node's life.
 func (x *index) nodeChanged(k objectKey, was, is *node) {
-	x.gatewaysChanged, x.mesh.forwardsChanged = true, true
+	x.gatewaysChanged, x.mesh.forwardsChanged, x.mesh.extentChanged = true, true, true
 	if place(was) == place(is) {
 		return
 	}
@@ -184,6 +185,7 @@ func (x *index) next() source.Update {
 	}
 	clear(x.touched)
 	x.settleForwards()
+	x.settleExtent(before)
 	if now := x.mesh.cluster; now != before {
 		u.Capture = &now
 	}

@@ -26,9 +26,9 @@ type mesh struct {
 	pods map[objectKey]bool
 	// claims has the keys in cluster.Addresses of each Service, by its path, and of each captured pod, by its workload ID.
 	claims map[string][]string
-	// forwardsChanged is set if cluster.Forwards must be derived again.
-	forwardsChanged bool
-	handover        handover
+	// forwardsChanged and extentChanged are set if those parts of cluster must be derived again.
+	forwardsChanged, extentChanged bool
+	handover                       handover
 }
 
 func (x *index) activateMesh() {
@@ -51,6 +51,7 @@ func (x *index) podChanged(k objectKey, was, is *pod) {
 	}
 	for _, p := range []*pod{was, is} {
 		x.mesh.forwardsChanged = x.mesh.forwardsChanged || p != nil && p.hostPorts != nil
+		x.mesh.extentChanged = x.mesh.extentChanged || p != nil && x.affectsExtent(*p)
 	}
 }
 

@@ -200,9 +200,11 @@ func TestSidecarProblemsNameDeployments(t *testing.T) {
 	rejected := func(reason model.RejectionReason, from string, n uint64) model.Rejection {
 		return model.Rejection{Reason: reason, From: netip.MustParseAddr(from), To: netip.MustParseAddrPort("10.1.0.4:80"), AtLeast: n}
 	}
+	s.index.all()
 	got := model.ProblemTexts(s.SidecarProblems("2", map[string]model.PodReport{"shop--pod-10-1-0-4": {PlainClients: clients, Rejections: []model.Rejection{
 		rejected(model.RejectedStrict, "10.1.0.6", 100), rejected(model.RejectedPlainProtocol, "10.1.0.3", 1),
 		rejected(model.RejectedPlainProtocol, "192.0.2.1", 1), rejected(model.RejectedPlainProtocol, "192.0.2.2", 10),
+		rejected(model.RejectedUnreachable, "10.1.0.4", 1), {Reason: model.RejectedUnreachable, To: netip.MustParseAddrPort("10.7.0.1:5432"), AtLeast: 1},
 	}}}))
 	want := []string{
 		"shop/front has 2 pods without a sidecar, so without mTLS or policies: they were created before the label hanse.dev/mesh was set",
@@ -212,6 +214,8 @@ func TestSidecarProblemsNameDeployments(t *testing.T) {
 		"shop/ratings expects HTTP, and rejects another protocol from 192.0.2.2 (port 80, 10 or more connections)",
 		"connections to shop/ratings fail because they arrive without the IP TTL that marks mTLS, which the network has probably rewritten: " +
 			"from shop/reviews (port 80, 1 or more connections)",
+		"connect() in shop/ratings has succeeded because its sidecar accepted the connection, but these servers outside the mesh were unreachable: " +
+			"10.7.0.1 (port 5432, 1 or more connections)",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)

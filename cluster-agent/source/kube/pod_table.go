@@ -24,6 +24,8 @@ type pod struct {
 	// eligible is set if it runs in a network of its own without any sidecar. skipped is the reason if injection has left it out.
 	eligible bool
 	skipped  string
+	// named is set if it has a DNS name of its own, as in a StatefulSet, and job if it belongs to a Job.
+	named, job bool
 	// hostPorts are those of a captured pod on its node.
 	hostPorts []corev1.ContainerPort
 	node      string
@@ -36,11 +38,13 @@ func readPod(p *corev1.Pod) (pod, bool) {
 	addresses, _ := readCaller(p)
 	version, injected := p.Labels[capture.LabelSidecar]
 	_, _, hasProxy := sidecarOf(p)
+	owner := metav1.GetControllerOfNoCopy(p)
 	return pod{
 		addresses: string(addresses), owner: intern(ownerOf(p)), account: intern(p.Spec.ServiceAccountName), mode: capture.Mode(intern(p.Labels[capture.LabelMesh])),
 		terminating: p.DeletionTimestamp != nil, captured: injected && !p.Spec.HostNetwork, version: intern(version), plainPorts: intern(p.Annotations[capture.AnnotationPlainPorts]),
 		eligible: !p.Spec.HostNetwork && !hasProxy && p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && !injected,
 		skipped:  intern(p.Annotations[capture.AnnotationSkipped]), unknownKeys: unknownKeys(&p.ObjectMeta), hostPorts: hostPorts(p), node: intern(p.Spec.NodeName),
+		named: p.Spec.Subdomain != "", job: owner != nil && owner.Kind == "Job",
 	}, p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 }
 

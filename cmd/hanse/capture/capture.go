@@ -51,7 +51,8 @@ func newPodCommand() *cobra.Command {
 		Use:   "pod",
 		Short: "Write the rules of this pod, as an init container",
 		Long: `Writes the rules into its own network namespace and exits. All inbound TCP connections are captured, and outbound ones to
-the private ranges, 100.64.0.0/10, 198.18.0.0/15, 240.0.0.0/4, fc00::/7 and the pod's own /16 (IPv6: /48), except to port 53.`,
+the private ranges, 100.64.0.0/10, 198.18.0.0/15, 240.0.0.0/4, fc00::/7 and the pod's own /16 (IPv6: /48), except to port 53.
+The sidecar then exempts the addresses that are outside the mesh.`,
 		Example: `  hanse capture pod --pod-ips 10.244.1.7,fd00:10:244:1::7 --include 34.118.224.0/20 --exclude 5432`,
 		Args:    daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

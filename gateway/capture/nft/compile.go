@@ -27,10 +27,14 @@ func (f family) loadDestination() expr.Any {
 	return load(expr.PayloadBaseNetworkHeader, f.destination, int(f.address.Bytes))
 }
 
-func (f family) bypassSet() *nftables.Set {
-	return &nftables.Set{
-		Table: table, Name: "bypass_" + f.address.Name, ID: uint32(f.proto), KeyType: f.address, Dynamic: true, HasTimeout: true, Timeout: capture.BypassTimeout,
-	}
+func (f family) set(s capture.Set) *nftables.Set {
+	return &nftables.Set{Table: table, Name: s.Name + "_" + f.address.Name, KeyType: f.address, Dynamic: true, HasTimeout: s.Timeout > 0, Timeout: s.Timeout}
+}
+
+// onElement returns an expression that uses the destination's element of a set, after those that load it.
+func onElement(r capture.Rule, s capture.Set, use func(name string) expr.Any) []expr.Any {
+	to, f := r.To.Addr(), familyOf(r.To.Addr())
+	return []expr.Any{f.loadDestination(), mask(net.CIDRMask(s.Prefix(to).Bits(), to.BitLen())...), use(f.set(s).Name)}
 }
 
 func familyOf(a netip.Addr) family {
@@ -79,11 +83,13 @@ func networkConditions(r capture.Rule) (out []expr.Any) {
 	if r.To.Bits() > 0 {
 		out = append(out, f.loadDestination(), mask(net.CIDRMask(r.To.Bits(), to.BitLen())...), equals(to.AsSlice()...))
 	}
-	if r.Bypassed {
-		out = append(out, f.loadDestination(), &expr.Lookup{SourceRegister: first, SetName: f.bypassSet().Name})
-	}
 	if r.MaxTTL != 0 {
 		out = append(out, load(expr.PayloadBaseNetworkHeader, f.ttl, 1), &expr.Range{Register: first, FromData: []byte{r.MinTTL}, ToData: []byte{r.MaxTTL}})
+	}
+	for i, s := range slices.Concat(r.In, r.NotIn) {
+		out = append(out, onElement(r, s, func(name string) expr.Any {
+			return &expr.Lookup{SourceRegister: first, SetName: name, Invert: i >= len(r.In)}
+		})...)
 	}
 	if r.External {
 		out = append(out, &expr.Meta{Key: expr.MetaKeyIIF, Register: first}, &expr.Cmp{Op: expr.CmpOpNeq, Register: first, Data: hostOrder(loopbackIndex)})
@@ -117,14 +123,27 @@ func action(r capture.Rule) []expr.Any {
 		return []expr.Any{&expr.Ct{Register: first, Key: expr.CtKeyDST}, &expr.NAT{Type: expr.NATTypeSourceNAT, Family: proto, RegAddrMin: first}}
 	case capture.Reject:
 		return []expr.Any{reset}
-	case capture.Bypass:
-		return []expr.Any{f.loadDestination(), &expr.Dynset{SrcRegKey: first, SetName: f.bypassSet().Name, Operation: unix.NFT_DYNSET_OP_UPDATE}, reset}
-	case capture.Recapture:
-		const dynsetDelete = 2
-		return []expr.Any{f.loadDestination(), &expr.Dynset{SrcRegKey: first, SetName: f.bypassSet().Name, Operation: dynsetDelete}, reset}
+	case capture.Add, capture.Remove:
+		return append(onElement(r, r.Set, func(name string) expr.Any {
+			return &expr.Dynset{SrcRegKey: first, SetName: name, Operation: operation(r)}
+		}), reset)
+	case capture.Drop:
+		return []expr.Any{&expr.Verdict{Kind: expr.VerdictDrop}}
 	default:
 		return []expr.Any{&expr.Verdict{Kind: expr.VerdictReturn}}
 	}
+}
+
+// operation returns the change of a set. Older kernels update only elements with a timeout.
+func operation(r capture.Rule) uint32 {
+	const dynsetDelete = 2
+	switch {
+	case r.Action == capture.Remove:
+		return dynsetDelete
+	case r.Set.Timeout > 0:
+		return unix.NFT_DYNSET_OP_UPDATE
+	}
+	return unix.NFT_DYNSET_OP_ADD
 }
 
 func meta(key expr.MetaKey, value ...byte) []expr.Any {

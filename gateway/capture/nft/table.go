@@ -61,10 +61,11 @@ func (n Namespace) Write(rules []capture.Rule) error {
 	deleteTable(c)
 	c.AddTable(table)
 	for _, r := range rules {
-		if r.Action != capture.Bypass {
+		if r.Action != capture.Add {
 			continue
 		}
-		if err := c.AddSet(familyOf(r.To.Addr()).bypassSet(), nil); err != nil {
+		// Adding a set twice is no error.
+		if err := c.AddSet(familyOf(r.To.Addr()).set(r.Set), nil); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"net/netip"
+	"path/filepath"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -40,7 +41,8 @@ func (p *Supervisor) runCapture(ctx context.Context) error {
 	if !p.workload.CapturesPod() {
 		return p.capture.Run(ctx)
 	}
-	return run.Group(ctx, p.capture.Run, p.reportPod, func(ctx context.Context) error { return p.capture.KeepBypass(ctx, proxy.SignalRules) })
+	bypass := &proxy.Bypass{File: filepath.Join(p.cfg.Dir, "bypassed.json"), Signal: proxy.SignalRules}
+	return run.Group(ctx, p.capture.Run, p.reportPod, func(ctx context.Context) error { return p.capture.KeepBypass(ctx, bypass) })
 }
 
 // podReportInterval is the interval of a sidecar's observations. Envoy remembers a client in plain text for at least a minute.
