@@ -45,7 +45,7 @@ var labelEvents = []labelEvent{
 		s.run(t, httpService("a-version", "blue"))
 		s.pod("client").awaitServed(t, "a-version:80")
 	}, "blue", true},
-	{"roll", func(s *side, t *testing.T) { s.run(t, colour("red", "yes"), "red"); s.pod("blue").delete(t) }, "red", false},
+	{"roll", func(s *side, t *testing.T) { s.run(t, s.colour("red", "yes"), "red"); s.pod("blue").delete(t) }, "red", false},
 	{"evict", (*side).evict, "green", false},
 	{"crash", func(s *side, t *testing.T) { s.kill(t, "app") }, "blue", false},
 	{"crash-loop", func(s *side, t *testing.T) { s.pod("blue").sh(t, ": >/state/broken"); s.kill(t, "app") }, "", false},
@@ -53,6 +53,8 @@ var labelEvents = []labelEvent{
 	{"sidecar-killed", func(s *side, t *testing.T) {
 		s.kill(t, map[bool]string{true: inject.ProxyContainer, false: "app"}[s.labelled])
 	}, "blue", false},
+	// With cgroup v1, the OOM killer ends only the container's largest process.
+	{"envoy-killed", (*side).killEnvoy, "blue", false},
 }
 
 // servicesPerEvent is the number of generated Services, whose selectors overlap. Each Service under each event is a scenario.
@@ -63,12 +65,13 @@ func TestLabelDoesNoHarm(t *testing.T) {
 	base := labStage(t, 30*time.Minute)
 	for seed, e := range labelEvents {
 		t.Run(e.name, func(t *testing.T) {
-			services := generateServices(uint64(seed))
+			application, services := generate(uint64(seed))
 			control, labelled := &side{stage: base.another(t, "plain-"+e.name, "")}, &side{stage: base.another(t, "strict-"+e.name, capture.LabelMesh+": strict"), labelled: true}
 			labelled.expectInjection(t)
 			sides := []*side{control, labelled}
 			for _, s := range sides {
-				s.run(t, services+colour("blue", "yes")+colour("green", "no")+app{name: "client", spec: onFirstNode}.pod())
+				s.application = application
+				s.run(t, services+s.colour("blue", "yes")+s.colour("green", "no")+app{name: "client", spec: onFirstNode}.pod())
 			}
 			before := sameOutcomes(t, control, labelled, "blue", "blue", "green", "client")
 			for _, address := range control.pod("green").addresses(t) {
@@ -88,44 +91,51 @@ func TestLabelDoesNoHarm(t *testing.T) {
 			for _, s := range sides {
 				s.expectHeld(t, e.lasts)
 			}
-			labelled.expectFindings(t, e.name == "crash-loop")
+			labelled.expectFindings(t, e.name == "crash-loop", e.lasts && !slices.Contains(slices.Collect(maps.Values(after)), failure))
 			t.Logf("%d Services, %d addresses, %d held connections", servicesPerEvent, len(after), len(labelled.held))
 		})
 	}
 }
 
 // colour returns a pod of the application. Blue is on the client's node, and the others are on the last one.
-func colour(name, selected string) string {
+func (s *side) colour(name, selected string) string {
 	node := onFirstNode
 	if name != "blue" && cmp.Or(os.Getenv("NODES"), "1") != "1" {
 		node = onSecondNode
 	}
-	return app{
-		name: name, labels: "selected: '" + selected + "'", script: "[ ! -e /state/broken ] && " + serveHTTP + " --tcp=:7000", spec: node + "volumes: [{name: state, emptyDir: {}}]",
-		container: "volumeMounts: [{name: state, mountPath: /state}], readinessProbe: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 1, timeoutSeconds: 10}",
-	}.pod()
+	a := s.application
+	a.name, a.labels, a.spec = name, "selected: '"+selected+"'", node+"volumes: [{name: state, emptyDir: {}}]"
+	return a.pod()
 }
 
-func generateServices(seed uint64) (manifests string) {
+// generate returns an application, and Services for it.
+func generate(seed uint64) (a app, services string) {
 	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // It must repeat.
 	pick := func(options ...string) string { return options[random.IntN(len(options))] }
 	for i := range servicesPerEvent {
 		kind := pick("type: ClusterIP", "clusterIP: None", "type: NodePort", "type: LoadBalancer", "type: NodePort, externalTrafficPolicy: Local")
-		manifests += manifest("v1", "Service", fmt.Sprint("s", i), fmt.Sprintf(
-			"spec: {selector: {selected: 'yes'}, %s, sessionAffinity: %s, internalTrafficPolicy: %s, ports: [{%s, port: %s, targetPort: 8080}, {name: %s, port: 7000}]}",
+		services += manifest("v1", "Service", fmt.Sprint("s", i), fmt.Sprintf(
+			"spec: {selector: {selected: 'yes'}, %s, sessionAffinity: %s, internalTrafficPolicy: %s, ports: [{%s, port: %s, targetPort: %s}, {name: %s, port: 7000}]}",
 			kind, pick("None", "None", "ClientIP"), pick("Cluster", "Cluster", "Cluster", "Local"), pick("name: http", "name: web", "name: api, appProtocol: http"),
-			pick("80", "8080"), pick("tcp", "lines")))
+			pick("80", "8080"), pick("8080", "main"), pick("tcp", "lines")))
 	}
-	return manifests
+	host := pick("", "[$POD_IP]")
+	a.script = fmt.Sprintf("set -f; [ ! -e /state/broken ] && %s --http=%s:8080 --tcp=%[2]s:7000", serveHTTP, host)
+	a.container = fmt.Sprintf("volumeMounts: [{name: state, mountPath: /state}], ports: [{name: main, containerPort: 8080}], "+
+		"env: [{name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}], readinessProbe: {%s, periodSeconds: 1, timeoutSeconds: 10}, %s",
+		pick("httpGet: {path: /healthz, port: 8080}", "httpGet: {path: /healthz, port: main}", "tcpSocket: {port: 7000}"),
+		pick("", "lifecycle: {preStop: {httpGet: {path: /healthz, port: 8080}}}", "startupProbe: {tcpSocket: {port: main}, periodSeconds: 1, failureThreshold: 300}"))
+	return a, services
 }
 
 // side is one of the two namespaces.
 type side struct {
 	*stage
-	labelled bool
-	client   visitor
-	targets  map[string]target
-	held     map[string]*visit
+	labelled    bool
+	application app
+	client      visitor
+	targets     map[string]target
+	held        map[string]*visit
 }
 
 func (s *side) selectPod(t *testing.T, name, value string) {
@@ -148,6 +158,23 @@ func (s *side) kill(t *testing.T, container string) {
 	}
 }
 
+// killEnvoy ends the Envoy of blue, or the application in the control.
+func (s *side) killEnvoy(t *testing.T) {
+	if !s.labelled {
+		s.kill(t, "app")
+		return
+	}
+	pids, err := s.first.Processes(s.ctx, s.namespace, "blue", inject.ProxyContainer)
+	must(t, err)
+	for _, pid := range pids {
+		if name, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/comm")); string(name) == "envoy\n" {
+			must(t, syscall.Kill(pid, syscall.SIGKILL))
+			return
+		}
+	}
+	t.Fatal("the sidecar has no Envoy")
+}
+
 // findTargets lists the addresses of all Services, once they have the ready pods as their endpoints.
 func (s *side) findTargets(t *testing.T, ready string) (err error) {
 	s.targets = map[string]target{}
@@ -159,13 +186,14 @@ func (s *side) findTargets(t *testing.T, ready string) (err error) {
 		err = cmp.Or(err, equal("endpoints of "+service.Name, strings.Join(slices.Sorted(maps.Keys(pods)), " "), ready),
 			equal("load balancer of "+service.Name, len(service.Status.LoadBalancer.Ingress) > 0, spec.Type == corev1.ServiceTypeLoadBalancer))
 		for _, p := range spec.Ports {
+			own := map[bool]int32{true: 7000, false: 8080}[p.Port == 7000]
 			add := func(kind, host string, port int32) {
 				name := fmt.Sprintf("%s:%s by %s (affinity %s, internal %s, external %s)", service.Name, p.Name, kind, spec.SessionAffinity, *spec.InternalTrafficPolicy, spec.ExternalTrafficPolicy)
-				s.targets[name] = target{net.JoinHostPort(host, fmt.Sprint(port)), p.TargetPort.IntVal == 8080}
+				s.targets[name] = target{net.JoinHostPort(host, fmt.Sprint(port)), own == 8080}
 			}
 			if spec.ClusterIP == corev1.ClusterIPNone {
 				for name, address := range pods {
-					add(name, address, p.TargetPort.IntVal)
+					add(name, address, own)
 				}
 				continue
 			}
@@ -278,14 +306,19 @@ func (s *side) expectHeld(t *testing.T, last bool) {
 	}
 }
 
-// expectFindings holds hanse check against the clients: it names an application that is down, and reports no rejected connection.
-func (s *side) expectFindings(t *testing.T, down bool) {
+// expectFindings holds hanse check against the clients: it names an application that is down, has no finding if no client has seen a failure, and
+// reports no rejected connection.
+func (s *side) expectFindings(t *testing.T, down, flawless bool) {
 	var found []string
 	s.await(t, func() error {
+		if down {
+			s.outcomes() // A finding needs more failures than the comparison has caused.
+		}
 		found = slices.DeleteFunc(strings.Split(fmt.Sprint(noFindings(s.ctx)), "\n"), func(line string) bool {
 			return !strings.Contains(line, s.namespace+"/") || strings.HasPrefix(line, "port-opaque")
 		})
-		return suite.Expect(!down || len(found) > 0, "all requests fail, and check has no finding")
+		return errors.Join(suite.Expect(!down || len(found) > 0, "all requests fail, and check has no finding"),
+			suite.Expect(!flawless || len(found) == 0, "no request fails, and check has %q", found))
 	})
 	for _, line := range found {
 		if code, _, _ := strings.Cut(line, " "); slices.Contains([]string{"strict-rejected", "wrong-protocol", "mark-lost", "config-omitted"}, code) {

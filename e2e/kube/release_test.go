@@ -68,7 +68,8 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 		a := app{name: name, grace: 30, script: serveHTTP + " --drain=8s" + flags, container: "readinessProbe: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 2, timeoutSeconds: 10}"}
 		return a.controller("Deployment", "replicas: 2, minReadySeconds: 3") + httpService(name, name)
 	}
-	s.run(t, part("front", " --next=http://back")+part("back", "")+app{name: "client"}.pod()+colour("blue", "yes")+httpService("blue", "blue"), "client", "blue")
+	s.application, _ = generate(0)
+	s.run(t, part("front", " --next=http://back")+part("back", "")+app{name: "client"}.pod()+s.colour("blue", "yes")+httpService("blue", "blue"), "client", "blue")
 	must(t, s.awaitRollouts(m))
 	s.pod("client").awaitServed(t, "front:80", "blue:80")
 	client, blue := s.pod("client").visitor(t), s.pod("blue").addresses(t)[0]
