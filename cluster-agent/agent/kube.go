@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -62,12 +63,24 @@ func (a *agentParts) control(ctx context.Context, port int) error {
 		a.webhook.SetScope(new(policyFederation{a}.scope()))
 		defer a.webhook.SetScope(nil)
 	}
+	a.kube.SetSidecarCheck(a.sidecarServes)
 	return a.kube.Control(ctx, kube.Site{
 		Core: a.core, TrustDomain: a.member.TrustDomain, Federation: policyFederation{a}, Port: port, Snapshot: a.settledSnapshot, Proxies: a.gatewayProxies,
 		Feed: func(ctx context.Context) error {
 			return run.Group(ctx, a.restoreProtocols(), func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) })
 		},
 	})
+}
+
+// sidecarServes is a kubesource.SidecarCheck.
+func (a *agentParts) sidecarServes(id string, ports []capture.Port) bool {
+	served := a.publisher.Served()
+	set, known := a.site.AcceptedSet(id)
+	if served == nil || !known || served.Pods.At(id) == nil {
+		return true
+	}
+	lacks := func(p capture.Port) bool { return !slices.Contains(served.Pods.At(id).Ports, p) }
+	return !slices.ContainsFunc(ports, lacks) && a.publisher.Newest(id, set)
 }
 
 // settledSnapshot returns the published snapshot; nil until it includes the federation's state, without which every ServiceImport seems to be missing.

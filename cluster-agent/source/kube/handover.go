@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -11,25 +12,56 @@ import (
 // A sidecar accepts connections only for the Services that select its pod. When a selector or label moves between running pods, the new sidecar must
 // therefore learn of it before the clients, and the old one after them.
 const (
-	// selectDelay is the time for which clients keep the old endpoints. It is kube-proxy's default minSyncPeriod.
-	selectDelay = time.Second
+	// selectDelay is the least time for which clients keep the old endpoints. It is kube-proxy's default minSyncPeriod. They keep them until the new
+	// sidecars serve the Service, but at most for selectTimeout, which ends while the old pod still accepts them.
+	selectDelay, selectTimeout = time.Second, 8 * time.Second
 	// deselectGrace is the time for which the old pod still accepts connections.
 	deselectGrace = 10 * time.Second
 )
 
-// handover holds the ends of those delays.
+// handover holds those delays.
 type handover struct {
 	now      time.Time
-	services map[model.ServiceKey]time.Time
-	pods     map[objectKey]time.Time
+	services map[model.ServiceKey]*selection
+	// pods has the end of each pod's deselectGrace.
+	pods map[objectKey]time.Time
+}
+
+// selection is the delay of a Service's new endpoints.
+type selection struct {
+	began time.Time
+	// awaited are the ports that sidecars do not serve yet, by workload ID.
+	awaited map[string][]capture.Port
+}
+
+func (s *selection) over(now time.Time) bool {
+	waited := now.Sub(s.began)
+	return waited >= selectTimeout || waited >= selectDelay && len(s.awaited) == 0
+}
+
+// SidecarCheck reports whether the Envoy of a pod's sidecar has accepted some ports, or there is no use in waiting for it.
+type SidecarCheck func(workloadID string, ports []capture.Port) bool
+
+// SetSidecarCheck must be called before Run. Without a check, only selectDelay applies.
+func (s *Source) SetSidecarCheck(check SidecarCheck) { s.serves = check }
+
+// pollSidecars ends the wait for the sidecars that serve their new ports. It runs the check without s.mu, because the registry of proxies calls the
+// Source with its own lock held. Only Run's goroutine uses a selection.
+func (s *Source) pollSidecars() {
+	s.mu.Lock()
+	list := slices.Collect(maps.Values(s.index.mesh.handover.services))
+	s.mu.Unlock()
+	for _, selected := range list {
+		maps.DeleteFunc(selected.awaited, func(id string, ports []capture.Port) bool { return s.serves == nil || s.serves(id, ports) })
+	}
 }
 
 // advance sets the time, and marks what is due.
 func (x *index) advance(now time.Time) {
 	h := &x.mesh.handover
 	h.now = now
-	for k, end := range h.services {
-		if !now.Before(end) {
+	for k, selected := range h.services {
+		if selected.over(now) {
 			x.touch(k)
 		}
 	}
@@ -45,15 +77,19 @@ func (h *handover) pending() bool { return len(h.services)+len(h.pods) > 0 }
 
 // noteEndpoint delays the endpoints of a Service if a ready one has ports that its sidecar does not know. Further ones do not prolong the delay.
 func (x *index) noteEndpoint(k model.ServiceKey, e endpoint, ports []capture.Port) {
-	h, was := &x.mesh.handover, x.mesh.cluster.Pods.At(model.PodWorkloadID(k.Namespace, e.pod))
-	if was != nil && e.open() && len(x.told[k].pods) > 0 && h.services[k].IsZero() && lacksAny(was.Ports, ports) {
-		h.services[k] = h.now.Add(selectDelay)
+	h, id := &x.mesh.handover, model.PodWorkloadID(k.Namespace, e.pod)
+	if was := x.mesh.cluster.Pods.At(id); was == nil || !e.open() || len(x.told[k].pods) == 0 || !lacksAny(was.Ports, ports) {
+		return
 	}
+	if h.services[k] == nil {
+		h.services[k] = &selection{began: h.now, awaited: map[string][]capture.Port{}}
+	}
+	h.services[k].awaited[id] = ports
 }
 
 // holds reports whether a Service keeps its old endpoints for now.
 func (h *handover) holds(k model.ServiceKey) bool {
-	if h.now.Before(h.services[k]) {
+	if selected := h.services[k]; selected != nil && !selected.over(h.now) {
 		return true
 	}
 	delete(h.services, k)

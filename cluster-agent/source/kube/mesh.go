@@ -36,7 +36,7 @@ func (x *index) activateMesh() {
 		return
 	}
 	x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
-	x.mesh.handover.services, x.mesh.handover.pods = map[model.ServiceKey]time.Time{}, map[objectKey]time.Time{}
+	x.mesh.handover.services, x.mesh.handover.pods = map[model.ServiceKey]*selection{}, map[objectKey]time.Time{}
 	for name := range x.services.held {
 		x.touch(serviceKey(name))
 	}

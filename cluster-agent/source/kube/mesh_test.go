@@ -318,6 +318,15 @@ func TestADetectedProtocolNeedsAllSidecarsAndLasts(t *testing.T) {
 }
 
 func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
+	for name, c := range map[string]struct{ serves, moves time.Duration }{
+		"a fast sidecar": {0, selectDelay}, "a slow one": {3 * time.Second, 3 * time.Second}, "a stuck one": {time.Hour, selectTimeout},
+	} {
+		t.Run(name, func(t *testing.T) { testHandover(t, c.serves, c.moves) })
+	}
+}
+
+// testHandover moves a selector to a pod whose sidecar serves the Service after some time.
+func testHandover(t *testing.T, serves, moves time.Duration) {
 	x, began, pods := newIndex("eu", "hanse-system"), time.Now(), map[model.ServiceKey][]model.Workload{}
 	x.services.put(serviceAt(reviews, "10.96.0.1"))
 	x.slices.put(sliceOf(reviews, "a", "10.1.0.1"))
@@ -328,7 +337,8 @@ func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
 		after    time.Duration
 		endpoint string
 		accepted bool
-	}{{0, "10.1.0.1", true}, {selectDelay, "10.1.0.2", true}, {deselectGrace, "10.1.0.2", false}} {
+	}{{0, "10.1.0.1", true}, {moves - time.Millisecond, "10.1.0.1", true}, {moves, "10.1.0.2", true}, {deselectGrace, "10.1.0.2", false}} {
+		(&Source{index: x, serves: func(id string, _ []capture.Port) bool { return id == "shop--pod-10-1-0-2" && step.after >= serves }}).pollSidecars()
 		x.advance(began.Add(step.after))
 		c = fold(x.next(), c, pods)
 		blue, green := c.Pods.At("shop--pod-10-1-0-1"), c.Pods.At("shop--pod-10-1-0-2")

@@ -62,6 +62,7 @@ type Source struct {
 	wake, changed chan struct{}
 	// endings is of capacity 1, too: see Endings.
 	endings chan struct{}
+	serves  SidecarCheck
 
 	mu    sync.Mutex
 	index *index
@@ -107,6 +108,7 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 		case <-s.wake:
 		case <-s.handoverTick():
 		}
+		s.pollSidecars()
 		u, ok := s.take(ctx, first)
 		if !ok {
 			continue

@@ -109,6 +109,16 @@ func (s *Site) Attached(workloadID string) bool {
 	return s.attached(workloadID)
 }
 
+// AcceptedSet returns the digest of the set that a connected proxy's Envoy follows; false if that is unknown.
+func (s *Site) AcceptedSet(workloadID string) (string, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.attached(workloadID) || s.entries[workloadID].report.acknowledged == nil {
+		return "", false
+	}
+	return *s.entries[workloadID].report.acknowledged, true
+}
+
 func (s *Site) attached(id string) bool {
 	e, ok := s.entries[id]
 	return ok && e.stream != nil
