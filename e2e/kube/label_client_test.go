@@ -119,17 +119,18 @@ func (c *visit) lasts() bool {
 
 const failure = "failure"
 
-// server returns the pod that a new connection reaches, or failure. It does not matter how it fails.
-func (v visitor) server(w target, timeout time.Duration) string {
+// reach returns the pod that a new connection reaches.
+func (v visitor) reach(w target, timeout time.Duration) (string, error) {
 	c, err := v.open(w, timeout)
 	if err != nil {
-		return failure
+		return failure, err
 	}
 	defer func() { _ = c.Close() }()
-	if name, err := c.server(); err == nil {
-		return name
+	name, err := c.server()
+	if err != nil {
+		name = failure
 	}
-	return failure
+	return name, err
 }
 
 // servers returns the results of several connections.
@@ -137,7 +138,8 @@ func (v visitor) servers(w target) string {
 	const connections, timeout = 12, 3 * time.Second
 	seen := map[string]bool{}
 	for i := 0; i < connections && !seen[failure]; i++ {
-		seen[v.server(w, timeout)] = true
+		name, _ := v.reach(w, timeout) // It does not matter how it fails.
+		seen[name] = true
 	}
 	return strings.Join(slices.Sorted(maps.Keys(seen)), " ")
 }

@@ -271,8 +271,8 @@ func (s *side) expectNoFailure(t *testing.T) {
 		}
 		running.Go(func() {
 			for clock.Sleep(t.Context(), clock.Real{}, 100*time.Millisecond) == nil {
-				if client.server(w, time.Minute) == failure {
-					t.Errorf("%s fails at %s", name, time.Now().Format(time.StampMilli))
+				if _, err := client.reach(w, time.Minute); err != nil {
+					t.Errorf("%s fails at %s: %v", name, time.Now().Format(time.StampMilli), err)
 				}
 			}
 		})
