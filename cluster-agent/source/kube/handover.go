@@ -3,6 +3,7 @@ package kube
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -94,6 +95,23 @@ func (h *handover) holds(k model.ServiceKey) bool {
 	}
 	delete(h.services, k)
 	return false
+}
+
+// announced returns a Service's old endpoints, and its new ones as not ready. Clients so learn the identities of the new pods ahead: Envoy uses a new
+// endpoint before the cluster that accepts its identity has warmed.
+func announced(was, is []model.Workload) []model.Workload {
+	byID := func(a, b model.Workload) int { return strings.Compare(a.ID, b.ID) }
+	out := slices.Clip(was)
+	for _, w := range is {
+		if _, known := slices.BinarySearchFunc(was, w, byID); !known {
+			w.Health = model.WorkloadHealth{Reason: "the Service has only just selected it"}
+			out = append(out, w)
+		}
+	}
+	if len(out) > len(was) {
+		slices.SortFunc(out, byID)
+	}
+	return out
 }
 
 // follow sets the former ports of a pod whose ports may have changed.

@@ -174,7 +174,7 @@ func (x *index) next() source.Update {
 		is := x.state(k, x.settleService(k)).since(was)
 		// A changed export does not wait, so that it agrees with the ports of the pods.
 		if x.mesh.handover.holds(k) && len(is.pods) > 0 && is.export == was.export {
-			continue
+			is.pods = announced(was.pods, is.pods)
 		}
 		if is.export == nil && len(is.pods) == 0 {
 			delete(x.told, k)

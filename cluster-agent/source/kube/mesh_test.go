@@ -342,7 +342,11 @@ func testHandover(t *testing.T, serves, moves time.Duration) {
 		x.advance(began.Add(step.after))
 		c = fold(x.next(), c, pods)
 		blue, green := c.Pods.At("shop--pod-10-1-0-1"), c.Pods.At("shop--pod-10-1-0-2")
-		if pods[reviews][0].Address != step.endpoint || (len(blue.Deselected) > 0) != step.accepted || len(blue.Former) != 1 || len(green.Ports) != 1 {
+		ready := slices.DeleteFunc(slices.Clone(pods[reviews]), func(w model.Workload) bool { return !w.Health.Ready })
+		if !slices.ContainsFunc(pods[reviews], func(w model.Workload) bool { return w.ServiceAccount == "green" }) {
+			t.Errorf("after %v, clients do not know the new identity", step.after)
+		}
+		if len(ready) != 1 || ready[0].Address != step.endpoint || (len(blue.Deselected) > 0) != step.accepted || len(blue.Former) != 1 || len(green.Ports) != 1 {
 			t.Errorf("after %v: %+v, %+v, %+v", step.after, pods, blue, green)
 		}
 	}
