@@ -77,19 +77,30 @@ func NewServer(config *tls.Config, known Limits, register ...func(grpc.ServiceRe
 
 // Serve hands each connection to one of the servers until ctx ends.
 func (b *Server) Serve(ctx context.Context, l net.Listener) error {
-	l = identity.Listen(l, b.config)
+	return b.serve(ctx, identity.Listen(l, b.config))
+}
+
+// Route returns the server's route on a shared port, and the function that serves it until ctx ends.
+func (b *Server) Route(address net.Addr) (*Route, func(context.Context) error) {
+	r := NewRoute(address, "h2", b.config)
+	return r, func(ctx context.Context) error { return b.serve(ctx, r) }
+}
+
+func (b *Server) serve(ctx context.Context, l net.Listener) error {
 	members, strangers := newHandOver(l.Addr(), 0, b.each), newHandOver(l.Addr(), maxStrangers, maxFromOne)
 	return run.Group(ctx,
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.members, members) },
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.strangers, strangers) },
 		func(ctx context.Context) error {
-			defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-			return divide(ctx, l, members, strangers)
+			return acceptAll(ctx, l, func(conn net.Conn) { divide(conn, members, strangers) })
 		},
 	)
 }
 
-func divide(ctx context.Context, l net.Listener, members, strangers *handOver) error {
+// acceptAll passes each connection to take until ctx ends, and then closes the listener.
+func acceptAll(ctx context.Context, l net.Listener, take func(net.Conn)) error {
+	defer func() { _ = l.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -105,13 +116,17 @@ func divide(ctx context.Context, l net.Listener, members, strangers *handOver) e
 			_ = clock.Sleep(ctx, clock.Real{}, 50*time.Millisecond)
 			continue
 		}
-		to, from := strangers, sourceOf(conn.RemoteAddr())
-		if t, ok := conn.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
-			// Workloads are told apart by common name: several share a SPIFFE ID.
-			to, from = members, t.ConnectionState().PeerCertificates[0].Subject.CommonName
-		}
-		to.put(conn, from)
+		take(conn)
 	}
+}
+
+func divide(conn net.Conn, members, strangers *handOver) {
+	to, from := strangers, sourceOf(conn.RemoteAddr())
+	if t, ok := conn.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
+		// Workloads are told apart by common name: several share a SPIFFE ID.
+		to, from = members, t.ConnectionState().PeerCertificates[0].Subject.CommonName
+	}
+	to.put(conn, from)
 }
 
 // sourceOf returns the source to which a connection is counted: an IPv4 address, or the IPv6 /64, which one host may have to itself.
@@ -151,7 +166,11 @@ func (h *handOver) put(conn net.Conn, from string) {
 		_ = conn.Close()
 		return
 	}
-	conn = &placed{Conn: conn, leave: sync.OnceFunc(func() { h.leave(from) })}
+	h.hand(&placed{Conn: conn, leave: sync.OnceFunc(func() { h.leave(from) })})
+}
+
+// hand passes a connection to Accept, without counting it.
+func (h *handOver) hand(conn net.Conn) {
 	select {
 	case h.conns <- conn:
 	case <-h.closed:
