@@ -33,7 +33,13 @@ type cluster struct {
 	observer client
 	// joins counts the nodes ever created.
 	joins int
+	// port is the one that new nodes advertise.
+	port int
+	// separatePorts has nodes advertise a port for each protocol.
+	separatePorts bool
 }
+
+const sharedPort, healthPort = 7700, 7704
 
 type node struct {
 	name, dir string
@@ -41,12 +47,32 @@ type node struct {
 	host, published string
 	// down is true while the test keeps the node stopped.
 	down bool
+	// port is the one in --advertise.
+	port int
 }
 
-// newCluster starts voters, with further flags for the first one, and leaves one host free.
+// newCluster starts voters, with further flags for the first one, and leaves one host free. Only the shared port and the health port are open.
 func newCluster(t *testing.T, voters int, flags ...string) *cluster {
-	c := &cluster{t: t}
-	for i := range voters + 1 {
+	c := newHosts(t, voters+1)
+	c.net.Firewall(sharedPort, healthPort)
+	c.found(c.add("n1"), flags...)
+	c.grow(voters)
+	return c
+}
+
+// newSeparateCluster is newCluster with a port for each protocol, and without a firewall.
+func newSeparateCluster(t *testing.T, voters int) *cluster {
+	c := newHosts(t, voters+1)
+	c.separatePorts = true
+	c.found(c.add("n1"))
+	c.grow(voters)
+	return c
+}
+
+// newHosts returns a cluster without nodes.
+func newHosts(t *testing.T, hosts int) *cluster {
+	c := &cluster{t: t, port: sharedPort}
+	for i := range hosts {
 		c.hosts = append(c.hosts, fmt.Sprint("h", i+1))
 	}
 	var err error
@@ -56,17 +82,23 @@ func newCluster(t *testing.T, voters int, flags ...string) *cluster {
 	c.Federation = suite.Federation(t, "robust.test").On(c.host("clients"))
 	c.mount("hosts", "")
 	c.mount("resolv.conf", "nameserver 127.0.0.1\n")
-	first := c.add("n1")
-	_, err = c.Found(t.Context(), c.local(first))
+	return c
+}
+
+func (c *cluster) found(first *node, flags ...string) {
+	_, err := c.Found(c.t.Context(), c.local(first))
 	suite.Must(c.t, err)
 	c.observer = c.client(5 * time.Second)
 	c.start(first, flags...)
 	c.awaitReady()
-	for i := 1; i < voters; i++ {
+}
+
+// grow joins nodes until there are that many.
+func (c *cluster) grow(voters int) {
+	for i := len(c.nodes); i < voters; i++ {
 		c.join(fmt.Sprint("n", i+1))
 	}
 	c.awaitReady()
-	return c
 }
 
 // mount replaces a file of /etc in the suite's own mount namespace.
@@ -103,18 +135,26 @@ func (c *cluster) freeHost() string {
 
 func (c *cluster) local(n *node) *local.Node {
 	h := c.host(n.host)
-	for i, listener := range []string{"", "REST_", "RAFT_", "GOSSIP_"} {
-		h.Env = append(h.Env, fmt.Sprintf("HANSE_%sADVERTISE=%s.test:%d", listener, n.name, 7700+i))
+	h.Env = append(h.Env, "HANSE_ADVERTISE="+n.advertised())
+	if c.separatePorts {
+		for i, listener := range []string{"REST", "RAFT", "GOSSIP"} {
+			h.Env = append(h.Env, fmt.Sprintf("HANSE_%s_ADVERTISE=%s.test:%d", listener, n.name, 7701+i))
+		}
 	}
 	l := h.Node(n.name, "eu")
 	l.Dir = n.dir
 	return l
 }
 
+func (n *node) advertised() string { return fmt.Sprintf("%s.test:%d", n.name, n.port) }
+
+// api returns the address of a node's REST API, whatever its name resolves to.
+func (c *cluster) api(n *node) string { return c.host(n.host).At(n.port) }
+
 // add creates a node with an empty directory on a free host.
 func (c *cluster) add(name string) *node {
 	c.joins++
-	n := &node{name: name, dir: c.Data(fmt.Sprint(name, "-", c.joins)), host: c.freeHost(), down: true}
+	n := &node{name: name, dir: c.Data(fmt.Sprint(name, "-", c.joins)), host: c.freeHost(), down: true, port: c.port}
 	c.nodes = append(c.nodes, n)
 	c.publish(n, n.host)
 	return n
@@ -123,7 +163,7 @@ func (c *cluster) add(name string) *node {
 func (c *cluster) join(name string) *node {
 	var token string
 	c.eventually("a node token is created", func() (err error) {
-		token, err = c.Run(c.t.Context(), "token", "create", "node", "--server", c.local(c.leader()).REST)
+		token, err = c.Run(c.t.Context(), "token", "create", "node", "--server", c.api(c.leader()))
 		return err
 	})
 	n := c.add(name)
@@ -171,7 +211,7 @@ func (c *cluster) awaitReady() {
 }
 
 func (c *cluster) status(n *node) (s rest.Status, err error) {
-	err = c.observer.get(c.t.Context(), c.local(n).REST, "/v1/status", &s)
+	err = c.observer.get(c.t.Context(), c.api(n), "/v1/status", &s)
 	return s, err
 }
 

@@ -82,7 +82,7 @@ func (t *trial) reuseAddress(n []*node) {
 func (t *trial) replace(n []*node) {
 	t.kill(n[0])
 	t.eventually(n[0].name+" is removed", func() error {
-		_, err := t.Run(t.t.Context(), "node", "remove", n[0].name, "--server", t.local(t.leader()).REST)
+		_, err := t.Run(t.t.Context(), "node", "remove", n[0].name, "--server", t.api(t.leader()))
 		if err != nil && !strings.Contains(err.Error(), "there is no node") {
 			suite.Sleep(t.t.Context(), time.Second)
 			return err
@@ -139,7 +139,7 @@ func TestLinearizableUnderFaults(test *testing.T) {
 	var clients sync.WaitGroup
 	for id, host := range t.hosts {
 		c := t.client(8 * time.Second)
-		clients.Go(func() { t.run(ctx, id, c, t.host(host).At(7701), rand.New(rand.NewPCG(*seed, uint64(id+1)))) })
+		clients.Go(func() { t.run(ctx, id, c, t.host(host).At(sharedPort), rand.New(rand.NewPCG(*seed, uint64(id+1)))) })
 	}
 	defer func() { stop(); clients.Wait(); t.check(t.cluster) }()
 	var round []int

@@ -44,7 +44,7 @@ func (c *cluster) fill() int64 {
 
 // keepWriting writes to the first node until the returned function is called. No write may fail.
 func (c *cluster) keepWriting(pause time.Duration) (stop func()) {
-	api, address, writes := c.client(time.Minute), c.local(c.nodes[0]).REST, 0
+	api, address, writes := c.client(time.Minute), c.api(c.nodes[0]), 0
 	return suite.Repeat(c.t, pause, func() error {
 		writes++
 		r := api.do(c.t.Context(), address, request{key: "k", value: fmt.Sprint("v", writes)})
@@ -111,7 +111,7 @@ func TestSlowJoinerDies(t *testing.T) {
 }
 
 func TestNodeWaitsForItsName(t *testing.T) {
-	c := newCluster(t, 2)
+	c := newSeparateCluster(t, 2)
 	n := c.nodes[1]
 	former := n.host
 	suite.Must(c.t, c.Stop(n.name))
@@ -141,7 +141,7 @@ func TestNodeWaitsForItsName(t *testing.T) {
 
 // Every node gossips with another's address at first, and restarts its gossip while it suspects the others.
 func TestNodesSwapTheirAddresses(t *testing.T) {
-	c := newCluster(t, 3)
+	c := newSeparateCluster(t, 3)
 	c.kill(c.nodes...)
 	for i, n := range c.nodes {
 		n.host = c.nodes[(i+1)%3].published

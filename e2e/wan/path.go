@@ -65,6 +65,8 @@ type path struct {
 	conditions Conditions
 	last, free time.Time
 	underWay   []parcel
+	// openPorts is nil without a firewall.
+	openPorts []uint16
 }
 
 type parcel struct {
@@ -90,6 +92,9 @@ func (p *path) set(c Conditions) {
 func (p *path) send(frame []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.openPorts != nil && !usesPort(frame, p.openPorts) {
+		return
+	}
 	departure, ok := p.conditions.departure(time.Now(), p.free, len(frame))
 	if !ok {
 		p.overflow.Add(1)

@@ -30,7 +30,8 @@ type Config struct {
 	Address string
 	// Federation is the federation's name; a directory of another federation is refused.
 	Federation string
-	// Listener takes the other nodes' connections; it and Dial speak TLS already. Run closes the listener.
+	// Listener takes the other nodes' connections; it and Dial speak TLS already. Run closes the listener. It must complete no handshake before Open
+	// returns, or a node that has moved may take itself for a copy.
 	Listener net.Listener
 	// Dial must fail unless the named node is at the address. Addresses are reused, and Raft would count one node's responses for two.
 	Dial func(ctx context.Context, name, address string) (net.Conn, error)

@@ -76,6 +76,7 @@ func Open(cfg Config) (*Node, error) {
 	if err := errors.Join(n.checkAddress(), n.replay(committed)); err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft node %s in %s: %w", cfg.Name, cfg.Dir, err), n.raft.Shutdown().Error(), n.trans.Close(), n.disk.close())
 	}
+	n.stream.checked.Store(true)
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.observe))
 	n.fsm.running.Store(true)
 	n.disk.store.running.Store(true)
@@ -91,19 +92,6 @@ func (n *Node) observe(o *raft.Observation) bool {
 		n.elected.notify()
 	}
 	return false
-}
-
-// checkAddress refuses a node that the others reach at another address: it has moved, or its directory is a copy of another node's that runs.
-// Neither would hear from the leader, and nobody would say why. A node that is alone corrects its address in the group itself.
-func (n *Node) checkAddress() error {
-	peers := n.Status().Peers
-	for _, p := range peers {
-		if p.Name == n.cfg.Name && p.Address != n.cfg.Address && len(peers) > 1 && !n.joining() {
-			return fmt.Errorf("its raft address is now %s, but the other nodes reach it at %s, which must not change while it is a member: advertise the old address "+
-				"(--raft-advertise %s), preferably as a stable host name; if the directory was copied, start the copy with its own name, an empty directory and a new token", n.cfg.Address, p.Address, p.Address)
-		}
-	}
-	return nil
 }
 
 // cachedEntries are kept in memory: a leader looks the newest ones up for each follower many times a second, and a follower for each commit.

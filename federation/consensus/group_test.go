@@ -218,23 +218,47 @@ func TestALaggingNodeGetsASnapshot(t *testing.T) {
 	group[0].restart().awaitRule("r39")
 }
 
-func TestANodeThatMovedIsToldWhatToDo(t *testing.T) {
+func TestAQuorumFormsWithANodeThatMoved(t *testing.T) {
 	group := trio(t, nil)
-	propose(t, group, rule("all"))
-	moved := others(group, group[0])[0]
+	leader := propose(t, group, rule("all"))
+	moved, lost := others(group, leader)[0], others(group, leader)[1]
 	moved.awaitRule("all")
 	if err := moved.end(); err != nil {
 		t.Fatal(err)
 	}
-	cfg, old := moved.cfg, moved.cfg.Address
-	cfg.Listener = fixture.ListenAt(t, "tcp", freeport.Address())
-	cfg.Address = cfg.Listener.Addr().String()
-	if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), "--raft-advertise "+old) {
-		t.Fatalf("a node that moved: %v", err)
+	// With a shorter log, it cannot be elected itself.
+	propose(t, others(group, moved), rule("missed"))
+	if err := lost.end(); err != nil {
+		t.Fatal(err)
 	}
-	moved.cfg.Listener = fixture.ListenAt(t, "tcp", old)
-	propose(t, others(group, moved), rule("after"))
-	open(t, moved.cfg).awaitRule("after")
+	moved.cfg.Listener = fixture.ListenAt(t, "tcp", freeport.Address())
+	moved.cfg.Address = moved.cfg.Listener.Addr().String()
+	moved = open(t, moved.cfg)
+	leader.Redirect(moved.cfg.Name, moved.cfg.Address)
+	propose(t, []*member{leader, moved}, rule("after"))
+	moved.awaitRule("missed")
+}
+
+func TestANewAddressMustNotMakeTwoNodesOne(t *testing.T) {
+	group := trio(t, nil)
+	propose(t, group, rule("all"))
+	moved := group[1]
+	moved.awaitRule("all")
+	if err := moved.end(); err != nil {
+		t.Fatal(err)
+	}
+	// Without TLS, any listener passes for the original of a copied directory.
+	fixture.ListenAt(t, "tcp", moved.cfg.Address)
+	for address, want := range map[string]string{
+		"elsewhere:1":        "still running at " + moved.cfg.Address,
+		group[0].cfg.Address: "belongs to node n1",
+	} {
+		cfg := moved.cfg
+		cfg.Listener, cfg.Address = fixture.Listen(t), address
+		if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("at %s: %v, want %q", address, err, want)
+		}
+	}
 }
 
 func TestALoneNodeMayMove(t *testing.T) {

@@ -2,9 +2,11 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,6 +25,10 @@ type stream struct {
 	end  context.CancelFunc
 	// ended has a value after an inbound connection has ended.
 	ended chan struct{}
+	// checked is set once the node's address is accepted. Until then it must not ask for votes.
+	checked atomic.Bool
+	// redirects has the new address of each target that has moved.
+	redirects sync.Map
 
 	mu    sync.Mutex
 	conns map[*streamConn]struct{}
@@ -52,11 +58,18 @@ func target(id raft.ServerID, address raft.ServerAddress) raft.ServerAddress {
 
 // Dial connects to a target.
 func (s *stream) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	if !s.checked.Load() {
+		return nil, errors.New("this node is still starting")
+	}
 	ctx, cancel := context.WithTimeout(s.life, ioTimeout)
 	defer cancel()
 	name, address, _ := strings.Cut(string(to), "@")
+	if moved, ok := s.redirects.Load(to); ok {
+		address = moved.(string)
+	}
 	c, err := s.dial(ctx, name, address)
 	if err != nil {
+		s.redirects.CompareAndDelete(to, address)
 		return nil, err
 	}
 	return s.track(c, false)

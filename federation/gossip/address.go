@@ -20,6 +20,12 @@ const lookupTimeout = 10 * time.Second
 // keepMembership runs memberlist at the IP address of this node's advertised name, until ctx ends. A restarted pod's name resolves to nothing at first, or to
 // its former address, and memberlist cannot change its address: so it starts when the name resolves, and again when the name has moved.
 func (m *Mesh) keepMembership(ctx context.Context) error {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	// The tunnels outlast ctx, to carry the message that this node leaves.
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	shared := openTunnels(life, &tasks, m.cfg.Shared, m.cfg.DialShared)
 	for ctx.Err() == nil {
 		var ips []net.IP
 		resolve := func(ctx context.Context) (err error) {
@@ -32,7 +38,7 @@ func (m *Mesh) keepMembership(ctx context.Context) error {
 			return err
 		}
 		// IPv4 takes precedence, as for the seeds.
-		if err := m.runAt(ctx, ips[max(0, slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil }))]); err != nil {
+		if err := m.runAt(ctx, shared, ips[max(0, slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil }))]); err != nil {
 			return err
 		}
 	}
@@ -46,7 +52,7 @@ func (m *Mesh) ownIPs(ctx context.Context) ([]net.IP, error) {
 }
 
 // runAt runs memberlist until ctx ends or the advertised name has moved away from an IP address.
-func (m *Mesh) runAt(ctx context.Context, ip net.IP) error {
+func (m *Mesh) runAt(ctx context.Context, shared *tunnels, ip net.IP) error {
 	m.mu.Lock()
 	for _, p := range m.peers {
 		// A new memberlist reports only the nodes that it finds alive.
@@ -57,6 +63,11 @@ func (m *Mesh) runAt(ctx context.Context, ip net.IP) error {
 	defer cancel()
 	config := m.list
 	config.AdvertiseAddr, config.Events = ip.String(), eventsUntil{m.list.Events, ctx}
+	both, err := m.newTransport(&config, shared)
+	if err != nil {
+		return fmt.Errorf("gossip on %s: %w", m.cfg.Bind, err)
+	}
+	config.Transport = both
 	list, err := memberlist.Create(&config)
 	if err != nil {
 		return fmt.Errorf("gossip on %s: %w", m.cfg.Bind, err)

@@ -21,6 +21,8 @@ type cables struct {
 	owners map[string]string
 	cut    map[string]bool
 	conns  map[net.Conn][2]string
+	// shared has the gossip listener behind each shared port.
+	shared sync.Map
 }
 
 func newCables() *cables {
@@ -33,6 +35,16 @@ func (c *cables) own(name string, addresses ...string) {
 	for _, a := range addresses {
 		c.owners[a] = name
 	}
+}
+
+func (c *cables) share(address string, l net.Listener) { c.shared.Store(address, l.Addr().String()) }
+
+func (c *cables) dialShared(ctx context.Context, _, address string) (net.Conn, error) {
+	to, ok := c.shared.Load(address)
+	if !ok {
+		return nil, errCut
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", to.(string))
 }
 
 func (c *cables) severed(from, address string) bool {
@@ -84,31 +96,31 @@ func (c *cables) dialer(from string) func(context.Context, string, string) (*grp
 	}
 }
 
-// transport is a node's part in the membership protocol.
-type transport struct {
+// cabled is a node's part in the membership protocol.
+type cabled struct {
 	*memberlist.NetTransport
 	cables *cables
 	name   string
 }
 
-func (t transport) WriteTo(b []byte, address string) (time.Time, error) {
+func (t cabled) WriteTo(b []byte, address string) (time.Time, error) {
 	if t.cables.severed(t.name, address) {
 		return time.Now(), nil
 	}
 	return t.NetTransport.WriteTo(b, address)
 }
 
-func (t transport) WriteToAddress(b []byte, address memberlist.Address) (time.Time, error) {
+func (t cabled) WriteToAddress(b []byte, address memberlist.Address) (time.Time, error) {
 	return t.WriteTo(b, address.Addr)
 }
 
-func (t transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (t cabled) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	if t.cables.severed(t.name, address) {
 		return nil, errCut
 	}
 	return t.NetTransport.DialTimeout(address, timeout)
 }
 
-func (t transport) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
+func (t cabled) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	return t.DialTimeout(address.Addr, timeout)
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,11 +29,14 @@ const rejoinEvery = 2 * time.Second
 // Config holds the settings and dependencies of a Mesh. All fields are required.
 type Config struct {
 	Node model.Node
-	// Bind and Advertise are host:port for TCP and UDP.
+	// Bind is host:port for TCP and UDP. Advertise leads there, unless it is the node's gRPC address: that is the shared port.
 	Bind, Advertise string
+	// Shared has the gossip connections that nodes make to the shared port; Run closes it. DialShared makes one, and verifies that the named node is there.
+	Shared     net.Listener
+	DialShared func(ctx context.Context, name, address string) (net.Conn, error)
 	// Keys encrypt what memberlist sends, the primary first; each has 16, 24 or 32 bytes.
 	Keys [][]byte
-	// Seeds returns the gossip addresses of the other nodes; it is asked again while some are missing.
+	// Seeds returns the gossip addresses of the other nodes, as NAME/ADDRESS for a shared port; it is asked again while some are missing.
 	Seeds func() []string
 	// Dial connects to another node's gRPC address as this node, and verifies that the named node is there.
 	Dial     func(ctx context.Context, name, address string) (*grpc.ClientConn, error)
@@ -89,6 +93,10 @@ func New(cfg Config) (*Mesh, error) {
 	}
 	if m.list.AdvertiseAddr, m.list.AdvertisePort, err = splitAddress(cfg.Advertise); err != nil {
 		return nil, fmt.Errorf("gossip: advertised address: %w", err)
+	}
+	if cfg.Advertise == cfg.Node.GRPCAddress {
+		alias := aliasOf(cfg.Advertise)
+		m.list.AdvertiseAddr, m.list.AdvertisePort = alias.Addr().String(), int(alias.Port())
 	}
 	return m, nil
 }
@@ -176,11 +184,11 @@ func (m *Mesh) join(ctx context.Context, ask func(seeds []string) (int, error)) 
 			if ctx.Err() != nil {
 				return
 			}
-			if m.present(seed) {
+			if m.present(aliased(seed)) {
 				delete(silent, seed)
 				continue
 			}
-			_, err := ask([]string{seed})
+			_, err := ask([]string{aliased(seed)})
 			if err != nil && !silent[seed] {
 				m.cfg.Logger.Warn("a gossip seed does not let this node in: it is down, cannot be reached, or has another gossip key; trying on",
 					"seed", seed, "error", err)
@@ -196,7 +204,7 @@ func (m *Mesh) join(ctx context.Context, ask func(seeds []string) (int, error)) 
 // present reports whether a live node, or this one, has the gossip address. It goes by what memberlist has told: the nodes that
 // memberlist lists change while they are read.
 func (m *Mesh) present(seed string) bool {
-	host, port, err := hostPort(seed)
+	host, port, err := hostPort(seed[strings.Index(seed, "/")+1:])
 	if err != nil {
 		return false
 	}

@@ -1,10 +1,13 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,8 +62,9 @@ func (w *world) mesh(name string, edit ...func(*Config)) *Mesh {
 		Problems: problems.Standalone(clock.Real{}),
 		Node:     model.Node{Name: name, ProtocolMin: 1, ProtocolMax: 2},
 		Bind:     "127.0.0.1:0", Advertise: "127.0.0.1:0", Keys: [][]byte{[]byte("0123456789abcdef")},
-		Seeds: func() []string { w.mu.Lock(); defer w.mu.Unlock(); return append([]string(nil), w.seeds...) },
-		Dial:  dial, Store: NewStore(catalog.Limits{}, w.logger()), Clock: clock.Real{}, Logger: w.logger(),
+		Seeds:  func() []string { w.mu.Lock(); defer w.mu.Unlock(); return append([]string(nil), w.seeds...) },
+		Shared: fixture.Listen(w), DialShared: w.cables.dialShared,
+		Dial: dial, Store: NewStore(catalog.Limits{}, w.logger()), Clock: clock.Real{}, Logger: w.logger(),
 	}
 	for _, e := range edit {
 		e(&cfg)
@@ -79,14 +83,23 @@ func (w *world) start(name string, edit ...func(*Config)) *node {
 	n := &node{world: w, ended: make(chan struct{})}
 	address, served := w.serve(func(s hansev1.NodeService_SyncServer) error { return n.ServeSync(s) })
 	n.served = served
-	n.Mesh = w.mesh(name, append(edit, func(c *Config) { c.Node.GRPCAddress, c.Dial = address, w.cables.dialer(name) })...)
+	n.Mesh = w.mesh(name, append(edit, func(c *Config) {
+		c.Node.GRPCAddress, c.Dial, c.Advertise = address, w.cables.dialer(name), cmp.Or(c.Advertise, address)
+	})...)
 	var err error
 	n.transport, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: slog.NewLogLogger(slog.NewTextHandler(io.Discard, nil), 0)})
 	if err != nil {
 		w.Fatal(err)
 	}
 	port := n.transport.GetAutoBindPort()
-	n.list.Transport, n.list.BindPort, n.list.AdvertisePort = transport{n.transport, w.cables, name}, port, port
+	n.list.Transport, n.list.BindPort = cabled{n.transport, w.cables, name}, port
+	seed := fmt.Sprintf("127.0.0.1:%d", port)
+	if n.cfg.Advertise == address {
+		seed = name + "/" + address
+		w.cables.share(address, n.cfg.Shared)
+	} else {
+		n.list.AdvertisePort = port
+	}
 	w.cables.own(name, address, fmt.Sprintf("127.0.0.1:%d", port))
 	n.list.ProbeInterval, n.list.ProbeTimeout, n.list.SuspicionMult, n.list.SuspicionMaxTimeoutMult = w.probe, w.probe/2, 2, 2
 	n.list.GossipInterval, n.list.PushPullInterval, n.list.TCPTimeout = w.pace, time.Second, time.Second
@@ -103,10 +116,13 @@ func (w *world) start(name string, edit ...func(*Config)) *node {
 		w.Cleanup(func() { all(w.nodes, (*node).stop) })
 	}
 	w.mu.Lock()
-	w.seeds = append(w.seeds, fmt.Sprintf("127.0.0.1:%d", port))
+	w.seeds = append(slices.DeleteFunc(w.seeds, func(s string) bool { return strings.HasPrefix(s, name+"/") }), seed)
 	w.mu.Unlock()
 	return n
 }
+
+// onSharedPort has start advertise the node's gRPC address for gossip.
+func onSharedPort(c *Config) { c.Advertise = "" }
 
 // all does something to nodes at once.
 func all(nodes []*node, do func(*node)) {

@@ -100,8 +100,17 @@ func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
 		return
 	}
 	d.m.cfg.Logger.Error("two federation nodes run under one name: unless the node has just moved to another address, stop one of them, or join it as a new node with another --name",
-		"node", existing.Name, "address", existing.Address(), "other_address", other.Address())
+		"node", existing.Name, "address", addressOf(existing), "other_address", addressOf(other))
 	d.m.changed()
+}
+
+// addressOf returns a node's gossip address for the log, where an alias would mean nothing.
+func addressOf(n *memberlist.Node) string {
+	var said meta
+	if isAlias(n.Address()) && json.Unmarshal(n.Meta, &said) == nil {
+		return said.GRPC
+	}
+	return n.Address()
 }
 
 // conflictEvery is the interval at which one conflict of names is logged again.

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
@@ -74,6 +76,8 @@ type Identity struct {
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Marks is set by builds that write MarkFile: where that is absent, the node has never had a log.
 	Marks bool `json:"marks,omitempty"`
+	// SharedPort is true if the node joined a federation without older releases. Other nodes keep their separate ports, on which firewalls may depend.
+	SharedPort bool `json:"sharedPort,omitempty"`
 }
 
 // Founding is the content of FoundingFile, which "server init" leaves for the first start: the first entries of the log.
@@ -241,7 +245,7 @@ func HostNames(n model.Node) (names []string, ips []net.IP) {
 }
 
 // Join redeems a node token: it sends the public halves of two keys and gets them certified.
-func Join(ctx context.Context, dir string, node model.Node, text string) (Identity, error) {
+func Join(ctx context.Context, dir string, entries Entries, text string) (Identity, error) {
 	t, err := token.Parse(text)
 	if err != nil {
 		return Identity{}, process.UsageError("--join: %w", err)
@@ -249,23 +253,33 @@ func Join(ctx context.Context, dir string, node model.Node, text string) (Identi
 	if err := t.Require(model.TokenNode); err != nil {
 		return Identity{}, process.UsageError("--join: %w", err)
 	}
-	req, err := joinRequest(dir, node, t)
-	if err != nil {
-		return Identity{}, err
-	}
+	var node model.Node
+	var version uint32
 	resp, err := rpc.CallPinned(ctx, t, func(ctx context.Context, c grpc.ClientConnInterface) (*hansev1.JoinNodeResponse, error) {
-		return hansev1.NewNodeServiceClient(c).JoinNode(ctx, req)
+		client := hansev1.NewNodeServiceClient(c)
+		if version, err = committedVersion(ctx, client); err != nil {
+			return nil, err
+		}
+		if node, err = entries.For(version); err != nil {
+			return nil, err
+		}
+		req, err := joinRequest(dir, node, t)
+		if err != nil {
+			return nil, err
+		}
+		return client.JoinNode(ctx, req)
 	})
 	if err != nil {
 		return Identity{}, fmt.Errorf("join the federation: %w", err)
 	}
 	id := Identity{Federation: resp.GetFederation(), Name: node.Name, GossipKeys: resp.GetGossipKeys(), GossipRing: resp.GetGossipRing(), Replica: node.Replica, Marks: true, Group: Group(resp.GetGroup())}
+	id.SharedPort = SharesPorts(version)
 	for _, p := range resp.GetNodes() {
 		peer, err := codec.NodeFromProto(p)
 		switch {
 		case err != nil:
 		case peer.Name != node.Name:
-			id.GossipPeers = append(id.GossipPeers, peer.GossipAddress)
+			id.GossipPeers = append(id.GossipPeers, GossipSeed(peer))
 		case peer.Replica != node.Replica:
 			return Identity{}, fmt.Errorf("the federation admitted this node as a %s instead of a %s: its nodes run an older release; upgrade them, and join under another --name", peer.Role(), node.Role())
 		}
@@ -288,6 +302,16 @@ func Join(ctx context.Context, dir string, node model.Node, text string) (Identi
 	}
 	// node.json comes last: with it the join is complete, without it the same keys simply repeat it.
 	return id, SaveIdentity(dir, id)
+}
+
+// committedVersion asks a node for its federation's command version; 0 if it runs an older release.
+func committedVersion(ctx context.Context, client hansev1.NodeServiceClient) (uint32, error) {
+	progress, err := client.GetProgress(ctx, &hansev1.GetProgressRequest{})
+	// The oldest releases lack the method, or deny it to callers without a certificate.
+	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unauthenticated {
+		return 0, nil
+	}
+	return progress.GetCommandVersion(), err
 }
 
 func joinRequest(dir string, node model.Node, t token.Token) (*hansev1.JoinNodeRequest, error) {
@@ -334,7 +358,7 @@ func Found(dir, federation string, node model.Node, root *ca.Authority, now time
 	if _, err := rand.Read(gossipKey); err != nil {
 		return err
 	}
-	if err := SaveIdentity(dir, Identity{Federation: federation, Name: node.Name, GossipKeys: [][]byte{gossipKey}, Marks: true}); err != nil {
+	if err := SaveIdentity(dir, Identity{Federation: federation, Name: node.Name, GossipKeys: [][]byte{gossipKey}, Marks: true, SharedPort: true}); err != nil {
 		return err
 	}
 	return IssueCertificate(dir, issuing, federation, node, now)

@@ -60,7 +60,7 @@ func TestAJoinDiscardsTheCAsOfAFormerNode(t *testing.T) {
 	succeed(os.MkdirAll(filepath.Join(history, "minute"), 0o700))
 	join, err := token.New(model.TokenNode, rand.Reader, "acme", token.PinOf(root.Root()), []string{listener.Addr().String()})
 	succeed(err)
-	_, err = Join(t.Context(), dir, model.Node{Name: "n2"}, join.String())
+	_, err = Join(t.Context(), dir, Entries{Separate: model.Node{Name: "n2", GRPCAddress: "n2:7700"}}, join.String())
 	succeed(err)
 	if _, found, err := identity.LoadAuthorities(stored); found || err != nil {
 		t.Errorf("the former node's CAs are still stored: %v", err)

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -18,11 +21,43 @@ import (
 // Announce brings this node's entry in the replicated state up to date, by way of the leader: its addresses may have changed since it joined. A node that the
 // state does not hold stays out of it: it was removed, or its join is under way.
 func (s *Server) Announce(ctx context.Context) error {
-	if held, ok := s.view().Nodes[s.cfg.Node.Name]; !ok || held == s.ownEntry() {
+	held, member := s.view().Nodes[s.cfg.Node.Name]
+	if _, _, led := s.cfg.Consensus.Leader(); member && !led && s.moved() {
+		return s.announceMove(ctx)
+	}
+	if !member || held == s.ownEntry() {
 		return nil
 	}
 	_, err := s.putOwnEntry(ctx)
 	return err
+}
+
+// moved reports whether the Raft configuration has another address for this node.
+func (s *Server) moved() bool {
+	held, in := s.cfg.Group()[s.cfg.Node.Name]
+	return in && held.Address != s.cfg.Node.RaftAddress
+}
+
+// announceMove sends this node's entry to all other nodes, because a node that has moved hears from no leader. The leader commits it, and the others note
+// the address for an election.
+func (s *Server) announceMove(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, progressWait)
+	defer cancel()
+	others := slices.DeleteFunc(s.view().NodeList(), func(n model.Node) bool { return n.Name == s.cfg.Node.Name })
+	errs := make([]error, len(others))
+	var each sync.WaitGroup
+	for i, n := range others {
+		each.Go(func() {
+			if _, err := s.forwardTo(ctx, n, s.ownEntryRequest()); err != nil {
+				errs[i] = fmt.Errorf("node %s: %s", n.Name, status.Convert(err).Message())
+			}
+		})
+	}
+	each.Wait()
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return errors.Join(errs...)
 }
 
 // ownEntry returns this node as the state should hold it. Role and command version stay as they are there: only an operator changes them.
@@ -34,9 +69,13 @@ func (s *Server) ownEntry() model.Node {
 }
 
 func (s *Server) putOwnEntry(ctx context.Context) (*hansev1.ForwardResponse, error) {
-	return s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_PutNode{
+	return s.askLeader(ctx, s.ownEntryRequest())
+}
+
+func (s *Server) ownEntryRequest() *hansev1.ForwardRequest {
+	return &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_PutNode{
 		PutNode: &hansev1.PutNode{Node: codec.NodeToProto(s.ownEntry())},
-	}})
+	}}
 }
 
 // AnnounceAuthority has the federation list this node's issuing CA. It does nothing while a node runs a build that does not know of such lists. keysOrder is the

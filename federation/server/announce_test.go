@@ -31,6 +31,26 @@ func TestAnnounceReachesTheLeader(t *testing.T) {
 	}
 }
 
+func TestOnlyAMovedNodeAnnouncesItselfWithoutALeader(t *testing.T) {
+	f := newFederation(t)
+	follower := f.nodes["n2"].Server
+	if err := f.raft.AddVoter(f.ctx, "n2", follower.cfg.Node.RaftAddress); err != nil {
+		t.Fatal(err)
+	}
+	f.raft.lead("")
+	// It may be the outdated original of a node that has moved.
+	follower.cfg.Node.RESTAddress = "moved.example:443"
+	err := follower.Announce(f.ctx)
+	if address, told := f.nodes["n1"].redirects.Load("n2"); err == nil || told {
+		t.Fatalf("n1 was told %v (%v)", address, err)
+	}
+	follower.cfg.Node.RaftAddress = "moved.example:443"
+	err = follower.Announce(f.ctx)
+	if address, _ := f.nodes["n1"].redirects.Load("n2"); err == nil || address != "moved.example:443" {
+		t.Errorf("n1 was told %v (%v)", address, err)
+	}
+}
+
 // What a node may be sent changes by an operator's commit, and not because the node was upgraded.
 func TestAnUpgradedNodeIsSentWhatItWasBefore(t *testing.T) {
 	f := newFederation(t)

@@ -28,6 +28,9 @@ func (s *Server) Forward(ctx context.Context, r *hansev1.ForwardRequest) (*hanse
 	if err := speaksForItself(caller, r); err != nil {
 		return nil, err
 	}
+	if entry := r.GetPutNode(); entry != nil {
+		s.cfg.Redirect(caller, entry.GetNode().GetRaftAddress())
+	}
 	if !s.leads() {
 		return nil, status.Errorf(codes.Unavailable, "node %s is not the leader: leadership has just moved, try again", s.cfg.Node.Name)
 	}
@@ -48,17 +51,21 @@ func (s *Server) askLeader(ctx context.Context, r *hansev1.ForwardRequest) (*han
 	if !ok {
 		return nil, status.Errorf(codes.Unavailable, "the leader %s is not known here yet: try again", name)
 	}
-	conn, err := s.cfg.DialNode(ctx, name, node.GRPCAddress)
-	if err != nil {
-		return nil, fmt.Errorf("reach the leader %s: %w", name, err)
-	}
-	defer func() { _ = conn.Close() }()
-	answer, err := hansev1.NewNodeServiceClient(conn).Forward(ctx, r)
+	answer, err := s.forwardTo(ctx, node, r)
 	if err != nil {
 		return nil, err
 	}
 	s.waitFor(ctx, answer.GetIndex())
 	return answer, nil
+}
+
+func (s *Server) forwardTo(ctx context.Context, n model.Node, r *hansev1.ForwardRequest) (*hansev1.ForwardResponse, error) {
+	conn, err := s.cfg.DialNode(ctx, n.Name, n.GRPCAddress)
+	if err != nil {
+		return nil, fmt.Errorf("reach node %s: %w", n.Name, err)
+	}
+	defer func() { _ = conn.Close() }()
+	return hansev1.NewNodeServiceClient(conn).Forward(ctx, r)
 }
 
 func (s *Server) leads() bool {

@@ -6,6 +6,7 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -103,6 +104,8 @@ type peerNode struct {
 	identity *identity.Source
 	// progress is what the node tells, if not the index of the state; it changes between calls only.
 	progress Progress
+	// redirects has the Raft addresses that other nodes have told this one.
+	redirects sync.Map
 }
 
 func newFederation(t *testing.T) *federation {
@@ -136,6 +139,7 @@ func (f *federation) start(name string) *peerNode {
 		Sync:     func(hansev1.NodeService_SyncServer) error { return status.Error(codes.OK, "") },
 		Progress: func() Progress { return cmp.Or(n.progress, Progress{AppliedIndex: n.view().Index}) },
 		Group:    f.raft.Group, Dismiss: f.raft.dismiss,
+		Redirect:   func(name, address string) { n.redirects.Store(name, address) },
 		Reachable:  func(context.Context, string, string) error { return nil },
 		GossipRing: func() ([][]byte, uint64) { return [][]byte{[]byte("gossip key")}, 0 },
 		Alive:      func() map[string]bool { return map[string]bool{"n1": true, "n2": true} },

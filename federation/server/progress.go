@@ -59,6 +59,7 @@ func (s *Server) standing(node string) *hansev1.GetProgressResponse {
 	}
 	return &hansev1.GetProgressResponse{
 		Node: s.cfg.Node.Name, Group: string(s.cfg.RaftGroup), GroupAgeSeconds: int64(age / time.Second), Leader: leader, Member: member, AppliedIndex: index,
+		CommandVersion: s.view().CommandVersion(),
 	}
 }
 

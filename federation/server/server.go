@@ -122,6 +122,8 @@ type Config struct {
 	Dismiss func(ctx context.Context, name string) error
 	// Reachable returns nil when the named node accepts connections at a Raft address.
 	Reachable func(ctx context.Context, name, address string) error
+	// Redirect has Raft dial a node at an address that the Raft configuration does not have yet.
+	Redirect func(name, address string)
 	// GossipRing returns the gossip keys for nodes that join, the one to send with first, and the index of their ring.
 	GossipRing func() (keys [][]byte, ring uint64)
 	// Verify, if set, replaces records.Verify.

@@ -61,7 +61,7 @@ func NewInitCommand() *cobra.Command {
 --root-key-file; keep it offline, as no server stores it. Then start the node with 'hanse server' and the same flags.`,
 		Example: `  hanse server init --federation example.org --region eu
   hanse server --region eu
-  hanse server init --federation example.org --region eu --advertise fed-1.example.org:7700 --rest-advertise fed-1.example.org:7701
+  hanse server init --federation example.org --region eu --advertise fed-1.example.org:7700
   hanse server init --federation example.org --region eu --operator-token-file - --root-key-file -`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -107,7 +107,7 @@ func explainFounded(w io.Writer, flags string, made foundingReport) {
   hanse server%s
 
 It advertises %s (agents, nodes) and %s (operators). If these addresses are not reachable, start over in an empty
---data-dir with --advertise HOST:PORT and --rest-advertise HOST:PORT.
+--data-dir with --advertise HOST:PORT.
 
 Add two more nodes, each with its own token (valid for %s after this node first starts):
 
@@ -161,7 +161,7 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 	if at := slices.IndexFunc(foreign, node.Overwrites); at >= 0 {
 		return foundingReport{}, fmt.Errorf("--data-dir %s contains a file %s, which the node would overwrite: move it, or choose an empty directory", opts.dataDir, foreign[at])
 	}
-	own, err := opts.node()
+	own, err := opts.node(model.CommandVersion)
 	if err != nil {
 		return foundingReport{}, err
 	}

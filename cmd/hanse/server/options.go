@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -51,18 +52,27 @@ func (o *serverOptions) bind(cmd *cobra.Command) {
 	o.bindLimits(f)
 	o.backups.bind(f)
 	o.bundles.bind(f)
-	for _, e := range []struct {
-		to                          *daemon.Endpoint
-		flag, address, what, remark string
-	}{
-		{&o.grpc, "", "0.0.0.0:7700", "agents and other nodes (gRPC, mTLS)", ""},
-		{&o.rest, "rest-", "0.0.0.0:7701", "the REST API (TLS)", ""},
-		{&o.raft, "raft-", "0.0.0.0:7702", "Raft (mTLS)", "; prefer a host name, because the node does not start if this changes while it is a member"},
-		{&o.gossip, "gossip-", "0.0.0.0:7703", "gossip (TCP and UDP, encrypted)", ""},
-	} {
+	f.StringVar(&o.grpc.Listen, "listen", "0.0.0.0:7700", "address to listen on for agents, nodes and the REST API (TLS)")
+	f.StringVar(&o.grpc.Advertise, "advertise", "", "host:port at which agents, nodes and operators reach --listen; may change at a restart (default: the listen address, or this host's name)")
+	for _, e := range o.separatePorts() {
 		e.to.Flag = e.flag
-		f.StringVar(&e.to.Listen, e.flag+"listen", e.address, "address to listen on for "+e.what)
-		f.StringVar(&e.to.Advertise, e.flag+"advertise", "", "host:port to advertise for this listener (default: the listen address, or this host's name)"+e.remark)
+		f.StringVar(&e.to.Listen, e.flag+"listen", e.address, "additional address to listen on for "+e.what)
+		f.StringVar(&e.to.Advertise, e.flag+"advertise", "", "host:port to advertise for --"+e.flag+"listen instead of --advertise")
+	}
+}
+
+// separatePort is a listener for one protocol, beside the shared port.
+type separatePort struct {
+	to                  *daemon.Endpoint
+	flag, address, what string
+	entry               func(*model.Node) *string
+}
+
+func (o *serverOptions) separatePorts() []separatePort {
+	return []separatePort{
+		{&o.rest, "rest-", "0.0.0.0:7701", "the REST API (TLS)", func(n *model.Node) *string { return &n.RESTAddress }},
+		{&o.raft, "raft-", "0.0.0.0:7702", "Raft (mTLS)", func(n *model.Node) *string { return &n.RaftAddress }},
+		{&o.gossip, "gossip-", "0.0.0.0:7703", "gossip (TCP and UDP, encrypted)", func(n *model.Node) *string { return &n.GossipAddress }},
 	}
 }
 
@@ -100,21 +110,36 @@ func (o *serverOptions) validate() error {
 // minSnapshotEntries is the lower limit of --snapshot-entries; with fewer, a node would write snapshots all the time.
 const minSnapshotEntries = 100
 
-// node returns this node's entry for the replicated state.
-func (o *serverOptions) node() (model.Node, error) {
+// entries returns this node's possible entries for the replicated state. A separate port is always advertised if it has an advertise flag, or if its listen
+// address was changed and --advertise is not set.
+func (o *serverOptions) entries() (node.Entries, error) {
+	address, err := o.grpc.Dialled()
+	if err != nil {
+		return node.Entries{}, err
+	}
 	n := model.Node{
-		Name: o.name, Region: o.region, Replica: o.replica,
+		Name: o.name, Region: o.region, Replica: o.replica, GRPCAddress: address,
 		ProtocolMin: model.ProtocolMin, ProtocolMax: model.ProtocolMax, CommandMax: model.CommandVersion,
 	}
-	for _, e := range []struct {
-		from daemon.Endpoint
-		to   *string
-	}{{o.grpc, &n.GRPCAddress}, {o.rest, &n.RESTAddress}, {o.raft, &n.RaftAddress}, {o.gossip, &n.GossipAddress}} {
-		address, err := e.from.Dialled()
+	out := node.Entries{Shared: n, Separate: n}
+	for _, e := range o.separatePorts() {
+		own, err := e.to.Dialled()
 		if err != nil {
-			return model.Node{}, err
+			return node.Entries{}, err
 		}
-		*e.to = address
+		*e.entry(&out.Shared), *e.entry(&out.Separate) = address, own
+		if e.to.Advertise != "" || o.grpc.Advertise == "" && e.to.Listen != e.address {
+			*e.entry(&out.Shared) = own
+		}
 	}
-	return n, nil
+	return out, nil
+}
+
+// node returns the entry of the first node of a federation with the command version.
+func (o *serverOptions) node(commandVersion uint32) (model.Node, error) {
+	entries, err := o.entries()
+	if err != nil {
+		return model.Node{}, err
+	}
+	return entries.For(commandVersion)
 }

@@ -56,13 +56,12 @@ func startRecorded(t *testing.T, r recorded.Recording) *serverParts {
 	ctx, end := context.WithCancel(t.Context())
 	must(t, openServer(ctx, &p.opts, p.clock, p.logger))
 	t.Cleanup(process.UnlockDataDir)
-	var err error
-	p.node, err = o.node()
+	entries, err := o.entries()
 	must(t, err)
-	must(t, p.becomeNode(ctx))
+	must(t, p.becomeNode(ctx, entries))
 	must(t, p.listen())
 	t.Cleanup(func() {
-		for _, l := range []net.Listener{p.grpcListener, p.restListener, p.health, p.socket} {
+		for _, l := range []net.Listener{p.shared, p.raft, p.restListener, p.health, p.socket} {
 			_ = l.Close()
 		}
 	})

@@ -72,7 +72,7 @@ func optionsIn(dir string) serverOptions {
 
 // refound makes a new first node as Run does, without asking anybody.
 func refound(opts serverOptions, key string, b backup.Backup, now time.Time) (recovery.Refounded, error) {
-	own, err := opts.node()
+	own, err := opts.node(model.CommandVersion)
 	if err != nil {
 		return recovery.Refounded{}, err
 	}

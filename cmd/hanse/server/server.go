@@ -3,7 +3,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -53,8 +51,10 @@ copy of the data and does not slow down writes, but it does not count towards th
 seven voters. Change a node's role with 'hanse node promote' and 'hanse node demote'. If quorum is permanently lost, use
 'hanse server recover' on a surviving node.
 
-Ports: 7700 for agents and nodes, 7701 for the REST API, 7702 for Raft, 7703 for gossip, 7704 for health and metrics
-(loopback).
+Agents, nodes and operators need only TCP port 7700, at the address that --advertise names. To change that address,
+restart the node with another one. Port 7704 serves health and metrics (loopback). The node also listens on 7701 for the
+REST API, 7702 for Raft and 7703 for gossip, and advertises those ports if it joined while the federation ran 0.3.0 or
+older.
 
 The REST API is also served on DATA_DIR/admin.sock. Only the node's user and root can open this socket, and they get
 admin access without a token. If no admin token is left, create one on the leader's host (the other nodes report which
@@ -106,7 +106,8 @@ type serverParts struct {
 	clock   clock.Clock
 	logger  *slog.Logger
 
-	raft, grpcListener, restListener, health, socket net.Listener
+	shared, raft, restListener, health, socket net.Listener
+	routes                                     routes
 
 	consensus *consensus.Node
 	store     *gossip.Store
@@ -130,17 +131,17 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 	if err := openServer(ctx, &opts, daemon.MachineClock(), logger); err != nil {
 		return err
 	}
-	node, err := opts.node()
+	entries, err := opts.entries()
 	if err != nil {
 		return err
 	}
-	p := &serverParts{opts: opts, node: node, clock: daemon.MachineClock(), logger: logger, registry: process.NewRegistry()}
-	p.problems = problems.New(p.clock, logger).Source("node", model.SiteProblem{Code: "node-trouble", Subject: "node/" + node.Name})
+	p := &serverParts{opts: opts, clock: daemon.MachineClock(), logger: logger, registry: process.NewRegistry()}
+	p.problems = problems.New(p.clock, logger).Source("node", model.SiteProblem{Code: "node-trouble", Subject: "node/" + opts.name})
 	if err := p.openTraces(); err != nil {
 		return err
 	}
 	daemon.AwaitOwnNames(ctx, p.clock, logger, opts.grpc.Listen, opts.rest.Listen, opts.raft.Listen, opts.gossip.Listen, opts.healthListen)
-	if err := p.becomeNode(ctx); err != nil {
+	if err := p.becomeNode(ctx, entries); err != nil {
 		return err
 	}
 	if err := p.listen(); err != nil {
@@ -159,9 +160,12 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 	p.problems.Part("root").DeriveText(p.rootProblems)
 	p.api = p.restAPI()
 	calls := rpc.NewServer(p.identity.ServerTLS(identity.ServerOptions{DeferTime: true}), rpc.Members, p.server.Register)
-	logger.Info("federation node starts", "node", node.Name, "federation", p.own.Federation, "grpc", node.GRPCAddress, "rest", node.RESTAddress)
+	var serveCalls func(context.Context) error
+	p.routes.grpc, serveCalls = calls.Route(p.shared.Addr())
+	logger.Info("federation node starts", "node", p.node.Name, "federation", p.own.Federation, "grpc", p.node.GRPCAddress, "rest", p.node.RESTAddress,
+		"raft", p.node.RaftAddress, "gossip", p.node.GossipAddress)
 	return run.Group(ctx,
-		p.consensus.Run,
+		p.runRaftAndPorts,
 		p.mesh.Run,
 		p.server.Run,
 		p.proposeFounding,
@@ -173,11 +177,8 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		func(ctx context.Context) error { return forgetRemoved(ctx, p.consensus.WatchPaced, p.store.Forget) },
 		p.renewCertificate,
 		p.keepAuthorities,
-		func(ctx context.Context) error { return calls.Serve(ctx, p.grpcListener) },
-		func(ctx context.Context) error {
-			l := tls.NewListener(p.restListener, restTLS(p.identity))
-			return process.ServeHTTP(ctx, l, p.api)
-		},
+		serveCalls,
+		func(ctx context.Context) error { return process.ServeHTTP(ctx, p.routes.rest, p.api) },
 		func(ctx context.Context) error {
 			return process.ServeHTTP(ctx, p.socket, process.WithProfiles(p.api), func(s *http.Server) { s.ConnContext = p.ownerOfSocket })
 		},
@@ -195,7 +196,7 @@ func (p *serverParts) needingLeader(name string) *problems.Source {
 }
 
 // becomeNode loads the node's identity, or joins with its token to get one.
-func (p *serverParts) becomeNode(ctx context.Context) error {
+func (p *serverParts) becomeNode(ctx context.Context, entries node.Entries) error {
 	own, err := node.LoadIdentity(p.opts.dataDir, p.opts.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if p.opts.join == "" {
@@ -203,11 +204,12 @@ func (p *serverParts) becomeNode(ctx context.Context) error {
 		}
 		say := func(err error) { p.logger.Warn("waiting for the federation to let this node in", "error", err) }
 		err = rpc.RetryUnavailable(ctx, say, func() error {
-			own, err = node.Join(ctx, p.opts.dataDir, p.node, p.opts.join)
+			own, err = node.Join(ctx, p.opts.dataDir, entries, p.opts.join)
 			return err
 		})
 	}
 	if err == nil {
+		p.node = entries.Of(own)
 		err = p.takeRole(own)
 	}
 	if err != nil {
@@ -244,7 +246,7 @@ func (p *serverParts) listen() error {
 		open          func(flag, address string) (net.Listener, error)
 		flag, address string
 	}{
-		{&p.grpcListener, process.Listen, "listen", p.opts.grpc.Listen},
+		{&p.shared, process.ListenForClients, "listen", p.opts.grpc.Listen},
 		{&p.restListener, process.ListenForClients, "rest-listen", p.opts.rest.Listen},
 		{&p.raft, process.Listen, "raft-listen", p.opts.raft.Listen},
 		{&p.health, process.Listen, "health-listen", p.opts.healthListen},
@@ -265,7 +267,6 @@ func (p *serverParts) listen() error {
 
 // assemble opens the log and makes the parts that need it.
 func (p *serverParts) assemble() error {
-	nodesOnly := identity.MatchNode(p.own.Federation, "")
 	had, err := hadLog(p.opts.dataDir, p.own, p.founding, p.clock.Now())
 	if err != nil {
 		return err
@@ -275,12 +276,11 @@ func (p *serverParts) assemble() error {
 		return err
 	}
 	p.group = p.own.GroupAt(covered)
+	p.openRoutes()
 	p.guard = recovery.NewGuard(recovery.GuardConfig{Name: p.node.Name, DataDir: p.opts.dataDir, Group: p.group, Dial: recovery.DialAs(p.identity, p.own.Federation), Clock: p.clock, Logger: p.logger})
 	p.consensus, err = consensus.Open(consensus.Config{
 		Dir: filepath.Join(p.opts.dataDir, node.RaftFolder), Mark: filepath.Join(p.opts.dataDir, node.MarkFile), HadLog: had, Name: p.node.Name, Address: p.node.RaftAddress,
-		// Raft's transport takes some 300 kB for a connection and waits for its first byte for ever, so only nodes may get that far.
-		Listener:   identity.Listen(p.raft, p.group.Restrict(p.identity.ServerTLS(identity.ServerOptions{RequireClient: true, Match: nodesOnly}))),
-		Dial:       p.dialRaft,
+		Listener: p.routes.raft, Dial: p.dialRaft,
 		Federation: p.own.Federation, Bootstrap: p.founding.Bootstrap(p.own.Federation, p.node), BundleRule: bundle.Accept,
 		SnapshotThreshold: p.opts.snapshotEntries, SnapshotEarly: true, Committed: p.control.committed, Written: p.control.written,
 		Clock: p.clock, Logger: p.logger,
@@ -288,9 +288,12 @@ func (p *serverParts) assemble() error {
 	if err != nil {
 		return err
 	}
+	if err := node.CheckPorts(p.node, p.consensus.View().CommandVersion()); err != nil {
+		return process.UsageError("%w", err)
+	}
 	p.store = gossip.NewStore(catalog.Limits{}, p.logger)
 	p.mesh, err = gossip.New(gossip.Config{
-		Node: p.node, Bind: p.opts.gossip.Listen, Advertise: p.node.GossipAddress, Keys: p.own.GossipKeys,
+		Node: p.node, Bind: p.opts.gossip.Listen, Advertise: p.node.GossipAddress, Shared: p.routes.gossip, DialShared: p.dialGossip, Keys: p.own.GossipKeys,
 		Seeds: p.gossipSeeds, Dial: p.dialNode, Store: p.store, Problems: p.problems.Part("gossip-address"), Clock: p.clock, Logger: p.logger,
 	})
 	if err != nil {
@@ -301,16 +304,10 @@ func (p *serverParts) assemble() error {
 		Issuer: nodeIssuer{p.issuing}, Peers: p.identity, Sync: p.mesh.ServeSync,
 		DialNode: p.dialNode, Policies: clusterPolicies{p},
 		WatchPaced: p.consensus.WatchPaced, RaftGroup: p.group, Progress: p.progress,
-		Group: p.raftMembers, Dismiss: p.dismiss, Reachable: p.reachable, GossipRing: p.gossipRing, Alive: liveView{p}.Alive,
+		Group: p.raftMembers, Dismiss: p.dismiss, Reachable: p.reachable, Redirect: p.consensus.Redirect, GossipRing: p.gossipRing, Alive: liveView{p}.Alive,
 		Problems: p.problems, Clock: p.clock, Logger: p.logger,
 	})
 	return nil
-}
-
-func (p *serverParts) dialRaft(ctx context.Context, name, address string) (net.Conn, error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: p.group.Restrict(p.identity.ClientTLS(identity.MatchNode(p.own.Federation, name)))}
-	conn, err := d.DialContext(ctx, "tcp", address)
-	return conn, p.guard.JudgeDial(address, err)
 }
 
 func (p *serverParts) dialNode(_ context.Context, name, address string) (*grpc.ClientConn, error) {
@@ -326,12 +323,16 @@ func (p *serverParts) reachable(ctx context.Context, name, raftAddress string) e
 	return conn.Close()
 }
 
-// gossipSeeds returns the other nodes' gossip addresses: those that this node was told when it joined, and those in the replicated state.
+// gossipSeeds returns the other nodes' gossip addresses: those in the replicated state or, until that arrives, those that this node was told when it joined.
 func (p *serverParts) gossipSeeds() []string {
-	seeds := append([]string(nil), p.own.GossipPeers...)
-	for _, n := range p.consensus.View().NodeList() {
+	nodes := p.consensus.View().NodeList()
+	if len(nodes) == 0 {
+		return p.own.GossipPeers
+	}
+	var seeds []string
+	for _, n := range nodes {
 		if n.Name != p.node.Name {
-			seeds = append(seeds, n.GossipAddress)
+			seeds = append(seeds, node.GossipSeed(n))
 		}
 	}
 	return seeds

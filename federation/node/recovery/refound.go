@@ -148,7 +148,7 @@ func (f *FirstNode) write(dir string, v *state.View, now time.Time) error {
 	}
 	err := plant(dir, f.own, v)
 	if err == nil {
-		err = foundAgain(dir, v.Federation, f.own, f.root, node.NewGroup(state.Generation(v.Index), now), now)
+		err = foundAgain(dir, v, f.own, f.root, node.NewGroup(state.Generation(v.Index), now), now)
 	}
 	if err != nil {
 		err = errors.Join(err, node.ClearDir(dir))
@@ -157,15 +157,15 @@ func (f *FirstNode) write(dir string, v *state.View, now time.Time) error {
 }
 
 // foundAgain makes the node's identity, in a Raft group of its own: lost nodes that come back are no members of it.
-func foundAgain(dir, federation string, own model.Node, root *ca.Authority, group node.Group, now time.Time) error {
-	if err := node.Found(dir, federation, own, root, now); err != nil {
+func foundAgain(dir string, v *state.View, own model.Node, root *ca.Authority, group node.Group, now time.Time) error {
+	if err := node.Found(dir, v.Federation, own, root, now); err != nil {
 		return err
 	}
 	id, err := node.LoadIdentity(dir, own.Name)
 	if err != nil {
 		return err
 	}
-	id.Group = group
+	id.Group, id.SharedPort = group, node.SharesPorts(v.CommandVersion())
 	return node.SaveIdentity(dir, id)
 }
 

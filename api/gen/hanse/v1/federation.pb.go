@@ -1761,9 +1761,11 @@ type GetProgressResponse struct {
 	CommandMax uint32 `protobuf:"varint,9,opt,name=command_max,json=commandMax,proto3" json:"command_max,omitempty"`
 	Build      string `protobuf:"bytes,10,opt,name=build,proto3" json:"build,omitempty"`
 	// successors is how often the key of the node's issuing CA can be replaced before the root must certify it anew.
-	Successors    uint32 `protobuf:"varint,11,opt,name=successors,proto3" json:"successors,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Successors uint32 `protobuf:"varint,11,opt,name=successors,proto3" json:"successors,omitempty"`
+	// command_version is the Raft command version that the federation has committed to; 0 from older releases.
+	CommandVersion uint32 `protobuf:"varint,12,opt,name=command_version,json=commandVersion,proto3" json:"command_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetProgressResponse) Reset() {
@@ -1869,6 +1871,13 @@ func (x *GetProgressResponse) GetBuild() string {
 func (x *GetProgressResponse) GetSuccessors() uint32 {
 	if x != nil {
 		return x.Successors
+	}
+	return 0
+}
+
+func (x *GetProgressResponse) GetCommandVersion() uint32 {
+	if x != nil {
+		return x.CommandVersion
 	}
 	return 0
 }
@@ -2712,7 +2721,7 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"gossipRing\x12\x1a\n" +
 	"\bshortcut\x18\v \x01(\fR\bshortcut\"(\n" +
 	"\x12GetProgressRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"\xca\x02\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"\xf3\x02\n" +
 	"\x13GetProgressResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -2729,7 +2738,8 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	" \x01(\tR\x05build\x12\x1e\n" +
 	"\n" +
 	"successors\x18\v \x01(\rR\n" +
-	"successors\"\x8c\x04\n" +
+	"successors\x12'\n" +
+	"\x0fcommand_version\x18\f \x01(\rR\x0ecommandVersion\"\x8c\x04\n" +
 	"\x0eForwardRequest\x12A\n" +
 	"\fjoin_cluster\x18\x01 \x01(\v2\x1c.hanse.v1.JoinClusterRequestH\x00R\vjoinCluster\x128\n" +
 	"\tjoin_node\x18\x02 \x01(\v2\x19.hanse.v1.JoinNodeRequestH\x00R\bjoinNode\x124\n" +

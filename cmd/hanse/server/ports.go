@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"time"
+
+	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/rpc"
+)
+
+// routes are the servers of the shared port.
+type routes struct{ raft, gossip, rest, grpc *rpc.Route }
+
+// mux prefers REST to gRPC: browsers and curl offer both h2 and http/1.1, and gRPC clients only h2.
+func (r routes) mux() rpc.Mux {
+	return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.rest, r.grpc}, Default: r.rest}
+}
+
+// openRoutes makes all routes but that of gRPC.
+func (p *serverParts) openRoutes() {
+	// Raft's transport takes some 300 kB for a connection and waits for its first byte for ever, so only nodes may get that far.
+	nodesOnly := identity.ServerOptions{RequireClient: true, Match: identity.MatchNode(p.own.Federation, "")}
+	at := p.shared.Addr()
+	p.routes = routes{
+		raft:   rpc.NewRoute(at, node.RaftProtocol, p.group.Restrict(p.identity.ServerTLS(nodesOnly))),
+		gossip: rpc.NewRoute(at, node.GossipProtocol, forGossip(p.identity.ServerTLS(nodesOnly))),
+		rest:   rpc.NewRoute(at, "http/1.1", restTLS(p.identity)),
+	}
+}
+
+// runRaftAndPorts keeps the ports open until Raft has stopped: a leader that hands over must still vote for its successor.
+func (p *serverParts) runRaftAndPorts(ctx context.Context) error {
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	return run.Group(ctx,
+		func(ctx context.Context) error {
+			defer stop()
+			return p.consensus.Run(ctx)
+		},
+		func(context.Context) error { return unlessStopped(serving, p.routes.mux().Serve(serving, p.shared)) },
+		func(context.Context) error { return unlessStopped(serving, p.routes.raft.Serve(serving, p.raft)) },
+		func(ctx context.Context) error { return p.routes.rest.Serve(ctx, p.restListener) },
+	)
+}
+
+// unlessStopped drops the error of a task that was told to stop, which would hide Raft's.
+func unlessStopped(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+func forGossip(c *tls.Config) *tls.Config {
+	c.NextProtos = []string{node.GossipProtocol}
+	return c
+}
+
+func (p *serverParts) dialGossip(ctx context.Context, name, address string) (net.Conn, error) {
+	d := tls.Dialer{Config: forGossip(p.identity.ClientTLS(identity.MatchNode(p.own.Federation, name)))}
+	return d.DialContext(ctx, "tcp", address)
+}
+
+func (p *serverParts) dialRaft(ctx context.Context, name, address string) (net.Conn, error) {
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: p.group.Restrict(p.identity.ClientTLS(identity.MatchNode(p.own.Federation, name)))}
+	conn, err := d.DialContext(ctx, "tcp", address)
+	return conn, p.guard.JudgeDial(address, err)
+}
