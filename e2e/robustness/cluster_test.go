@@ -3,6 +3,7 @@
 package robustness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -33,8 +34,8 @@ type cluster struct {
 	observer client
 	// joins counts the nodes ever created.
 	joins int
-	// port is the one that new nodes advertise.
-	port int
+	// port is the one that new nodes advertise. Clients use restPort instead, if it is set.
+	port, restPort int
 	// separatePorts has nodes advertise a port for each protocol.
 	separatePorts bool
 }
@@ -149,7 +150,7 @@ func (c *cluster) local(n *node) *local.Node {
 func (n *node) advertised() string { return fmt.Sprintf("%s.test:%d", n.name, n.port) }
 
 // api returns the address of a node's REST API, whatever its name resolves to.
-func (c *cluster) api(n *node) string { return c.host(n.host).At(n.port) }
+func (c *cluster) api(n *node) string { return c.host(n.host).At(cmp.Or(c.restPort, n.port)) }
 
 // add creates a node with an empty directory on a free host.
 func (c *cluster) add(name string) *node {

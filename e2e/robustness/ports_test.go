@@ -177,7 +177,7 @@ func TestOnePortAfterAnUpgrade(t *testing.T) {
 	suite.Must(t, err)
 	c := newHosts(t, 4)
 	current := c.Federation
-	c.Federation = current.Using(released)
+	c.Federation, c.restPort = current.Using(released), 7701
 	c.found(c.add("n1"))
 	c.grow(2)
 	c.Federation = current
@@ -221,6 +221,10 @@ func TestOnePortAfterAnUpgrade(t *testing.T) {
 		restart(n, onePort(n)...)
 		c.awaitPorts(n, 7700, 7700, 7700, 7700)
 	}
+	// The CLI learns the addresses from a response.
+	_, err = c.Run(t.Context(), "node", "list")
+	suite.Must(t, err)
+	c.restPort = 0
 	c.net.Firewall(sharedPort, healthPort)
 	c.awaitCatalog("shared", "h2")
 	c.awaitHealthy()
