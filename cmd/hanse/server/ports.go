@@ -32,7 +32,7 @@ func (p *serverParts) openRoutes() {
 	}
 }
 
-// runRaftAndPorts keeps the ports open until Raft has stopped: a leader that hands over must still vote for its successor.
+// runRaftAndPorts keeps the shared port and that of Raft open until Raft has stopped: a leader that hands over must still vote for its successor.
 func (p *serverParts) runRaftAndPorts(ctx context.Context) error {
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -43,7 +43,6 @@ func (p *serverParts) runRaftAndPorts(ctx context.Context) error {
 		},
 		func(context.Context) error { return unlessStopped(serving, p.routes.mux().Serve(serving, p.shared)) },
 		func(context.Context) error { return unlessStopped(serving, p.routes.raft.Serve(serving, p.raft)) },
-		func(ctx context.Context) error { return p.routes.rest.Serve(ctx, p.restListener) },
 	)
 }
 

@@ -3,6 +3,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -179,6 +180,10 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		p.keepAuthorities,
 		serveCalls,
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, p.routes.rest, p.api) },
+		func(ctx context.Context) error {
+			l := tls.NewListener(p.restListener, restTLS(p.identity))
+			return process.ServeHTTP(ctx, l, p.api)
+		},
 		func(ctx context.Context) error {
 			return process.ServeHTTP(ctx, p.socket, process.WithProfiles(p.api), func(s *http.Server) { s.ConnContext = p.ownerOfSocket })
 		},
