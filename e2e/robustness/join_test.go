@@ -118,7 +118,7 @@ func TestNodeWaitsForItsName(t *testing.T) {
 	c.publish(n, "")
 	n.host = c.freeHost()
 	c.start(n)
-	c.awaitLog(n.name, "waiting for this node's own name")
+	c.awaitLog(n.name, "until its own name resolves")
 	c.publish(n, former)
 	c.eventually("it gossips with its former address", func() error {
 		conn, err := c.host("clients").Dial(t.Context(), "tcp", c.local(n).Gossip)
