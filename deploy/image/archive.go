@@ -15,6 +15,9 @@ import (
 	"runtime"
 )
 
+// SearchPath is the only environment variable of an image.
+const SearchPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
 // Image is a name, a command and files.
 type Image struct {
 	// Name is the full name with registry and tag, such as docker.io/library/pause:1.
@@ -80,7 +83,7 @@ func (i Image) write(out io.Writer) error {
 	c := config{
 		Architecture: cmp.Or(i.Architecture, runtime.GOARCH), OS: "linux", RootFS: rootFS{Type: "layers"},
 		Config: configParams{
-			Entrypoint: i.Entrypoint, User: i.User, Labels: i.Labels, Env: []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
+			Entrypoint: i.Entrypoint, User: i.User, Labels: i.Labels, Env: []string{SearchPath},
 		},
 	}
 	m := manifest{Config: "config.json", RepoTags: []string{i.Name}}
@@ -110,13 +113,7 @@ func (i Image) write(out io.Writer) error {
 // layer's digest.
 func addLayer(w *tar.Writer, name string, scratch *os.File, files []File) (string, error) {
 	sum := sha256.New()
-	layer := tar.NewWriter(io.MultiWriter(scratch, sum))
-	for _, f := range files {
-		if err := f.add(layer); err != nil {
-			return "", fmt.Errorf("%s: %w", f.Path, err)
-		}
-	}
-	if err := layer.Close(); err != nil {
+	if err := WriteLayer(io.MultiWriter(scratch, sum), files); err != nil {
 		return "", err
 	}
 	size, err := scratch.Seek(0, io.SeekCurrent)
@@ -131,6 +128,21 @@ func addLayer(w *tar.Writer, name string, scratch *os.File, files []File) (strin
 	}
 	_, err = io.Copy(w, scratch)
 	return "sha256:" + hex.EncodeToString(sum.Sum(nil)), err
+}
+
+// WriteLayer writes files as an uncompressed layer. It skips repeated entries, such as shared directories, which the OCI format forbids.
+func WriteLayer(out io.Writer, files []File) error {
+	layer, written := tar.NewWriter(out), map[File]bool{}
+	for _, f := range files {
+		if written[f] {
+			continue
+		}
+		written[f] = true
+		if err := f.add(layer); err != nil {
+			return fmt.Errorf("%s: %w", f.Path, err)
+		}
+	}
+	return layer.Close()
 }
 
 // add writes the entry with neither times nor owners.
