@@ -86,6 +86,9 @@ image: build #: Write a container image, hanse and an Envoy, to bin/image.tar, f
 		-version "$$($(BIN) version --client | awk '$$1 == "client" { print $$2 }')" -revision "$$(git rev-parse HEAD 2>/dev/null)"
 	@echo "bin/image.tar holds $(or $(IMAGE),hanse:dev)"
 
+push: ## Build the image, hanse and an Envoy, and push it to a registry (IMAGE=registry.example.org/hanse:1; ARCHITECTURES=amd64 for only one)
+	@GO="$(GO)" deploy/scripts/push.sh
+
 packages: ## Write deb, rpm, archives, images, Helm chart, SBOMs and checksums to bin/packages (VERSION=1.2.3)
 	@GO="$(GO)" VERSION="$(VERSION)" deploy/scripts/packages.sh
 

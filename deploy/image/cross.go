@@ -2,11 +2,15 @@ package image
 
 import (
 	"debug/elf"
+	"errors"
 	"fmt"
 	"os"
 	"path"
 	"runtime"
 )
+
+// ErrNoLibraries means that this machine lacks the shared libraries of a program, as macOS does for every Linux program.
+var ErrNoLibraries = errors.New("this machine lacks its Linux libraries")
 
 // platform has Go's and Debian's names of an architecture, and the path of its dynamic linker.
 type platform struct{ architecture, triplet, linker string }
@@ -37,7 +41,7 @@ func addCrossLibraries(needed map[string]string, program string) error {
 		dir := path.Join("/usr", p.triplet, "lib")
 		source := path.Join(dir, name)
 		if _, err := os.Stat(source); err != nil {
-			return fmt.Errorf("library of %s: %w: install the package libc6-%s-cross", program, err, p.architecture)
+			return fmt.Errorf("%s: %w (on Debian and Ubuntu, install the package libc6-%s-cross)", program, ErrNoLibraries, p.architecture)
 		}
 		needed[path.Join("/lib", p.triplet, name)], needed[p.linker] = source, path.Join(dir, path.Base(p.linker))
 		if err := addCrossLibraries(needed, source); err != nil {

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"errors"
 	"fmt"
 	"os"
 )
@@ -9,6 +10,9 @@ import (
 // this machine trusts, and nothing else.
 func Hanse(name, binary, envoy string) (Image, error) {
 	below, err := Programs(map[string]string{"usr/local/bin/envoy": envoy})
+	if errors.Is(err, ErrNoLibraries) {
+		return Image{}, err
+	}
 	if err != nil {
 		return Image{}, fmt.Errorf("%w; deploy/scripts/envoy.sh prints the path of an Envoy", err)
 	}
@@ -21,6 +25,16 @@ func Hanse(name, binary, envoy string) (Image, error) {
 	return Image{
 		Name: name, Layers: [][]File{append(Base(), below...), above}, Entrypoint: []string{"/usr/local/bin/hanse"}, User: "65532:65532", Architecture: p.architecture,
 	}, nil
+}
+
+// WithoutLibraries returns the image of Hanse with only its two programs, and the file names of the libraries that a base image must provide.
+func WithoutLibraries(name, binary, envoy string) (Image, []string) {
+	program := func(at, source string) []File { return withFolders(map[string]File{at: {Path: at, Source: source}}) }
+	p, libraries := platformOf(envoy)
+	return Image{
+		Name: name, Layers: [][]File{program("usr/local/bin/envoy", envoy), program("usr/local/bin/hanse", binary)},
+		Entrypoint: []string{"/usr/local/bin/hanse"}, User: "65532:65532", Architecture: p.architecture,
+	}, libraries
 }
 
 // WithoutEnvoy returns an image of Hanse for nodes, agents and name servers. The binary may be one for other processors: it needs no libraries.

@@ -41,6 +41,9 @@ func Programs(installed map[string]string) ([]File, error) {
 		if err := addCrossLibraries(needed, source); err != nil {
 			return nil, err
 		}
+		if _, names := platformOf(source); len(names) > 0 && len(needed) == 0 {
+			return nil, fmt.Errorf("%s: %w", source, ErrNoLibraries)
+		}
 		for inImage, library := range needed {
 			resolved, err := filepath.EvalSymlinks(library)
 			if err != nil {
