@@ -30,9 +30,14 @@ func condition[T, R ~string](of T, holds bool, reason R, message ...string) meta
 	return c
 }
 
-// unless returns a condition that holds, with a message, unless there is a fault.
+// unless returns a condition that holds, with a message, unless there is a fault. While the fault is only pending, the condition is Unknown: Argo CD
+// reports a Gateway as degraded if ResolvedRefs is False.
 func unless(f Fault, of, message string) metav1.Condition {
-	return condition(of, f.Reason == "", cmp.Or(f.Reason, of), cmp.Or(f.Message, message))
+	c := condition(of, f.Reason == "", cmp.Or(f.Reason, of), cmp.Or(f.Message, message))
+	if f.isPending() {
+		c.Status = metav1.ConditionUnknown
+	}
+	return c
 }
 
 // occasional are the condition types that are present only while they hold.

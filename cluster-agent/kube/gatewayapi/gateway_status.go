@@ -101,7 +101,7 @@ func (g gatewayPass) status(attachedSets int32) (out gatewayv1.GatewayStatus) {
 		unresolved = g.certificateFault(name, string(gatewayv1.GatewayReasonInvalidClientCertificateRef))
 	}
 	conditions := []metav1.Condition{
-		acceptance, unless(cmp.Or(unresolved, all.unresolved), resolvedRefs, allResolved),
+		acceptance, unless(worse(unresolved, all.unresolved), resolvedRefs, allResolved),
 		unless(cmp.Or(invalid, g.undeployed(), g.pending(before.Conditions, generation), all.pending), programmed, inEffect),
 	}
 	if slices.ContainsFunc(g.Object.Listeners, func(l policy.ListenerObject) bool { return l.ClientOptional }) {

@@ -41,6 +41,17 @@ func fault[R ~string](reason R, format string, args ...any) Fault {
 	return Fault{string(reason), fmt.Sprintf(format, args...)}
 }
 
+// isPending reports whether the fault has the reason Pending, which Gateways and listeners share.
+func (f Fault) isPending() bool { return f.Reason == string(gatewayv1.ListenerReasonPending) }
+
+// worse returns the first of two faults, but prefers one that is not merely pending.
+func worse(first, second Fault) Fault {
+	if first.Reason == "" || first.isPending() && second.Reason != "" && !second.isPending() {
+		return second
+	}
+	return first
+}
+
 // Gateway is a Gateway of one of Hanse's classes, with its references resolved.
 type Gateway struct {
 	Source     *gatewayv1.Gateway

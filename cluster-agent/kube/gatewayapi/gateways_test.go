@@ -152,7 +152,10 @@ var gatewayScenarios = []scenario{
 	{"certificates", []string{gateway("", https("good", ""), https("ending", ""), https("expired", ""), https("kept", ""), https("missing", ""))}, "", []string{
 		"public Accepted=True ListenersNotValid", "public Programmed=True", "ending ResolvedRefs=True", "Secret shop/ending: the certificate is not valid after", "!Secret shop/good",
 		"expired ResolvedRefs=False", "kept ResolvedRefs=False", "kept Programmed=True", "missing Programmed=False Invalid"}},
-	{"unreported certificate", []string{gateway("", https("new", ""))}, "", []string{"new ResolvedRefs=False Pending", "public Programmed=False Pending"}},
+	{"unreported certificate", []string{gateway("", https("new", ""))}, "", []string{
+		"new ResolvedRefs=Unknown Pending", "new Programmed=Unknown Pending", "public ResolvedRefs=Unknown Pending", "public Programmed=Unknown Pending", "!=False"}},
+	{"unreported and missing certificates", []string{gateway("", https("new", ""), https("missing", ""), https("both", "name: new}, {name: missing"))}, "", []string{
+		"new ResolvedRefs=Unknown Pending", "both ResolvedRefs=False InvalidCertificateRef", "both Programmed=False Invalid", "public ResolvedRefs=False ListenersNotResolved"}},
 	{"keys of other namespaces", []string{
 		gateway("allowedListeners: {namespaces: {from: Same}}, tls: {backend: {clientCertificateRef: {namespace: web, name: e}}}", https("a", "namespace: bank, name: a"), https("d", "name: ../bank/d")),
 		listenerSet("shop/ours", https("b", "namespace: bank, name: b")), listenerSet("web/theirs", https("c", "")),
@@ -162,7 +165,7 @@ var gatewayScenarios = []scenario{
 		", {name: tcp, port: 80, protocol: TCP}, {name: web, hostname: a.test, port: 80, protocol: HTTP}"), listenerSet("bank/new", https("good", ""))}, "",
 		[]string{"old Programmed=True", "old/tcp Conflicted=True", "old/web Programmed=True", "new Accepted=False ListenersNotValid", "new/good Conflicted=True HostnameConflict"}},
 	{"client CA", []string{gateway("tls: {frontend: {default: {validation: {caCertificateRefs: [{kind: ConfigMap, name: ca}]}}}}", plainListener, https("good", "")), "ConfigMap shop/ca ca.crt: text"}, "",
-		[]string{"http Programmed=True", "good Accepted=False NoValidCACertificate", "good Programmed=False", "has no PEM certificate"}},
+		[]string{"http Programmed=True", "good Accepted=False NoValidCACertificate", "good Programmed=False Invalid", "has no PEM certificate"}},
 	{"invalid listeners", []string{gateway("", "{name: udp, port: 53, protocol: UDP}", "{name: health, port: 7720, protocol: TCP}",
 		"{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: Selector, selector: {matchExpressions: [{key: a, operator: Like}]}}}}")}, "",
 		[]string{"public Accepted=False ListenersNotValid", "UnsupportedProtocol", "PortUnavailable", "http Accepted=False UnsupportedValue", "!Programmed=True"}},
@@ -185,16 +188,16 @@ func TestProgrammedFollowsEnvoy(t *testing.T) {
 		change func()
 		want   string
 	}{
-		{func() { s.proxies.Current = false }, "False Pending: No Envoy"},
+		{func() { s.proxies.Current = false }, "Unknown Pending: No Envoy"},
 		{func() { s.proxies.Current = true }, "True"},
 		{func() { s.proxies.Current = false }, "True"},
-		{func() { s.objects[0].SetGeneration(2) }, "False Pending: No Envoy"},
-		{func() { s.proxies.Current, s.service.ports = true, nil }, "False Pending: The ingress controller has not added port 80"},
-		{func() { s.service.Ready = false }, "False Pending: No pod"},
+		{func() { s.objects[0].SetGeneration(2) }, "Unknown Pending: No Envoy"},
+		{func() { s.proxies.Current, s.service.ports = true, nil }, "Unknown Pending: The ingress controller has not added port 80"},
+		{func() { s.service.Ready = false }, "Unknown Pending: No pod"},
 		{func() { s.proxies.Rejection = "cannot bind" }, "False Invalid: Envoy rejects the configuration: cannot bind"},
 		{func() { s.service.addresses = nil }, "False AddressNotAssigned"},
 		{func() { s.service.report.Error = "quota" }, "False NoResources: quota"},
-		{func() { s.service.owner = "another" }, "False Pending: The ingress controller has not created"},
+		{func() { s.service.owner = "another" }, "Unknown Pending: The ingress controller has not created"},
 	} {
 		step.change()
 		s.expect(t, "public Programmed="+step.want)

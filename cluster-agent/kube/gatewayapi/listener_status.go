@@ -52,7 +52,11 @@ func (s *listenerSummary) add(status gatewayv1.ListenerStatus, o listenerOutcome
 		s.invalid = cmp.Or(s.invalid, fault(gatewayv1.GatewayReasonListenersNotValid, "Listener %s: %s", status.Name, o.invalid.Message))
 	}
 	if o.unresolved.Reason != "" {
-		s.unresolved = cmp.Or(s.unresolved, fault(gatewayv1.GatewayReasonListenersNotResolved, "Listener %s: %s", status.Name, o.unresolved.Message))
+		reason := gatewayv1.GatewayReasonListenersNotResolved
+		if o.unresolved.isPending() {
+			reason = gatewayv1.GatewayReasonPending
+		}
+		s.unresolved = worse(s.unresolved, fault(reason, "Listener %s: %s", status.Name, o.unresolved.Message))
 	}
 }
 
@@ -69,7 +73,7 @@ func (g gatewayPass) outcome(l *snapshot.IngressListener, faults listenerFaults,
 	}
 	for _, name := range l.Certificates(g.Source.Namespace) {
 		f := g.certificateFault(name, string(gatewayv1.ListenerReasonInvalidCertificateRef))
-		o.unresolved = cmp.Or(o.unresolved, f)
+		o.unresolved = worse(o.unresolved, f)
 		if c, known := g.certificate(name); !known {
 			o.pending = cmp.Or(o.pending, f)
 		} else if c.NotAfter.IsZero() {
