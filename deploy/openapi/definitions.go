@@ -152,12 +152,15 @@ func statusSchema() map[string]any {
 	}
 	return map[string]any{
 		"type": "object",
+		// Flux would take an object without a status for ready.
+		"default": map[string]any{"observedGeneration": -1},
 		"properties": map[string]any{
-			"document": text("The document's name in the federation"),
-			"index":    map[string]any{"type": "integer", "format": "int64", "description": "The Raft index of the document's last change; 0 if it was not accepted"},
+			"observedGeneration": map[string]any{"type": "integer", "format": "int64", "description": "The generation that the conditions describe; -1 until the agent has written them"},
+			"document":           text("The document's name in the federation"),
+			"index":              map[string]any{"type": "integer", "format": "int64", "description": "The Raft index of the document's last change; 0 if it was not accepted"},
 			"conditions": map[string]any{
 				"type": "array", "items": condition, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": []any{"type"},
-				"description": "Accepted: whether the federation has the policy. Programmed: whether every Envoy that is concerned follows",
+				"description": "Accepted: whether the federation has the policy. Programmed: whether every Envoy that is concerned follows. Ready: both. Otherwise Stalled if the policy is rejected, or else Reconciling",
 			},
 		},
 	}

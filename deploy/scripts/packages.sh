@@ -54,7 +54,7 @@ for arch in $architectures; do
   binary=$work/$arch/hanse
   folder=hanse_${version}_linux_$arch
   mkdir -p "$work/$folder"
-  cp -r "$binary" LICENSE README.md SECURITY.md docs deploy/packages/systemd deploy/prometheus deploy/grafana "$work/$folder"
+  cp -r "$binary" LICENSE README.md SECURITY.md docs deploy/packages/systemd deploy/prometheus deploy/grafana deploy/argocd "$work/$folder"
   archive "$out/$folder.tar.gz" "$work" "$folder"
   package deb "$arch"
   package rpm "$arch"

@@ -210,6 +210,8 @@ var exclusive = map[string][]string{
 	"helm.sh/helm":                    {"deploy/helm"},
 	// A main package cannot be imported, which keeps the registry client out of the hanse binary.
 	"github.com/google/go-containerregistry": {"deploy/image/push"},
+	"github.com/fluxcd/cli-utils":            {"internal/gitopstest"},
+	"github.com/yuin/gopher-lua":             {"internal/gitopstest"},
 	// Kubernetes' client is heavy and does I/O.
 	"k8s.io/client-go":               {"cluster-agent/kube", "cluster-agent/source/kube", "cluster-agent/ingress", "deploy/install", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "cluster-agent/nodecapture", "trust/upstream/certmanager", "internal/kubeclient", "cmd/hanse", "e2e/global", "e2e/kube"},
 	"sigs.k8s.io/mcs-api/pkg/client": {"cluster-agent/source/kube", "cluster-agent/mcs/apply", "cluster-agent/dns/serve", "internal/kubeclient", "cmd/hanse", "e2e/kube"},

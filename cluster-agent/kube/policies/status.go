@@ -20,6 +20,8 @@ const (
 	programmed = "Programmed"
 	// bypassed is present only while there are requests to which a policy does not apply.
 	bypassed = "Bypassed"
+	// ready summarizes the others for kstatus, which Flux uses. Unless it is true, either reconciling or stalled is present.
+	ready, reconciling, stalled = "Ready", "Reconciling", "Stalled"
 
 	unreachable = "Unreachable"
 	pending     = "Pending"
@@ -33,6 +35,8 @@ type objectStatus struct {
 	Document   string             `json:"document"`
 	Index      int64              `json:"index"`
 	Conditions []metav1.Condition `json:"conditions"`
+	// ObservedGeneration is -1, the CRD's default, before the first write. It stays 0 with the CRDs of 0.3.0, which prune it.
+	ObservedGeneration int64 `json:"observedGeneration"`
 }
 
 // follows reports whether the status says already that all Envoys follow what the verdict is about.
@@ -53,8 +57,36 @@ func (s objectStatus) with(now metav1.Time, conditions ...metav1.Condition) obje
 	return s
 }
 
-func (s objectStatus) equal(o objectStatus) bool {
-	return s.Document == o.Document && s.Index == o.Index && slices.Equal(s.Conditions, o.Conditions)
+// equal reports whether a stored status needs no write. A pruned field would otherwise be written again in every round.
+func (s objectStatus) equal(stored objectStatus) bool {
+	observed := stored.ObservedGeneration == 0 || stored.ObservedGeneration == s.ObservedGeneration
+	return observed && s.Document == stored.Document && s.Index == stored.Index && slices.Equal(s.Conditions, stored.Conditions)
+}
+
+// summarized returns the status with the conditions of kstatus, which follow from Accepted and Programmed.
+func (s objectStatus) summarized(now metav1.Time) objectStatus {
+	cause, abnormal := *meta.FindStatusCondition(s.Conditions, accepted), reconciling
+	applied := meta.FindStatusCondition(s.Conditions, programmed)
+	switch {
+	case cause.Status == metav1.ConditionFalse:
+		abnormal = stalled
+	// An applied generation stays ready while the federation is unreachable.
+	case applied != nil && applied.Status == metav1.ConditionTrue && applied.ObservedGeneration == cause.ObservedGeneration:
+		cause, abnormal = *applied, ""
+	case cause.Status == metav1.ConditionTrue:
+		cause = *applied
+	}
+	cause.Type = ready
+	s = s.with(now, cause)
+	s.ObservedGeneration = cause.ObservedGeneration
+	s.Conditions = slices.DeleteFunc(s.Conditions, func(c metav1.Condition) bool {
+		return c.Type != abnormal && (c.Type == reconciling || c.Type == stalled)
+	})
+	if abnormal == "" {
+		return s
+	}
+	cause.Type, cause.Status = abnormal, metav1.ConditionTrue
+	return s.with(now, cause)
 }
 
 // after returns the status of an object after a verdict about it.
@@ -72,7 +104,7 @@ func (s objectStatus) after(v *verdict, now metav1.Time) objectStatus {
 	case r.Local:
 		does.Message += ", in this cluster only: a RoleBinding for the cluster extends it to the others"
 	}
-	s = s.with(now, is, does)
+	s = s.with(now, is, does).summarized(now)
 	if len(r.Uncovered) > 0 {
 		message := bounded(strings.Join(r.Uncovered, "\n"))
 		return s.with(now, metav1.Condition{Type: bypassed, Status: metav1.ConditionTrue, Reason: uncovered, Message: message, ObservedGeneration: v.generation})
@@ -86,7 +118,7 @@ func (s objectStatus) after(v *verdict, now metav1.Time) objectStatus {
 
 // unsent returns the status of an object that no node has taken.
 func (s objectStatus) unsent(generation int64, why string, now metav1.Time) objectStatus {
-	return s.with(now, metav1.Condition{Type: accepted, Status: metav1.ConditionUnknown, Reason: unreachable, Message: bounded(why), ObservedGeneration: generation})
+	return s.with(now, metav1.Condition{Type: accepted, Status: metav1.ConditionUnknown, Reason: unreachable, Message: bounded(why), ObservedGeneration: generation}).summarized(now)
 }
 
 // maxMessage is the length of the longest message that an API server takes, in bytes.

@@ -266,10 +266,13 @@ spec:
             type: object
             x-kubernetes-preserve-unknown-fields: true
           status:
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 description: 'Accepted: whether the federation has the policy. Programmed:
-                  whether every Envoy that is concerned follows'
+                  whether every Envoy that is concerned follows. Ready: both. Otherwise
+                  Stalled if the policy is rejected, or else Reconciling'
                 items:
                   properties:
                     lastTransitionTime:
@@ -307,6 +310,11 @@ spec:
               index:
                 description: The Raft index of the document's last change; 0 if it
                   was not accepted
+                format: int64
+                type: integer
+              observedGeneration:
+                description: The generation that the conditions describe; -1 until
+                  the agent has written them
                 format: int64
                 type: integer
             type: object
