@@ -15,8 +15,13 @@ help-all: ## Show the other targets, and the suites of e2e and bench
 	@$(call describe,,:,20) | grep -vE '^(e2e|bench)-'
 	@for kind in e2e bench; do printf '\nmake %s SUITE=NAME\n' $$kind; $(call describe,'$$kind'-,:,20); done
 
-build: ## Build bin/hanse and bin/demo
-	@GO="$(GO)" deploy/scripts/build.sh ./cmd/hanse ./e2e/demo
+build: ## Build bin/hanse, and on Linux bin/demo
+	@GO="$(GO)" deploy/scripts/build.sh ./cmd/hanse $(if $(filter linux,$(shell $(GO) env GOOS)),./e2e/demo)
+
+# Without optimization and debug information, which only cost time here.
+cross: #: Check that the CLI compiles and links for macOS and Windows
+	@for platform in darwin/arm64 windows/amd64; do echo $$platform && GOOS=$${platform%/*} GOARCH=$${platform#*/} \
+	$(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$${platform%/*}/ ./cmd/hanse || exit; done
 
 # TESTS is "go test" with progress, and with the failures at the end. LOUD also prints what passing tests log, unless QUIET is set.
 TESTS = GO="$(GO)" deploy/scripts/test.sh

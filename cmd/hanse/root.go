@@ -3,15 +3,9 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/hanse-mesh/hanse/cmd/hanse/agent"
-	"github.com/hanse-mesh/hanse/cmd/hanse/capture"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
-	"github.com/hanse-mesh/hanse/cmd/hanse/dns"
-	"github.com/hanse-mesh/hanse/cmd/hanse/ingress"
-	"github.com/hanse-mesh/hanse/cmd/hanse/proxy"
-	"github.com/hanse-mesh/hanse/cmd/hanse/server"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -81,11 +75,8 @@ func addCommands(root *cobra.Command, opts *client.Options) {
 		}
 		root.AddCommand(commands...)
 	}
-	agentRole, proxyRole := agent.NewCommand(), proxy.NewCommand()
-	agentRole.AddCommand(cli.NewAgentCommands()...)
-	proxyRole.AddCommand(cli.NewProxyCommands()...)
-	add(cli.GroupRole, newInitCommand(), newJoinCommand(), server.NewCommand(), agentRole, proxyRole, capture.NewCommand(), dns.NewCommand(), ingress.NewCommand(), newDemoCommand())
-	root.AddCommand(cli.NewOperatorCommands(opts, &server.Refounding{})...)
+	add(cli.GroupRole, roleCommands()...)
+	root.AddCommand(cli.NewOperatorCommands(opts, newRefounding())...)
 	add(cli.GroupSite, cli.NewTrustCommand(opts), cli.NewGatewayCommand())
 	add(cli.GroupOwn, cli.NewInjectCommand(), cli.NewConvertCommand(), cli.NewCompletionCommand())
 	root.SetHelpCommandGroupID(cli.GroupOwn)

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Writes everything that a release consists of to bin/packages: deb, rpm, archives, container images, the Helm chart, SBOMs and checksums.
 # VERSION=1.2.3 names a release; without it, the version is that of 'make build'. The same commit gives the same bytes.
-# ONLY=deb leaves everything else out.
+# ONLY=deb leaves everything else out, and CLIENTS= the CLI for macOS and Windows.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 go=${GO:-go}
 out=${OUT:-$PWD/bin/packages}
 architectures=${ARCHITECTURES:-amd64 arm64}
+clients=${CLIENTS-darwin/amd64 darwin/arm64 windows/amd64}
 
 commit=$(git rev-parse HEAD)
 SOURCE_DATE_EPOCH=$(git show -s --format=%ct "$commit")
@@ -35,10 +36,30 @@ package() {
     VERSION=$version REVISION=$commit GOARCH=$2 BINARY=$work/$2/hanse COMPLETIONS=$work/completions "$nfpm" package --config deploy/packages/nfpm.yaml --packager "$1" --target "$out/" >&2
 }
 
-for arch in $architectures; do
-  echo "hanse for $arch" >&2
-  GOOS=linux GOARCH=$arch "$go" build -ldflags "-s -w -X main.version=$version $(deploy/scripts/stamp.sh)" -o "$work/$arch/hanse" ./cmd/hanse
-done
+# compile OS ARCHITECTURE DIRECTORY
+compile() {
+  echo "hanse for $1/$2" >&2
+  GOOS=$1 GOARCH=$2 "$go" build -ldflags "-s -w -X main.version=$version $(deploy/scripts/stamp.sh)" -o "$3/" ./cmd/hanse
+}
+
+# describe OS ARCHITECTURE BINARY writes an SBOM.
+describe() { GOOS=$1 GOARCH=$2 "$sbom" bin -json -std -noserial -notimestamp -version "$version" -output "$out/hanse_${version}_$1_$2.cdx.json" "$3"; }
+
+# client OS ARCHITECTURE writes the archive of the CLI.
+client() {
+  local folder=hanse_${version}_$1_$2
+  compile "$1" "$2" "$work/$folder"
+  describe "$1" "$2" "$work/$folder"/hanse*
+  cp -r LICENSE README.md SECURITY.md docs deploy/argocd "$work/$folder"
+  if [ "$1" = windows ]; then
+    find "$work/$folder" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+    TZ=UTC python3 -m zipfile -c "$out/$folder.zip" "$work/$folder"
+  else
+    archive "$out/$folder.tar.gz" "$work" "$folder"
+  fi
+}
+
+for arch in $architectures; do compile linux "$arch" "$work/$arch"; done
 
 own=$work/$("$go" env GOHOSTARCH)/hanse
 if [ ! -x "$own" ]; then own=$(command -v hanse); fi
@@ -59,10 +80,12 @@ for arch in $architectures; do
   package deb "$arch"
   package rpm "$arch"
   GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse:$version" -version "$version" -revision "$commit" -hanse "$binary" -arch "$arch" -to "$out/hanse-image_${version}_$arch.tar"
-  GOARCH=$arch "$sbom" bin -json -std -noserial -notimestamp -version "$version" -output "$out/hanse_${version}_linux_$arch.cdx.json" "$binary"
+  describe linux "$arch" "$binary"
   [ -n "${WITHOUT_ENVOY:-}" ] || GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse-proxy:$version" -hanse "$binary" \
     -envoy "$(deploy/scripts/envoy.sh tested "$arch")" -version "$version" -revision "$commit" -to "$out/hanse-proxy-image_${version}_$arch.tar"
 done
+
+for platform in $clients; do client "${platform%/*}" "${platform#*/}"; done
 
 echo "Helm chart" >&2
 cp -r deploy/helm/hanse "$work/hanse"

@@ -5,7 +5,10 @@ package envoy
 import (
 	"context"
 	"errors"
+	"syscall"
 )
+
+func ownProcessGroup() *syscall.SysProcAttr { return nil }
 
 // watch always fails: without /proc a process can not be identified, and a foreign one must not be taken over.
 func watch(context.Context, int, string) (*instance, error) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
@@ -66,7 +65,7 @@ func (p *Process) launch(epoch int, parent *instance) (*instance, error) {
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(p.cfg.Binary, p.args(epoch)...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = ownProcessGroup()
 	begin := startBelowShell
 	if epoch == noEpoch {
 		begin = startDirectly

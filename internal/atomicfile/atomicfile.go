@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 )
@@ -80,6 +81,9 @@ func fill(f *os.File, mode os.FileMode, write func(io.Writer) error) error {
 }
 
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil // Windows denies the flush of a directory.
+	}
 	d, err := os.Open(dir)
 	if err != nil {
 		return fmt.Errorf("flush directory %s: %w", dir, err)

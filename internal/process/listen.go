@@ -9,29 +9,14 @@ import (
 	"net"
 	"net/netip"
 	"syscall"
-	"time"
-
-	"golang.org/x/sys/unix"
 )
+
+// AdminSocketName is the name of the admin socket in the data folder of a node, an agent or a proxy.
+const AdminSocketName = "admin.sock"
 
 // Listen opens a TCP listener. Errors name the flag, and the process that has the port if it is taken.
 func Listen(flag, address string) (net.Listener, error) {
 	return ListenWith(net.ListenConfig{}, flag, address)
-}
-
-// deadAfter is the time after which a connection is closed if the client acknowledges no data. By default the kernel keeps the connection of a client
-// that is cut off for a quarter of an hour, and it would take up the place of a watch.
-const deadAfter = 30 * time.Second
-
-// ListenForClients is Listen for servers that stream to clients, such as watches: connections of clients that have vanished are closed after 30 s.
-func ListenForClients(flag, address string) (net.Listener, error) {
-	return ListenWith(net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		var failed error
-		err := c.Control(func(fd uintptr) {
-			failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(deadAfter.Milliseconds()))
-		})
-		return errors.Join(err, failed)
-	}}, flag, address)
 }
 
 // ListenWith is Listen with socket options.

@@ -176,6 +176,11 @@ func (o *clusterDrainOptions) await(cmd *cobra.Command, c *client.Client, cluste
 	}
 }
 
+// drainTold is the output of "drain" without --wait and of "undrain".
+type drainTold struct {
+	Draining bool `json:"draining"`
+}
+
 func (o *clusterDrainOptions) tellAgent(cmd *cobra.Command, cluster string, d *model.Drain) error {
 	var warnings []string
 	order := site.LocalDrain{Cluster: model.ClusterName(cluster), Drain: d}

@@ -90,8 +90,3 @@ func Quoted(word string) string {
 func NewAgentCommands() []*cobra.Command {
 	return []*cobra.Command{newAgentStatusCommand(), newAgentConfirmCommand(), newAgentExplainCommand()}
 }
-
-// NewProxyCommands returns the commands that talk to a proxy on this machine.
-func NewProxyCommands() []*cobra.Command {
-	return []*cobra.Command{newDrainCommand(), newUndrainCommand()}
-}

@@ -1,3 +1,5 @@
+//go:build linux
+
 package cli
 
 import (
@@ -26,6 +28,11 @@ const (
 	// drainProgress is the interval at which a waiting drain prints its progress.
 	drainProgress = 2 * time.Second
 )
+
+// NewProxyCommands returns the commands that talk to a proxy on this machine.
+func NewProxyCommands() []*cobra.Command {
+	return []*cobra.Command{newDrainCommand(), newUndrainCommand()}
+}
 
 func newDrainCommand() *cobra.Command {
 	var dir string
@@ -91,11 +98,6 @@ func newUndrainCommand() *cobra.Command {
 	bindProxyDir(cmd, &dir)
 	out.Bind(cmd)
 	return cmd
-}
-
-// drainTold is the output of "drain" without --wait and of "undrain".
-type drainTold struct {
-	Draining bool `json:"draining"`
 }
 
 func bindProxyDir(cmd *cobra.Command, dir *string) {

@@ -50,6 +50,7 @@ type dumpFile struct {
 
 // add keeps a file, or notes why it is missing.
 func (d *dump) add(name string, data []byte, err error) {
+	name = filepath.ToSlash(name)
 	if err == nil {
 		data = redact.JSON(data)
 	}
@@ -168,7 +169,7 @@ func (d *dump) members(ctx context.Context, home string) {
 
 // machine keeps what an agent or a proxy's Envoy on this machine says of itself, by the sockets in its data folder.
 func (d *dump) machine(ctx context.Context, dir string) {
-	folder := filepath.Join("machine", strings.Trim(filepath.Clean(dir), "/."))
+	folder := filepath.Join("machine", relative(dir))
 	socket := filepath.Join(dir, "envoy", "admin.sock")
 	if _, err := os.Stat(socket); err == nil {
 		admin := envoy.NewAdmin(socket).Within(mostOfFile)
@@ -183,6 +184,11 @@ func (d *dump) machine(ctx context.Context, dir string) {
 	d.add(filepath.Join(folder, "agent.json"), status, err)
 }
 
+// relative returns a path of this machine as a name inside the archive: without a drive, a root or leading dots.
+func relative(path string) string {
+	return strings.Trim(filepath.ToSlash(filepath.Clean(path[len(filepath.VolumeName(path)):])), "/.")
+}
+
 func askEnvoy(ctx context.Context, admin *envoy.Admin, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, dumpPatience)
 	defer cancel()
@@ -193,7 +199,7 @@ func askEnvoy(ctx context.Context, admin *envoy.Admin, path string) ([]byte, err
 func (d *dump) log(ctx context.Context, path string, input io.Reader) {
 	name := "input"
 	if path != "-" {
-		name = strings.Trim(filepath.Clean(path), "/.")
+		name = relative(path)
 	}
 	type answer struct {
 		end []byte

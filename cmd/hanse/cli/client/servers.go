@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 )
@@ -19,7 +17,7 @@ type KnownServers struct{ Path string }
 // serverMemory returns the file for the federation whose root certificate has the given SHA-256, in the folder of the credential.
 // If that cannot be written, as with a mounted Secret, the file is in the user's configuration directory.
 func serverMemory(pin []byte, dir string) KnownServers {
-	if unix.Access(dir, unix.W_OK) != nil && daemon.ConfigDir() != "" {
+	if !writable(dir) && daemon.ConfigDir() != "" {
 		dir = daemon.ConfigDir()
 	}
 	return KnownServers{filepath.Join(dir, "servers-"+hex.EncodeToString(pin[:min(8, len(pin))]))}

@@ -41,8 +41,8 @@ type palette struct{ on bool }
 
 // PaletteFor returns a palette that colours only on a terminal that can show it, and not if NO_COLOR is set (no-color.org).
 func PaletteFor(w io.Writer) palette {
-	_, ok := terminal(w)
-	return palette{ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"}
+	fd, ok := terminal(w)
+	return palette{ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && showsColors(fd)}
 }
 
 // Bold, Red and Green return the text so formatted, if the palette is on.

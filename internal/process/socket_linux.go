@@ -48,9 +48,6 @@ func PeerUID(conn net.Conn) (uint32, bool) {
 	return cred.Uid, true
 }
 
-// AdminSocketName is the name of the admin socket in the data folder of a node, an agent or a proxy.
-const AdminSocketName = "admin.sock"
-
 // ListenSocket opens an admin socket that only this user and root may use. A socket left by a killed process is replaced.
 func ListenSocket(path string) (net.Listener, error) {
 	if len(path) > 107 {

@@ -1,0 +1,5 @@
+//go:build unix
+
+package output
+
+func showsColors(int) bool { return true }

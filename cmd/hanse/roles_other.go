@@ -1,0 +1,13 @@
+//go:build !linux
+
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli"
+)
+
+func roleCommands() []*cobra.Command { return absentRoles() }
+
+func newRefounding() cli.Refounding { return absentRefounding{} }
