@@ -15,8 +15,13 @@ help-all: ## Show the other targets, and the suites of e2e and bench
 	@$(call describe,,:,20) | grep -vE '^(e2e|bench)-'
 	@for kind in e2e bench; do printf '\nmake %s SUITE=NAME\n' $$kind; $(call describe,'$$kind'-,:,20); done
 
-build: ## Build bin/hanse and bin/demo
-	@GO="$(GO)" deploy/scripts/build.sh ./cmd/hanse ./e2e/demo
+build: ## Build bin/hanse, and on Linux bin/demo
+	@GO="$(GO)" deploy/scripts/build.sh ./cmd/hanse $(if $(filter linux,$(shell $(GO) env GOOS)),./e2e/demo)
+
+# Without optimization and debug information, which only cost time here.
+cross: #: Check that the CLI compiles and links for macOS and Windows
+	@for platform in darwin/arm64 windows/amd64; do echo $$platform && GOOS=$${platform%/*} GOARCH=$${platform#*/} \
+	$(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$${platform%/*}/ ./cmd/hanse || exit; done
 
 # TESTS is "go test" with progress, and with the failures at the end. LOUD also prints what passing tests log, unless QUIET is set.
 TESTS = GO="$(GO)" deploy/scripts/test.sh
@@ -85,6 +90,9 @@ image: build #: Write a container image, hanse and an Envoy, to bin/image.tar, f
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./deploy/image/write -name $(or $(IMAGE),hanse:dev) -hanse $(BIN) -envoy "$$envoy" -to bin/image.tar \
 		-version "$$($(BIN) version --client | awk '$$1 == "client" { print $$2 }')" -revision "$$(git rev-parse HEAD 2>/dev/null)"
 	@echo "bin/image.tar holds $(or $(IMAGE),hanse:dev)"
+
+push: ## Build the image, hanse and an Envoy, and push it to a registry (IMAGE=registry.example.org/hanse:1; ARCHITECTURES=amd64 for only one)
+	@GO="$(GO)" deploy/scripts/push.sh
 
 packages: ## Write deb, rpm, archives, images, Helm chart, SBOMs and checksums to bin/packages (VERSION=1.2.3)
 	@GO="$(GO)" VERSION="$(VERSION)" deploy/scripts/packages.sh
