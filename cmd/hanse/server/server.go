@@ -197,7 +197,9 @@ func (p *serverParts) needingLeader(name string) *problems.Source {
 // becomeNode loads the node's identity, or joins with its token to get one.
 func (p *serverParts) becomeNode(ctx context.Context) error {
 	own, err := node.LoadIdentity(p.opts.dataDir, p.opts.name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) && node.IsSeed(p.opts.join) {
+		own, err = node.FoundFromSeed(p.opts.dataDir, p.node, p.opts.join, p.clock.Now())
+	} else if errors.Is(err, fs.ErrNotExist) {
 		if p.opts.join == "" {
 			return process.UsageError("--data-dir %s is empty: run 'hanse server init' to create a federation, or pass --join TOKEN to join one", p.opts.dataDir)
 		}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/token"
+)
+
+const seedPrefix = "hanse-seed-1."
+
+// seed is what the first node needs to create a federation whose root key stays on another machine. Its text takes the place of a node token.
+//
+// Every empty data directory that is given the seed starts the federation again, so the seed must be deleted before anything joins.
+type seed struct {
+	Node string `json:"node"`
+	// Issuing is the key and chain of the node's issuing CA, as PEM.
+	Issuing  []byte   `json:"issuing"`
+	Founding Founding `json:"founding"`
+}
+
+// NewSeed returns the seed for the first node of root's federation. The operator token gets the admin role, under a label.
+func NewSeed(name string, root *ca.Authority, operator token.Token, label string, now time.Time) (string, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return "", err
+	}
+	csr, err := ca.CSR(key, issuingName(name))
+	if err != nil {
+		return "", err
+	}
+	chain, err := root.Intermediate(csr, ca.IntermediateOptions{CommonName: issuingName(name), TTL: ca.RootTTL, Now: now})
+	if err != nil {
+		return "", err
+	}
+	issuing, err := ca.NewAuthority(key, chain)
+	if err != nil {
+		return "", err
+	}
+	s := seed{Node: name, Founding: Founding{Root: root.Root(), Operator: KeptToken(operator, now, time.Time{})}}
+	s.Founding.Operator.Role, s.Founding.Operator.Label = model.RoleAdmin, label
+	if s.Issuing, err = issuing.Text(); err != nil {
+		return "", err
+	}
+	data, err := json.Marshal(s)
+	return seedPrefix + base64.RawURLEncoding.EncodeToString(data), err
+}
+
+// IsSeed reports whether a text is a seed, and not a token.
+func IsSeed(text string) bool { return strings.HasPrefix(text, seedPrefix) }
+
+// FoundFromSeed makes a data directory that of a federation's first node. It can be repeated after a crash, because NodeFile is written last.
+func FoundFromSeed(dir string, node model.Node, text string, now time.Time) (Identity, error) {
+	s, issuing, err := parseSeed(text)
+	if err != nil {
+		return Identity{}, fmt.Errorf("the seed in --join-file is corrupt: %w", err)
+	}
+	if s.Node != node.Name {
+		return Identity{}, fmt.Errorf("the seed in --join-file is for node %q, but --name is %q", s.Node, node.Name)
+	}
+	founding, err := json.Marshal(s.Founding)
+	if err != nil {
+		return Identity{}, err
+	}
+	// The key file's reader ignores the certificates after the key.
+	for name, data := range map[string][]byte{issuingKeyFile: s.Issuing, FoundingFile: founding} {
+		if err := atomicfile.Write(filepath.Join(dir, name), data, 0o600); err != nil {
+			return Identity{}, err
+		}
+	}
+	if err := identity.SaveChain(filepath.Join(dir, issuingChainFile), issuing.Chain()); err != nil {
+		return Identity{}, err
+	}
+	id := Identity{Federation: issuing.TrustDomain(), Name: node.Name, GossipKeys: [][]byte{make([]byte, 32)}, Marks: true}
+	if _, err := rand.Read(id.GossipKeys[0]); err != nil {
+		return Identity{}, err
+	}
+	if err := IssueCertificate(dir, issuing, id.Federation, node, now); err != nil {
+		return Identity{}, err
+	}
+	return id, SaveIdentity(dir, id)
+}
+
+func parseSeed(text string) (s seed, issuing *ca.Authority, err error) {
+	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, seedPrefix))
+	if err != nil {
+		return s, nil, err
+	}
+	if err := json.Unmarshal(data, &s); err != nil {
+		return s, nil, err
+	}
+	issuing, err = ca.Parse(s.Issuing)
+	return s, issuing, err
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"bytes"
+	"crypto/rand"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/token"
+)
+
+func newSeed(t *testing.T) (string, *ca.Authority, token.Token) {
+	t.Helper()
+	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: "example.org", CommonName: "root", Now: time.Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	operator, err := token.New(model.TokenOperator, rand.Reader, "example.org", token.PinOf(root.Root()), []string{"eu.example.org:443"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := NewSeed("eu-0", root, operator, "ana", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text, root, operator
+}
+
+func TestASeedFoundsAFederation(t *testing.T) {
+	text, root, operator := newSeed(t)
+	dir, first := t.TempDir(), model.Node{Name: "eu-0", GRPCAddress: "eu.example.org:443"}
+	// Token files are read through Clean.
+	if _, err := FoundFromSeed(dir, first, token.Clean(text+"\n"), time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	if id, err := LoadIdentity(dir, "eu-0"); err != nil || id.Federation != "example.org" {
+		t.Errorf("identity %+v, %v", id, err)
+	}
+	if issuing, err := OpenIssuing(dir); err != nil || !issuing.Authority().LeadsTo(root.Root()) {
+		t.Errorf("the issuing CA does not lead to the root: %v", err)
+	}
+	if certified, err := CertifiedKey(dir); err != nil || !certified {
+		t.Errorf("the node's key has no certificate: %v", err)
+	}
+	founding, err := LoadFounding(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if admin := founding.Operator; admin.Role != model.RoleAdmin || !bytes.Equal(admin.SecretHash, token.Hash(operator.Secret)) {
+		t.Errorf("the first operator is %+v", admin)
+	}
+}
+
+func TestABadSeedWritesNothing(t *testing.T) {
+	text, _, _ := newSeed(t)
+	for want, c := range map[string]struct{ name, text string }{"is for node": {"us-0", text}, "is corrupt": {"eu-0", text[:len(text)/2]}} {
+		dir := t.TempDir()
+		if _, err := FoundFromSeed(dir, model.Node{Name: c.name}, c.text, time.Now()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if files, err := DirContent(dir); err != nil || len(files) > 0 {
+			t.Errorf("%s: wrote %q, %v", want, files, err)
+		}
+	}
+}
