@@ -19,7 +19,7 @@ import (
 const kubeVersion = "v1.36.3"
 
 // cases are files of values in testdata; each has its manifests beside it.
-var cases = []string{"cluster", "everything", "nodes"}
+var cases = []string{"cluster", "everything", "nodes", "addresses"}
 
 func values(t *testing.T, name string) map[string]any {
 	t.Helper()

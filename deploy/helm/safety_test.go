@@ -80,7 +80,7 @@ func everyWorkload(t *testing.T, each func(t *testing.T, w workload)) {
 			t.Run(name+"/"+w.name, func(t *testing.T) { each(t, w) })
 		}
 	}
-	if seen != 4+8+1 {
+	if seen != 4+8+1+1 {
 		t.Errorf("looked at %d workloads", seen)
 	}
 }
@@ -104,7 +104,7 @@ func TestNoPodHasPrivileges(t *testing.T) {
 			t.Errorf("has a token for the API server: %t", mounted)
 		}
 		for _, v := range pod.Volumes {
-			if v.EmptyDir == nil && v.Projected == nil && v.Secret == nil {
+			if v.EmptyDir == nil && v.Projected == nil && v.Secret == nil && v.DownwardAPI == nil {
 				t.Errorf("volume %s is of a kind that nobody decided about", v.Name)
 			}
 		}

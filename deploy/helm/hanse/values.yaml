@@ -249,6 +249,17 @@ server:
     rest: ""
     raft: ""
     gossip: ""
+  # Instead of advertise: one host:port per node, for all protocols. Node N is then named CLUSTER-N, and gets the LoadBalancer Service
+  # hanse-server-N, to which its address must lead. 'hanse install' fills this in.
+  addresses: []
+  # Settings of those Services.
+  loadBalancer:
+    port: 443
+    loadBalancerClass: ""
+    loadBalancerSourceRanges: []
+    annotations: {}
+  # Join the federation without a vote.
+  replica: false
   service:
     type: ClusterIP
     annotations: {}

@@ -10,6 +10,14 @@
 {{- if and (or $v.agent.enabled $v.server.enabled) (not $v.region) }}
   {{- fail "region is not set: specify this cluster's region, for example --set region=eu" }}
 {{- end }}
+{{- if and $v.server.enabled $v.server.addresses }}
+  {{- if not $v.cluster }}
+    {{- fail "cluster is not set: with server.addresses, nodes are named after it, for example --set cluster=eu" }}
+  {{- end }}
+  {{- if lt (len $v.server.addresses) (int $v.server.replicas) }}
+    {{- fail "server.addresses must have an address for each of server.replicas" }}
+  {{- end }}
+{{- end }}
 {{- if and (or $v.gateway.enabled $v.egress.enabled) (not $v.agent.enabled) }}
   {{- fail "gateway and egress are configured by the agent: set agent.enabled=true, or gateway.enabled=false and egress.enabled=false" }}
 {{- end }}

@@ -1,6 +1,12 @@
 {{- if .Values.server.enabled }}
 {{- $c := dict "root" $ "component" "server" "image" .Values.image -}}
 {{- $domain := printf "hanse-server.%s.svc" .Release.Namespace -}}
+{{- $addresses := .Values.server.addresses | default list -}}
+{{- /* Each node's own flags, as annotations that its pod reads as a file. Unlike a ConfigMap, they restart the pods when they change. */ -}}
+{{- $flags := dict -}}
+{{- range $n, $address := $addresses -}}
+{{- $_ := set $flags (printf "hanse.dev/node-%d" $n) (toJson (dict "name" (printf "%s-%d" $.Values.cluster $n) "advertise" $address)) -}}
+{{- end -}}
 {{ include "hanse.account" $c }}
 ---
 apiVersion: apps/v1
@@ -17,18 +23,23 @@ spec:
       {{- include "hanse.selector" $c | nindent 6 }}
   template:
     metadata:
-      {{- include "hanse.podMeta" $c | nindent 6 }}
+      {{- include "hanse.podMeta" (merge (dict "annotations" $flags) $c) | nindent 6 }}
     spec:
       {{- include "hanse.pod" $c | nindent 6 }}
       terminationGracePeriodSeconds: 30
       containers:
         - {{ include "hanse.container" $c | nindent 10 | trim }}
-          args: [server{{ range .Values.server.extraArgs }}, {{ . | quote }}{{ end }}]
+          args: [server{{ if $addresses }}, "--config=/var/run/hanse/flags/$(POD_NAME)"{{ end }}{{ range .Values.server.extraArgs }}, {{ . | quote }}{{ end }}]
           # Variables, not flags, so that 'kubectl exec POD -- hanse server init' and every other command in the pod has the same ones.
           env:
             {{- include "hanse.podEnv" $c | nindent 12 }}
             - {name: HANSE_SOCKET, value: /var/lib/hanse/server/admin.sock}
+            {{- if not $addresses }}
             - {name: HANSE_NAME, value: $(POD_NAME)}
+            {{- end }}
+            {{- if .Values.server.replica }}
+            - {name: HANSE_REPLICA, value: "true"}
+            {{- end }}
             - {name: HANSE_REGION, value: {{ .Values.region | quote }}}
             - {name: HANSE_JOIN_FILE, value: /var/run/hanse/join/$(POD_NAME)}
             - {name: HANSE_LISTEN, value: ":7700"}
@@ -36,7 +47,7 @@ spec:
             - {name: HANSE_RAFT_LISTEN, value: ":7702"}
             - {name: HANSE_GOSSIP_LISTEN, value: "[$(POD_IP)]:7703"}
             - {name: HANSE_HEALTH_LISTEN, value: "[$(POD_IP)]:7704"}
-            {{- with .Values.server.advertise }}
+            {{- with and (not $addresses) .Values.server.advertise }}
             - {name: HANSE_ADVERTISE, value: {{ .grpc | default (printf "$(POD_NAME).%s:7700" $domain) | quote }}}
             - {name: HANSE_REST_ADVERTISE, value: {{ .rest | default (printf "$(POD_NAME).%s:7701" $domain) | quote }}}
             - {name: HANSE_RAFT_ADVERTISE, value: {{ .raft | default (printf "$(POD_NAME).%s:7702" $domain) | quote }}}
@@ -65,10 +76,21 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/hanse}
             - {name: join, mountPath: /var/run/hanse/join, readOnly: true}
+            {{- if $addresses }}
+            - {name: flags, mountPath: /var/run/hanse/flags, readOnly: true}
+            {{- end }}
             {{- with (.Values.server.bundles).webSecret }}
             - {name: web, mountPath: /var/run/hanse/web, readOnly: true}
             {{- end }}
       volumes:
+        {{- if $addresses }}
+        - name: flags
+          downwardAPI:
+            items:
+              {{- range $n, $_ := $addresses }}
+              - {path: hanse-server-{{ $n }}, fieldRef: {fieldPath: "metadata.annotations['hanse.dev/node-{{ $n }}']"}}
+              {{- end }}
+        {{- end }}
         {{- with (.Values.server.bundles).webSecret }}
         - name: web
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
@@ -93,8 +115,10 @@ spec:
         resources:
           requests:
             storage: {{ .Values.server.persistence.size }}
+{{- if gt (int .Values.server.replicas) 1 }}
 ---
 {{ include "hanse.disruption" $c }}
+{{- end }}
 ---
 # How the nodes find each other, also before a majority of them is ready.
 apiVersion: v1
@@ -136,4 +160,32 @@ spec:
     {{- with (.Values.server.bundles).webSecret }}
     - {name: bundles-web, port: 7706, protocol: TCP, appProtocol: tls}
     {{- end }}
+{{- $balancer := .Values.server.loadBalancer | default dict }}
+{{- range $n, $_ := $addresses }}
+---
+# The address of one node. It includes an unready pod, because a node becomes ready only once the others reach it.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "hanse.meta" (merge (dict "name" (printf "hanse-server-%d" $n)) $c) | nindent 2 }}
+  {{- with $balancer.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: LoadBalancer
+  {{- with $balancer.loadBalancerClass }}
+  loadBalancerClass: {{ . }}
+  {{- end }}
+  {{- with $balancer.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "hanse.selector" $c | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: hanse-server-{{ $n }}
+  ports:
+    - {name: node, port: {{ $balancer.port | default 443 }}, targetPort: grpc, protocol: TCP, appProtocol: tls}
+{{- end }}
 {{- end }}
