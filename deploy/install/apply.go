@@ -45,11 +45,17 @@ func (i *Installer) do(ctx context.Context, s Step) error {
 		return err
 	}
 	if s.Action == Create {
-		i.Say("created %s %s", s.Kind, s.Name)
+		i.report("created", s)
 	} else {
-		i.Say("changed %s %s", s.Kind, s.Name)
+		i.report("changed", s)
 	}
 	return nil
+}
+
+func (i *Installer) report(what string, s Step) {
+	if !i.Brief {
+		i.Say("%s %s %s", what, s.Kind, s.Name)
+	}
 }
 
 // apply is a server-side apply. It is forced: who runs the installation again wants what it says.
@@ -77,7 +83,7 @@ func (i *Installer) remove(ctx context.Context, s Step) error {
 	if err != nil {
 		return fmt.Errorf("remove %s %s: %w", s.Kind, s.Name, err)
 	}
-	i.Say("removed %s %s", s.Kind, s.Name)
+	i.report("removed", s)
 	return nil
 }
 

@@ -56,6 +56,8 @@ type Config struct {
 	Cluster Client
 	Clock   Clock
 	Say     func(format string, args ...any)
+	// Brief omits the line for each object that is written or removed.
+	Brief bool
 }
 
 // Installer changes one cluster. It holds no state: everything is read anew, so that what was interrupted is repeated.
@@ -79,6 +81,8 @@ type Found struct {
 	// Keys is whether the agent has an identity's keys, Admitted whether it has joined with them at some time, Token whether it has a join token,
 	// which may be good no more.
 	Keys, Admitted, Token bool
+	// Record is what 'hanse install' has stored with SaveRecord; empty in a cluster that it does not manage.
+	Record string
 }
 
 // Look reads what the cluster is and has.
@@ -95,6 +99,11 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 	if err := i.check(ctx, toLook(f)); err != nil {
 		return f, err
 	}
+	record, err := i.secretValue(ctx, recordSecret, recordKey)
+	if err != nil {
+		return f, err
+	}
+	f.Record = string(record)
 	agent, err := i.get(ctx, "Deployment", helm.Namespace, agentName)
 	if err != nil || agent == nil {
 		return f, err

@@ -69,6 +69,9 @@ var others = []kind{
 	{name: "Pod", resource: "pods"},
 	{name: "DNS", group: "operator.openshift.io", resource: "dnses", clusterScoped: true},
 	{name: "PersistentVolumeClaim", resource: "persistentvolumeclaims"},
+	{name: "PersistentVolume", resource: "persistentvolumes", clusterScoped: true},
+	{name: "StorageClass", group: "storage.k8s.io", resource: "storageclasses", clusterScoped: true},
+	{name: "Node", resource: "nodes", clusterScoped: true},
 }
 
 func kindNamed(name string) (kind, bool) {

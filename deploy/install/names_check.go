@@ -33,7 +33,7 @@ func (i *Installer) CheckNames(ctx context.Context) error {
 	if err != nil || pod == nil {
 		return err
 	}
-	if err := i.endCheck(ctx); err != nil {
+	if err := i.endCheck(ctx, checkPod); err != nil {
 		return err
 	}
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(pod)
@@ -66,20 +66,20 @@ func (i *Installer) CheckNames(ctx context.Context) error {
 		}
 	})
 	// It goes also when the caller has been interrupted.
-	return errors.Join(result, i.endCheck(context.WithoutCancel(ctx)))
+	return errors.Join(result, i.endCheck(context.WithoutCancel(ctx), checkPod))
 }
 
 // endCheck deletes the pod, and returns when it is gone.
-func (i *Installer) endCheck(ctx context.Context) error {
+func (i *Installer) endCheck(ctx context.Context, pod string) error {
 	now := int64(0)
-	err := i.Cluster.CoreV1().Pods(helm.Namespace).Delete(ctx, checkPod, metav1.DeleteOptions{GracePeriodSeconds: &now})
+	err := i.Cluster.CoreV1().Pods(helm.Namespace).Delete(ctx, pod, metav1.DeleteOptions{GracePeriodSeconds: &now})
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("delete pod %s: %w", checkPod, err)
+		return fmt.Errorf("delete pod %s: %w", pod, err)
 	}
-	return i.awaitGone(ctx, Step{Kind: "Pod", Namespace: helm.Namespace, Name: checkPod})
+	return i.awaitGone(ctx, Step{Kind: "Pod", Namespace: helm.Namespace, Name: pod})
 }
 
 // checkingPod returns a pod that is scheduled and started as those of the name server; nil where there is none.

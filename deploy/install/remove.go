@@ -28,11 +28,16 @@ type Removal struct {
 
 // Identity returns a file of the agent's identity; nil if the cluster does not have it.
 func (i *Installer) Identity(ctx context.Context, file string) ([]byte, error) {
-	identity, err := i.get(ctx, "Secret", helm.Namespace, identitySecret)
-	if err != nil || identity == nil {
+	return i.secretValue(ctx, identitySecret, file)
+}
+
+// secretValue returns a value of a Secret in Hanse's namespace; nil if there is no such Secret.
+func (i *Installer) secretValue(ctx context.Context, name, key string) ([]byte, error) {
+	secret, err := i.get(ctx, "Secret", helm.Namespace, name)
+	if err != nil || secret == nil {
 		return nil, err
 	}
-	text, _, _ := unstructured.NestedString(identity.Object, "data", file)
+	text, _, _ := unstructured.NestedString(secret.Object, "data", key)
 	return base64.StdEncoding.DecodeString(text)
 }
 
@@ -53,7 +58,12 @@ func (i *Installer) PlanRemoval(ctx context.Context, found Found) (Removal, erro
 	if r.Injected, err = i.injected(ctx); err != nil {
 		return r, err
 	}
-	claims, err := i.of("PersistentVolumeClaim", helm.Namespace).List(ctx, metav1.ListOptions{Limit: 1})
+	keeping := metav1.ListOptions{Limit: 1}
+	if found.Record != "" {
+		// The volumes of nodes that 'hanse install' has made are purged.
+		keeping.LabelSelector = labelComponent + "!=" + nodeComponent
+	}
+	claims, err := i.of("PersistentVolumeClaim", helm.Namespace).List(ctx, keeping)
 	if err != nil {
 		return r, fmt.Errorf("list persistentvolumeclaims: %w", err)
 	}

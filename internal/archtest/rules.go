@@ -176,7 +176,7 @@ var rules = []rule{
 	{path: "cmd/hanse/cli/output", ours: []string{"internal/..."}},
 	{path: "cmd/hanse/cli/client", ours: []string{"api/...", "trust/...", "federation/rest", "federation/tracing", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/cli", ours: []string{
-		"api/...", "trust/...", "gateway/...", "federation/...", "cluster-agent/kube/inject", "cluster-agent/site", "deploy/install", "deploy/helm", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/...", "internal/...",
+		"api/...", "trust/...", "gateway/...", "federation/...", "cluster-agent/kube/inject", "cluster-agent/site", "deploy/federate", "deploy/topology", "deploy/install", "deploy/helm", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/...", "internal/...",
 	}},
 	{path: "cmd/hanse/server", ours: []string{"api/...", "trust/...", "gateway/...", "federation/...", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/output", "internal/..."}},
 	{path: "cmd/hanse/agent", ours: []string{"api/...", "trust/...", "gateway/...", "cluster-agent/...", "cmd/hanse/daemon", "internal/..."}},
@@ -188,6 +188,8 @@ var rules = []rule{
 	{path: "cmd/...", ours: []string{"..."}},
 	{path: "deploy/helm"},
 	{path: "deploy/install", ours: []string{"deploy/helm", "gateway/capture"}},
+	{path: "deploy/topology", pure: true, ours: []string{"api/model"}},
+	{path: "deploy/federate", ours: []string{"api/model", "deploy/helm", "deploy/install", "deploy/topology", "federation/node", "trust/ca", "trust/token", "internal/process"}},
 	{path: "deploy/local", ours: []string{"internal/fleet", "internal/freeport"}},
 	{path: "deploy/openapi", ours: []string{"api/policy", "federation/rest"}},
 	{path: "deploy/...", ours: []string{"deploy/..."}},

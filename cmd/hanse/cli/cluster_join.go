@@ -34,6 +34,8 @@ type clusterJoin struct {
 	out                 output.Output
 	// ingressGiven tells --ingress=false from no flag.
 	ingress, ingressGiven bool
+	// recorded are the chart values of a cluster that "hanse install" joins.
+	recorded map[string]any
 }
 
 func newClusterJoinCommand(opts *client.Options) *cobra.Command {
@@ -158,7 +160,11 @@ type joinPlan struct {
 }
 
 func (j *clusterJoin) run(cmd *cobra.Command, opts *client.Options) error {
-	todo, err := j.makePlan(cmd, opts)
+	i, err := j.kube.installer(cmd, opts)
+	if err != nil {
+		return err
+	}
+	todo, err := j.makePlan(cmd.Context(), opts, i)
 	if err != nil {
 		return err
 	}
@@ -166,25 +172,30 @@ func (j *clusterJoin) run(cmd *cobra.Command, opts *client.Options) error {
 	if j.dryRun {
 		return j.printManifests(cmd, todo)
 	}
-	if todo.mint {
-		made, err := j.makeToken(cmd.Context(), opts)
-		if err != nil {
-			return err
-		}
-		todo.plan = todo.plan.WithToken(made)
+	if err := j.addToken(cmd.Context(), opts, &todo); err != nil {
+		return err
 	}
 	return j.carryOut(cmd, opts, todo)
 }
 
-// makePlan inspects the cluster, checks and plans; it changes nothing.
-func (j *clusterJoin) makePlan(cmd *cobra.Command, opts *client.Options) (joinPlan, error) {
-	i, err := j.kube.installer(cmd, opts)
-	if err != nil {
-		return joinPlan{}, err
+// addToken creates the join token, if the plan needs one.
+func (j *clusterJoin) addToken(ctx context.Context, opts *client.Options, todo *joinPlan) error {
+	if !todo.mint {
+		return nil
 	}
-	todo, ctx := joinPlan{Installer: i}, cmd.Context()
+	made, err := j.makeToken(ctx, opts)
+	todo.plan = todo.plan.WithToken(made)
+	return err
+}
+
+// makePlan inspects the cluster, checks and plans; it changes nothing.
+func (j *clusterJoin) makePlan(ctx context.Context, opts *client.Options, i *install.Installer) (todo joinPlan, err error) {
+	todo.Installer = i
 	if todo.found, err = i.Look(ctx); err != nil {
 		return todo, err
+	}
+	if todo.found.Record != "" && j.recorded == nil {
+		return todo, fmt.Errorf("%w: 'hanse install' manages this cluster and its federation nodes: run that command instead", install.ErrTaken)
 	}
 	if err := todo.found.Fits(j.name, j.region); err != nil {
 		return todo, err

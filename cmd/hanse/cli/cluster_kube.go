@@ -40,6 +40,12 @@ func (o *kubeTarget) installer(cmd *cobra.Command, operator *client.Options) (*i
 	if err != nil {
 		return nil, err
 	}
+	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
+	say("the Kubernetes cluster at %s", config.Host)
+	return newInstaller(config, say)
+}
+
+func newInstaller(config *rest.Config, say func(format string, args ...any)) (*install.Installer, error) {
 	objects, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
@@ -48,8 +54,6 @@ func (o *kubeTarget) installer(cmd *cobra.Command, operator *client.Options) (*i
 	if err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
 	}
-	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
-	say("the Kubernetes cluster at %s", config.Host)
 	return install.New(install.Config{Objects: objects, Cluster: cluster, Clock: clock.Real{}, Say: say}), nil
 }
 

@@ -91,6 +91,9 @@ func (l *clusterLeave) run(cmd *cobra.Command, opts *client.Options) error {
 	if err != nil {
 		return err
 	}
+	if found.Record != "" {
+		return fmt.Errorf("%w: 'hanse install' manages this cluster and its federation nodes: run 'hanse uninstall' instead", install.ErrTaken)
+	}
 	if l.name != "" && found.Cluster != "" && l.name != found.Cluster {
 		return process.UsageError("--name %s: this Kubernetes cluster is named %s in the federation: use the kubeconfig of %s, or omit --name", l.name,
 			found.Cluster, l.name)

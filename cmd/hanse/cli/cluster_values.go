@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"cmp"
-	"strings"
+	"maps"
 
+	"github.com/hanse-mesh/hanse/deploy/helm"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/userfile"
 )
@@ -14,6 +14,7 @@ const UnmadeToken = "hanse-cluster-1.not-made-yet"
 // chartValues returns the chart's values: those of the file of --values, overridden by the other flags.
 func (j *clusterJoin) chartValues(mint bool) (map[string]any, error) {
 	values := map[string]any{}
+	maps.Copy(values, j.recorded)
 	if j.values != "" {
 		if err := userfile.Decode(j.values, &values); err != nil {
 			return nil, process.UsageError("--values: %w", err)
@@ -28,8 +29,8 @@ func (j *clusterJoin) chartValues(mint bool) (map[string]any, error) {
 	if process.IsRelease {
 		set(values, process.Version, "image", "tag")
 	}
-	setImage(values, j.image, "image")
-	setImage(values, j.proxyImage, "proxyImage")
+	helm.SetImage(values, j.image, "image")
+	helm.SetImage(values, j.proxyImage, "proxyImage")
 	if len(j.agentServer) > 0 {
 		set(values, anyOf(j.agentServer), "agent", "servers")
 	}
@@ -66,20 +67,4 @@ func anyOf(texts []string) []any {
 		out = append(out, t)
 	}
 	return out
-}
-
-// setImage splits NAME:TAG@DIGEST into the chart's values repository, tag and digest.
-func setImage(values map[string]any, image, key string) {
-	if image == "" {
-		return
-	}
-	name, digest, _ := strings.Cut(image, "@")
-	tag := ""
-	// A colon before the last slash is a registry's port.
-	if n := strings.LastIndex(name, ":"); n > strings.LastIndex(name, "/") {
-		name, tag = name[:n], name[n+1:]
-	}
-	set(values, name, key, "repository")
-	set(values, cmp.Or(tag, "latest"), key, "tag")
-	set(values, digest, key, "digest")
 }

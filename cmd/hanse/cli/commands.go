@@ -13,6 +13,7 @@ import (
 
 // NewOperatorCommands returns the commands that use a federation's REST API. first makes new first nodes of lost federations.
 func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Command {
+	setup := []*cobra.Command{newInstallCommand(opts), newUninstallCommand(opts)}
 	read := []*cobra.Command{
 		newStatusCommand(opts), newGetCommand(opts), newDescribeCommand(opts), newEventsCommand(opts), newExplainCommand(opts), newTopCommand(opts), newGraphCommand(opts),
 		newTapCommand(opts), newWaitCommand(opts), newCheckCommand(opts), newSimulateCommand(opts), newResolveCommand(opts), newSysdumpCommand(opts), newUICommand(opts),
@@ -29,7 +30,7 @@ func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Comman
 	for _, g := range []struct {
 		group    string
 		commands []*cobra.Command
-	}{{GroupRead, read}, {GroupWrite, write}, {GroupFamily, families}, {GroupOwn, own}} {
+	}{{GroupRole, setup}, {GroupRead, read}, {GroupWrite, write}, {GroupFamily, families}, {GroupOwn, own}} {
 		for _, c := range g.commands {
 			opts.Bind(c)
 			c.GroupID = g.group

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -134,6 +135,16 @@ func (o *Options) AsContext() (ContextSpec, error) {
 	w, err := alone.find(ContextSpec{})
 	spec.Pin = fmt.Sprintf("%x", w.Pin)
 	return spec, err
+}
+
+// At returns options with the same credential for the nodes of a given federation, unless flags name others. Its clients print no progress.
+func (o *Options) At(servers []string, pin string) *Options {
+	at := *o
+	at.pin, at.stderr = cmp.Or(o.pin, pin), func() io.Writer { return io.Discard }
+	if len(o.servers) == 0 {
+		at.servers = servers
+	}
+	return &at
 }
 
 // Given reports whether any flag for address or credential is set.

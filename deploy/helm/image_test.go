@@ -1,4 +1,4 @@
-package cli
+package helm
 
 import (
 	"testing"
@@ -13,7 +13,7 @@ func TestImagesAreTakenApart(t *testing.T) {
 		"r.example.org/h:1@sha256:abc": "r.example.org/h 1 sha256:abc",
 	} {
 		values := map[string]any{}
-		setImage(values, image, "image")
+		SetImage(values, image, "image")
 		got := values["image"].(map[string]any)
 		if text := got["repository"].(string) + " " + got["tag"].(string) + " " + got["digest"].(string); text != want {
 			t.Errorf("%s: %q", image, text)

@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
+	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/deploy/federate"
+	"github.com/hanse-mesh/hanse/deploy/topology"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/userfile"
+)
+
+// kubeTargets holds the flags that "hanse install" and "hanse uninstall" share.
+type kubeTargets struct {
+	kubeconfig string
+	contexts   []string
+	wait       time.Duration
+	out        output.Output
+}
+
+func (t *kubeTargets) bind(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&t.kubeconfig, "kubeconfig", "", "kubeconfig with the contexts (default: $KUBECONFIG, or ~/.kube/config)")
+	f.StringSliceVar(&t.contexts, "contexts", nil, "kubeconfig contexts of the clusters; NAME=CONTEXT gives a cluster another name than its context")
+	f.DurationVar(&t.wait, "wait", 10*time.Minute, "how long to wait for each step")
+	t.out.Bind(cmd)
+}
+
+// config connects the flags to the clusters, and to this machine's credentials.
+func (t *kubeTargets) config(cmd *cobra.Command, opts *client.Options) (federate.Config, *workstation, error) {
+	targets, err := topology.ParseTargets(t.contexts)
+	if err != nil {
+		return federate.Config{}, nil, process.UsageError("--contexts: %w", err)
+	}
+	if t.wait <= 0 {
+		return federate.Config{}, nil, process.UsageError("--wait %s must be positive, for example 10m", t.wait)
+	}
+	var printing sync.Mutex
+	say := func(format string, args ...any) {
+		printing.Lock()
+		defer printing.Unlock()
+		fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...)
+	}
+	w := &workstation{opts: opts, wait: t.wait, say: say}
+	c := federate.Config{Workstation: w, Wait: t.wait, Clock: clock.Real{}, Say: say}
+	for _, target := range targets {
+		config, err := (&kubeTarget{t.kubeconfig, target.Context}).config()
+		if err != nil {
+			return c, nil, err
+		}
+		i, err := newInstaller(config, func(format string, args ...any) { say("  %s: %s", target.Context, fmt.Sprintf(format, args...)) })
+		if err != nil {
+			return c, nil, err
+		}
+		i.Brief = true
+		c.Clusters = append(c.Clusters, federate.Cluster{Target: target, Installer: i})
+	}
+	return c, w, nil
+}
+
+// installError adds the exit code to an error of an installation, and says how to go on after an interruption.
+func installError(cmd *cobra.Command, err error) error {
+	switch {
+	case cmd.Context().Err() != nil:
+		fmt.Fprintln(cmd.ErrOrStderr(), "interrupted: run the same command again to continue")
+		return cmd.Context().Err()
+	case errors.Is(err, topology.ErrInput):
+		return process.WithCode(process.ExitUsage, err)
+	case errors.Is(err, topology.ErrConflict):
+		return process.WithCode(process.ExitConflict, err)
+	default:
+		return clusterError(err)
+	}
+}
+
+// installation holds the flags of "hanse install".
+type installation struct {
+	kubeTargets
+	request     topology.Request
+	values      []string
+	keepCoreDNS bool
+}
+
+func newInstallCommand(opts *client.Options) *cobra.Command {
+	var in installation
+	cmd := &cobra.Command{
+		Use:   "install",
+		Short: "Create or update a federation in Kubernetes clusters",
+		Long: `Runs federation nodes in the clusters, each behind a load balancer on TCP port 443, and joins the clusters to them. This
+machine and all clusters must reach those load balancers.
+
+With three or more clusters, each of the first five gets a voter. With fewer, the first gets three voters and the second
+a replica. The command ends by stating which loss would stop changes to policies and membership.
+
+It saves a context, an operator token and the federation's root key on this machine. Move the root key to a safe place.
+
+Run it again with all contexts to resume after an interruption, to add a cluster, or to upgrade with a new --image: first
+the nodes, then the clusters, each in turn. Omitted flags keep their earlier values, and --values is merged into the
+earlier ones.`,
+		Example: `  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:1
+  hanse install --federation example.org --contexts eu,us,ap,sa=gke_shop_southamerica-east1_main
+  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:2`,
+		Args: daemon.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return in.run(cmd, opts) },
+	}
+	in.bind(cmd)
+	f := cmd.Flags()
+	f.StringVar(&in.request.Federation, "federation", "", "name of the federation: the trust domain of its nodes and agents, for example example.org")
+	f.StringVar(&in.request.Image, "image", "", "image with this version of hanse and with Envoy, for all components; required for a new federation")
+	f.StringSliceVar(&in.request.Export, "export", nil, "namespaces that clusters may export, fixed when each first joins (default: all)")
+	f.StringArrayVar(&in.values, "values", nil, "YAML file with Helm chart values for all clusters, or CLUSTER=FILE for one (repeatable)")
+	f.BoolVar(&in.keepCoreDNS, "keep-coredns", false, "do not change the clusters' DNS configuration")
+	return cmd
+}
+
+func (in *installation) run(cmd *cobra.Command, opts *client.Options) error {
+	if err := in.complete(cmd); err != nil {
+		return err
+	}
+	config, w, err := in.config(cmd, opts)
+	if err != nil {
+		return err
+	}
+	done, err := federate.Install(cmd.Context(), config, in.request)
+	if err != nil {
+		return installError(cmd, err)
+	}
+	report := Installed{Installed: done, Context: w.context, RootKeyFile: w.rootKey}
+	return in.out.Print(cmd, report, report.explain)
+}
+
+// complete validates the federation's name, and reads the files of values into the request.
+func (in *installation) complete(cmd *cobra.Command) error {
+	name := in.request.Federation
+	if domain, err := spiffeid.TrustDomainFromString(name); err != nil || domain.Name() != name {
+		return process.UsageError("--federation %q is not a trust domain: use lower-case letters, digits, '.', '-', for example example.org", name)
+	}
+	if cmd.Flags().Changed("keep-coredns") {
+		in.request.KeepCoreDNS = &in.keepCoreDNS
+	}
+	for _, file := range in.values {
+		var v topology.Values
+		if cluster, path, ok := strings.Cut(file, "="); ok && model.ValidateLabel("", cluster) == nil {
+			v.Cluster, file = cluster, path
+		}
+		if err := userfile.Decode(file, &v.Values); err != nil {
+			return process.UsageError("--values: %w", err)
+		}
+		in.request.Values = append(in.request.Values, v)
+	}
+	return nil
+}
+
+// Installed is the output of "hanse install".
+type Installed struct {
+	federate.Installed
+	// Context is the saved context. RootKeyFile is set for as long as the root key is where the command has put it.
+	Context     string `json:"context,omitempty"`
+	RootKeyFile string `json:"rootKeyFile,omitempty"`
+}
+
+func (r Installed) explain(w io.Writer) {
+	fmt.Fprintf(w, "Federation %s is running, with the clusters %s.\n\n", r.Federation, strings.Join(r.Clusters, ", "))
+	output.Row(w, "NODE", "ROLE", "ADDRESS")
+	for _, n := range r.Nodes {
+		output.Row(w, n.Name, model.Node{Replica: !n.Voter}.Role(), n.Address)
+	}
+	fmt.Fprintf(w, "\n%s\n", r.Quorum)
+	for _, note := range r.Notes {
+		fmt.Fprintf(w, "Note: %s.\n", note)
+	}
+	if r.RootKeyFile != "" {
+		fmt.Fprintf(w, "The root key is in %s. Move it to a safe place offline; no cluster has it.\n", r.RootKeyFile)
+	}
+	fmt.Fprintln(w, "No application request was sent between the clusters. Once they export services, 'hanse check' reports gateways that cannot be reached.")
+}

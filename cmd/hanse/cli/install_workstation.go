@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
+	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/deploy/federate"
+	"github.com/hanse-mesh/hanse/deploy/topology"
+	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/process"
+)
+
+// workstation keeps the credentials of installed federations in the configuration directory.
+type workstation struct {
+	opts *client.Options
+	wait time.Duration
+	say  func(format string, args ...any)
+	// context and rootKey are set once the saved context and the root key's file are known to exist.
+	context, rootKey string
+}
+
+// credentialDir returns the directory of a federation's secrets. Its name has a part of the pin, so that no other federation's are overwritten.
+func credentialDir(of topology.Record) string {
+	return filepath.Join(daemon.ConfigDir(), fmt.Sprintf("%s-%.8s", of.Federation, of.Pin))
+}
+
+func tokenFileOf(of topology.Record) string {
+	return filepath.Join(credentialDir(of), "operator.token")
+}
+
+func rootKeyFileOf(of topology.Record) string { return filepath.Join(credentialDir(of), "root.key") }
+
+// existing returns the path if there is such a file, and otherwise "".
+func existing(path string) string {
+	if _, err := os.Stat(path); err != nil {
+		return ""
+	}
+	return path
+}
+
+// contextName turns a federation's name into a label.
+func contextName(federation string) string {
+	return strings.Trim(fmt.Sprintf("%.63s", strings.NewReplacer(".", "-", "_", "-").Replace(federation)), "-")
+}
+
+func (w *workstation) CheckUnknown(federation string) error {
+	if daemon.ConfigDir() == "" {
+		return process.UsageError("there is no directory for the operator token and the root key: set HOME")
+	}
+	held, err := client.LoadContexts()
+	name := contextName(federation)
+	if _, known := held.Contexts[name]; err == nil && known {
+		return fmt.Errorf("%w: this machine has a context %s, but none of these clusters belongs to a federation: to add a cluster, also name the existing ones in "+
+			"--contexts; to create another federation of this name, run 'hanse context delete %[2]s' first", topology.ErrConflict, name)
+	}
+	return err
+}
+
+func (w *workstation) Keep(of topology.Record, rootKey []byte, operatorToken string) error {
+	if err := os.MkdirAll(credentialDir(of), 0o700); err != nil {
+		return err
+	}
+	return errors.Join(atomicfile.Write(rootKeyFileOf(of), rootKey, 0o600), atomicfile.Write(tokenFileOf(of), []byte(operatorToken+"\n"), 0o600))
+}
+
+// Remember saves the context on the machine that has the first operator token, and never replaces one with another credential.
+func (w *workstation) Remember(of topology.Record, servers []string) error {
+	w.rootKey = existing(rootKeyFileOf(of))
+	held, err := client.LoadContexts()
+	if err != nil || existing(tokenFileOf(of)) == "" {
+		return err
+	}
+	name := contextName(of.Federation)
+	spec, known := held.Contexts[name]
+	if known && spec.TokenFile != tokenFileOf(of) {
+		return nil
+	}
+	held.Contexts[name], w.context = client.ContextSpec{Servers: servers, TokenFile: tokenFileOf(of), Pin: of.Pin}, name
+	if known {
+		return held.Save()
+	}
+	held.Current = name
+	if err := held.Save(); err != nil {
+		return err
+	}
+	w.say("  saved the operator token and the root key in %s; the current context is now %s", credentialDir(of), name)
+	return nil
+}
+
+func (w *workstation) Forget(of topology.Record) error {
+	w.rootKey = existing(rootKeyFileOf(of))
+	held, err := client.LoadContexts()
+	if err != nil {
+		return err
+	}
+	if name := contextName(of.Federation); held.Contexts[name].TokenFile == tokenFileOf(of) {
+		delete(held.Contexts, name)
+		if held.Current == name {
+			held.Current = ""
+		}
+		if err := held.Save(); err != nil {
+			return err
+		}
+	}
+	// The client keeps the nodes' addresses beside the token.
+	remembered, _ := filepath.Glob(filepath.Join(credentialDir(of), "servers-*"))
+	for _, file := range append(remembered, tokenFileOf(of)) {
+		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	_ = os.Remove(credentialDir(of)) // It stays while it has the root key.
+	return nil
+}
+
+func (w *workstation) Connect(of topology.Record, servers []string) (federate.Federation, error) {
+	opts := w.opts.At(servers, of.Pin)
+	if !w.opts.Given() {
+		opts.TokenFile = existing(tokenFileOf(of))
+	}
+	c, err := opts.Client()
+	if err != nil {
+		return nil, fmt.Errorf("the clusters belong to the federation %s, whose first operator token is not in %s: %w", of.Federation, credentialDir(of), err)
+	}
+	return installedFederation{c, opts, w.wait}, nil
+}

@@ -1,0 +1,91 @@
+package federate
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/token"
+)
+
+// founder returns the cluster whose first node is yet to found the federation; nil if that is done.
+func (r *run) founder() *site {
+	if at := slices.IndexFunc(r.sites, func(s *site) bool { return s.record.Founding }); at >= 0 {
+		return r.sites[at]
+	}
+	return nil
+}
+
+// found creates the federation unless it exists, and connects to it.
+//
+// The order makes a second federation impossible: the pin is recorded before the first node starts, a recorded pin is never replaced, and the seed is
+// deleted before anything joins.
+func (r *run) found(ctx context.Context) (err error) {
+	founder := r.founder()
+	if founder != nil && founder.record.Pin == "" {
+		if err := r.sow(ctx, founder); err != nil {
+			return err
+		}
+	}
+	if err := r.Workstation.Remember(r.sites[0].record, r.servers()); err != nil {
+		return err
+	}
+	if r.federation, err = r.Workstation.Connect(r.sites[0].record, r.servers()); err != nil || founder == nil {
+		return err
+	}
+	return founder.blame(r.startFounder(ctx, founder))
+}
+
+// sow creates the root and the first operator token, and hands the seed to the founder. The root key never enters a cluster.
+func (r *run) sow(ctx context.Context, founder *site) error {
+	now, first := r.Clock.Now(), founder.record
+	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: first.Federation, CommonName: "Hanse federation root", Now: now})
+	if err != nil {
+		return err
+	}
+	operator, err := token.New(model.TokenOperator, rand.Reader, first.Federation, token.PinOf(root.Root()), first.Addresses)
+	if err != nil {
+		return err
+	}
+	seed, err := node.NewSeed(first.NodeName(0), root, operator, "first-admin", now)
+	if err != nil {
+		return err
+	}
+	rootKey, err := node.RootKey{Authority: root}.Text()
+	if err != nil {
+		return err
+	}
+	for _, s := range r.sites {
+		s.record.Pin = hex.EncodeToString(operator.Pin)
+	}
+	if err := r.Workstation.Keep(founder.record, rootKey, operator.String()); err != nil {
+		return err
+	}
+	if err := founder.SetNodeTokens(ctx, map[int]string{0: seed}); err != nil {
+		return founder.blame(err)
+	}
+	// The founder is the first: another cluster with a pin implies that the seed is in place.
+	return inTurn(r.sites, func(s *site) error { return s.save(ctx) })
+}
+
+func (r *run) startFounder(ctx context.Context, s *site) error {
+	if err := r.applyNodes(ctx, s); err != nil {
+		return err
+	}
+	err := r.await(ctx, "this machine to reach the first node at "+s.record.Addresses[0], func(ctx context.Context) error {
+		_, err := r.federation.State(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.SetNodeTokens(ctx, nil); err != nil {
+		return err
+	}
+	s.record.Founding = false
+	return s.save(ctx)
+}

@@ -1,0 +1,155 @@
+package federate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/deploy/helm"
+	"github.com/hanse-mesh/hanse/deploy/topology"
+	"github.com/hanse-mesh/hanse/internal/process"
+)
+
+// Installed is a federation after Install, as it reported itself.
+type Installed struct {
+	Federation string          `json:"federation"`
+	Clusters   []string        `json:"clusters"`
+	Nodes      []topology.Node `json:"nodes"`
+	Quorum     topology.Quorum `json:"quorum"`
+	Notes      []string        `json:"notes,omitempty"`
+}
+
+// Install creates a federation in the clusters, or brings theirs up to date. It changes nothing until all checks have passed.
+func Install(ctx context.Context, c Config, req topology.Request) (Installed, error) {
+	var r *run
+	var state topology.State
+	steps := []struct {
+		title string
+		do    func() error
+	}{
+		{"Checking the clusters", func() (err error) { r, err = prepare(ctx, c, req); return err }},
+		{"Creating load balancers and checking the image", func() error { return r.layGroundwork(ctx) }},
+		{"Starting the federation", func() error { return r.found(ctx) }},
+		{"Starting or updating the federation nodes", func() error { return r.startNodes(ctx) }},
+		{"Joining or updating the clusters", func() error { return r.join(ctx) }},
+		{"Checking the voters", func() (err error) { state, err = r.spreadVoters(ctx); return err }},
+	}
+	for n, step := range steps {
+		c.Say("[%d/%d] %s", n+1, len(steps), step.title)
+		if err := step.do(); err != nil {
+			return Installed{}, err
+		}
+	}
+	return Installed{Federation: req.Federation, Clusters: state.Members, Nodes: state.Nodes, Quorum: state.Quorum(), Notes: r.notes()}, nil
+}
+
+// prepare plans the installation, and checks all that can be known without a change.
+func prepare(ctx context.Context, c Config, req topology.Request) (*run, error) {
+	r, clusters, err := survey(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	records, err := topology.Plan(req, clusters)
+	if err != nil {
+		return nil, err
+	}
+	for n, s := range r.sites {
+		s.record = records[n]
+	}
+	if err := r.checkFederation(ctx); err != nil {
+		return nil, err
+	}
+	return r, each(r.sites, func(s *site) error {
+		if err := s.replan(ctx); err != nil {
+			return err
+		}
+		if !s.record.Shared.KeepCoreDNS {
+			if _, err := s.PlanForward(ctx); err != nil {
+				return err
+			}
+		}
+		s.Say("cluster %s in region %s, Kubernetes %s: %d of %d objects to write", s.record.Cluster, s.record.Region, s.found.Version, s.plan.Changes(), len(s.plan.Steps))
+		return s.CheckNodes(ctx, s.plan, s.record.Nodes)
+	})
+}
+
+// checkFederation compares the plan with the federation, if there is one. One that is down may be repaired, but not extended.
+func (r *run) checkFederation(ctx context.Context) (err error) {
+	first := r.sites[0].record
+	if first.Pin == "" {
+		return r.Workstation.CheckUnknown(first.Federation)
+	}
+	if r.federation, err = r.Workstation.Connect(first, r.servers()); err != nil || r.founder() != nil {
+		return err
+	}
+	added := slices.DeleteFunc(slices.Clone(r.sites), func(s *site) bool { return s.before.Started() })
+	state, err := r.federation.State(ctx)
+	if process.CodeOf(err) == process.ExitUnavailable && len(added) == 0 {
+		r.Say("  the federation is not responding; continuing in order to restore its nodes")
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the federation %s: %w", first.Federation, err)
+	}
+	if err := state.CheckComplete(r.records()); err != nil {
+		return err
+	}
+	return inTurn(added, func(s *site) error { return state.CheckFree(s.record) })
+}
+
+// replan compares the cluster with its record.
+func (s *site) replan(ctx context.Context) (err error) {
+	values := s.record.ChartValues()
+	helm.SetImage(values, s.record.Shared.Image, "image")
+	helm.SetImage(values, s.record.Shared.Image, "proxyImage")
+	s.found.DefaultWebhookPort(values)
+	s.plan, err = s.Plan(ctx, s.found, values)
+	return err
+}
+
+// layGroundwork gets the nodes' addresses. It records the new settings only once the image runs in all clusters.
+func (r *run) layGroundwork(ctx context.Context) error {
+	err := each(r.sites, func(s *site) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, r.Wait)
+		defer cancel()
+		if err := s.Apply(ctx, s.plan.Groundwork()); err != nil {
+			return err
+		}
+		if err := s.CheckImage(ctx, s.plan); err != nil {
+			return err
+		}
+		s.record.Addresses, err = s.AwaitBalancers(ctx, s.plan)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := topology.CheckAddresses(r.records()); err != nil {
+		return err
+	}
+	return each(r.sites, func(s *site) error { return s.save(ctx) })
+}
+
+// join installs or updates agents and gateways. Members are updated in turn, so that a failure leaves the others as they are.
+func (r *run) join(ctx context.Context) error {
+	members, others := partition(r.sites, func(s *site) bool { return s.found.Admitted })
+	join := func(s *site) (err error) {
+		s.notes, err = r.federation.Join(ctx, s.Installer, s.record)
+		return err
+	}
+	if err := inTurn(members, join); err != nil {
+		return err
+	}
+	return each(others, join)
+}
+
+func partition(sites []*site, is func(*site) bool) (yes, no []*site) {
+	for _, s := range sites {
+		if is(s) {
+			yes = append(yes, s)
+		} else {
+			no = append(no, s)
+		}
+	}
+	return yes, no
+}

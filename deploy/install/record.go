@@ -1,0 +1,79 @@
+package install
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/hanse-mesh/hanse/deploy/helm"
+)
+
+const (
+	// recordSecret holds what 'hanse install' has decided for this cluster. It is a Secret because chart values can contain credentials.
+	recordSecret = "hanse-install"
+	recordKey    = "record.json"
+	// nodeTokenSecret holds what each federation node needs for its first start, under its pod's name.
+	nodeTokenSecret = "hanse-server-join"
+)
+
+// Survey is what 'hanse install' needs to know of a cluster besides Found.
+type Survey struct {
+	// ID is the UID of the namespace kube-system, which identifies the cluster.
+	ID string
+	// Region is the region label of a Kubernetes node; empty if there is none, or nodes may not be listed.
+	Region string
+	// Volumes is whether there are claims of federation nodes.
+	Volumes bool
+}
+
+// Survey reads it.
+func (i *Installer) Survey(ctx context.Context) (s Survey, _ error) {
+	system, err := i.get(ctx, "Namespace", "", metav1.NamespaceSystem)
+	if err != nil {
+		return s, err
+	}
+	if system != nil {
+		s.ID = string(system.GetUID())
+	}
+	const regionLabel = "topology.kubernetes.io/region"
+	nodes, err := i.of("Node", "").List(ctx, metav1.ListOptions{LabelSelector: regionLabel, Limit: 1})
+	if err != nil && !apierrors.IsForbidden(err) {
+		return s, fmt.Errorf("list nodes: %w", err)
+	}
+	if err == nil && len(nodes.Items) > 0 {
+		s.Region = nodes.Items[0].GetLabels()[regionLabel]
+	}
+	claims, err := i.nodeClaims(ctx)
+	s.Volumes = len(claims) > 0
+	return s, err
+}
+
+// SaveRecord stores a text that Look returns as Found.Record.
+func (i *Installer) SaveRecord(ctx context.Context, text []byte) error {
+	return i.writeSecret(ctx, recordSecret, map[string]any{recordKey: base64.StdEncoding.EncodeToString(text)})
+}
+
+// SetNodeTokens replaces the tokens of the federation nodes, by their numbers. Without tokens, it deletes their Secret.
+func (i *Installer) SetNodeTokens(ctx context.Context, tokens map[int]string) error {
+	if len(tokens) == 0 {
+		return i.remove(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: nodeTokenSecret})
+	}
+	data := map[string]any{}
+	for n, text := range tokens {
+		data[nodeObject(n)] = base64.StdEncoding.EncodeToString([]byte(text))
+	}
+	return i.writeSecret(ctx, nodeTokenSecret, data)
+}
+
+// writeSecret applies a Secret that is not part of the chart. It has another manager's label, so that no plan removes it as stale.
+func (i *Installer) writeSecret(ctx context.Context, name string, data map[string]any) error {
+	_, err := i.apply(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: name, object: &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": "v1", "kind": "Secret", "data": data,
+		"metadata": map[string]any{"name": name, "namespace": helm.Namespace, "labels": map[string]any{labelName: helm.Release, labelManagedBy: recordSecret}},
+	}}})
+	return err
+}
