@@ -122,14 +122,15 @@ func raise(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
+	bare := os.Getenv("HANSE_KUBE_BARE") != ""
 	world.lab, err = lab.Up(ctx, lab.Options{
 		Root: root, Dir: filepath.Join(world.dir, "lab"), Clusters: clusters, Nodes: nodes, Log: os.Stderr, ProxyMode: os.Getenv("PROXY_MODE"),
-		Hanse: os.Getenv("HANSE_BINARY"), Envoy: os.Getenv("HANSE_ENVOY"),
+		Hanse: os.Getenv("HANSE_BINARY"), Envoy: os.Getenv("HANSE_ENVOY"), NoFederation: bare,
 	})
 	if err != nil {
 		return err
 	}
-	if err := adopt(world.lab.Clusters); err != nil {
+	if err := adopt(world.lab.Clusters); err != nil || bare {
 		return err
 	}
 	if world.lab.Federation == nil {

@@ -39,6 +39,8 @@ type Options struct {
 	Images []string
 	// Hanse and Envoy are programs of this machine. Without them there is neither Hanse's image nor a federation.
 	Hanse, Envoy string
+	// NoFederation omits the federation's nodes, for clusters that are to run their own.
+	NoFederation bool
 	// Log gets a line per step.
 	Log io.Writer
 }
@@ -70,7 +72,7 @@ type Lab struct {
 	Clusters []*Cluster
 	// WAN connects sites by the clusters' names, and the federation's nodes by the name FederationSite.
 	WAN *wan.Switch
-	// Federation is nil without a Hanse binary.
+	// Federation is nil without a Hanse binary, and with Options.NoFederation.
 	Federation *Federation
 	// Binaries are the programs that the clusters run.
 	Binaries *binaries.Set
@@ -202,7 +204,7 @@ func (l *Lab) raise(ctx context.Context, o Options, archives []string) error {
 			return c.balance(running)
 		})
 	}
-	if o.Hanse != "" {
+	if o.Hanse != "" && !o.NoFederation {
 		parts.Go(func() error {
 			var err error
 			l.Federation, err = newFederation(running, filepath.Join(o.Dir, FederationSite), o.Hanse, l.WAN)

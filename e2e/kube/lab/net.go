@@ -98,3 +98,24 @@ func (c *Cluster) Dial(ctx context.Context, address string, timeout time.Duratio
 	}
 	return time.Duration(micros) * time.Microsecond, nil
 }
+
+// AdmitOnly drops all that arrives from the wide-area network, except for responses, neighbour discovery and connections to one TCP port.
+func (c *Cluster) AdmitOnly(ctx context.Context, port int) error {
+	return c.onEachNode(ctx, fmt.Sprintf(`nft -f - <<END
+table inet perimeter {
+  chain arriving {
+    type filter hook prerouting priority mangle
+    iifname != wan accept
+    ct state established accept
+    icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
+    tcp dport %d accept
+    drop
+  }
+}
+END`, port))
+}
+
+// RouteBalancers lets this machine reach the cluster's load balancers, as an operator's does. The route ends with the cluster's cable.
+func (c *Cluster) RouteBalancers(ctx context.Context) error {
+	return ip(ctx, "route", "replace", c.Addresses.balancer(0)[0].String()+"/24", "via", c.Addresses.Node.String())
+}
