@@ -63,6 +63,8 @@ type Config struct {
 type site struct {
 	Cluster
 	found install.Found
+	// hasVolumes is set if nodes have been started here before.
+	hasVolumes bool
 	// before is what the cluster had at the start, and record what it is to have.
 	before topology.Cluster
 	record topology.Record
@@ -100,6 +102,7 @@ func (s *site) look(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.hasVolumes = survey.Volumes
 	s.before = topology.Cluster{Target: s.Target, ID: survey.ID, Region: survey.Region}
 	switch {
 	case s.found.Record != "":
@@ -116,12 +119,24 @@ func (s *site) look(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *site) save(ctx context.Context) error {
-	text, err := json.Marshal(s.record)
+func (s *site) save(ctx context.Context, record topology.Record) error {
+	text, err := json.Marshal(record)
 	if err != nil {
 		return err
 	}
 	return s.SaveRecord(ctx, text)
+}
+
+// saveAll stores the records. While the seed may exist, only the founder's has the pin, so that a run without the founder cannot join anything.
+func (r *run) saveAll(ctx context.Context) error {
+	founder := r.founder()
+	return each(r.sites, func(s *site) error {
+		record := s.record
+		if founder != nil && s != founder {
+			record.Pin = ""
+		}
+		return s.save(ctx, record)
+	})
 }
 
 func (r *run) records() (out []topology.Record) {

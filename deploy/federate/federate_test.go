@@ -46,6 +46,17 @@ func TestAnInterruptedInstallationResumes(t *testing.T) {
 	}
 }
 
+func TestNothingJoinsWhileTheSeedExists(t *testing.T) {
+	w := newWorld(t, "eu", "us")
+	w.interruptAt = 5
+	if _, err := w.install("hanse:1", "eu", "us"); !errors.Is(err, context.Canceled) || len(w.seeds) != 1 {
+		t.Fatalf("interrupted after %q: %v", w.log, err)
+	}
+	if _, err := w.install("hanse:1", "us"); !errors.Is(err, topology.ErrConflict) || len(w.nodes) != 1 {
+		t.Errorf("without the founder: %v, nodes %v", err, w.nodes)
+	}
+}
+
 func TestAThirdClusterTakesAVote(t *testing.T) {
 	w := newWorld(t, "eu", "us", "ap")
 	w.mustInstall("hanse:1", "eu", "us")

@@ -37,7 +37,10 @@ func (r *run) found(ctx context.Context) (err error) {
 	if r.federation, err = r.Workstation.Connect(r.sites[0].record, r.servers()); err != nil || founder == nil {
 		return err
 	}
-	return founder.blame(r.startFounder(ctx, founder))
+	if err := r.startFounder(ctx, founder); err != nil {
+		return founder.blame(err)
+	}
+	return r.saveAll(ctx)
 }
 
 // sow creates the root and the first operator token, and hands the seed to the founder. The root key never enters a cluster.
@@ -68,24 +71,19 @@ func (r *run) sow(ctx context.Context, founder *site) error {
 	if err := founder.SetNodeTokens(ctx, map[int]string{0: seed}); err != nil {
 		return founder.blame(err)
 	}
-	// The founder is the first: another cluster with a pin implies that the seed is in place.
-	return inTurn(r.sites, func(s *site) error { return s.save(ctx) })
+	return founder.blame(founder.save(ctx, founder.record))
 }
 
 func (r *run) startFounder(ctx context.Context, s *site) error {
 	if err := r.applyNodes(ctx, s); err != nil {
 		return err
 	}
-	err := r.await(ctx, "this machine to reach the first node at "+s.record.Addresses[0], func(ctx context.Context) error {
-		_, err := r.federation.State(ctx)
-		return err
-	})
-	if err != nil {
+	if _, err := r.awaitState(ctx, "this machine to reach the first node at "+s.record.Addresses[0]); err != nil {
 		return err
 	}
 	if err := s.SetNodeTokens(ctx, nil); err != nil {
 		return err
 	}
 	s.record.Founding = false
-	return s.save(ctx)
+	return s.save(ctx, s.record)
 }

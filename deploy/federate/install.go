@@ -127,7 +127,7 @@ func (r *run) layGroundwork(ctx context.Context) error {
 	if err := topology.CheckAddresses(r.records()); err != nil {
 		return err
 	}
-	return each(r.sites, func(s *site) error { return s.save(ctx) })
+	return r.saveAll(ctx)
 }
 
 // join installs or updates agents and gateways. Members are updated in turn, so that a failure leaves the others as they are.

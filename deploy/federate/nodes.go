@@ -41,9 +41,14 @@ func (r *run) startNodes(ctx context.Context) error {
 // bringUp starts a cluster's nodes, with a token for each that the federation does not have.
 func (r *run) bringUp(ctx context.Context, s *site) error {
 	state, err := r.federation.State(ctx)
-	if err != nil {
+	if err != nil && s.hasVolumes {
 		// These nodes may be the ones that the quorum lacks.
 		return r.applyNodes(ctx, s)
+	}
+	if err != nil {
+		if state, err = r.awaitState(ctx, "a quorum"); err != nil {
+			return err
+		}
 	}
 	tokens, lost := map[int]string{}, ""
 	for n, name := range s.record.NodeNames() {
@@ -77,6 +82,15 @@ func (r *run) applyNodes(ctx context.Context, s *site) error {
 		return err
 	}
 	return s.Wait(ctx, s.plan.Nodes())
+}
+
+// awaitState waits until the federation responds.
+func (r *run) awaitState(ctx context.Context, what string) (state topology.State, _ error) {
+	err := r.await(ctx, what, func(ctx context.Context) (err error) {
+		state, err = r.federation.State(ctx)
+		return err
+	})
+	return state, err
 }
 
 // settled waits until all nodes respond in their roles, and returns the federation's state.

@@ -132,7 +132,7 @@ func (r *run) announceDeparture(ctx context.Context, held topology.Record, d top
 		if s.record.Ending = true; s.before.Record == nil {
 			return nil
 		}
-		return s.save(ctx)
+		return s.save(ctx, s.record)
 	})
 	if err != nil {
 		return err
