@@ -82,7 +82,7 @@ func FoundFromSeed(dir string, node model.Node, text string, now time.Time) (Ide
 	if err := identity.SaveChain(filepath.Join(dir, issuingChainFile), issuing.Chain()); err != nil {
 		return Identity{}, err
 	}
-	id := Identity{Federation: issuing.TrustDomain(), Name: node.Name, GossipKeys: [][]byte{make([]byte, 32)}, Marks: true}
+	id := Identity{Federation: issuing.TrustDomain(), Name: node.Name, GossipKeys: [][]byte{make([]byte, 32)}, Marks: true, SharedPort: true}
 	if _, err := rand.Read(id.GossipKeys[0]); err != nil {
 		return Identity{}, err
 	}

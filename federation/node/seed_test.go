@@ -36,7 +36,7 @@ func TestASeedFoundsAFederation(t *testing.T) {
 	if _, err := FoundFromSeed(dir, first, token.Clean(text+"\n"), time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if id, err := LoadIdentity(dir, "eu-0"); err != nil || id.Federation != "example.org" {
+	if id, err := LoadIdentity(dir, "eu-0"); err != nil || id.Federation != "example.org" || !id.SharedPort {
 		t.Errorf("identity %+v, %v", id, err)
 	}
 	if issuing, err := OpenIssuing(dir); err != nil || !issuing.Authority().LeadsTo(root.Root()) {
