@@ -111,7 +111,7 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 	f.Manager = agent.GetLabels()[labelManagedBy]
 	f.Manager = cmp.Or(f.Manager, "somebody")
 	f.Cluster, f.Region = argument(agent, "--cluster="), argument(agent, "--region=")
-	f.WebhookListen = argument(agent, "--webhook-listen=")
+	f.WebhookListen = cmp.Or(argument(agent, "--webhook-listen="), variable(agent, "HANSE_WEBHOOK_LISTEN"))
 	joinToken, err := i.get(ctx, "Secret", helm.Namespace, tokenSecret)
 	if err != nil {
 		return f, err
@@ -196,6 +196,18 @@ func argument(o *unstructured.Unstructured, flag string) string {
 			if value, ok := strings.CutPrefix(a, flag); ok {
 				return value
 			}
+		}
+	}
+	return ""
+}
+
+// variable returns an environment variable of the object's first container.
+func variable(o *unstructured.Unstructured, name string) string {
+	env, _ := containerOf(o)["env"].([]any)
+	for _, e := range env {
+		if fields, _ := e.(map[string]any); fields["name"] == name {
+			value, _ := fields["value"].(string)
+			return value
 		}
 	}
 	return ""

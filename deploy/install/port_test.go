@@ -21,3 +21,16 @@ func TestOnlyNewInstallationsGetTheKubeletsPort(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondRunKeepsTheKubeletsPort(t *testing.T) {
+	l, first, second := newLab(t), values(), values()
+	Found{}.DefaultWebhookPort(first)
+	l.install(t, first)
+	found, err := l.Look(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found.DefaultWebhookPort(second); fmt.Sprint(second["injection"]) != "map[port:10250]" {
+		t.Errorf("the second run has %v", second["injection"])
+	}
+}
