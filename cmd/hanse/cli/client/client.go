@@ -74,6 +74,10 @@ func (o *Options) Client() (*Client, error) {
 	transport.DialContext = dialer.DialContext
 	transport.TLSClientConfig = identity.PinnedClientTLS(w.Pin)
 	transport.TLSClientConfig.NextProtos = []string{"http/1.1"}
+	if len(w.servers) > 1 {
+		// A load balancer accepts connections also for a node that is gone. Nothing is sent before the handshake, so a write can go to the next node.
+		transport.TLSHandshakeTimeout = dialer.Timeout
+	}
 	if w.Certificate != nil {
 		transport.TLSClientConfig.Certificates = []tls.Certificate{*w.Certificate}
 	}
