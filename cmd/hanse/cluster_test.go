@@ -335,3 +335,15 @@ func TestWaitingForARolloutEnds(t *testing.T) {
 		t.Errorf("%v: %s", did.failure, did.out)
 	}
 }
+
+// A join would remove the federation nodes as stale objects, and leaving would strand their votes.
+func TestJoinAndLeaveRefuseAClusterOfInstall(t *testing.T) {
+	s, cluster := kubeSession(t)
+	cluster.Put("v1", "secrets", helm.Namespace, "hanse-install", map[string]any{"apiVersion": "v1", "kind": "Secret", "data": map[string]any{"record.json": "e30="}})
+	for _, command := range []string{"hanse cluster join --name ap --region ap", "hanse cluster leave --yes"} {
+		did := s.run(t.Context(), command+" --kubeconfig lab.kubeconfig")
+		if process.CodeOf(did.failure) != process.ExitConflict || len(cluster.Writes()) > 0 {
+			t.Errorf("%s: %v", command, did.failure)
+		}
+	}
+}

@@ -68,6 +68,8 @@ func (r *run) sow(ctx context.Context, founder *site) error {
 	if err := r.Workstation.Keep(founder.record, rootKey, operator.String()); err != nil {
 		return err
 	}
+	// Ctrl-C waits for these two requests, or it would leave the root key of a federation that never starts.
+	ctx = context.WithoutCancel(ctx)
 	if err := founder.SetNodeTokens(ctx, map[int]string{0: seed}); err != nil {
 		return founder.blame(err)
 	}

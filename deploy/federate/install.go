@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/helm"
+	"github.com/hanse-mesh/hanse/deploy/install"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -68,9 +70,23 @@ func prepare(ctx context.Context, c Config, req topology.Request) (*run, error) 
 				return err
 			}
 		}
-		s.Say("cluster %s in region %s, Kubernetes %s: %d of %d objects to write", s.record.Cluster, s.record.Region, s.found.Version, s.plan.Changes(), len(s.plan.Steps))
+		s.Say("cluster %s in region %s, Kubernetes %s: %s", s.record.Cluster, s.record.Region, s.found.Version, changes(s.plan))
 		return s.CheckNodes(ctx, s.plan, s.record.Nodes)
 	})
+}
+
+// changes names the objects that a plan writes or removes.
+func changes(p install.Plan) string {
+	var names []string
+	for _, s := range p.Steps {
+		if s.Action != install.Keep {
+			names = append(names, fmt.Sprint(s.Action, " ", s.Kind, " ", s.Name))
+		}
+	}
+	if len(names) == 0 {
+		return "all objects are up to date"
+	}
+	return model.Few(names, 2)
 }
 
 // checkFederation compares the plan with the federation, if there is one. One that is down may be repaired, but not extended.

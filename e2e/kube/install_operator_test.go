@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // operator runs hanse on a machine that has only a kubeconfig.
@@ -56,6 +58,7 @@ func (o *operator) file(name, text string) string {
 
 // run returns a command's output, and logs the progress of installations. It presses Ctrl-C at the first line that contains interruptAt, unless that is empty.
 func (o *operator) run(interruptAt string, args ...string) (string, error) {
+	o.t.Helper()
 	cmd := exec.CommandContext(o.ctx, os.Getenv("HANSE_BINARY"), args...)
 	cmd.Env = []string{"HOME=" + o.home, "KUBECONFIG=" + world.lab.KubeconfigFile()}
 	pipe, err := cmd.StdoutPipe()
@@ -96,6 +99,23 @@ func (o *operator) fails(text string, args ...string) {
 	if out, err := o.run("", args...); err == nil || !strings.Contains(out, text) {
 		o.t.Fatalf("want a failure with %q, got %v\n%s", text, err, out)
 	}
+}
+
+// interrupts runs a command until it prints a text, and presses Ctrl-C.
+func (o *operator) interrupts(text string, args ...string) {
+	o.t.Helper()
+	if out, err := o.run(text, args...); suite.ExitCode(err) != process.ExitInterrupted {
+		o.t.Fatalf("interrupted at %q: %v\n%s", text, err, out)
+	}
+}
+
+// eventually repeats a command until it succeeds.
+func (o *operator) eventually(args ...string) {
+	o.t.Helper()
+	must(o.t, suite.Wait(o.ctx, func(context.Context) error {
+		_, err := o.run("", args...)
+		return err
+	}))
 }
 
 // status asks the federation through the saved context.

@@ -52,6 +52,7 @@ func installToRequest(t *testing.T, o *operator, s *stage) {
 	must(t, s.exportNamed(s.first, harbour), s.exportNamed(s.second, quay), s.callAgain())
 	t.Logf("requests pass both ways %.0f s after the command began", time.Since(began).Seconds())
 	o.hasRoles("c1-0 voter", "c2-0 voter", "c3-0 voter")
+	o.eventually("check")
 }
 
 func exportRule(name string) string {
@@ -70,10 +71,7 @@ func loseFounder(t *testing.T, o *operator, s *stage) {
 	must(t, disconnect(lost, true), lost.Freeze(s.ctx))
 	defer func() { must(t, lost.Thaw(s.ctx), disconnect(lost, false)) }()
 	began := time.Now()
-	must(t, suite.Wait(s.ctx, func(context.Context) error {
-		_, err := o.run("", "apply", "-f", o.file("rule.yaml", exportRule("after-the-loss")))
-		return err
-	}))
+	o.eventually("apply", "-f", o.file("rule.yaml", exportRule("after-the-loss")))
 	t.Logf("a write succeeded %.1f s after the loss", time.Since(began).Seconds())
 	must(t, s.answeredAll(out), s.answeredAll(in))
 	t.Log(strings.Join(s.evidence, "\n"))
@@ -103,11 +101,10 @@ func loseFoundersVolume(t *testing.T, o *operator, s *stage) {
 		said, err := m.Fetch(ctx, fmt.Sprintf("http://%s:7704/readyz", pod.Status.PodIP))
 		return errors.Join(err, suite.Expect(strings.Contains(said, "waiting for a node token"), "the node says %q", said))
 	}))
-	must(t, suite.Wait(s.ctx, func(context.Context) error {
-		_, err := o.run("", "node", "remove", "c1-0")
-		return err
-	}))
-	o.says(anyOneLoss, "install", "--federation", "shop.test", "--contexts", allContexts)
+	o.eventually("node", "remove", "c1-0")
+	if out := o.says(anyOneLoss, "install", "--federation", "shop.test", "--contexts", allContexts); strings.Count(out, "all objects are up to date") != 3 {
+		t.Error("a run without new settings changes objects")
+	}
 	o.says("after-the-loss", "get", "exportrules", "--server", o.status().Nodes[0].RESTAddress)
 }
 
@@ -142,9 +139,7 @@ func TestInstallGrowth(t *testing.T) {
 	values := o.file("values.yaml", "{agent: {replicas: 1}, gateway: {replicas: 1, drainSeconds: 1}, egress: {replicas: 1, drainSeconds: 1}, dns: {replicas: 1}}")
 	first := append(slices.Clone(install), "c1,c2", "--values", values, "--image", lab.HanseImage)
 	for _, line := range []string{"[2/6]", "checking that image", "[3/6]", "saved the operator token", "hanse-server: 0 of 1", "[4/6]", "of 3 ready", "[5/6]", "hanse-agent: "} {
-		if out, err := o.run(line, first...); suite.ExitCode(err) != 130 {
-			t.Fatalf("interrupted at %q: %v\n%s", line, err, out)
-		}
+		o.interrupts(line, first...)
 	}
 	o.says("Losing cluster c1 stops them", first...)
 	o.hasRoles("c1-0 voter", "c1-1 voter", "c1-2 voter", "c2-0 replica")
@@ -164,9 +159,11 @@ func TestInstallGrowth(t *testing.T) {
 	o.says(anyOneLoss, append(install, allContexts, "--image", next)...)
 	must(t, upgradedInOrder(o.ctx, next))
 
+	o.interrupts("stopping gateways", "uninstall", "--contexts", "c1", "--yes")
 	o.says("Losing cluster c2 or cluster c3 stops them", "uninstall", "--contexts", "c1", "--yes")
 	o.hasRoles("c2-0 voter", "c3-0 voter")
 	o.says("from-the-start", "get", "exportrules")
+	o.interrupts("removed objects created by the agent", "uninstall", "--contexts", allContexts, "--yes")
 	o.says("The federation shop.test is deleted", "uninstall", "--contexts", allContexts, "--yes")
 	for _, m := range world.members {
 		must(t, purged(o.ctx, m))
