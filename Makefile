@@ -220,7 +220,8 @@ e2e-kube: build #: Test against real Kubernetes clusters, as root (CLUSTERS=3, N
 	$(LOUD) -tags e2ekube -parallel 6 -timeout $(if $(FAILFAST),20m,3h) ./e2e/kube
 
 e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation in three real Kubernetes clusters, as root (RUN=TestInstallThree)
-	@HANSE_KUBE_BARE=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall)'
+	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && HANSE_HELM="$$helm" HANSE_KUBE_BARE=1 CLUSTERS=3 \
+	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall|TestRenderedInstallation)'
 
 e2e-traces: build #: Look at calls between two real Kubernetes clusters in a real Jaeger, as root
 	@jaeger="$$(deploy/scripts/jaeger.sh)" && HANSE_JAEGER="$$jaeger" $(MAKE) --no-print-directory e2e-kube RUN=TestTraces

@@ -2,14 +2,7 @@ package federate
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"slices"
-
-	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/node"
-	"github.com/hanse-mesh/hanse/trust/ca"
-	"github.com/hanse-mesh/hanse/trust/token"
 )
 
 // founder returns the cluster whose first node is yet to found the federation; nil if that is done.
@@ -43,29 +36,20 @@ func (r *run) found(ctx context.Context) (err error) {
 	return r.saveAll(ctx)
 }
 
-// sow creates the root and the first operator token, and hands the seed to the founder. The root key never enters a cluster.
+// sow creates the federation's keys, and hands the seed to the founder.
 func (r *run) sow(ctx context.Context, founder *site) error {
-	now, first := r.Clock.Now(), founder.record
-	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: first.Federation, CommonName: "Hanse federation root", Now: now})
+	keys, err := newKeys(founder.record.Federation, founder.record.Addresses, r.Clock.Now())
 	if err != nil {
 		return err
 	}
-	operator, err := token.New(model.TokenOperator, rand.Reader, first.Federation, token.PinOf(root.Root()), first.Addresses)
-	if err != nil {
-		return err
-	}
-	seed, err := node.NewSeed(first.NodeName(0), root, operator, "first-admin", now)
-	if err != nil {
-		return err
-	}
-	rootKey, err := node.RootKey{Authority: root}.Text()
+	seed, err := keys.seed(founder.record, nil, nil)
 	if err != nil {
 		return err
 	}
 	for _, s := range r.sites {
-		s.record.Pin = hex.EncodeToString(operator.Pin)
+		s.record.Pin = keys.pin()
 	}
-	if err := r.Workstation.Keep(founder.record, rootKey, operator.String()); err != nil {
+	if err := keys.keep(r.Workstation, founder.record); err != nil {
 		return err
 	}
 	// Ctrl-C waits for these two requests, or it would leave the root key of a federation that never starts.

@@ -115,12 +115,16 @@ func (r *run) checkFederation(ctx context.Context) (err error) {
 
 // replan compares the cluster with its record.
 func (s *site) replan(ctx context.Context) (err error) {
-	values := s.record.ChartValues()
-	helm.SetImage(values, s.record.Shared.Image, "image")
-	helm.SetImage(values, s.record.Shared.Image, "proxyImage")
-	s.found.DefaultWebhookPort(values)
-	s.plan, err = s.Plan(ctx, s.found, values)
+	s.plan, err = s.Plan(ctx, s.found, chartValues(s.record, s.found))
 	return err
+}
+
+func chartValues(r topology.Record, found install.Found) map[string]any {
+	values := r.ChartValues()
+	helm.SetImage(values, r.Shared.Image, "image")
+	helm.SetImage(values, r.Shared.Image, "proxyImage")
+	found.DefaultWebhookPort(values)
+	return values
 }
 
 // layGroundwork gets the nodes' addresses. It records the new settings only once the image runs in all clusters.

@@ -45,12 +45,12 @@ func Uninstall(ctx context.Context, c Config, confirm func(warning, word string)
 	if err := each(r.sites, func(s *site) error { return r.remove(ctx, s) }); err != nil {
 		return Uninstalled{}, err
 	}
-	if r.federation != nil {
-		quorum := departure.After.Quorum()
-		result.Quorum = &quorum
+	if result.Notes = r.notes(); r.federation == nil {
+		return result, nil
 	}
-	result.Notes = r.notes()
-	return result, nil
+	quorum := departure.After.Quorum()
+	result.Quorum = &quorum
+	return result, r.Workstation.Remember(held, departure.After.Addresses())
 }
 
 // prepareRemoval plans the purge of each cluster, and drops those that have nothing of Hanse.
@@ -110,11 +110,7 @@ func (r *run) planDeparture(ctx context.Context, held topology.Record) (d topolo
 		return d, d.Warning(held.Federation), nil
 	}
 	// Only the remaining nodes can finish the removal.
-	var servers []string
-	for _, n := range d.After.Nodes {
-		servers = append(servers, n.Address)
-	}
-	r.federation, err = r.Workstation.Connect(held, servers)
+	r.federation, err = r.Workstation.Connect(held, d.After.Addresses())
 	return d, d.Warning(held.Federation), err
 }
 

@@ -90,6 +90,23 @@ func TestRights(t *testing.T) {
 	processtest.Golden(t, "rights.txt", []byte(strings.Join(lines, "")))
 }
 
+// Only a founder's nodes reach the API server, and there only one ConfigMap.
+func TestTheFoundersRights(t *testing.T) {
+	founder := values(t, "nodes")
+	founder["server"] = map[string]any{"enabled": true, "founder": true}
+	objects, err := Render(Options{Values: founder, KubeVersion: kubeVersion})
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := slices.DeleteFunc(grants(t, objects), func(g grant) bool { return !strings.HasSuffix(g.subject, "/server") })
+	if len(own) != 1 || fmt.Sprint(own[0].where, own[0].rule.Resources, own[0].rule.ResourceNames) != "hanse-system[configmaps] [hanse-founded]" {
+		t.Errorf("the nodes have %+v", own)
+	}
+	if !*workloads(t, objects)[0].pod.Spec.AutomountServiceAccountToken {
+		t.Error("the nodes have no token")
+	}
+}
+
 func TestRightsAreNarrow(t *testing.T) {
 	forbidden := []string{"*", "escalate", "bind", "impersonate", "deletecollection"}
 	for _, g := range grants(t, rendered(t, "everything")) {

@@ -8,6 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/hanse-mesh/hanse/deploy/helm"
 )
@@ -54,7 +55,7 @@ func (i *Installer) Survey(ctx context.Context) (s Survey, _ error) {
 
 // SaveRecord stores a text that Look returns as Found.Record.
 func (i *Installer) SaveRecord(ctx context.Context, text []byte) error {
-	return i.writeSecret(ctx, recordSecret, map[string]any{recordKey: base64.StdEncoding.EncodeToString(text)})
+	return i.writeSecret(ctx, recordSecret, map[string]string{recordKey: string(text)})
 }
 
 // SetNodeTokens replaces the tokens of the federation nodes, by their numbers. Without tokens, it deletes their Secret.
@@ -62,18 +63,43 @@ func (i *Installer) SetNodeTokens(ctx context.Context, tokens map[int]string) er
 	if len(tokens) == 0 {
 		return i.remove(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: nodeTokenSecret})
 	}
-	data := map[string]any{}
-	for n, text := range tokens {
-		data[nodeObject(n)] = base64.StdEncoding.EncodeToString([]byte(text))
-	}
-	return i.writeSecret(ctx, nodeTokenSecret, data)
+	return i.writeSecret(ctx, nodeTokenSecret, byPod(tokens))
 }
 
-// writeSecret applies a Secret that is not part of the chart. It has another manager's label, so that no plan removes it as stale.
-func (i *Installer) writeSecret(ctx context.Context, name string, data map[string]any) error {
-	_, err := i.apply(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: name, object: &unstructured.Unstructured{Object: map[string]any{
+func byPod(tokens map[int]string) map[string]string {
+	out := map[string]string{}
+	for n, text := range tokens {
+		out[nodeObject(n)] = text
+	}
+	return out
+}
+
+// JoinSecrets returns the manifests of the namespace, and of the Secrets with which the nodes and the agent join.
+func JoinSecrets(nodeTokens map[int]string, clusterToken string) (text []byte, _ error) {
+	for _, o := range []*unstructured.Unstructured{namespace(), secret(nodeTokenSecret, byPod(nodeTokens)), secret(tokenSecret, map[string]string{"token": clusterToken})} {
+		unstructured.RemoveNestedField(o.Object, "metadata", "labels", labelManagedBy)
+		manifest, err := yaml.Marshal(o.Object)
+		if err != nil {
+			return nil, err
+		}
+		text = append(append(text, "---\n"...), manifest...)
+	}
+	return text, nil
+}
+
+func (i *Installer) writeSecret(ctx context.Context, name string, values map[string]string) error {
+	_, err := i.apply(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: name, object: secret(name, values)})
+	return err
+}
+
+// secret returns a Secret that is not part of the chart. It has another manager's label, so that no plan removes it as stale.
+func secret(name string, values map[string]string) *unstructured.Unstructured {
+	data := map[string]any{}
+	for key, value := range values {
+		data[key] = base64.StdEncoding.EncodeToString([]byte(value))
+	}
+	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "data": data,
 		"metadata": map[string]any{"name": name, "namespace": helm.Namespace, "labels": map[string]any{labelName: helm.Release, labelManagedBy: recordSecret}},
-	}}})
-	return err
+	}}
 }

@@ -33,11 +33,11 @@ func (i *Installer) Identity(ctx context.Context, file string) ([]byte, error) {
 
 // secretValue returns a value of a Secret in Hanse's namespace; nil if there is no such Secret.
 func (i *Installer) secretValue(ctx context.Context, name, key string) ([]byte, error) {
-	secret, err := i.get(ctx, "Secret", helm.Namespace, name)
-	if err != nil || secret == nil {
+	o, err := i.get(ctx, "Secret", helm.Namespace, name)
+	if err != nil || o == nil {
 		return nil, err
 	}
-	text, _, _ := unstructured.NestedString(secret.Object, "data", key)
+	text, _, _ := unstructured.NestedString(o.Object, "data", key)
 	return base64.StdEncoding.DecodeString(text)
 }
 

@@ -37,7 +37,7 @@ type Values struct {
 // derived are the chart values that follow from the flags and the topology.
 var derived = []string{
 	"cluster", "image.repository", "image.tag", "image.digest", "proxyImage", "agent.enabled", "agent.joinToken",
-	"server.enabled", "server.replicas", "server.replica", "server.addresses", "server.advertise",
+	"server.enabled", "server.replicas", "server.replica", "server.addresses", "server.advertise", "server.founder",
 }
 
 // applyTo lays the request over a cluster's settings.

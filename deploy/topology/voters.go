@@ -41,6 +41,14 @@ func (s State) Node(name string) (Node, bool) {
 	return Node{}, false
 }
 
+// Addresses returns those of all nodes.
+func (s State) Addresses() (out []string) {
+	for _, n := range s.Nodes {
+		out = append(out, n.Address)
+	}
+	return out
+}
+
 // home returns the member cluster that runs a node, by the node's name; empty for a node that runs elsewhere.
 func (s State) home(node string) string {
 	for _, member := range s.Members {

@@ -118,11 +118,17 @@ func (o *operator) eventually(args ...string) {
 	}))
 }
 
+// decode runs a command that must succeed, and reads its JSON output.
+func (o *operator) decode(into any, args ...string) {
+	o.t.Helper()
+	out := o.says("", append(args, "-o", "json")...)
+	must(o.t, json.NewDecoder(strings.NewReader(out[max(0, strings.Index(out, "{")):])).Decode(into))
+}
+
 // status asks the federation through the saved context.
 func (o *operator) status() (s rest.Status) {
 	o.t.Helper()
-	out := o.says("", "status", "-o", "json")
-	must(o.t, json.Unmarshal([]byte(out[max(0, strings.Index(out, "{")):]), &s))
+	o.decode(&s, "status")
 	return s
 }
 

@@ -90,9 +90,7 @@ func disconnect(m *member, cut bool) (err error) {
 func loseFoundersVolume(t *testing.T, o *operator, s *stage) {
 	m := world.members[0]
 	core := m.Kube.CoreV1()
-	must(t, m.AwaitAPI(s.ctx))
-	must(t, core.PersistentVolumeClaims(systemNamespace).Delete(s.ctx, "data-hanse-server-0", metav1.DeleteOptions{}))
-	must(t, core.Pods(systemNamespace).Delete(s.ctx, "hanse-server-0", metav1.DeleteOptions{}))
+	must(t, m.AwaitAPI(s.ctx), emptyVolume(s.ctx, m))
 	must(t, suite.Wait(s.ctx, func(ctx context.Context) error {
 		pod, err := core.Pods(systemNamespace).Get(ctx, "hanse-server-0", metav1.GetOptions{})
 		if err != nil {
@@ -106,6 +104,13 @@ func loseFoundersVolume(t *testing.T, o *operator, s *stage) {
 		t.Error("a run without new settings changes objects")
 	}
 	o.says("after-the-loss", "get", "exportrules", "--server", o.status().Nodes[0].RESTAddress)
+}
+
+// emptyVolume replaces the pod of a cluster's first node, and its volume.
+func emptyVolume(ctx context.Context, m *member) error {
+	return errors.Join(
+		m.Kube.CoreV1().PersistentVolumeClaims(systemNamespace).Delete(ctx, "data-hanse-server-0", metav1.DeleteOptions{}),
+		m.Kube.CoreV1().Pods(systemNamespace).Delete(ctx, "hanse-server-0", metav1.DeleteOptions{}))
 }
 
 func uninstallAll(t *testing.T, o *operator, s *stage) {

@@ -96,12 +96,16 @@ type FoundingToken struct {
 	ExpiresAt  time.Time       `json:"expiresAt"`
 	Role       model.Role      `json:"role,omitempty"`
 	Label      string          `json:"label,omitempty"`
+	// Cluster and ExportNamespaces are those of a cluster token, which only a seed has.
+	Cluster          string   `json:"cluster,omitempty"`
+	ExportNamespaces []string `json:"exportNamespaces,omitempty"`
 }
 
 // Model returns the token in the form in which the federation holds it.
 func (t FoundingToken) Model() model.Token {
 	return model.Token{
 		ID: t.ID, Kind: t.Kind, SecretHash: t.SecretHash, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Role: t.Role, Label: t.Label,
+		Cluster: t.Cluster, ExportNamespaces: t.ExportNamespaces,
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -15,23 +16,23 @@ import (
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
-	"github.com/hanse-mesh/hanse/trust/token"
 )
 
 const seedPrefix = "hanse-seed-1."
 
 // seed is what the first node needs to create a federation whose root key stays on another machine. Its text takes the place of a node token.
 //
-// Every empty data directory that is given the seed starts the federation again, so the seed must be deleted before anything joins.
+// Every empty data directory that is given the seed starts the federation again, so it must be deleted before anything joins, or have a Guard.
 type seed struct {
 	Node string `json:"node"`
 	// Issuing is the key and chain of the node's issuing CA, as PEM.
-	Issuing  []byte   `json:"issuing"`
-	Founding Founding `json:"founding"`
+	Issuing  []byte     `json:"issuing"`
+	Founding Founding   `json:"founding"`
+	Guard    *SeedGuard `json:"guard,omitempty"`
 }
 
-// NewSeed returns the seed for the first node of root's federation. The operator token gets the admin role, under a label.
-func NewSeed(name string, root *ca.Authority, operator token.Token, label string, now time.Time) (string, error) {
+// NewSeed returns the seed for the first node of root's federation; guard may be nil.
+func NewSeed(name string, root *ca.Authority, founding Founding, guard *SeedGuard, now time.Time) (string, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return "", err
@@ -48,8 +49,7 @@ func NewSeed(name string, root *ca.Authority, operator token.Token, label string
 	if err != nil {
 		return "", err
 	}
-	s := seed{Node: name, Founding: Founding{Root: root.Root(), Operator: KeptToken(operator, now, time.Time{})}}
-	s.Founding.Operator.Role, s.Founding.Operator.Label = model.RoleAdmin, label
+	s := seed{Node: name, Founding: founding, Guard: guard}
 	if s.Issuing, err = issuing.Text(); err != nil {
 		return "", err
 	}
@@ -61,13 +61,18 @@ func NewSeed(name string, root *ca.Authority, operator token.Token, label string
 func IsSeed(text string) bool { return strings.HasPrefix(text, seedPrefix) }
 
 // FoundFromSeed makes a data directory that of a federation's first node. It can be repeated after a crash, because NodeFile is written last.
-func FoundFromSeed(dir string, node model.Node, text string, now time.Time) (Identity, error) {
+func FoundFromSeed(ctx context.Context, dir string, node model.Node, text string, now time.Time, claim Claim) (Identity, error) {
 	s, issuing, err := parseSeed(text)
 	if err != nil {
 		return Identity{}, fmt.Errorf("the seed in --join-file is corrupt: %w", err)
 	}
 	if s.Node != node.Name {
 		return Identity{}, fmt.Errorf("the seed in --join-file is for node %q, but --name is %q", s.Node, node.Name)
+	}
+	if s.Guard != nil {
+		if err := s.Guard.check(ctx, dir, s.Founding.Root, now, claim); err != nil {
+			return Identity{}, err
+		}
 	}
 	founding, err := json.Marshal(s.Founding)
 	if err != nil {

@@ -91,6 +91,8 @@ type installation struct {
 	request     topology.Request
 	values      []string
 	keepCoreDNS bool
+	renderDir   string
+	addresses   map[string]string
 }
 
 func newInstallCommand(opts *client.Options) *cobra.Command {
@@ -108,10 +110,15 @@ It saves a context, an operator token and the federation's root key on this mach
 
 Run it again with all contexts to resume after an interruption, to add a cluster, or to upgrade with a new --image: first
 the nodes, then the clusters, each in turn. Omitted flags keep their earlier values, and --values is merged into the
-earlier ones.`,
+earlier ones.
+
+For Helm or GitOps, --render contacts no cluster. It writes chart values and Secrets for a new federation, whose nodes
+have the addresses that you give with --addresses.`,
 		Example: `  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:1
   hanse install --federation example.org --contexts eu,us,ap,sa=gke_shop_southamerica-east1_main
-  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:2`,
+  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:2
+  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:1 --render hanse \
+    --addresses eu-0=eu.example.org:443,us-0=us.example.org:443,ap-0=ap.example.org:443`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return in.run(cmd, opts) },
 	}
@@ -122,12 +129,20 @@ earlier ones.`,
 	f.StringSliceVar(&in.request.Export, "export", nil, "namespaces that clusters may export, fixed when each first joins (default: all)")
 	f.StringArrayVar(&in.values, "values", nil, "YAML file with Helm chart values for all clusters, or CLUSTER=FILE for one (repeatable)")
 	f.BoolVar(&in.keepCoreDNS, "keep-coredns", false, "do not change the clusters' DNS configuration")
+	f.StringVar(&in.renderDir, "render", "", "write chart values and Secrets for each cluster into this directory, instead of installing")
+	f.StringToStringVar(&in.addresses, "addresses", nil, "with --render: NODE=HOST:PORT of each federation node")
 	return cmd
 }
 
 func (in *installation) run(cmd *cobra.Command, opts *client.Options) error {
 	if err := in.complete(cmd); err != nil {
 		return err
+	}
+	if in.renderDir != "" {
+		return in.render(cmd)
+	}
+	if len(in.addresses) > 0 {
+		return process.UsageError("--addresses requires --render: otherwise the nodes' addresses are those of their load balancers")
 	}
 	config, w, err := in.config(cmd, opts)
 	if err != nil {
@@ -173,10 +188,7 @@ type Installed struct {
 
 func (r Installed) explain(w io.Writer) {
 	fmt.Fprintf(w, "Federation %s is running, with the clusters %s.\n\n", r.Federation, strings.Join(r.Clusters, ", "))
-	output.Row(w, "NODE", "ROLE", "ADDRESS")
-	for _, n := range r.Nodes {
-		output.Row(w, n.Name, model.Node{Replica: !n.Voter}.Role(), n.Address)
-	}
+	printNodes(w, r.Nodes)
 	fmt.Fprintf(w, "\n%s\n", r.Quorum)
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "Note: %s.\n", note)
@@ -185,4 +197,11 @@ func (r Installed) explain(w io.Writer) {
 		fmt.Fprintf(w, "The root key is in %s. Move it to a safe place offline; no cluster has it.\n", r.RootKeyFile)
 	}
 	fmt.Fprintln(w, "No application request was sent between the clusters. Once they export services, 'hanse check' reports gateways that cannot be reached.")
+}
+
+func printNodes(w io.Writer, nodes []topology.Node) {
+	output.Row(w, "NODE", "ROLE", "ADDRESS")
+	for _, n := range nodes {
+		output.Row(w, n.Name, model.Node{Replica: !n.Voter}.Role(), n.Address)
+	}
 }

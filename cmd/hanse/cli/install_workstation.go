@@ -57,8 +57,8 @@ func (w *workstation) CheckUnknown(federation string) error {
 	held, err := client.LoadContexts()
 	name := contextName(federation)
 	if _, known := held.Contexts[name]; err == nil && known {
-		return fmt.Errorf("%w: this machine has a context %s, but none of these clusters belongs to a federation: to add a cluster, also name the existing ones in "+
-			"--contexts; to create another federation of this name, run 'hanse context delete %[2]s' first", topology.ErrConflict, name)
+		return fmt.Errorf("%w: this machine has a context %s, and this command would create another federation of that name: to add a cluster, also name the "+
+			"existing ones in --contexts; to start again, run 'hanse context delete %[2]s' first", topology.ErrConflict, name)
 	}
 	return err
 }

@@ -43,7 +43,7 @@ CRDs that have objects, such as your ServiceExports, or that another tool has in
 			if err != nil {
 				return installError(cmd, err)
 			}
-			if w.rootKey != "" {
+			if done.Ended && w.rootKey != "" {
 				done.Notes = append(done.Notes, "the root key is kept in "+w.rootKey+": delete it unless you will restore a snapshot")
 			}
 			return targets.out.Print(cmd, done, func(w io.Writer) { explainUninstalled(w, done) })

@@ -199,7 +199,7 @@ func (p *serverParts) needingLeader(name string) *problems.Source {
 func (p *serverParts) becomeNode(ctx context.Context, entries node.Entries) error {
 	own, err := node.LoadIdentity(p.opts.dataDir, p.opts.name)
 	if errors.Is(err, fs.ErrNotExist) && node.IsSeed(p.opts.join) {
-		own, err = node.FoundFromSeed(p.opts.dataDir, entries.Shared, p.opts.join, p.clock.Now())
+		own, err = node.FoundFromSeed(ctx, p.opts.dataDir, entries.Shared, p.opts.join, p.clock.Now(), p.claimSeed)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		if p.opts.join == "" {
 			return process.UsageError("--data-dir %s is empty: run 'hanse server init' to create a federation, or pass --join TOKEN to join one", p.opts.dataDir)

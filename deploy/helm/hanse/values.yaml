@@ -260,6 +260,8 @@ server:
     annotations: {}
   # Join the federation without a vote.
   replica: false
+  # Let the nodes write the ConfigMap hanse-founded. The first node of 'hanse install --render' needs this until it has started once.
+  founder: false
   service:
     type: ClusterIP
     annotations: {}

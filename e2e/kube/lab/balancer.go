@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,6 +20,7 @@ func (c *Cluster) balance(ctx context.Context) error {
 	factory := informers.NewSharedInformerFactory(c.Kube, 0)
 	services := factory.Core().V1().Services().Informer()
 	b := &balancers{cluster: c, given: map[string]int{}}
+	c.balancers = b
 	update := func(object any) {
 		if s, ok := object.(*corev1.Service); ok {
 			// An error comes back as the next change of the object, or stands in the status that nobody sets.
@@ -48,16 +50,10 @@ func (b *balancers) serve(ctx context.Context, s *corev1.Service) error {
 	if s.Spec.Type != corev1.ServiceTypeLoadBalancer || len(has) > 0 && (!reserved || has[0].IP == s.Spec.LoadBalancerIP) {
 		return nil
 	}
-	b.mu.Lock()
-	name := s.Namespace + "/" + s.Name
-	n := b.given[name]
-	if reserved {
-		n = reservedBalancer
-	} else if n == 0 {
-		n = len(b.given) + 1
-		b.given[name] = n
+	n := reservedBalancer
+	if !reserved {
+		n = b.number(s.Namespace, s.Name)
 	}
-	b.mu.Unlock()
 	pair := b.cluster.Addresses.balancer(n)
 	script := fmt.Sprintf("ip addr replace %s/32 dev wan; ip addr replace %s/128 dev wan nodad", pair[0], pair[1])
 	if _, err := b.cluster.sandbox.run(ctx, script); err != nil {
@@ -74,4 +70,20 @@ func (b *balancers) serve(ctx context.Context, s *corev1.Service) error {
 	}
 	_, err := b.cluster.Kube.CoreV1().Services(s.Namespace).UpdateStatus(ctx, fresh, metav1.UpdateOptions{})
 	return err
+}
+
+// number returns the number of a Service's addresses, and allocates one if it has none.
+func (b *balancers) number(namespace, name string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	key := namespace + "/" + name
+	if b.given[key] == 0 {
+		b.given[key] = len(b.given) + 1
+	}
+	return b.given[key]
+}
+
+// BalancerOf returns the IPv4 address that a Service has or will get.
+func (c *Cluster) BalancerOf(namespace, name string) netip.Addr {
+	return c.Addresses.balancer(c.balancers.number(namespace, name))[0]
 }

@@ -48,6 +48,7 @@ type Cluster struct {
 	sandbox     *sandbox
 	credentials *credentials
 	balancer    context.CancelFunc
+	balancers   *balancers
 	mapper      meta.RESTMapper
 }
 

@@ -1,5 +1,5 @@
 {{- if .Values.server.enabled }}
-{{- $c := dict "root" $ "component" "server" "image" .Values.image -}}
+{{- $c := dict "root" $ "component" "server" "api" .Values.server.founder "image" .Values.image -}}
 {{- $domain := printf "hanse-server.%s.svc" .Release.Namespace -}}
 {{- $addresses := .Values.server.addresses | default list -}}
 {{- /* Each node's own flags, as annotations that its pod reads as a file. Unlike a ConfigMap, they restart the pods when they change. */ -}}
