@@ -198,6 +198,8 @@ func same(a, b *unstructured.Unstructured) bool {
 		o.SetManagedFields(nil)
 		o.SetResourceVersion("")
 		o.SetGeneration(0)
+		// A controller may write the status between the read and the dry run.
+		delete(o.Object, "status")
 	}
 	return reflect.DeepEqual(a.Object, b.Object)
 }
