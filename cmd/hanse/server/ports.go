@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -15,8 +16,12 @@ import (
 // routes are the servers of the shared port.
 type routes struct{ raft, gossip, rest, grpc *rpc.Route }
 
-// mux prefers REST to gRPC: browsers and curl offer both h2 and http/1.1, and gRPC clients only h2.
-func (r routes) mux() rpc.Mux {
+// mux prefers REST to gRPC: browsers and curl offer both h2 and http/1.1, and gRPC clients only h2. A node that advertises a separate port for REST serves it
+// only there, because its firewall may admit more clients to the shared one.
+func (r routes) mux(n model.Node) rpc.Mux {
+	if n.RESTAddress != n.GRPCAddress {
+		return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.grpc}, Default: r.grpc}
+	}
 	return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.rest, r.grpc}, Default: r.rest}
 }
 
@@ -41,7 +46,7 @@ func (p *serverParts) runRaftAndPorts(ctx context.Context) error {
 			defer stop()
 			return p.consensus.Run(ctx)
 		},
-		func(context.Context) error { return unlessStopped(serving, p.routes.mux().Serve(serving, p.shared)) },
+		func(context.Context) error { return unlessStopped(serving, p.routes.mux(p.node).Serve(serving, p.shared)) },
 		func(context.Context) error { return unlessStopped(serving, p.routes.raft.Serve(serving, p.raft)) },
 	)
 }

@@ -24,7 +24,7 @@ type sharedPort struct {
 	root *ca.Authority
 }
 
-func openSharedPort(t *testing.T) sharedPort {
+func openSharedPort(t *testing.T, entry model.Node) sharedPort {
 	root, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func openSharedPort(t *testing.T) sharedPort {
 	p.routes.grpc, _ = rpc.NewServer(p.identity.ServerTLS(identity.ServerOptions{}), rpc.Members).Route(p.shared.Addr())
 	var tasks sync.WaitGroup
 	t.Cleanup(tasks.Wait)
-	tasks.Go(func() { _ = p.routes.mux().Serve(t.Context(), p.shared) })
+	tasks.Go(func() { _ = p.routes.mux(entry).Serve(t.Context(), p.shared) })
 	for name, r := range map[string]*rpc.Route{"raft": p.routes.raft, "gossip": p.routes.gossip, "rest": p.routes.rest, "grpc": p.routes.grpc} {
 		context.AfterFunc(t.Context(), func() { _ = r.Close() })
 		tasks.Go(func() {
@@ -79,7 +79,7 @@ func (p sharedPort) reaches(id string, protocols ...string) string {
 }
 
 func TestTheSharedPortSelectsByALPN(t *testing.T) {
-	p := openSharedPort(t)
+	p := openSharedPort(t, model.Node{})
 	peer, agent := model.NodeID("acme", "n2"), model.AgentID("acme", "eu")
 	raft := node.Group("").Restrict(&tls.Config{}).NextProtos
 	for _, c := range []struct {
@@ -106,8 +106,17 @@ func TestTheSharedPortSelectsByALPN(t *testing.T) {
 	}
 }
 
+func TestASeparateRESTPortIsTheOnlyOne(t *testing.T) {
+	p := openSharedPort(t, model.Node{GRPCAddress: "n1:7700", RESTAddress: "n1:7701"})
+	for _, protocols := range [][]string{nil, {"http/1.1"}, {"h2", "http/1.1"}} {
+		if got := p.reaches("", protocols...); got != "grpc" {
+			t.Errorf("a client offering %q reaches %q", protocols, got)
+		}
+	}
+}
+
 func TestGossipVerifiesTheNodeThatItDials(t *testing.T) {
-	p := openSharedPort(t)
+	p := openSharedPort(t, model.Node{})
 	for name, there := range map[string]bool{"n1": true, "n2": false} {
 		conn, err := p.dialGossip(t.Context(), name, p.shared.Addr().String())
 		if err == nil {
