@@ -27,7 +27,6 @@ var elsewhere = map[string]string{
 	"kubectl":    "needs a Kubernetes cluster",
 	"openssl":    "needs the files that a certificate's command has made",
 	"make":       "targets are run by continuous integration; here they must exist",
-	"skopeo":     "needs an image registry",
 	"systemctl":  "needs systemd",
 	"tar":        "packs folders of machines; a suite runs it: e2e/running_test.go",
 }

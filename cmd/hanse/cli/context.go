@@ -101,7 +101,7 @@ optional if the certificate file ends with the federation's root certificate.
 
 The context refers to the credential files by path, so do not move them. The first context becomes the current one.`,
 		Example: `  hanse context set production --operator-token-file ~/production.token
-  hanse context set alice --certificate alice.pem --key alice.key --server n1.example.org:7701
+  hanse context set alice --certificate alice.pem --key alice.key --server n1.example.org:7700
   hanse context set here --socket /var/lib/hanse/server/admin.sock`,
 		Args: daemon.OneArg("a name for the context"), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -46,7 +46,9 @@ func (p *serverParts) runRaftAndPorts(ctx context.Context) error {
 			defer stop()
 			return p.consensus.Run(ctx)
 		},
-		func(context.Context) error { return unlessStopped(serving, p.routes.mux(p.node).Serve(serving, p.shared)) },
+		func(context.Context) error {
+			return unlessStopped(serving, p.routes.mux(p.node).Serve(serving, p.shared))
+		},
 		func(context.Context) error { return unlessStopped(serving, p.routes.raft.Serve(serving, p.raft)) },
 	)
 }

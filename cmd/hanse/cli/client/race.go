@@ -94,7 +94,7 @@ func (c *Client) send(ctx context.Context, by *http.Client, method, path string,
 func (c *Client) noNode(unreachable []error) error {
 	err := fmt.Errorf("%w: %w", ErrNoNode, errors.Join(unreachable...))
 	if len(c.Nodes) == 1 && !c.BySocket() {
-		err = fmt.Errorf("%w; only this node was tried: if the federation has others, pass one with --server HOST:7701, and all of them will be remembered", err)
+		err = fmt.Errorf("%w; only this node was tried: if the federation has others, pass one with --server HOST:PORT, and all of them will be remembered", err)
 	}
 	return process.WithCode(process.ExitUnavailable, err)
 }
