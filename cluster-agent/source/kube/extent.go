@@ -57,7 +57,7 @@ func (x *index) settleExtent(before capture.Cluster) {
 	}
 }
 
-// unclaimed returns the addresses for which sidecars do nothing, sorted. A pod that has ended can still list the address of a new one.
+// unclaimed returns the addresses for which sidecars do nothing, sorted.
 func (m *mesh) unclaimed(list []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.SortedFunc(slices.Values(list), netip.Addr.Compare), func(ip netip.Addr) bool {
 		return m.cluster.Addresses.At(capture.Key(ip)) != nil || m.cluster.Forwards.At(capture.Key(ip)) != nil

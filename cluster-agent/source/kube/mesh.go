@@ -26,6 +26,8 @@ type mesh struct {
 	pods map[objectKey]bool
 	// claims has the keys in cluster.Addresses of each Service, by its path, and of each captured pod, by its workload ID.
 	claims map[string][]string
+	// displaced has the claims that a later one of the same key hides. A pod that has ended can still list the address of a new one.
+	displaced map[string][]*capture.Address
 	// forwardsChanged and extentChanged are set if those parts of cluster must be derived again.
 	forwardsChanged, extentChanged bool
 	handover                       handover
@@ -36,6 +38,7 @@ func (x *index) activateMesh() {
 		return
 	}
 	x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
+	x.mesh.displaced = map[string][]*capture.Address{}
 	x.mesh.handover.services, x.mesh.handover.pods = map[model.ServiceKey]*selection{}, map[objectKey]time.Time{}
 	for name := range x.services.held {
 		x.touch(serviceKey(name))
@@ -198,27 +201,47 @@ func withEntry[V any](m treap.Map[*V], key string, value *V) treap.Map[*V] {
 	return m.With(key, value)
 }
 
-// claim replaces the addresses of a Service or pod. An address that another one has claimed since stays that one's.
+// claim replaces the addresses of a Service or pod. Of several claims of an address, the latest holds.
 func (m *mesh) claim(owner string, addresses []string, like capture.Address) {
 	var keys []string
 	like.Owner = owner
-	for _, text := range addresses {
-		if ip, err := netip.ParseAddr(text); err == nil {
-			a := like
-			a.IP, keys = ip, append(keys, capture.Key(ip))
-			if held := m.cluster.Addresses.At(capture.Key(ip)); held == nil || held.Owner == owner || !slices.Contains(m.claims[owner], capture.Key(ip)) {
-				m.cluster.Addresses = withEntry(m.cluster.Addresses, capture.Key(ip), &a)
-			}
+	for _, ip := range parseIPs(addresses) {
+		a, key := like, capture.Key(ip)
+		a.IP, keys = ip, append(keys, key)
+		if i := slices.IndexFunc(m.displaced[key], ownedBy(owner)); i >= 0 {
+			m.displaced[key][i] = &a
+			continue
 		}
+		if held := m.cluster.Addresses.At(key); held != nil && held.Owner != owner {
+			m.displaced[key] = append(m.displaced[key], held)
+		}
+		m.cluster.Addresses = withEntry(m.cluster.Addresses, key, &a)
 	}
 	for _, key := range m.claims[owner] {
-		if held := m.cluster.Addresses.At(key); held != nil && held.Owner == owner && !slices.Contains(keys, key) {
-			m.cluster.Addresses = m.cluster.Addresses.Without(key)
+		if !slices.Contains(keys, key) {
+			m.release(owner, key)
 		}
 	}
 	if m.claims[owner] = keys; keys == nil {
 		delete(m.claims, owner)
 	}
+}
+
+// release ends a claim. If that held, the one before it holds again.
+func (m *mesh) release(owner, key string) {
+	rest := slices.DeleteFunc(append(m.displaced[key], m.cluster.Addresses.At(key)), ownedBy(owner))
+	var next *capture.Address
+	if n := len(rest); n > 0 {
+		next, rest = rest[n-1], rest[:n-1]
+	}
+	m.cluster.Addresses = withEntry(m.cluster.Addresses, key, next)
+	if m.displaced[key] = rest; len(rest) == 0 {
+		delete(m.displaced, key)
+	}
+}
+
+func ownedBy(owner string) func(*capture.Address) bool {
+	return func(a *capture.Address) bool { return a.Owner == owner }
 }
 
 // settleService updates the mesh for a Service, and reports whether sidecars handle it. They go on doing so when its last captured pod has gone, because

@@ -371,3 +371,25 @@ func TestOnlyTheLatestFormerServiceAcceptsClients(t *testing.T) {
 		}
 	}
 }
+
+func TestAPodKeepsAnAddressThatAnEndedOneStillListed(t *testing.T) {
+	for _, order := range [][]string{{"ended", "live"}, {"live", "ended"}} {
+		x, pods := newIndex("eu", "hanse-system"), map[string]*corev1.Pod{}
+		for _, name := range order {
+			pods[name] = replica(name, "10.1.0.1", "1")
+			pods[name].Name = name
+			x.pods.put(pods[name])
+			x.next()
+		}
+		for _, step := range []struct{ gone, want string }{{"ended", "[live]"}, {"live", "[]"}} {
+			x.pods.dropAny(pods[step.gone])
+			var got []string
+			for _, a := range x.all().Capture.Addresses.All() {
+				got = append(got, a.ServiceAccount)
+			}
+			if fmt.Sprint(got) != step.want || len(x.mesh.displaced) > 0 {
+				t.Errorf("seen in the order %q, without %s: the address is that of %q", order, step.gone, got)
+			}
+		}
+	}
+}
