@@ -62,9 +62,10 @@ type Signal uint8
 // The signals. SignalRenew and SignalNarrow need the lease. They fail if the table was replaced, which empties the sets: narrowing to no range would
 // bypass the whole mesh.
 const (
-	// SignalStart takes the lease, and SignalRenew extends it.
+	// SignalStart takes the lease, SignalRenew extends it, and SignalEnd gives it up.
 	SignalStart Signal = ResumeTTL + 1 + iota
 	SignalRenew
+	SignalEnd
 	// SignalBypass and SignalRecapture add and remove a bypassed host.
 	SignalBypass
 	SignalRecapture
@@ -94,6 +95,7 @@ func signalRules(family netip.Prefix) (out []Rule) {
 	}{
 		{SignalStart, Add, leased, nil},
 		{SignalRenew, Add, leased, []Set{leased}},
+		{SignalEnd, Remove, leased, nil},
 		{SignalBypass, Add, bypassed, nil},
 		{SignalRecapture, Remove, bypassed, nil},
 		{SignalBlock, Add, blocks, nil},

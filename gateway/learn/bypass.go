@@ -16,11 +16,16 @@ func (l *Learner) Bypassed(extent *capture.Extent, podIPs []netip.Addr, connecte
 	foreign := func(a netip.Addr) bool {
 		return !slices.ContainsFunc(podIPs, func(pod netip.Addr) bool { return pod.Is4() == a.Is4() })
 	}
-	hosts = map[netip.Addr]bool{}
-	for _, e := range l.hosts {
-		if e.Bypassed() && len(hosts) < capture.MaxBypassed && !foreign(e.Address.Addr()) {
-			hosts[e.Address.Addr()] = true
+	var learned []netip.Addr
+	for to, d := range l.destinations {
+		if d.entry != nil && d.entry.Bypassed() && !foreign(to.Addr()) {
+			learned = append(learned, to.Addr())
 		}
+	}
+	slices.SortFunc(learned, netip.Addr.Compare)
+	hosts, learned = map[netip.Addr]bool{}, slices.Compact(learned)
+	for _, ip := range learned[:min(len(learned), capture.MaxBypassed)] {
+		hosts[ip] = true
 	}
 	if extent == nil {
 		return hosts, nil

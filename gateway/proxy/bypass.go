@@ -14,6 +14,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/internal/ttl"
 )
 
@@ -33,8 +34,26 @@ func SignalRules(ctx context.Context, ip netip.Addr, signal capture.Signal) erro
 		_ = conn.Close()
 		return errors.New("the pod's rules are missing, or of an older release: replace the pod")
 	}
+	for _, unroutable := range []error{syscall.ENETUNREACH, syscall.EHOSTUNREACH, syscall.EINVAL, syscall.EACCES} {
+		if errors.Is(err, unroutable) {
+			return fmt.Errorf("%w: %w", errNoRoute, err)
+		}
+	}
 	return fmt.Errorf("the pod's rules do not respond: %w", err)
 }
+
+// errNoRoute is the error of a signal that fails before it reaches the rules. The application cannot connect to that address either.
+var errNoRoute = errors.New("the pod has no route")
+
+// presence is what a proxy knows of a host in the set.
+type presence int
+
+const (
+	maybePresent presence = iota
+	present
+	// skipped hosts had no route, and stay captured.
+	skipped
+)
 
 // Bypass keeps the sets of a pod's rules. It is not safe for concurrent use.
 type Bypass struct {
@@ -43,8 +62,8 @@ type Bypass struct {
 	// Signal is SignalRules.
 	Signal func(context.Context, netip.Addr, capture.Signal) error
 
-	// hosts are those of the file, with true for the ones that are known to be in the set. ranges is nil until the lease is taken.
-	hosts  map[netip.Addr]bool
+	// hosts are those of the file. ranges is nil until the lease is taken.
+	hosts  map[netip.Addr]presence
 	ranges map[netip.Prefix]bool
 }
 
@@ -75,6 +94,12 @@ func (c *Capture) KeepBypass(ctx context.Context, b *Bypass) error {
 
 const bypassTopic = "bypass"
 
+// RulesWritten signals that a pod's rules are new. The proxy is unready until KeepBypass has filled their sets.
+func (c *Capture) RulesWritten() {
+	c.cfg.State.SetUnready(bypassTopic, "the addresses outside the mesh are not yet exempt from capture")
+	run.Signal(c.bypassChanged)
+}
+
 // toBypass returns the arguments of Bypass.Apply, once the agent has configured capture.
 func (c *Capture) toBypass() (hosts map[netip.Addr]bool, ranges []netip.Prefix, configured bool) {
 	c.mu.Lock()
@@ -83,7 +108,8 @@ func (c *Capture) toBypass() (hosts map[netip.Addr]bool, ranges []netip.Prefix, 
 	return hosts, ranges, c.table != nil
 }
 
-// Apply renews the lease, and bypasses the hosts and, unless there are none, everything outside the ranges. After an error the next call starts again.
+// Apply renews the lease, and bypasses the hosts and, unless there are none, everything outside the ranges. After an error nothing is bypassed, and
+// the next call starts again.
 func (b *Bypass) Apply(ctx context.Context, podIPs []netip.Addr, hosts map[netip.Addr]bool, ranges []netip.Prefix) error {
 	// Whatever captures more comes first, because taking the lease revives the sets of an earlier proxy.
 	err := b.recapture(ctx, hosts)
@@ -95,6 +121,7 @@ func (b *Bypass) Apply(ctx context.Context, podIPs []netip.Addr, hosts map[netip
 	}
 	if err != nil {
 		b.hosts, b.ranges = nil, nil
+		_ = b.send(ctx, podIPs, capture.SignalEnd) // If this fails too, the lease expires.
 	}
 	return err
 }
@@ -117,14 +144,20 @@ func (b *Bypass) recapture(ctx context.Context, wanted map[netip.Addr]bool) erro
 			return err
 		}
 	}
-	for ip := range b.hosts {
+	for ip, state := range b.hosts {
 		if wanted[ip] {
 			continue
 		}
-		if err := b.Signal(ctx, ip, capture.SignalRecapture); err != nil {
+		var err error
+		if state != skipped {
+			err = b.Signal(ctx, ip, capture.SignalRecapture)
+		}
+		// A host without a route stays listed, and is removed once the route is back.
+		if err == nil {
+			delete(b.hosts, ip)
+		} else if !errors.Is(err, errNoRoute) {
 			return err
 		}
-		delete(b.hosts, ip)
 	}
 	return nil
 }
@@ -138,9 +171,9 @@ func (b *Bypass) load() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read %s: %w", b.File, err)
 	}
-	b.hosts = map[netip.Addr]bool{}
+	b.hosts = map[netip.Addr]presence{}
 	for _, ip := range list {
-		b.hosts[ip] = false
+		b.hosts[ip] = maybePresent
 	}
 	return nil
 }
@@ -154,32 +187,63 @@ func (b *Bypass) narrow(ctx context.Context, podIPs []netip.Addr, ranges []netip
 	if err := b.send(ctx, podIPs, lease...); err != nil {
 		return err
 	}
-	if len(ranges) == 0 {
-		return b.send(ctx, podIPs, capture.SignalWiden)
-	}
-	for _, p := range ranges {
-		if b.ranges[p] {
-			continue
+	for _, pod := range podIPs {
+		scope, err := b.addRanges(ctx, pod, ranges)
+		if err == nil {
+			err = b.Signal(ctx, pod, scope)
 		}
-		// A range's first address can be a broadcast address, to which connect() fails before the rules.
-		if err := b.Signal(ctx, p.Addr().Next(), capture.SignalFor(p)); err != nil {
+		if err != nil {
 			return err
 		}
-		b.ranges[p] = true
 	}
-	return b.send(ctx, podIPs, capture.SignalNarrow)
+	return nil
+}
+
+// addRanges adds the ranges in the family of a pod's address. It returns SignalNarrow if the sets then have all of them, and else SignalWiden.
+func (b *Bypass) addRanges(ctx context.Context, pod netip.Addr, ranges []netip.Prefix) (capture.Signal, error) {
+	scope := capture.SignalWiden
+	for _, p := range ranges {
+		if p.Addr().Is4() != pod.Is4() {
+			continue
+		}
+		if !b.ranges[p] {
+			// A range's first address can be a broadcast address, to which connect() fails before the rules.
+			if err := b.Signal(ctx, p.Addr().Next(), capture.SignalFor(p)); errors.Is(err, errNoRoute) {
+				return capture.SignalWiden, nil // Another part of the range may have a route.
+			} else if err != nil {
+				return scope, err
+			}
+		}
+		b.ranges[p], scope = true, capture.SignalNarrow
+	}
+	return scope, nil
 }
 
 // add adds the hosts that are not known to be in the set, after the file has them.
 func (b *Bypass) add(ctx context.Context, wanted map[netip.Addr]bool) error {
-	missing := slices.DeleteFunc(slices.Collect(maps.Keys(wanted)), func(ip netip.Addr) bool { return b.hosts[ip] })
+	missing := slices.DeleteFunc(slices.Collect(maps.Keys(wanted)), func(ip netip.Addr) bool { return b.hosts[ip] != maybePresent })
 	if len(missing) == 0 {
 		return nil
 	}
-	text, _ := json.Marshal(slices.Collect(maps.Keys(wanted))) // Addresses always marshal.
+	listed := maps.Clone(b.hosts)
+	for _, ip := range missing {
+		b.hosts[ip] = maybePresent
+	}
+	text, _ := json.Marshal(slices.Collect(maps.Keys(b.hosts))) // Addresses always marshal.
 	if err := atomicfile.Write(b.File, text, 0o600); err != nil {
 		return err
 	}
-	maps.Copy(b.hosts, wanted)
-	return b.send(ctx, missing, capture.SignalBypass)
+	for _, ip := range missing {
+		// An earlier proxy may have added a host that has no route now.
+		_, inherited := listed[ip]
+		switch err := b.Signal(ctx, ip, capture.SignalBypass); {
+		case err == nil || errors.Is(err, errNoRoute) && inherited:
+			b.hosts[ip] = present
+		case errors.Is(err, errNoRoute):
+			b.hosts[ip] = skipped
+		default:
+			return err
+		}
+	}
+	return nil
 }

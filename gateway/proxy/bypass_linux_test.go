@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,4 +155,57 @@ func TestBypassingFailsClosed(t *testing.T) {
 	if got := string(fixture.Must(os.ReadFile(file))); got != "damaged" {
 		t.Errorf("the file has become %q", got)
 	}
+}
+
+func TestAddressesWithoutARouteCostOnlyThemselves(t *testing.T) {
+	r := newRules(t)
+	r.ips = append(r.ips, r.v6)
+	r.write()
+	r.Run("ip -6 route del default", "ip route add unreachable 10.1.0.8", "ip route add blackhole 10.1.0.9", "ip route add prohibit 10.3.0.1")
+	b := &Bypass{File: filepath.Join(t.TempDir(), "bypassed"), Signal: r.signalRules}
+	apply := func(hosts, ranges string) {
+		t.Helper()
+		set, list := map[netip.Addr]bool{}, []netip.Prefix{}
+		for host := range strings.FieldsSeq(hosts) {
+			set[netip.MustParseAddr(host)] = true
+		}
+		for text := range strings.FieldsSeq(ranges) {
+			list = append(list, netip.MustParsePrefix(text))
+		}
+		suite.Must(t, b.Apply(t.Context(), r.ips, set, list))
+	}
+	apply("10.1.0.1 10.1.0.8 10.1.0.9", "10.1.0.0/16 fd96::/48 fe80::/64")
+	r.expectCaptured("beside them", map[string]bool{"10.1.0.1": false, "10.1.0.2": true, "10.2.0.1": false})
+
+	r.Run("ip route add unreachable 10.1.0.1")
+	apply("", "10.1.0.0/16 10.3.0.0/16")
+	r.expectCaptured("with a range that cannot be added", map[string]bool{"10.3.0.2": true, "10.2.0.1": true})
+	r.Run("ip route del 10.1.0.1")
+	apply("", "10.1.0.0/16")
+	r.expectCaptured("when the route of a former host is back", map[string]bool{"10.1.0.1": true, "10.2.0.1": false})
+
+	b.File = filepath.Join(b.File, "unwritable")
+	if r.apply(b, "10.1.0.3") == nil {
+		t.Error("a host is added that the file lacks")
+	}
+	r.expectCaptured("after an error", map[string]bool{"10.1.0.3": true, "10.2.0.1": true})
+}
+
+func TestAStrictPodWithoutItsAgentCapturesListedAddresses(t *testing.T) {
+	s := newShop(t)
+	s.editServer(func(p *capture.Pod) { p.Strict = true })
+	s.change(func(in *snapshot.Inputs) {
+		in.Capture.Extent = &capture.Extent{Unmeshed: []netip.Addr{s.plain.v4}, Ranges: []netip.Prefix{capture.Neighbourhood(s.plain.v4)}}
+	})
+	listed := func(want bool) {
+		suite.Eventually(t, "the set", func() error {
+			set := s.server.Run("nft list set inet hanse bypassed_ipv4_addr")
+			return suite.Expect(strings.Contains(set, s.plain.v4.String()) == want, "%s", set)
+		})
+	}
+	listed(true)
+	s.away.Store(true)
+	s.server.wake()
+	listed(false)
+	s.expect(map[string]exchange{"a listed address": {s.server.banner, s.plain.at(9000), closed}})
 }

@@ -44,9 +44,9 @@ type Capture struct {
 	learner   learn.Learner
 	resources xds.Interception
 	// table is the destinations table that the learner has, and answers are those of its last step.
-	table   *xds.Resource
-	answers map[string]*xds.DirectoryEntry
-	ready   bool
+	table            *xds.Resource
+	answers          map[string]*xds.DirectoryEntry
+	ready, connected bool
 	// detect is that of the table.
 	detect []uint16
 	// extent is that of extentTable.
@@ -58,7 +58,7 @@ type Capture struct {
 func NewCapture(cfg CaptureConfig) *Capture {
 	c := &Capture{cfg: cfg, wake: make(chan struct{}, 1), bypassChanged: make(chan struct{}, 1)}
 	if c.resources = (xds.Interception{Loopback: cfg.Loopback, Pod: len(cfg.PodIPs) > 0}); c.resources.Pod {
-		cfg.State.SetUnready(bypassTopic, "the addresses outside the mesh are not yet exempt from capture")
+		c.RulesWritten()
 	}
 	c.Step()
 	return c
@@ -72,7 +72,7 @@ func (c *Capture) Request(name string) {
 	c.Wake()
 }
 
-// Wake signals that the configuration has changed, or that Envoy has responded to it. It never blocks.
+// Wake signals that the configuration or the connection to the agent has changed, or that Envoy has responded. It never blocks.
 func (c *Capture) Wake() { run.Signal(c.wake) }
 
 // Run steps whenever something has changed or is due, until ctx ends.
@@ -121,8 +121,12 @@ func (c *Capture) Step() time.Time {
 		c.extentTable, c.extent = table, xds.ReadTable(table).Extent
 		run.Signal(c.bypassChanged)
 	}
+	if connected := c.cfg.Connected(); connected != c.connected {
+		c.connected = connected
+		run.Signal(c.bypassChanged)
+	}
 	c.takeRequests(now)
-	out := c.learner.Step(learn.World{Now: now, Connected: c.cfg.Connected(), Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs})
+	out := c.learner.Step(learn.World{Now: now, Connected: c.connected, Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs})
 	if out.Destinations != nil {
 		c.cfg.Register(out.Destinations)
 	}

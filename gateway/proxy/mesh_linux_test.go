@@ -75,6 +75,7 @@ type testPod struct {
 	cache      *serve.Cache
 	admin      *envoy.Admin
 	rejections Rejections
+	wake       func()
 }
 
 func newMesh(t *testing.T) *mesh {
@@ -175,7 +176,7 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 			})
 		},
 	})
-	p.cache.ForEnvoy, p.cache.OnDemand = true, c.Request
+	p.cache.ForEnvoy, p.cache.OnDemand, p.wake = true, c.Request, c.Wake
 	p.state.OnConfiguration(func(r Configuration) { p.cache.Set("", r.Resources()); c.Wake() })
 	leaf, key := m.issue(&x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature}, model.WorkloadID(testDomain, "shop", p.name))
 	if err := p.state.setCredentials(identity.Credentials{Chain: [][]byte{leaf.Raw}, Key: key}); err != nil {

@@ -47,6 +47,8 @@ type Config struct {
 	Sink   func(xds.Resources)
 	Clock  clock.Clock
 	Logger *slog.Logger
+	// ConnectedChanged, if set, is called after Connected has changed. It must not block.
+	ConnectedChanged func()
 	// Problems takes the failures that last. It is required.
 	Problems *problems.Source
 }
@@ -82,6 +84,12 @@ func (r *Relay) Forget() {
 
 // Connected reports whether a stream to an agent is open.
 func (r *Relay) Connected() bool { return r.connected.Load() }
+
+func (r *Relay) setConnected(is bool) {
+	if r.connected.Store(is); r.cfg.ConnectedChanged != nil {
+		r.cfg.ConnectedChanged()
+	}
+}
 
 // Run gives the Sink the last complete set from disk, if there is one, and then follows agents until ctx ends. A set from agents is
 // complete once every type was answered; a lost agent takes nothing away.
@@ -144,8 +152,8 @@ func (r *Relay) connect(ctx context.Context, h *held) (heard bool, err error) {
 	if err := subscribe(stream, h); err != nil {
 		return false, err
 	}
-	r.connected.Store(true)
-	defer r.connected.Store(false)
+	r.setConnected(true)
+	defer r.setConnected(false)
 	for {
 		resp, err := stream.Recv()
 		if err != nil {

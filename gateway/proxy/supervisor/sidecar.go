@@ -71,7 +71,7 @@ func (p *Supervisor) awaitRules(ctx context.Context) {
 
 // watchCapture keeps a sidecar unready while its pod's connections are not captured, because they would bypass mTLS and policies.
 func (p *Supervisor) watchCapture(ctx context.Context) error {
-	passed := p.clock.Now()
+	passed, captured := p.clock.Now(), false
 	for {
 		reason, pause := captureFailure(ctx, p.workload.Capture.PodIPs), captureRecheck
 		failing := p.clock.Now().Sub(passed)
@@ -80,6 +80,10 @@ func (p *Supervisor) watchCapture(ctx context.Context) error {
 		} else {
 			pause = min(sidecarPoll+failing/10, time.Second)
 		}
+		if reason == "" && !captured {
+			p.capture.RulesWritten()
+		}
+		captured = reason == ""
 		p.core.SetUnready("capture", reason)
 		if reason == "" || failing > 2*captureRecheck {
 			p.core.SetProblem("capture", reason)

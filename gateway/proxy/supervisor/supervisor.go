@@ -197,7 +197,10 @@ func (p *Supervisor) assemble() error {
 		ClassOf: func(context.Context) (string, error) { return selfClass, nil },
 		Events:  envoyEvents{p}, Rejected: p.core.Rejected, Clock: p.clock, Logger: p.logger,
 	})
-	p.relay = relay.New(relay.Config{Connect: p.core.Connect, Dir: p.cfg.Dir, Sink: p.core.SetRelayed, Problems: p.core.Topic("configuration"), Clock: p.clock, Logger: p.logger})
+	p.relay = relay.New(relay.Config{
+		Connect: p.core.Connect, Dir: p.cfg.Dir, Sink: p.core.SetRelayed, ConnectedChanged: p.configurationChanged, Problems: p.core.Topic("configuration"),
+		Clock: p.clock, Logger: p.logger,
+	})
 	p.acks = &acknowledging{
 		wake: make(chan struct{}, 1), following: p.core.Digest,
 		settled: p.inForce, tell: p.core.Client.SetAcknowledged,
