@@ -53,6 +53,7 @@ func installToRequest(t *testing.T, o *operator, s *stage) {
 	t.Logf("requests pass both ways %.0f s after the command began", time.Since(began).Seconds())
 	o.hasRoles("c1-0 voter", "c2-0 voter", "c3-0 voter")
 	o.eventually("check")
+	o.says("no problems found", "check", "--only", "label-unknown")
 }
 
 func exportRule(name string) string {

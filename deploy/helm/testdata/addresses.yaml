@@ -268,7 +268,7 @@ spec:
   template:
     metadata:
       annotations:
-        hanse.dev/node-0: '{"advertise":"us.example.org:443","name":"us-0"}'
+        server.hanse.dev/node-0: '{"advertise":"us.example.org:443","name":"us-0"}'
       labels:
         app.kubernetes.io/component: server
         app.kubernetes.io/name: hanse
@@ -411,7 +411,7 @@ spec:
       - downwardAPI:
           items:
           - fieldRef:
-              fieldPath: metadata.annotations['hanse.dev/node-0']
+              fieldPath: metadata.annotations['server.hanse.dev/node-0']
             path: hanse-server-0
         name: flags
       - name: join

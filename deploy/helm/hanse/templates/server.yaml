@@ -5,7 +5,7 @@
 {{- /* Each node's own flags, as annotations that its pod reads as a file. Unlike a ConfigMap, they restart the pods when they change. */ -}}
 {{- $flags := dict -}}
 {{- range $n, $address := $addresses -}}
-{{- $_ := set $flags (printf "hanse.dev/node-%d" $n) (toJson (dict "name" (printf "%s-%d" $.Values.cluster $n) "advertise" $address)) -}}
+{{- $_ := set $flags (printf "server.hanse.dev/node-%d" $n) (toJson (dict "name" (printf "%s-%d" $.Values.cluster $n) "advertise" $address)) -}}
 {{- end -}}
 {{ include "hanse.account" $c }}
 ---
@@ -88,7 +88,7 @@ spec:
           downwardAPI:
             items:
               {{- range $n, $_ := $addresses }}
-              - {path: hanse-server-{{ $n }}, fieldRef: {fieldPath: "metadata.annotations['hanse.dev/node-{{ $n }}']"}}
+              - {path: hanse-server-{{ $n }}, fieldRef: {fieldPath: "metadata.annotations['server.hanse.dev/node-{{ $n }}']"}}
               {{- end }}
         {{- end }}
         {{- with (.Values.server.bundles).webSecret }}
