@@ -134,7 +134,7 @@ func forward(r *snapshot.CallRule, path pathCase, shares []*routev3.WeightedClus
 		retryAs(a, r.Rule.Retry)
 		repeatByPolicy(to)
 	}
-	limitTime(a, r.Rule)
+	limitTime(to, r.Rule)
 }
 
 // retryAs sets the further attempts that a rule has for its calls.
@@ -157,11 +157,15 @@ func retryAs(a *routev3.RouteAction, r *policy.HTTPRouteRetry) {
 }
 
 // limitTime sets the timeouts that a rule has, of which 0s turns one off. It must follow every change of the retry policy.
-func limitTime(a *routev3.RouteAction, r policy.HTTPRouteRule) {
+func limitTime(to *routev3.Route, r policy.HTTPRouteRule) {
 	if r.Timeouts == nil {
 		return
 	}
+	a := to.GetRoute()
 	request, attempt := r.Limits()
+	if attempt > 0 && to.GetMetadata().GetFilterMetadata()[repeatsKey] == nil {
+		markRetries(to, "timed")
+	}
 	if r.Timeouts.Request != "" {
 		a.Timeout = duration(request)
 	}

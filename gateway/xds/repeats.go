@@ -34,7 +34,8 @@ const (
 )
 
 // repeatScript runs before each retry, and ends the request if it may have been delivered twice. A first attempt counts even if it got a response.
-const repeatScript = `function envoy_on_request(request)
+// Envoy does not tell it why an attempt failed, so on a route with a per-try timeout it assumes that one.
+const repeatScript = `function envoy_on_request(request, timed)
   local sent, received = request:headers():get("` + progressHeader + `"):match("(%d+) (%d+)")
   request:headers():remove("` + progressHeader + `")
   local metadata = request:streamInfo():dynamicMetadata()
@@ -43,7 +44,9 @@ const repeatScript = `function envoy_on_request(request)
   if sent ~= last.sent and received == last.received then
     deliveries = deliveries + 1
   end
-  if deliveries >= 2 then
+  if deliveries >= 2 and timed then
+    request:respond({[":status"] = "504"}, "hanse: no response within the route's backendRequest timeout, and the request was already repeated once\n")
+  elseif deliveries >= 2 then
     request:respond({[":status"] = "503"}, "hanse: the connection was reset before the response, and the request was already repeated once\n")
   end
   metadata:set("` + repeatsKey + `", "last", {sent = sent, received = received, deliveries = deliveries})
@@ -135,8 +138,13 @@ func repeatByPolicy(r *routev3.Route) {
 	}
 	p.RetriableHeaders = append(p.RetriableHeaders, isExactly(notReachedHeader, brokenRetry))
 	throttleRetries(r)
+	markRetries(r, "policy")
+}
+
+// markRetries sets the value that ends throttleFormat.
+func markRetries(r *routev3.Route, value string) {
 	if r.Metadata == nil {
 		r.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{}}
 	}
-	r.Metadata.FilterMetadata[repeatsKey] = textField("limit", "policy")
+	r.Metadata.FilterMetadata[repeatsKey] = textField("limit", value)
 }

@@ -28,7 +28,7 @@ func asProxy(t *testing.T, set Resources, cluster model.ClusterName) Resources {
 // startHosts starts a client's Envoy and a service with one priority for each of some kinds of host: "plain" is the application itself, "sidecar" is an
 // Envoy in front of it, "empty" an Envoy without an application, and "down" refuses connections. The client's Envoy is the last one.
 // The service is in cluster alpha, and windows are sized for a client in cluster from.
-func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.HandlerFunc, traffic *policy.TrafficPolicySpec) (url string, envoys []*process) {
+func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.HandlerFunc, traffic *policy.TrafficPolicySpec, rules ...policy.HTTPRouteRule) (url string, envoys []*process) {
 	alpha, out := newAuthority(t, "alpha.acme"), loopback(freePort(t))
 	s := &snapshot.Snapshot{Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Trust: &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle()}}}
 	var priorities []route.Priority
@@ -50,6 +50,9 @@ func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.Han
 	}
 	sp := served(payments, httpPort(8080), []string{webID}, priorities...)
 	sp.Plain, sp.Traffic, s.Services = len(s.Workloads) < len(priorities), traffic, []*snapshot.ServicePort{sp}
+	for _, r := range rules {
+		sp.Routed, sp.Rules = true, append(sp.Rules, snapshot.CallRule{Route: "r", Number: 1, Rule: r, Backends: []snapshot.Backend{{SNI: sp.SNI}}})
+	}
 	s.Workloads = append(s.Workloads, &snapshot.Workload{Workload: model.Workload{ID: "client", Locality: here}, Calls: []snapshot.Call{{Bind: out, SNI: sp.SNI}}})
 	for _, w := range slices.Clone(s.Workloads) {
 		set := asProxy(t, generate(t, seal(s), w.ID), from)
@@ -59,6 +62,16 @@ func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.Han
 		envoys = append(envoys, envoy)
 	}
 	return "http://" + out, envoys
+}
+
+func TestARepeatedRequestThatTimesOutEndsWith504(t *testing.T) {
+	findEnvoy(t)
+	rule := sharedBy(to("payments", 1))
+	rule.Timeouts = &policy.HTTPRouteTimeouts{BackendRequest: "200ms"}
+	url, _ := startHosts(t, "alpha", "plain", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, nil, rule)
+	if a, err := call(http.DefaultClient, "GET", url, ""); err != nil || a.status != http.StatusGatewayTimeout {
+		t.Errorf("%+v, %v", a, err)
+	}
 }
 
 func TestARequestThatCrashesItsServerIsRepeatedOnce(t *testing.T) {

@@ -13,7 +13,8 @@ import (
 const (
 	// throttleHeader makes repeatFilter run for a first attempt, which removes it.
 	throttleHeader = "x-hanse-throttle"
-	// throttleFormat is the credit's name, followed by "policy" on routes with a user's retry policy. It replaces the header's value, which a client could forge.
+	// throttleFormat is the credit's name, followed by "policy" on routes with a user's retry policy, or else by "timed" on those with a per-try timeout.
+	// It replaces the header's value, which a client could forge.
 	throttleFormat = "%UPSTREAM_CLUSTER% %METADATA(ROUTE:" + repeatsKey + ":limit)%"
 	// finalHeader is the only response header by which Envoy skips a retry.
 	finalHeader = "x-envoy-ratelimited"
@@ -26,12 +27,13 @@ local limit_repeats, credits = envoy_on_request, {}
 function envoy_on_request(request)
   local headers = request:headers()
   local cluster, method = headers:get("` + throttleHeader + `"):match("(.*) policy$"), headers:get(":method")
+  local timed = headers:get("` + throttleHeader + `"):match(" timed$")
   local retry = (headers:get("` + attemptHeader + `") or "1") ~= "1"
   headers:remove("` + throttleHeader + `")
   if cluster then
     request:streamInfo():dynamicMetadata():set("` + repeatsKey + `", "attempt", {cluster = cluster, retry = retry})
   elseif retry and (method == "GET" or method == "HEAD") then
-    return limit_repeats(request)
+    return limit_repeats(request, timed)
   end
   headers:remove("` + progressHeader + `")
 end

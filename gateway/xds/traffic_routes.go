@@ -113,7 +113,7 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 					repeatByPolicy(r)
 				}
 			}
-			limitTime(to, rule)
+			limitTime(r, rule)
 			if f := cmp.Or(rule.Fault, t.Fault); injects(f) {
 				inject(r, f)
 			}
