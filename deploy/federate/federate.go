@@ -46,7 +46,7 @@ type Federation interface {
 	Leave(ctx context.Context, i *install.Installer, cluster string, removal install.Removal) error
 }
 
-// Config is what Install and Uninstall need. Say receives the progress, a line at a time, also from several goroutines.
+// Config holds the settings and dependencies of Install and Uninstall. Say receives the progress, a line at a time, also from several goroutines.
 type Config struct {
 	Clusters    []Cluster
 	Workstation Workstation
@@ -65,7 +65,7 @@ type site struct {
 	found install.Found
 	// hasVolumes is set if nodes have been started here before.
 	hasVolumes bool
-	// before is what the cluster had at the start, and record what it is to have.
+	// before is the cluster's initial state, and record its desired state.
 	before topology.Cluster
 	record topology.Record
 	plan   install.Plan

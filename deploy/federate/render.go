@@ -27,7 +27,7 @@ type Rendered struct {
 	Files      []string        `json:"files"`
 	Nodes      []topology.Node `json:"nodes"`
 	Quorum     topology.Quorum `json:"quorum"`
-	// Expires is when the seed does.
+	// Expires is the seed's expiry.
 	Expires time.Time `json:"expires"`
 }
 

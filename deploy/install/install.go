@@ -81,7 +81,7 @@ type Found struct {
 	// Keys is whether the agent has an identity's keys, Admitted whether it has joined with them at some time, Token whether it has a join token,
 	// which may be good no more.
 	Keys, Admitted, Token bool
-	// Record is what 'hanse install' has stored with SaveRecord; empty in a cluster that it does not manage.
+	// Record is the text from SaveRecord; empty in a cluster that 'hanse install' does not manage.
 	Record string
 }
 

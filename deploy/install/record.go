@@ -21,7 +21,7 @@ const (
 	nodeTokenSecret = "hanse-server-join"
 )
 
-// Survey is what 'hanse install' needs to know of a cluster besides Found.
+// Survey holds the facts about a cluster that 'hanse install' needs besides Found.
 type Survey struct {
 	// ID is the UID of the namespace kube-system, which identifies the cluster.
 	ID string

@@ -18,7 +18,7 @@ type Settings struct {
 	Values      map[string]any `json:"values,omitempty"`
 }
 
-// Request is what the operator asks for. Empty and nil fields keep the recorded settings.
+// Request holds the operator's settings for one run. Empty and nil fields keep the recorded settings.
 type Request struct {
 	Federation  string
 	Image       string

@@ -59,7 +59,7 @@ func checkName(name string) error {
 	return cmp.Or(model.ValidateLabel("the cluster's name", name), model.ValidateLabel("the node's name", name+"-0"))
 }
 
-// Cluster is what a Kubernetes cluster has before anything is changed.
+// Cluster is a Kubernetes cluster's state before any change.
 type Cluster struct {
 	Target
 	// ID is the same for all contexts of one cluster. Region is that of its Kubernetes nodes. Either may be empty.

@@ -176,7 +176,7 @@ type Departure struct {
 	Ends bool
 	// Roles are the changes that move the votes away from the clusters first.
 	Roles []RoleChange
-	// After is what remains.
+	// After is the federation's state without the departing clusters.
 	After State
 }
 
