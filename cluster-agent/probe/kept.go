@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
-	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 // keptFor is the time after which a kept connection is replaced, because only a handshake tests certificates and large packets.
@@ -34,19 +33,22 @@ func (k *kept) release() {
 // Only a prompt success counts on a kept connection. After anything else a new one decides: a gateway closes connections to drain them, and only a TCP
 // handshake tells a longer path from a slow gateway. The time that is lost comes off the new connection's timeouts, so that detection takes no longer.
 func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *kept, doubted bool) {
+	lost := false
 	if began := p.cfg.Clock.Now(); t.kept != nil && began.Before(t.kept.until) {
 		limit := min(t.own.FarFrom(), p.cfg.Patience.ForAnswer(t.own.Connect)/2)
 		bound, cancel := context.WithTimeout(ctx, limit)
 		err := t.kept.repeat(bound)
 		cancel()
-		took := p.cfg.Clock.Now().Sub(began)
+		took, info := p.cfg.Clock.Now().Sub(began), p.info(t.kept.Conn)
 		if err == nil && took < limit {
-			return verdict.Outcome{RoundTrip: took, Lost: tcpinfo.Of(t.kept.Conn).Lost}, t.kept, false
+			return verdict.Outcome{RoundTrip: took, Lost: info.Lost}, t.kept, false
 		}
-		t.spent, doubted = min(took, limit), true
+		// The limit usually ends before TCP retransmits. A slow gateway's kernel would have acknowledged the request.
+		t.spent, doubted, lost = min(took, limit), true, info.Lost || took >= limit && info.Delivery.Pending
 	}
 	t.kept.release()
 	o, k = p.attemptWithMTU(ctx, t)
+	o.Lost = o.Lost || lost
 	return o, k, doubted
 }
 

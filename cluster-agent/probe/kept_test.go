@@ -16,6 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 // keeping is a prober in simulated time whose gateways allow further requests on a connection.
@@ -25,6 +26,8 @@ type keeping struct {
 	// hangs makes the gateways stop responding, and closedUpTo is the number of the last connection that they have closed.
 	hangs      atomic.Bool
 	closedUpTo atomic.Int32
+	// late makes the next request on a kept connection wait for its timeout, and unacknowledged is what the kernel then reports.
+	late, unacknowledged atomic.Bool
 }
 
 func startKeeping(t *testing.T) *keeping {
@@ -47,10 +50,16 @@ func startKeeping(t *testing.T) *keeping {
 				if k.requests.Add(1); number <= k.closedUpTo.Load() {
 					return io.EOF
 				}
+				if k.late.Swap(false) {
+					<-ctx.Done()
+				}
 				return respond(ctx)
 			}, respond(ctx)
 		},
 	})
+	k.info = func(net.Conn) tcpinfo.Info {
+		return tcpinfo.Info{Delivery: tcpinfo.Delivery{Pending: k.unacknowledged.Load()}}
+	}
 	stop := fixture.Run(context.Background(), t, k.Run)
 	t.Cleanup(func() {
 		if stop(); k.open.Load() != 0 {
@@ -156,6 +165,24 @@ func TestAClosedConnectionIsNoFailure(t *testing.T) {
 			t.Error("the connection outlives its target")
 		}
 	})
+}
+
+func TestOnlyALostRequestRaisesThePace(t *testing.T) {
+	// A slow gateway gets a handshake each second. After a loss eight follow at the raised pace, and the other address gets one each second.
+	for lost, want := range map[bool]struct{ least, most int32 }{false: {3, 5}, true: {12, 16}} {
+		synctest.Test(t, func(t *testing.T) {
+			k := startKeeping(t)
+			k.SetTargets([]verdict.Target{{Cluster: "us", Gateway: "a", Address: "192.0.2.1"}, {Cluster: "us", Gateway: "b", Address: "192.0.2.2"}})
+			k.during(5 * time.Second)
+			k.unacknowledged.Store(lost)
+			for k.late.Store(true); k.late.Load(); {
+				k.during(10 * time.Millisecond)
+			}
+			if handshakes, _ := k.during(4 * time.Second); handshakes < want.least || handshakes > want.most {
+				t.Errorf("lost %v: %d handshakes, want %v", lost, handshakes, want)
+			}
+		})
+	}
 }
 
 func TestAnUnusedGatewayIsProbedOnceItMatters(t *testing.T) {

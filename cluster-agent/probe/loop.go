@@ -16,7 +16,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 const (
@@ -184,6 +183,10 @@ func (p *Prober) probe(ctx context.Context, t task) bool {
 	if doubted {
 		pt.waryUntil = now.Add(verdict.DoubtTime)
 	}
+	if doubted && outcome.Lost {
+		// The cluster's other addresses share the path, and handshakes show its losses sooner.
+		p.eachPoint(t.target.Cluster, func(_ verdict.Target, _ netip.Addr, other *point) { other.waryUntil = pt.waryUntil })
+	}
 	before := pt.own
 	changed := p.record(t.target, t.address, pt, verdict.Step(before, outcome, p.cfg.Thresholds, now))
 	pt.began, pt.handshake = began, 0
@@ -267,13 +270,13 @@ func (p *Prober) attempt(ctx context.Context, t task, dial func(context.Context,
 	}
 	// What the kernel has seen of the path counts also when nobody answers at its end.
 	defer func() {
-		info := tcpinfo.Of(conn)
+		info := p.info(conn)
 		if o.RoundTrip, o.Lost = info.RoundTrip, info.Lost; k == nil {
 			_ = conn.Close()
 		}
 	}()
 	o.Connect = p.cfg.Clock.Now().Sub(began)
-	p.connected(t, tcpinfo.Of(conn).RoundTrip)
+	p.connected(t, p.info(conn).RoundTrip)
 	limit = p.cfg.Patience.ForAnswer(o.Connect)
 	bound, cancel = context.WithTimeout(ctx, limit-t.spent)
 	defer cancel()

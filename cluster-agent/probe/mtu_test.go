@@ -9,23 +9,29 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
-func TestAnMTUBlackHoleIsToldFromAFrozenGateway(t *testing.T) {
+func TestAnMTUBlackHoleIsToldFromAFrozenOrSlowGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, frozen := range []bool{false, true} {
+		// The keys are the times that a handshake with small segments takes.
+		for delay, blackHole := range map[time.Duration]bool{0: true, verdict.DefaultPatience.Answer * 9 / 10: false, time.Hour: false} {
 			large, small := &fakeConn{open: new(atomic.Int32)}, &fakeConn{open: new(atomic.Int32)}
 			p := New(Config{
 				Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 				Dial:      func(context.Context, netip.AddrPort) (net.Conn, error) { return large, nil },
 				DialSmall: func(context.Context, netip.AddrPort) (net.Conn, error) { return small, nil },
 				Greet: func(ctx context.Context, conn net.Conn, _ string, _ model.ClusterName) (Repeat, error) {
-					if frozen || conn == large {
+					if conn == large {
 						<-ctx.Done()
+					}
+					select {
+					case <-ctx.Done():
+					case <-time.After(delay):
 					}
 					return nil, ctx.Err()
 				},
@@ -35,8 +41,8 @@ func TestAnMTUBlackHoleIsToldFromAFrozenGateway(t *testing.T) {
 				o, _ := p.attemptWithMTU(t.Context(), next)
 				next.own = verdict.Step(next.own, o, p.cfg.Thresholds, p.cfg.Clock.Now())
 			}
-			if next.own.State != verdict.Bad || strings.Contains(next.own.LastError, "MTU") == frozen {
-				t.Errorf("frozen %v: %+v", frozen, next.own)
+			if next.own.State != verdict.Bad || strings.Contains(next.own.LastError, "MTU") != blackHole {
+				t.Errorf("small segments pass after %v: %+v", delay, next.own)
 			}
 		}
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 // DefaultConcurrency is the default of Config.Concurrency.
@@ -64,6 +65,8 @@ type Prober struct {
 	wake, changed chan struct{}
 	// firstRound is a time in the past that is in step with the probes on kept connections.
 	firstRound time.Time
+	// info is tcpinfo.Of, except in tests.
+	info func(net.Conn) tcpinfo.Info
 
 	mu       sync.Mutex
 	gateways map[gatewayKey]*gateway
@@ -130,7 +133,7 @@ func New(cfg Config) *Prober {
 	p := &Prober{
 		cfg: cfg, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), firstRound: cfg.Clock.Now().Add(-rand.N(cfg.Pace.Steady)),
 		gateways: map[gatewayKey]*gateway{}, answers: map[string][]netip.Addr{}, busy: map[model.ClusterName]int{},
-		firsts: map[model.ClusterName]allowance{}, kept: map[*point]*kept{},
+		firsts: map[model.ClusterName]allowance{}, kept: map[*point]*kept{}, info: tcpinfo.Of,
 	}
 	maps.Copy(p.answers, cfg.Answers)
 	return p

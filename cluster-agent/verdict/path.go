@@ -72,8 +72,8 @@ func (p Path) step(o Outcome, at time.Time) Path {
 	return p
 }
 
-// doubtful reports whether one of the last few probes lost something: a look at more of them tells loss from chance.
+// doubtful reports whether one of the last eight probes lost something: a look at more of them tells loss from chance.
 func (p Path) doubtful() bool {
-	const few = 0b111
+	const few = 0xff
 	return !p.Degraded && p.lost&few != 0
 }

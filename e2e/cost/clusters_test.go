@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"os"
@@ -70,7 +71,9 @@ func TestClusters(t *testing.T) {
 				f.startMeters()
 				f.measurePolicy(ctx, f.measureIdle(ctx))
 				f.measureChange(ctx)
-				f.measureViews(ctx)
+				if f.measureViews(ctx); c.size == 10 {
+					f.measureLoss(ctx)
+				}
 			})
 		})
 	}
@@ -289,7 +292,7 @@ func (f *clusters) startMeters() {
 	f.probeBytes, f.controlBytes, f.membershipBytes = f.meter(gatewayPort), f.meter(grpc...), f.meter(others...)
 }
 
-// usage is what a federation uses in a second: the mean bytes of a cluster, and means of the calling agents and of the nodes.
+// usage holds the costs of a federation for each second, as means over its clusters, calling agents and nodes.
 type usage struct {
 	probes, control, membership float64
 	agent, node                 idleCost
@@ -387,4 +390,25 @@ func (f *clusters) measureChange(ctx context.Context) {
 		}
 	}
 	f.record(f.name+"a new service is in the last cluster after", "%d ms", last.Sub(began).Milliseconds())
+}
+
+// measureLoss measures how soon the paths to watched gateways are degraded when they lose packets, with no delay and no client that could report it.
+func (f *clusters) measureLoss(ctx context.Context) {
+	f.dropOneIn(20, gatewayPort)
+	began, degraded, watched := time.Now(), map[string]time.Duration{}, map[string]bool{}
+	for len(degraded) <= len(watched)*9/10 && time.Since(began) < 2*time.Minute {
+		for i := range f.callers {
+			for _, g := range f.findings(ctx, i) {
+				if path := fmt.Sprint(i, g.Address); !g.Unused && degraded[path] == 0 {
+					if watched[path] = true; g.Degraded {
+						degraded[path] = time.Since(began)
+					}
+				}
+			}
+		}
+		suite.Sleep(ctx, 500*time.Millisecond)
+	}
+	times := slices.Sorted(maps.Values(degraded))
+	f.must(suite.Expect(len(times) > len(watched)*9/10, "%d of %d paths are degraded", len(times), len(watched)))
+	f.record(f.name+"with 5 % loss, half of the paths are degraded after; nine in ten", "%.1f s; %.1f s", times[len(watched)/2].Seconds(), times[len(watched)*9/10].Seconds())
 }
