@@ -387,6 +387,16 @@ var faults = map[string]fault{
 			cluster("ap", says(Path{To: "us", Gateway: "gw-1", State: Reached})), verdict("eu", "us", "gw-1", Reached)),
 		Warning, "gateway-unreachable", "gateway/us/gw-1", []string{"unreachable from eu; reachable from ap", "refused"}, 0,
 	},
+	"an unused gateway that was reached only before its failure": {
+		with(cluster("eu", says(Path{To: "us", Gateway: "gw-1", State: Unreached, Since: now.Add(-time.Minute)}), says(Path{To: "us", Gateway: "gw-2", State: Reached})),
+			cluster("ap", says(Path{To: "us", Gateway: "gw-1", State: Reached, Unused: true, Probed: now.Add(-2 * time.Minute)}))),
+		Error, "gateway-unreachable", "gateway/us/gw-1", []string{"unreachable from eu"}, 0,
+	},
+	"an unused gateway that one has reached since": {
+		with(cluster("eu", says(Path{To: "us", Gateway: "gw-1", State: Unreached, Since: now.Add(-time.Minute)}), says(Path{To: "us", Gateway: "gw-2", State: Reached})),
+			cluster("ap", says(Path{To: "us", Gateway: "gw-1", State: Reached, Unused: true, Probed: now}))),
+		Warning, "gateway-unreachable", "gateway/us/gw-1", []string{"unreachable from eu; reachable from ap"}, 0,
+	},
 	"a cluster that reaches nobody": {
 		with(cluster("eu", says(Path{To: "us", Gateway: "gw-1", State: Unreached}), says(Path{To: "ap", Gateway: "gw-1", State: Unreached})),
 			cluster("ap", says(Path{To: "us", Gateway: "gw-1", State: Reached}), says(Path{To: "eu", Gateway: "gw-1", State: Reached})), cluster("us")),

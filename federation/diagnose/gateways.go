@@ -55,7 +55,7 @@ type way struct{ from, to model.ClusterName }
 // paths judges who reaches whom.
 func (d *diagnosis) paths() {
 	to, open, reached := map[gatewayName][]Path{}, map[way]bool{}, map[model.ClusterName]bool{}
-	for _, p := range Paths(d.report) {
+	for _, p := range withoutOutdated(Paths(d.report)) {
 		g := gatewayName{p.To, p.Gateway}
 		to[g] = append(to[g], p)
 		open[way{p.From, p.To}] = open[way{p.From, p.To}] || p.State != Unreached
@@ -70,6 +70,19 @@ func (d *diagnosis) paths() {
 	}) {
 		d.reach(g, to[g], open)
 	}
+}
+
+// withoutOutdated removes the paths to an unused gateway that were last probed before another cluster lost it. They would suggest that the gateway works.
+func withoutOutdated(paths []Path) []Path {
+	lost := map[gatewayName]time.Time{}
+	for _, p := range paths {
+		if g := (gatewayName{p.To, p.Gateway}); p.State == Unreached && (lost[g].IsZero() || p.Since.Before(lost[g])) {
+			lost[g] = p.Since
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(paths), func(p Path) bool {
+		return p.Unused && p.State == Reached && p.Probed.Before(lost[gatewayName{p.To, p.Gateway}])
+	})
 }
 
 // isolate finds the clusters that reach none of several others, though somebody does: the fault is theirs, and not that of all the others.

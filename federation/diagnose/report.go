@@ -199,6 +199,8 @@ type Path struct {
 	Degraded bool `json:"degraded,omitempty"`
 	// Unused says that the prober sends no requests there, so the state may be minutes old.
 	Unused bool `json:"unused,omitempty"`
+	// Probed is the time of the last probe; zero if unknown.
+	Probed time.Time `json:"-"`
 	// Distance is the round trip by which the prober orders regions; 0 if it does not.
 	Distance time.Duration `json:"-"`
 	// Since is when the state began by the prober's clock; zero when it did not say.

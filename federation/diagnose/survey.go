@@ -140,6 +140,9 @@ func ProbedPaths(from model.ClusterName, found []model.GatewayFinding, err error
 		if f.Since != nil {
 			out[i].Since = *f.Since
 		}
+		if f.Probed != nil {
+			out[i].Probed = *f.Probed
+		}
 	}
 	return Have(out)
 }

@@ -40,9 +40,10 @@ func newGatewayListCommand() *cobra.Command {
                      no other gateway is good.
                      "degraded path": the path has much higher latency or loses packets. Traffic prefers other
                      clusters until 30 s after it recovers.
+                     "unused": this site sends no traffic there, and probes it minutes apart while it is good.
   OWN PROBES         The result of this site's probes.
   ROUND TRIP         The time taken to open the last TCP connection.
-  GOOD FOR, BAD FOR  The other clusters that report each result.
+  GOOD FOR, BAD FOR  The other clusters that use the gateway, by their result, while one of them reports a failure.
 
 -o json prints an array, unlike 'hanse get', which prints an object with "items".`,
 		Example: "  hanse gateway list\n  hanse gateway list -o json", Args: daemon.NoArgs,
@@ -64,8 +65,8 @@ func printGateways(w io.Writer, list []model.GatewayFinding) {
 		if g.Degraded {
 			reachable += " (degraded path)"
 		}
-		if g.Unused {
-			reachable += " (unused: probed rarely)"
+		if g.Unused && g.Probed != nil {
+			reachable += " (unused, probed at " + g.Probed.UTC().Format("15:04:05Z") + ")"
 		}
 		output.Row(w, g.Cluster, g.Gateway, g.Address, reachable, g.Own, roundTripText(g.ConnectSeconds), model.FewNames(g.GoodFor), model.FewNames(g.BadFor), g.LastError)
 	}

@@ -3,17 +3,21 @@ package cli
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func TestGatewaysAsText(t *testing.T) {
-	var drained, degraded, none strings.Builder
-	printGateways(&drained, []model.GatewayFinding{{Reachable: "good", Draining: true}})
-	printGateways(&degraded, []model.GatewayFinding{{Reachable: "good", Degraded: true}})
-	printGateways(&none, nil)
-	if !strings.Contains(drained.String(), "good (out of rotation)") || !strings.Contains(degraded.String(), "good (degraded path)") ||
-		!strings.Contains(none.String(), "no remote gateways are known") {
-		t.Errorf("out of rotation: %s\ndegraded: %s\nnone: %s", &drained, &degraded, &none)
+	for want, list := range map[string][]model.GatewayFinding{
+		"good (out of rotation)":             {{Reachable: "good", Draining: true}},
+		"good (degraded path)":               {{Reachable: "good", Degraded: true}},
+		"good (unused, probed at 00:00:00Z)": {{Reachable: "good", Unused: true, Probed: new(time.Time)}},
+		"no remote gateways are known":       nil,
+	} {
+		var text strings.Builder
+		if printGateways(&text, list); !strings.Contains(text.String(), want) {
+			t.Errorf("want %q in %s", want, &text)
+		}
 	}
 }
