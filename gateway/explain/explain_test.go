@@ -413,3 +413,12 @@ func TestAnUnreadyWriterWouldNotBeTried(t *testing.T) {
 		t.Errorf("got %+v", e.WhatIf)
 	}
 }
+
+func TestTheAgeOfAnUnusedGatewaysProbeIsShown(t *testing.T) {
+	probed := time.Date(2026, 3, 1, 11, 0, 0, 0, time.UTC)
+	for unused, want := range map[bool]string{false: "own probes: good", true: "own probes: good, last probed 2026-03-01T11:00:00Z because the cluster is not in use"} {
+		if got := ownProbes(model.GatewayFinding{Own: "good", Reachable: "good", Unused: unused, Probed: &probed}); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

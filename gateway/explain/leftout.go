@@ -55,13 +55,13 @@ func (x *explainer) whyLeftOut(c route.RemoteCapacity) string {
 	points := x.port.Request.Gateways[c.Cluster]
 	switch {
 	case len(points) == 0:
-		return fmt.Sprintf("cluster %s has no known gateway: start one there with 'hanse proxy --gateway'", c.Cluster)
+		return fmt.Sprintf("cluster %s has no known gateway: 'hanse check' shows if one was lost, and 'hanse proxy --gateway' starts one", c.Cluster)
 	case x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever:
 		return x.tierText(c.Cluster, c.Locality)
 	case x.port.Request.Order.Fenced() && c.Ready == 0:
 		return x.unreadyText()
 	case !slices.ContainsFunc(points, func(p route.GatewayPoint) bool { return !p.Draining }):
-		return fmt.Sprintf("all gateways of cluster %s are draining, and other endpoints are available", c.Cluster)
+		return fmt.Sprintf("all gateways of cluster %s are draining or not ready, and other endpoints are available", c.Cluster)
 	default:
 		return fmt.Sprintf("the gateways of cluster %s have the same addresses as those of a nearer cluster", c.Cluster)
 	}
