@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/internal/immutable"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
@@ -78,7 +79,7 @@ func (c *Core) bindBundle(m model.Cluster) {
 // bundlesInForce returns the site's own bundle and those of current members, by trust domain; c.mu is held. The bundle of a former member is kept, so
 // that only its own CA or an operator can name a successor, but its certificates are not accepted.
 func (c *Core) bundlesInForce() []model.Bundle {
-	if c.inForce.view == c.view && c.inForce.held.Is(c.bundles) {
+	if c.inForce.view == c.view && immutable.Same(c.inForce.held.Entries(), c.bundles.Entries()) {
 		return c.inForce.list
 	}
 	var out []model.Bundle

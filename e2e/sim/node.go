@@ -161,12 +161,12 @@ func (n *node) Origins() []catalog.Origin { return n.catalog.Origins() }
 // Digest is the catalog's.
 func (n *node) Digest(origin model.ClusterName) []byte { return n.catalog.Digest(origin) }
 
-// SharedSince is what feeds are told from.
+// SharedSince returns the changes that agents' feeds receive.
 func (n *node) SharedSince(origin model.ClusterName, have model.Version) (model.Batch, bool) {
 	return n.catalog.SharedSince(origin, have)
 }
 
-// Since is what peers are told from.
+// Since returns the changes that other nodes receive.
 func (n *node) Since(origin model.ClusterName, have model.Version) (model.Batch, bool) {
 	return n.w.seams.since(n.catalog, origin, have)
 }

@@ -40,7 +40,7 @@ type origin struct {
 type record struct {
 	signed model.SignedRecord
 	seq    uint64
-	// private is what isPrivate returns.
+	// private is set if the record is for nodes only.
 	private bool
 }
 

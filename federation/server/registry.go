@@ -57,7 +57,7 @@ func (s *Server) Refusals(cluster model.ClusterName) []Refusal {
 type sessions struct {
 	mu   sync.Mutex
 	open map[*session]Session
-	// superseded has those that have ever been.
+	// superseded indexes those that were ever superseded, so that a list of 1,000 clusters does not read all sessions for each.
 	superseded map[*session]bool
 }
 

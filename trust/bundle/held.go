@@ -137,11 +137,6 @@ func (h Held) Forget(trustDomain string) Held {
 // Entries lists the trusted bundles, sorted by trust domain. The slice is shared: do not change it.
 func (h Held) Entries() []Entry { return h.entries }
 
-// Is reports whether two values are copies of each other.
-func (h Held) Is(other Held) bool {
-	return len(h.entries) == len(other.entries) && (len(h.entries) == 0 || &h.entries[0] == &other.entries[0])
-}
-
 func (h Held) with(e Entry) Held {
 	at, held := h.find(e.Bundle.TrustDomain)
 	rest := h.entries[at:]

@@ -1,11 +1,17 @@
 package cli
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 func TestOrphansAreThoseOfTheJoiningCluster(t *testing.T) {
@@ -17,6 +23,24 @@ func TestOrphansAreThoseOfTheJoiningCluster(t *testing.T) {
 	for name, want := range map[model.ClusterName][]string{"ap": {"shop--ap"}, "eu": nil, "us": nil} {
 		if got := orphans(name, members); !slices.Equal(got, want) {
 			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestAJoinAsksAgentsAboutUnusedGateways(t *testing.T) {
+	for own, want := range map[string]string{"good": "", "unknown": "requests do not get through from eu to ap"} {
+		lists := map[string]any{
+			"/v1/clusters":           []rest.ClusterView{{Cluster: model.Cluster{Name: "ap"}, Feed: &rest.Feed{}}, {Cluster: model.Cluster{Name: "eu"}, Feed: &rest.Feed{}}},
+			"/v1/services":           []rest.ServiceView{{Offers: []rest.Offer{{Cluster: "ap", ImportedBy: []model.ClusterName{"eu"}}}}},
+			"/v1/agents/eu/gateways": []model.GatewayFinding{{Cluster: "ap", Own: own, Unused: true}},
+		}
+		node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			process.WriteJSON(w, map[string]any{"items": lists[r.URL.Path]})
+		}))
+		t.Cleanup(node.Close)
+		c := &client.Client{Nodes: []string{node.URL}, HTTP: node.Client(), Clock: clock.Real{}, Progress: io.Discard}
+		if got, _, err := (&clusterJoin{name: "ap"}).lacking(t.Context(), c, true); got != want || err != nil {
+			t.Errorf("%s: %q, %v", own, got, err)
 		}
 	}
 }
