@@ -122,8 +122,10 @@ const (
 	// ProblemCARotation: a rotation or renewal of the cluster's CA is held up. ProblemCAInvalid: some peers reject what that CA signs.
 	ProblemCARotation ProblemCode = "ca-rotation"
 	ProblemCAInvalid  ProblemCode = "ca-invalid"
-	// ProblemBackupOutdated: the CA of a VM site has recently rotated by itself, which makes earlier backups of its agent unusable.
+	// ProblemBackupOutdated: the last backup of a VM site's agent lacks some machines. If the agent knows of no backup: its CA has recently rotated by itself.
 	ProblemBackupOutdated ProblemCode = "agent-backup-outdated"
+	// ProblemBackupUnusable: the last backup of a VM site's agent could no longer restore the site.
+	ProblemBackupUnusable ProblemCode = "agent-backup-unusable"
 	// ProblemAgentIsolated: proxies cannot reach the agent, which keeps their workloads registered.
 	ProblemAgentIsolated ProblemCode = "agent-isolated"
 	// ProblemRevocationKept: another cluster no longer lists a revocation, and the site still enforces it.

@@ -84,6 +84,7 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemUpstreamUnknown:     {"upstream-unknown", SeverityWarning, 0},
 	ProblemWorkloadLost:        {"workload-lost", SeverityWarning, 0},
 	ProblemWrongProtocol:       {"wrong-protocol", SeverityWarning, 0},
+	ProblemBackupUnusable:      {"agent-backup-unusable", SeverityWarning, 0},
 	ProblemBackupOutdated:      {"agent-backup-outdated", SeverityInfo, 0},
 	ProblemConnectMasked:       {"connect-masked", SeverityInfo, 0},
 	ProblemFailbackPending:     {"failback-pending", SeverityInfo, 5 * time.Second},

@@ -35,13 +35,15 @@ type Admin struct {
 	Explain func(explain.Question) (explain.Explanation, error)
 	// Sessions returns how many TCP sessions of the site's callers a revocation in a cluster closes at most.
 	Sessions func(model.ClusterName) uint64
+	// Backup and RecordBackup serve the two requests of 'hanse agent backup'.
+	Backup, RecordBackup http.HandlerFunc
 }
 
 // admin returns this agent's admin API.
 func (a *agentParts) admin() Admin {
 	return Admin{
 		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, CA: a.siteCA, Address: a.opts.Address,
-		Explain: a.explain, Sessions: a.sessionsEndedBy,
+		Explain: a.explain, Sessions: a.sessionsEndedBy, Backup: a.serveBackup, RecordBackup: a.recordBackup,
 	}
 }
 
@@ -58,6 +60,8 @@ func (a Admin) Handler() http.Handler {
 	mux.HandleFunc("GET /v1/gateways", func(w http.ResponseWriter, _ *http.Request) { process.WriteJSON(w, a.Core.Gateways()) })
 	mux.HandleFunc("GET /v1/explain", a.explainHere)
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { process.WriteJSON(w, a.status()) })
+	mux.HandleFunc("GET /v1/backup", a.Backup.ServeHTTP)
+	mux.HandleFunc("PUT /v1/backup", a.RecordBackup.ServeHTTP)
 	mux.HandleFunc("POST /v1/confirm-removals", a.confirmRemovals)
 	mux.HandleFunc("PUT /v1/cluster-drain", a.drain)
 	mux.HandleFunc("GET /v1/bundles", func(w http.ResponseWriter, _ *http.Request) {

@@ -58,6 +58,7 @@ type agentParts struct {
 	siteCA       *ca.WorkloadSigner
 	siteIdentity *identity.Source
 	rotator      *rotation.Rotator
+	lastBackup   atomic.Pointer[backupRecord]
 	// invalidToken is a signal that an Envoy has rejected a user's token.
 	invalidToken chan struct{}
 

@@ -34,7 +34,8 @@ func (a *agentParts) deriveProblems() {
 	}
 	a.known.Derive("ca", a.rotator.Problems)
 	if a.kube == nil {
-		a.known.Derive("backup", a.rotator.BackupProblems)
+		a.loadBackupRecord()
+		a.known.Derive("backup", a.backupProblems)
 	}
 }
 

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -45,4 +46,10 @@ type WorkloadTokenRequest struct {
 type WorkloadTokenAnswer struct {
 	ID   string `json:"id"`
 	Text string `json:"text"`
+}
+
+// Backup is the response to 'hanse agent backup'. The command returns Record to the agent once Archive is saved.
+type Backup struct {
+	Archive []byte          `json:"archive"`
+	Record  json.RawMessage `json:"record"`
 }

@@ -14,4 +14,6 @@ const (
 	EpochFile     = "epoch"
 	// AuthoritiesFile has the CAs by which the agent believes federation nodes.
 	AuthoritiesFile = "authorities.json"
+	// BackupFile describes the last backup.
+	BackupFile = "backup.json"
 )

@@ -235,7 +235,11 @@ var faults = map[string]fault{
 	},
 	"a backup from before a rotation": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemBackupOutdated, Text: "text"}))),
-		Info, "agent-backup-outdated", "cluster/eu", []string{"copy the agent"}, 0,
+		Info, "agent-backup-outdated", "cluster/eu", []string{"hanse agent backup"}, 0,
+	},
+	"a backup that cannot restore": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemBackupUnusable, Text: "text"}))),
+		Warning, "agent-backup-unusable", "cluster/eu", []string{"hanse agent backup"}, 0,
 	},
 	"an agent that no proxy reaches": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemAgentIsolated, Text: "text"}))),

@@ -56,12 +56,20 @@ backup is marked as possibly outdated, with the time of its latest change.`,
 	return cmd
 }
 
-func (s *saveOptions) run(cmd *cobra.Command, path string) error {
-	if _, err := os.Stat(path); path != standardOutput && !s.force && !errors.Is(err, fs.ErrNotExist) {
+// mayHoldBackup returns an error if a backup must not replace a file.
+func mayHoldBackup(path string, force bool) error {
+	if _, err := os.Stat(path); path != standardOutput && !force && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s already exists: choose another name, or overwrite it with --force", path)
 	}
 	if holdsKey(path) {
 		return fmt.Errorf("%s contains a private key, which the backup would destroy: choose another name", path)
+	}
+	return nil
+}
+
+func (s *saveOptions) run(cmd *cobra.Command, path string) error {
+	if err := mayHoldBackup(path, s.force); err != nil {
+		return err
 	}
 	c, err := s.Client()
 	if err != nil {
