@@ -76,7 +76,7 @@ func newGatewayMetrics(gateways func() []model.GatewayFinding) gatewayMetrics {
 	return gatewayMetrics{
 		reachable: prometheus.NewDesc("hanse_gateway_reachable",
 			"1 if the gateway address is used for traffic, 0 if it is avoided; absent while unknown", labels, nil),
-		probe:    prometheus.NewDesc("hanse_gateway_probe_seconds", "duration of the last successful probe, including TCP connect, TLS handshake and response", labels, nil),
+		probe:    prometheus.NewDesc("hanse_gateway_probe_seconds", "duration of the last successful probe, including the TCP and TLS handshakes unless it used a kept connection", labels, nil),
 		gateways: gateways,
 	}
 }

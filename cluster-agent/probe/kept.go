@@ -2,14 +2,21 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 )
 
-// keptFor is the time after which a kept connection is replaced, because only a handshake tests certificates and large packets.
-const keptFor = time.Minute
+const (
+	// keptFor is the time after which a kept connection is replaced, because only a handshake tests certificates and large packets.
+	keptFor = time.Minute
+	// connectEvery is the number of requests on a kept connection of which one also tests a new TCP connection: a changed firewall or load balancer rejects
+	// only those. That takes 224 bytes.
+	connectEvery = 3
+)
 
 // Repeat sends another request on the connection of a probe, and waits for the response. It must return when ctx ends.
 type Repeat func(ctx context.Context) error
@@ -19,6 +26,7 @@ type kept struct {
 	net.Conn
 	repeat Repeat
 	until  time.Time
+	uses   int
 }
 
 // release closes the connection; k may be nil.
@@ -37,7 +45,7 @@ func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *
 	if began := p.cfg.Clock.Now(); t.kept != nil && began.Before(t.kept.until) {
 		limit := min(t.own.FarFrom(), p.cfg.Patience.ForAnswer(t.own.Connect)/2)
 		bound, cancel := context.WithTimeout(ctx, limit)
-		err := t.kept.repeat(bound)
+		err := p.repeat(bound, t)
 		cancel()
 		took, info := p.cfg.Clock.Now().Sub(began), p.info(t.kept.Conn)
 		if err == nil && took < limit {
@@ -50,6 +58,26 @@ func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *
 	o, k = p.attemptWithMTU(ctx, t)
 	o.Lost = o.Lost || lost
 	return o, k, doubted
+}
+
+// repeat sends a request on the task's kept connection, and tests a new one meanwhile if that is due.
+func (p *Prober) repeat(ctx context.Context, t task) error {
+	if t.kept.uses++; t.kept.uses%connectEvery != 0 {
+		return t.kept.repeat(ctx)
+	}
+	connected := make(chan error)
+	go func() {
+		conn, err := p.cfg.Dial(ctx, netip.AddrPortFrom(t.address, t.target.Port))
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			// A reset is one packet instead of three.
+			_ = tcp.SetLinger(0)
+		}
+		if err == nil {
+			_ = conn.Close()
+		}
+		connected <- err
+	}()
+	return errors.Join(t.kept.repeat(ctx), <-connected)
 }
 
 // mayKeep reports whether the next probe of an address may use the connection of the last one; p.mu is held.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,8 @@ type keeping struct {
 	closedUpTo atomic.Int32
 	// late makes the next request on a kept connection wait for its timeout, and unacknowledged is what the kernel then reports.
 	late, unacknowledged atomic.Bool
+	// refuses rejects new connections only.
+	refuses atomic.Bool
 }
 
 func startKeeping(t *testing.T) *keeping {
@@ -41,6 +44,9 @@ func startKeeping(t *testing.T) *keeping {
 	k.Prober = New(Config{
 		Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 		Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+			if k.refuses.Load() {
+				return nil, syscall.ECONNREFUSED
+			}
 			k.open.Add(1)
 			return &fakeConn{open: &k.open}, nil
 		},
@@ -143,6 +149,20 @@ func TestAKeptConnectionDoesNotDelayDetection(t *testing.T) {
 			t.Errorf("%v after %v, want bad within %v", p.State, p.Since.Sub(last), limit)
 		}
 	})
+}
+
+func TestAKeptConnectionDoesNotHideThatNewOnesAreRefused(t *testing.T) {
+	for phase := range connectEvery {
+		synctest.Test(t, func(t *testing.T) {
+			k := startKeeping(t)
+			k.aim(1, verdict.Watched)
+			k.during(time.Duration(5+phase) * time.Second)
+			k.refuses.Store(true)
+			if k.during(3400 * time.Millisecond); k.Points("c0")[0].State != verdict.Bad {
+				t.Errorf("%+v", k.Points("c0")[0])
+			}
+		})
+	}
 }
 
 func TestAClosedConnectionIsNoFailure(t *testing.T) {

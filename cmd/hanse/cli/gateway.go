@@ -19,7 +19,7 @@ func NewGatewayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gateway",
 		Short: "Inspect other clusters' gateways from this site (run on the agent's host)",
-		Long: `A site's agent probes the gateways of every cluster that it imports services from, with a full mTLS handshake. Its own
+		Long: `A site's agent probes the gateways of every cluster that it imports services from, over mTLS. Its own
 result determines whether a gateway gets traffic. If another cluster's agent disagrees, it probes more often. Until it
 has its own result, it follows the other agents, if at least two agree.
 
