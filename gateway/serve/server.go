@@ -14,6 +14,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 // Events receives the events of all streams. Calls come from the streams' own goroutines, several at a time, and must not block.
@@ -73,28 +74,15 @@ type stream = discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServe
 // DeltaAggregatedResources serves one stream, whose class is fixed for its life. Requests are read by a goroutine of their own, so a client that sends before it
 // reads cannot block the stream.
 func (s *Server) DeltaAggregatedResources(st stream) error {
-	name, err := s.cfg.ClassOf(st.Context())
-	if err != nil {
-		s.cfg.Logger.Warn("xds stream refused", "error", err)
+	var session *session
+	if err := run.Aside(func() (err error) { session, err = s.open(st.Context()); return err }); err != nil {
 		return err
 	}
-	slot := &throttle{slots: s.slots, clock: s.cfg.Clock}
-	if err := slot.acquire(st.Context()); err != nil {
-		return err
-	}
-	defer slot.release()
-	session := s.cache.open(name)
-	session.slot = slot
-	s.cfg.Logger.Debug("xds stream opened", "class", name)
-	s.cfg.Events.Opened(name)
-	defer func() {
-		s.cache.close(session)
-		s.cfg.Logger.Debug("xds stream closed", "class", name)
-		s.cfg.Events.Closed(name)
-	}()
+	defer s.close(session)
 	ended := make(chan error, 1)
-	go func() { ended <- s.receive(st, session) }()
+	go s.receive(st, session, ended)
 	var again <-chan time.Time
+	send := func() (err error) { again, err = s.send(st, session); return err }
 	for {
 		select {
 		case err := <-ended:
@@ -102,10 +90,35 @@ func (s *Server) DeltaAggregatedResources(st stream) error {
 		case <-session.wake:
 		case <-again:
 		}
-		if again, err = s.send(st, session); err != nil {
+		if err := run.Aside(send); err != nil {
 			return err
 		}
 	}
+}
+
+// open admits a stream, once it has a slot for its first exchange.
+func (s *Server) open(ctx context.Context) (*session, error) {
+	name, err := s.cfg.ClassOf(ctx)
+	if err != nil {
+		s.cfg.Logger.Warn("xds stream refused", "error", err)
+		return nil, err
+	}
+	slot := &throttle{slots: s.slots, clock: s.cfg.Clock}
+	if err := slot.acquire(ctx); err != nil {
+		return nil, err
+	}
+	session := s.cache.open(name)
+	session.slot = slot
+	s.cfg.Logger.Debug("xds stream opened", "class", name)
+	s.cfg.Events.Opened(name)
+	return session, nil
+}
+
+func (s *Server) close(session *session) {
+	s.cache.close(session)
+	s.cfg.Logger.Debug("xds stream closed", "class", session.name)
+	s.cfg.Events.Closed(session.name)
+	session.slot.release()
 }
 
 // send sends the responses that are due. The channel, which may be nil, tells when others will be.
@@ -130,19 +143,19 @@ func (s *Server) send(st stream, session *session) (<-chan time.Time, error) {
 	return s.cfg.Clock.After(again.Sub(now)), err
 }
 
-// receive handles a stream's requests until it ends.
-func (s *Server) receive(st stream, session *session) error {
-	for {
-		req, err := st.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = s.handle(session, req)
-		}
-		if err != nil {
-			return err
-		}
+// receive handles a stream's requests until it ends. Each is awaited by a new goroutine, whose stack is still small.
+func (s *Server) receive(st stream, session *session, ended chan<- error) {
+	req, err := st.Recv()
+	if err == nil {
+		err = s.handle(session, req)
+	}
+	switch {
+	case err == nil:
+		go s.receive(st, session, ended)
+	case errors.Is(err, io.EOF):
+		ended <- nil
+	default:
+		ended <- err
 	}
 }
 

@@ -3,10 +3,12 @@ package rpc
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -46,6 +48,10 @@ var (
 		grpc.StaticStreamWindowSize(siteWindow), grpc.StaticConnWindowSize(siteWindow),
 		// TLS buffers what it reads. A second buffer would cost 32 KiB for each of thousands of connections.
 		grpc.ReadBufferSize(0),
+		// After a change, all connections hold a write buffer at once. TLS writes no more than this at a time.
+		grpc.WriteBufferSize(16 << 10),
+		// A connection has few streams, so that remembering their headers saves nothing.
+		grpc.HeaderTableSize(0),
 	}}
 )
 
@@ -105,12 +111,13 @@ func (b *Server) Route(address net.Addr) (*Route, func(context.Context) error) {
 
 func (b *Server) serve(ctx context.Context, l net.Listener) error {
 	members, strangers := newHandOver(l.Addr(), 0, b.each), newHandOver(l.Addr(), maxStrangers, maxFromOne)
+	var last issuers
 	return run.Group(ctx,
 		b.pinger.run,
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.members, members) },
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.strangers, strangers) },
 		func(ctx context.Context) error {
-			return acceptAll(ctx, l, func(conn net.Conn) { divide(conn, members, strangers) })
+			return acceptAll(ctx, l, func(conn net.Conn) { divide(conn, members, strangers, &last) })
 		},
 	)
 }
@@ -138,13 +145,26 @@ func acceptAll(ctx context.Context, l net.Listener, take func(net.Conn)) error {
 	}
 }
 
-func divide(conn net.Conn, members, strangers *handOver) {
+func divide(conn net.Conn, members, strangers *handOver, last *issuers) {
 	to, from := strangers, sourceOf(conn.RemoteAddr())
 	if t, ok := conn.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
 		// Workloads are told apart by common name: several share a SPIFFE ID.
 		to, from = members, t.ConnectionState().PeerCertificates[0].Subject.CommonName
+		last.share(t.ConnectionState().PeerCertificates[1:])
 	}
 	to.put(conn, from)
+}
+
+// issuers are the CA certificates of a client's chain.
+type issuers []*x509.Certificate
+
+// share replaces the certificates of a new connection with equal ones of the connection before it. A server parses them for each client, and TLS keeps them,
+// at 3 kB each. The list belongs to that connection alone, as sessions are not resumed.
+func (last *issuers) share(own issuers) {
+	if slices.EqualFunc(own, *last, (*x509.Certificate).Equal) {
+		copy(own, *last)
+	}
+	*last = own
 }
 
 // sourceOf returns the source to which a connection is counted: an IPv4 address, or the IPv6 /64, which one host may have to itself.

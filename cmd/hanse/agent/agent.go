@@ -141,7 +141,7 @@ func (o *agentOptions) validateEnrolment() error {
 }
 
 func runAgent(ctx context.Context, o agentOptions, logger *slog.Logger) (err error) {
-	daemon.SpareMemory()
+	daemon.SpareMemoryAtScale()
 	process.WarnOfFewFiles(logger)
 	if err := process.OpenDataDir(o.DataDir); err != nil {
 		return err

@@ -55,11 +55,23 @@ func UseOneCore() {
 
 // PaceCollector lets a small heap grow by garbage bytes between collections, but at most to four times its size; a larger one doubles, as by default. With
 // the default, a node under writes spends a sixth of its CPU time collecting. It runs again after each collection. GOGC in the environment wins.
-func PaceCollector(garbage uint64) {
+func PaceCollector(garbage uint64) { pace{garbage, 100, 300}.keep() }
+
+// SpareMemoryAtScale is SpareMemory for a role whose heap grows with its clients. Garbage leaves holes between their objects, which cannot be returned to the
+// system, so a large heap may grow by only a fifth between collections.
+func SpareMemoryAtScale() { pace{16 << 20, 20, garbageShare}.keep() }
+
+// pace is the number of bytes by which the heap may grow between collections, within two percentages of its live size.
+type pace struct{ garbage, least, most uint64 }
+
+func (p pace) percent(live uint64) int { return int(min(p.most, max(p.least, 100*p.garbage/(1+live)))) }
+
+// keep sets the pace now and after each collection.
+func (p pace) keep() {
 	if os.Getenv("GOGC") == "" {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		metrics.Read(live)
-		debug.SetGCPercent(int(min(300, max(100, 100*garbage/(1+live[0].Value.Uint64())))))
-		runtime.AddCleanup(new(*byte), PaceCollector, garbage)
+		debug.SetGCPercent(p.percent(live[0].Value.Uint64()))
+		runtime.AddCleanup(new(*byte), pace.keep, p)
 	}
 }
