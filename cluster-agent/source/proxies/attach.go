@@ -16,86 +16,96 @@ import (
 
 // Attach registers the caller's workload for as long as the stream lives, and WithdrawTTL longer unless it was withdrawn.
 func (s *Site) Attach(stream hansev1.SiteService_AttachServer) error {
-	who, err := s.peer(stream.Context())
-	if err != nil {
+	var a *attachment
+	messages := run.Receive(stream.Context(), stream.Recv)
+	if err := run.Aside(func() (err error) { a, err = s.begin(stream.Context(), messages); return err }); err != nil {
+		return ended(err)
+	}
+	defer s.detach(a)
+	if err := run.Aside(func() error { return s.welcome(stream, a) }); err != nil {
 		return err
 	}
-	messages := run.Receive(stream.Context(), stream.Recv)
+	return s.follow(stream, a, messages)
+}
+
+// begin admits the registration with which a stream must begin.
+func (s *Site) begin(ctx context.Context, messages <-chan run.Received[*hansev1.AttachRequest]) (*attachment, error) {
+	who, err := s.peer(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var first run.Received[*hansev1.AttachRequest]
 	select {
 	case first = <-messages:
-	case <-stream.Context().Done():
-		return stream.Context().Err()
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 	if first.Err != nil {
-		return ended(first.Err)
+		return nil, first.Err
 	}
 	r := first.Message.GetRegistration()
 	if r == nil {
-		return status.Error(codes.InvalidArgument, "the first message of an attach stream must be a registration")
+		return nil, status.Error(codes.InvalidArgument, "the first message of an attach stream must be a registration")
 	}
 	protocol, err := negotiate(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	a := newAttachment(who.id)
+	a := newAttachment(who)
 	a.since, a.protocol = s.cfg.Clock.Now(), protocol
-	a.path = s.cfg.Network.pathOf(stream.Context())
+	a.path = s.cfg.Network.pathOf(ctx)
 	err = s.admit(who, a, r)
 	if !s.IsRevoked(who.id, who.generation) {
 		s.noteRefusal(who.id, err)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer s.detach(a)
-	s.saveBeforeResponse()
+	s.saveRegistration(a.id)
 	s.cfg.Logger.Info("proxy attached", "workload", who.id, "service", r.GetService(), "hanse_version", r.GetHanseVersion())
-	welcome := &hansev1.AttachWelcome{Protocol: protocol, Cluster: string(s.cfg.Cluster), TrustDomain: s.cfg.TrustDomain, ConfirmsCallers: true}
+	return a, nil
+}
+
+func (s *Site) welcome(stream hansev1.SiteService_AttachServer, a *attachment) error {
+	welcome := &hansev1.AttachWelcome{Protocol: a.protocol, Cluster: string(s.cfg.Cluster), TrustDomain: s.cfg.TrustDomain, ConfirmsCallers: true}
 	if err := stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Welcome{Welcome: welcome}}); err != nil {
 		return err
 	}
-	if err := s.tellIssuers(stream, a); err != nil {
-		return err
-	}
-	return s.follow(stream, who, a, messages)
+	return s.tellIssuers(stream, a)
 }
 
 // follow handles the messages of a stream, and sends its proxy problems and confirmations, until the stream ends.
-func (s *Site) follow(stream hansev1.SiteService_AttachServer, who peer, a *attachment, messages <-chan run.Received[*hansev1.AttachRequest]) error {
-	for {
+func (s *Site) follow(stream hansev1.SiteService_AttachServer, a *attachment, messages <-chan run.Received[*hansev1.AttachRequest]) (err error) {
+	for err == nil {
 		select {
 		case m := <-messages:
-			if m.Err != nil {
-				return ended(m.Err)
-			}
-			if done, err := s.handle(stream.Context(), who, a, m.Message); done || err != nil {
-				return err
-			}
-			if err := s.countCalls(stream, a, m.Message.GetCalls()); err != nil {
-				return err
+			if err = m.Err; err == nil {
+				err = run.Aside(func() error {
+					if err := s.handle(stream.Context(), a, m.Message); err != nil {
+						return err
+					}
+					return s.countCalls(stream, a, m.Message.GetCalls())
+				})
 			}
 		case <-a.wake:
-			if err := errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a)); err != nil {
-				return err
-			}
+			err = run.Aside(func() error {
+				return errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a))
+			})
 		case o := <-a.taps:
-			if err := sendTap(stream, o); err != nil {
-				return err
-			}
-		case err := <-a.end:
-			return err
+			err = run.Aside(func() error { return sendTap(stream, o) })
+		case err = <-a.end:
 		case <-stream.Context().Done():
-			return stream.Context().Err()
+			err = stream.Context().Err()
 		}
 	}
+	return ended(err)
 }
 
-// handle applies one message; done says that the proxy has taken its workload out. Kinds that this build does not know are ignored.
-func (s *Site) handle(ctx context.Context, who peer, a *attachment, m *hansev1.AttachRequest) (done bool, err error) {
+// handle applies one message, and returns io.EOF once the proxy has taken its workload out. Kinds that this build does not know are ignored.
+func (s *Site) handle(ctx context.Context, a *attachment, m *hansev1.AttachRequest) error {
 	switch m := m.GetMessage().(type) {
 	case *hansev1.AttachRequest_Registration:
-		return false, s.admit(who, a, m.Registration)
+		return s.admit(a.who, a, m.Registration)
 	case *hansev1.AttachRequest_Health:
 		s.setHealth(a, codec.WorkloadHealthFromProto(m.Health))
 	case *hansev1.AttachRequest_Report:
@@ -104,17 +114,14 @@ func (s *Site) handle(ctx context.Context, who peer, a *attachment, m *hansev1.A
 		s.takeTapped(a, m.Tapped)
 	case *hansev1.AttachRequest_Withdraw:
 		if err := s.awaitUncalled(ctx, a); err != nil {
-			return false, err
+			return err
 		}
 		s.withdraw(a)
-		s.saveBeforeResponse()
-		return true, nil
+		s.saveRegistration(a.id)
+		return io.EOF
 	}
-	return false, nil
+	return nil
 }
-
-// saveBeforeResponse writes the registrations, which a restarted agent publishes. A full disk must not keep proxies out; persist retries and reports it.
-func (s *Site) saveBeforeResponse() { _ = s.saveRegistrations() }
 
 func (s *Site) admit(who peer, a *attachment, r *hansev1.Registration) error {
 	s.locate(r)

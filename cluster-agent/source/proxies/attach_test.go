@@ -140,7 +140,7 @@ func TestMessagesOfAReplacedStreamCountForNothing(t *testing.T) {
 	m := s.enrolled("vm-1")
 	who := peer{id: m.id, spiffeID: m.spiffe, keyHash: m.hash}
 	w := payments()
-	older, newer := newAttachment(m.id), newAttachment(m.id)
+	older, newer := newAttachment(who), newAttachment(who)
 	for _, a := range []*attachment{older, newer} {
 		if err := s.register(who, a, w); err != nil {
 			t.Fatal(err)
@@ -362,11 +362,41 @@ func TestJunkNeverEscapesTheEnrolment(t *testing.T) {
 		if proto.Unmarshal(data, &message) != nil {
 			return
 		}
-		_, _ = s.handle(t.Context(), who, newAttachment(m.id), &message)
+		_ = s.handle(t.Context(), newAttachment(who), &message)
 		for _, w := range s.Workloads() {
 			if w.ID != "vm-1" || w.Namespace != "shop" || w.Serves() && w.Service.Name != "payments" || w.Gateway != nil {
 				t.Fatalf("registered %+v", w)
 			}
 		}
 	})
+}
+
+func TestRegistrationsAndWithdrawalsSurviveACrashWithoutTheFileOfAll(t *testing.T) {
+	dir := t.TempDir()
+	s := newSite(t, dir)
+	staying, leaving := s.enrolled("vm-1"), s.attach(s.enrolled("vm-2"), payments())
+	s.attach(staying, payments())
+	wantStatus(t, s.flush(), codes.OK, "")
+	written := s.files.registrations.written.Load()
+	s.attach(s.enrolled("vm-3"), payments())
+	wantStatus(t, leaving.Send(&hansev1.AttachRequest{Message: &hansev1.AttachRequest_Withdraw{Withdraw: &hansev1.Withdraw{}}}), codes.OK, "")
+	for err := error(nil); err == nil; {
+		_, err = leaving.Recv()
+	}
+	if s.files.registrations.written.Load() != written {
+		t.Error("the file of all was written for one workload")
+	}
+
+	want := s.Workloads()
+	for _, after := range []string{"a crash", "the next write"} {
+		s = newSite(t, dir)
+		if got := s.Workloads(); len(got) != 2 || !reflect.DeepEqual(got, want) {
+			t.Errorf("after %s: %+v, want %+v", after, got, want)
+		}
+		wantStatus(t, s.flush(), codes.OK, "")
+	}
+	s.attach(staying, payments())
+	if left, err := os.ReadDir(s.recent.dir); err != nil || len(left) > 0 {
+		t.Errorf("after an unchanged proxy has returned: %v, %v", left, err)
+	}
 }

@@ -1,16 +1,20 @@
 package proxies
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/codec"
@@ -47,26 +51,42 @@ func newFiles(dir string) files {
 type file struct {
 	path    string
 	mu      sync.Mutex
-	written uint64
+	written atomic.Uint64
 }
 
 // save returns when a content of at least version need is on disk; take gives the newest.
 func (f *file) save(need uint64, take func() (uint64, any)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.written >= need {
+	if f.written.Load() >= need {
 		return nil
 	}
 	version, content := take()
-	data, err := json.Marshal(content)
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", f.path, err)
-	}
-	if err := atomicfile.Write(f.path, data, 0o600); err != nil {
+	if err := atomicfile.Stream(f.path, 0o600, func(w io.Writer) error { return encode(w, content) }); err != nil {
 		return err
 	}
-	f.written = version
+	f.written.Store(version)
 	return nil
+}
+
+// encode writes a value as JSON, and a list element by element: that of 10,000 workloads would take a buffer of tens of megabytes.
+func encode(w io.Writer, content any) error {
+	list := reflect.ValueOf(content)
+	if list.Kind() != reflect.Slice || list.Len() == 0 {
+		return json.NewEncoder(w).Encode(content)
+	}
+	// A bufio.Writer keeps its first error for Flush.
+	out := bufio.NewWriterSize(w, 64<<10)
+	elements, separator := json.NewEncoder(out), byte('[')
+	for i := range list.Len() {
+		_ = out.WriteByte(separator)
+		if err := elements.Encode(list.Index(i).Addr().Interface()); err != nil {
+			return err
+		}
+		separator = ','
+	}
+	_ = out.WriteByte(']')
+	return out.Flush()
 }
 
 // read decodes the file. It leaves into alone when there is no file yet.
@@ -179,7 +199,7 @@ func (s *Site) loadWorkloads() error {
 	for _, list := range []struct {
 		workloads []model.Workload
 		declared  bool
-	}{{registered, false}, {declared, true}} {
+	}{{s.withRecent(registered), false}, {declared, true}} {
 		for _, w := range list.workloads {
 			if err := checkStored(w); err != nil {
 				s.cfg.Logger.Warn("a registration of before the restart is left out", "workload", w.ID, "error", err)
@@ -230,7 +250,7 @@ func (s *Site) persist(ctx context.Context) error {
 
 // flush reports what it cannot write; its error only says that another attempt is due.
 func (s *Site) flush() error {
-	err := errors.Join(s.saveRegistrations(), s.saveDeclared(), s.saveUnenrolled(), s.saveAll(), s.saveLost())
+	err := errors.Join(s.saveUnenrolled(), s.saveAll(), s.saveDeclared(), s.saveLost())
 	like := model.SiteProblem{Code: model.ProblemDiskFailing, Subject: model.ClusterSubject(s.cfg.Cluster), Text: "site state is not on disk"}
 	s.cfg.Problems.Registry().Source("workloads/disk", like).Report(err)
 	return err

@@ -8,7 +8,6 @@ import (
 	"crypto/elliptic"
 	"crypto/sha256"
 	"crypto/x509"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -256,7 +255,8 @@ func (s *Site) bind(t *storedToken, u Use) {
 		return
 	}
 	bound := *t
-	bound.UsedBy = append(slices.Clone(t.UsedBy), u)
+	// Readers of the former token do not see beyond its length, and it gets no other use.
+	bound.UsedBy = append(bound.UsedBy, u)
 	s.tokens[t.ID] = &bound
 	s.versions.tokens++
 }

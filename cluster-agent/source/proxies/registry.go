@@ -20,6 +20,8 @@ import (
 // entry is a registered workload. It is guarded by Site.mu.
 type entry struct {
 	workload model.Workload
+	// version is that of the registrations at its last change.
+	version uint64
 	// declared is true if an operator has registered it: it stays without a proxy, until one attaches or an operator ends it.
 	declared bool
 	// stream is nil while the proxy is away.
@@ -42,7 +44,8 @@ type entry struct {
 
 // attachment is one Attach stream.
 type attachment struct {
-	id string
+	id  string
+	who peer
 	// since is the time at which the proxy has attached.
 	since time.Time
 	// protocol is the version that was negotiated.
@@ -69,8 +72,8 @@ type attachment struct {
 	formerIssuers *hansev1.FormerIssuers
 }
 
-func newAttachment(id string) *attachment {
-	return &attachment{id: id, end: make(chan error, 1), wake: make(chan struct{}, 1), taps: make(chan *model.TapOrder, model.MaxTaps)}
+func newAttachment(who peer) *attachment {
+	return &attachment{id: who.id, who: who, end: make(chan error, 1), wake: make(chan struct{}, 1), taps: make(chan *model.TapOrder, model.MaxTaps)}
 }
 
 func (a *attachment) stop(err error) {
@@ -182,6 +185,9 @@ func (s *Site) remove(id string) {
 func (s *Site) touch(id string) {
 	s.dirty[id] = struct{}{}
 	s.versions.registrations++
+	if e := s.entries[id]; e != nil {
+		e.version = s.versions.registrations
+	}
 	run.Signal(s.changed)
 	run.Signal(s.unsaved)
 }
