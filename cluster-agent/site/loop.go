@@ -32,6 +32,16 @@ type published struct {
 	// status is the last status of the site, which is used until statusDue, or until statusExpires unless the core is woken.
 	status                   model.SiteStatus
 	statusDue, statusExpires time.Time
+	// statusTook is the time that making it took.
+	statusTook time.Duration
+}
+
+// outdate has the status made again after a change. At a large site that takes milliseconds, so it waits until the proxies have the change.
+func (p *published) outdate(now time.Time) {
+	if sent := now.Add(min(20*p.statusTook, maxRest)); !p.statusExpires.IsZero() && sent.After(p.statusDue) {
+		p.statusDue = sent
+	}
+	p.statusExpires = time.Time{}
 }
 
 // Run steps the core whenever its knowledge has changed, and keeps the disk.
@@ -86,7 +96,7 @@ func (c *Core) Step(woken bool, now time.Time) time.Time {
 	aged, next := c.age(now)
 	woken, next = woken || aged, clock.Sooner(next, settled)
 	if woken {
-		c.loop.done.statusExpires = time.Time{}
+		c.loop.done.outdate(now)
 	}
 	shifted := c.stepGlobal(now)
 	next = clock.Sooner(next, c.publish(&c.loop.done, now))
@@ -122,6 +132,7 @@ func (c *Core) publish(done *published, now time.Time) time.Time {
 		done.status.UnexportedReady, done.status.UnexportedTotal = c.countUnexported()
 		took := c.cfg.Clock.Now().Sub(began)
 		done.statusDue, done.statusExpires = now.Add(min(20*took, idlePause)), now.Add(min(500*took, maxStatusAge))
+		done.statusTook = took
 	}
 	current, ok := c.records(done.records[:0], done.status)
 	if !ok {

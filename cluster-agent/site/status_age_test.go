@@ -18,7 +18,14 @@ func TestExpensiveStatusIsReusedWhileNothingChanges(t *testing.T) {
 		return model.SiteStatus{}
 	}
 	for ; second < 10; second++ {
-		s.Step(second == 7, sitetest.Start.Add(time.Duration(second)*time.Second))
+		now := sitetest.Start.Add(time.Duration(second) * time.Second)
+		if next := s.Step(second == 7, now); second == 7 {
+			if len(rebuilt) != 2 || next.After(now.Add(maxRest)) {
+				t.Errorf("the status must follow a change soon, but not precede it: built in the seconds %v, next step after %s", rebuilt, next.Sub(now))
+			}
+			// A further change does not postpone it.
+			s.Step(true, now.Add(maxRest))
+		}
 	}
 	if want := []int{0, 5, 7}; !slices.Equal(rebuilt, want) {
 		t.Errorf("the status was built in the seconds %v, want %v", rebuilt, want)

@@ -54,8 +54,17 @@ func (c *Cache) Set(name string, r xds.Resources) {
 
 // SetAll is Set for several classes, whose layers are sorted. Layers that they share are compared once.
 func (c *Cache) SetAll(sets map[string]xds.Layers) {
+	// A stream that is woken takes the lock at once.
+	for _, s := range c.replace(sets) {
+		s.signal()
+	}
+}
+
+// replace stores the sets, and returns the streams that have something to send.
+func (c *Cache) replace(sets map[string]xds.Layers) []*session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	pending := make([]*session, 0, len(sets))
 	known := differences{}
 	for name, next := range sets {
 		cl := c.class(name)
@@ -73,10 +82,11 @@ func (c *Cache) SetAll(sets map[string]xds.Layers) {
 		}
 		for s := range cl.sessions {
 			if s.pending() {
-				s.signal()
+				pending = append(pending, s)
 			}
 		}
 	}
+	return pending
 }
 
 // Drop forgets the set of a class. Its streams keep what they hold and hear nothing until the next Set: stale beats partial.
