@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"os"
 	"strings"
 	"time"
 
@@ -76,19 +77,29 @@ func (b *bench) measureMesh(ctx context.Context, m *mesh) error {
 			if err := errors.Join(err, profiled()); err != nil {
 				return err
 			}
-			b.table.add(m.prefix+"CPU without changes, share of one core", hanse, idle.percent(), "%")
+			b.table.add(m.prefix+"CPU without changes, share of one core", m.system, idle.percent(), "%")
 		}
 		return b.measureChanges(ctx, m, a)
 	})
 }
 
-func (b *bench) measureChanges(ctx context.Context, m *mesh, a *xdsclient.Audience) error {
-	quiet, err := b.series(ctx, m, a, "endpoint", m.endpointChange)
+// measureQuiet measures endpoint changes beside no others.
+func (b *bench) measureQuiet(ctx context.Context, m *mesh, a *xdsclient.Audience, next change) error {
+	var quiet series
+	clients, err := meter([]int{os.Getpid()}, func() (err error) { quiet, err = b.series(ctx, m, a, "endpoint", next); return err })
 	if err != nil {
 		return err
 	}
 	b.addLatencies(m, "Endpoint change to the last client", quiet)
 	b.table.addTime(m.prefix+"… CPU per xDS response", m.system, quiet.cpu/time.Duration(quiet.responses), "µs")
+	b.table.addTime(m.prefix+"… the clients' CPU per xDS response", m.system, clients.cpu/time.Duration(quiet.responses), "µs")
+	return nil
+}
+
+func (b *bench) measureChanges(ctx context.Context, m *mesh, a *xdsclient.Audience) error {
+	if err := b.measureQuiet(ctx, m, a, m.endpointChange); err != nil {
+		return err
+	}
 	if m.churn != nil {
 		var busy series
 		if err := m.churn(ctx, func() (err error) { busy, err = b.series(ctx, m, a, "churn", m.endpointChange); return err }); err != nil {
@@ -97,14 +108,14 @@ func (b *bench) measureChanges(ctx context.Context, m *mesh, a *xdsclient.Audien
 		b.addLatencies(m, "Endpoint change beside 100 others per second", busy)
 		b.table.add(m.prefix+"… CPU, share of one core", m.system, busy.percent(), "%")
 	}
-	if m.nodes == nil {
+	if m.system != hanse || b.policies == 0 {
 		return nil
 	}
 	if err := m.applyPolicies(ctx, b.policies, b.services); err != nil {
 		return err
 	}
 	// A client that has a later change has all the policies.
-	_, err = deliver(ctx, a, m.policyChange)
+	_, err := deliver(ctx, a, m.policyChange)
 	if err := errors.Join(err, settle(ctx, m.pid)); err != nil {
 		return err
 	}

@@ -2,22 +2,17 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"path/filepath"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/kube/plane"
-	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/xdsclient"
-	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
 // tunedIstiod has a debounce of 10 ms (at most 100), and throttles that do not bind.
@@ -48,7 +43,11 @@ func (b *bench) fanout(ctx context.Context) ([]trial, error) {
 			func(ctx context.Context) error { return b.measureIstiod(ctx, s, "tuned", tunedIstiod) })
 	}
 	s, err := b.startSource(ctx, 2, "s")
-	return append(trials, func(ctx context.Context) error { return b.measureAgent(ctx, s) }), err
+	if err != nil {
+		return nil, err
+	}
+	agents, err := b.builds(func(ctx context.Context, system string) error { return b.measureAgent(ctx, s, system) })
+	return append(append(trials, agents...), func(ctx context.Context) error { return b.measureBare(ctx, s) }), err
 }
 
 func (b *bench) startSource(ctx context.Context, i int, prefix string) (*source, error) {
@@ -65,8 +64,7 @@ func (s *source) mesh(system string, pid int, cluster func(model.ServiceKey) str
 	return &mesh{
 		system: system, pid: pid, service: s.load.Key, cluster: cluster,
 		endpointChange: func() (*xdsclient.Expectation, func(context.Context) error) {
-			i, ready := s.changes/2%plane.Measured, endpoints-1+s.changes%2
-			s.changes++
+			i, ready := s.next()
 			return xdsclient.ReadyEndpoints(cluster(s.load.Key(i)), ready), func(ctx context.Context) error { return s.Set(ctx, s.load, i, ready) }
 		},
 		churn: func(ctx context.Context, do func() error) error {
@@ -76,7 +74,14 @@ func (s *source) mesh(system string, pid int, cluster func(model.ServiceKey) str
 	}
 }
 
-func (b *bench) measureAgent(ctx context.Context, s *source) error {
+// next returns the service of the next change, and how many of its endpoints are to be ready.
+func (s *source) next() (i, ready int) {
+	i, ready = s.changes/2%plane.Measured, endpoints-1+s.changes%2
+	s.changes++
+	return i, ready
+}
+
+func (b *bench) measureAgent(ctx context.Context, s *source, system string) error {
 	nodes, err := b.startNodes(ctx, 1)
 	if err != nil {
 		return err
@@ -86,6 +91,11 @@ func (b *bench) measureAgent(ctx context.Context, s *source) error {
 	if err != nil {
 		return err
 	}
+	// The first agent writes the imports of all services. It mostly waits for the API server meanwhile, so that it would pass for idle.
+	if err := s.AwaitQuiet(ctx); err != nil {
+		return err
+	}
+	m.system = system
 	return b.measureMesh(ctx, m)
 }
 
@@ -137,13 +147,9 @@ func (b *bench) measureIstiod(ctx context.Context, s *source, system string, set
 		return fmt.Sprintf("outbound|80||%s.%s.svc.cluster.local", k.Name, k.Namespace)
 	})
 	metadata := &structpb.Struct{Fields: map[string]*structpb.Value{"NAMESPACE": structpb.NewStringValue("team-0"), "CLUSTER_ID": structpb.NewStringValue("Kubernetes")}}
-	connect := func(context.Context) (*grpc.ClientConn, error) {
-		// The server is on loopback and has made its own certificate.
-		return grpc.NewClient(xds, append(rpc.WithinSite(), grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))...)
-	}
 	for i := range b.clients {
 		id := fmt.Sprintf("sidecar~10.1.%d.%d~w-%d.team-0~team-0.svc.cluster.local", i/250, 1+i%250, i)
-		m.clients = append(m.clients, xdsclient.Client{Node: &corev3.Node{Id: id, Metadata: metadata}, Connect: suite.Unshared(connect), ByName: true})
+		m.clients = append(m.clients, xdsclient.Client{Node: &corev3.Node{Id: id, Metadata: metadata}, Connect: unverified(xds), ByName: true})
 	}
 	return b.measureMesh(ctx, m)
 }

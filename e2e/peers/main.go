@@ -51,13 +51,16 @@ var groups = map[string]func(*bench, context.Context) ([]trial, error){
 }
 
 func main() {
+	if len(os.Args) == 4 && os.Args[1] == "bare" {
+		log.Fatal(serveBare(os.Args[2], os.Args[3]))
+	}
 	var b bench
 	config := local.Config{Name: "peers.test"}
 	flag.StringVar(&config.Hanse, "hanse", "bin/hanse", "the hanse binary")
 	flag.StringVar(&config.Envoy, "envoy", "", "the Envoy binary")
 	flag.StringVar(&b.istiod, "istiod", "", "the pilot-discovery binary; without it, its cells are left out")
 	flag.StringVar(&b.apiserver, "apiserver", "", "the kube-apiserver binary")
-	flag.StringVar(&b.before, "before", "", "reports: the hanse binary of an earlier version to compare with")
+	flag.StringVar(&b.before, "before", "", "fanout, proxies and reports: the hanse binary of an earlier version to compare with")
 	rows := flag.String("rows", "fanout,writes,datapath", "groups of rows: fanout, writes, datapath, ingress, proxies, reports, clusters")
 	page := flag.String("page", "", "page whose table is replaced")
 	soak := flag.Duration("soak", 0, "run the soak test for this long instead")
@@ -68,7 +71,7 @@ func main() {
 	flag.IntVar(&b.agents, "agents", 0, "writes: agents connected to Hanse's nodes")
 	flag.IntVar(&b.clients, "clients", 200, "xDS clients")
 	flag.IntVar(&b.services, "services", 1000, "services, of 10 endpoints each")
-	flag.IntVar(&b.policies, "policies", 1000, "policies in force when one of them changes")
+	flag.IntVar(&b.policies, "policies", 1000, "policies in force when one of them changes; 0 omits those rows")
 	flag.IntVar(&b.workloads, "workloads", 0, "proxies and soak: workloads of the measured site, if more than -clients")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
@@ -141,6 +144,26 @@ func (b *bench) compare(ctx context.Context, rows []string, page string) error {
 		return nil
 	}
 	return replaceTable(page, text)
+}
+
+// earlier is the system of the binary that -before names.
+const earlier = "before"
+
+// builds returns a trial for the binary that -before names, if any, and one for this build.
+func (b *bench) builds(measure func(ctx context.Context, system string) error) ([]trial, error) {
+	of := func(system, binary string) trial {
+		return func(ctx context.Context) error {
+			own := b.Hanse
+			b.Hanse = binary
+			defer func() { b.Hanse = own }()
+			return measure(ctx, system)
+		}
+	}
+	if b.before == "" {
+		return []trial{of(hanse, b.Hanse)}, nil
+	}
+	before, err := filepath.Abs(b.before)
+	return []trial{of(earlier, before), of(hanse, b.Hanse)}, err
 }
 
 // fresh returns a federation without any data.

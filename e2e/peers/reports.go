@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -16,29 +15,11 @@ import (
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
-const (
-	// earlier is the system of the binary that -before names.
-	earlier = "before"
-	// upstreams is the number of services to which each workload sends requests, and reportedRequests their number for each in a report.
-	upstreams, reportedRequests = 10, 100
-)
+// upstreams is the number of services to which each workload sends requests, and reportedRequests their number for each in a report.
+const upstreams, reportedRequests = 10, 100
 
 // reports measures an agent whose proxies report traffic, beside that of an earlier version.
-func (b *bench) reports(context.Context) ([]trial, error) {
-	of := func(system, binary string) trial {
-		return func(ctx context.Context) error {
-			own := b.Hanse
-			b.Hanse = binary
-			defer func() { b.Hanse = own }()
-			return b.measureReports(ctx, system)
-		}
-	}
-	if b.before == "" {
-		return []trial{of(hanse, b.Hanse)}, nil
-	}
-	before, err := filepath.Abs(b.before)
-	return []trial{of(earlier, before), of(hanse, b.Hanse)}, err
-}
+func (b *bench) reports(context.Context) ([]trial, error) { return b.builds(b.measureReports) }
 
 func (b *bench) measureReports(ctx context.Context, system string) error {
 	nodes, err := b.startNodes(ctx, 3)

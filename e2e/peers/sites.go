@@ -22,7 +22,7 @@ import (
 
 // proxies measures an agent whose endpoints are registered workloads. It has no peer.
 func (b *bench) proxies(context.Context) ([]trial, error) {
-	return []trial{func(ctx context.Context) error {
+	return b.builds(func(ctx context.Context, system string) error {
 		nodes, err := b.startNodes(ctx, 1)
 		if err != nil {
 			return err
@@ -32,8 +32,9 @@ func (b *bench) proxies(context.Context) ([]trial, error) {
 		if err != nil {
 			return err
 		}
+		m.system = system
 		return b.measureMesh(ctx, m)
-	}}, nil
+	})
 }
 
 // startSites starts two sites. The near one's agent is measured: its workloads serve a part of the services, and the first of them are its xDS clients.

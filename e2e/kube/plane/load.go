@@ -3,6 +3,7 @@ package plane
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
 const (
@@ -67,6 +69,26 @@ func (p *Plane) Set(ctx context.Context, l Load, i, ready int) error {
 	s := l.slice(i, ready)
 	_, err := p.Kube.DiscoveryV1().EndpointSlices(s.Namespace).Update(ctx, s, metav1.UpdateOptions{})
 	return err
+}
+
+// AwaitQuiet returns once the API server has stored at most one write a second, such as renewals of Leases, for five seconds.
+func (p *Plane) AwaitQuiet(ctx context.Context) error {
+	const seconds = 5
+	for last := 0; ; {
+		list, err := p.Kube.CoreV1().Namespaces().List(ctx, metav1.ListOptions{Limit: 1})
+		if err != nil {
+			return err
+		}
+		// This is etcd's revision, which counts the writes of all kinds.
+		revision, err := strconv.Atoi(list.ResourceVersion)
+		if err != nil || revision-last <= seconds {
+			return err
+		}
+		last = revision
+		if err := clock.Sleep(ctx, clock.Real{}, seconds*time.Second); err != nil {
+			return err
+		}
+	}
 }
 
 // prepare makes the namespaces.
