@@ -23,9 +23,12 @@ func (r *Rotator) pollClusters(ctx context.Context) {
 	r.mu.Lock()
 	s := r.spread
 	r.mu.Unlock()
-	if s.missing == "" {
+	// A cluster may be away for weeks, and only a key that waits to sign is in a hurry.
+	now, hurry := r.cfg.Clock.Now(), r.cfg.Signer.Keyring().NextStep == model.CAPublishing
+	if s.missing == "" || !hurry && now.Sub(r.asked).Abs() < r.cfg.TTL/24 {
 		return
 	}
+	r.asked = now
 	clusters, err := r.cfg.Site.Followed(ctx, s.index)
 	if err != nil {
 		return

@@ -65,17 +65,71 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 					return
 				}
 				for _, c := range chains {
-					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...)))
+					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...), inOrder(c, content(w.own).Roots)))
 				}
 			},
 		})
 		w.peerAway, w.noQuorum, w.diskErr = false, false, nil
 		w.pass(0)
 		w.pass(2 * day)
+		w.pass(2 * day)
 		if roots := content(w.peer).Roots; len(roots) != 1 || bundle.Fingerprint(roots[0]) != w.Status().Fingerprint {
 			t.Fatalf("the other cluster has %d roots at %+v", len(roots), w.Status())
 		}
 	})
+}
+
+func TestFormerRootStaysWhileChainsLeadToIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		peerAway, foreign bool
+		linkedDays        int
+	}{"all have the new root": {false, false, 1}, "a cluster is away": {true, false, 45}, "foreign trust domains": {false, true, 45}} {
+		w := newWorld(t)
+		w.peerAway, w.view.Foreign = c.peerAway, c.foreign
+		w.rotate()
+		w.pass(time.Duration(c.linkedDays) * day)
+		last := w.issue()
+		w.pass(time.Minute)
+		if next := w.issue(); len(last) != 2 || len(next) != 1 {
+			t.Errorf("%s: chains of %d and then %d certificates", name, len(last), len(next))
+		}
+		w.pass(day - time.Minute)
+		w.must(inOrder(last, content(w.own).Roots))
+		if w.pass(time.Hour); len(content(w.own).Roots) != 1 {
+			t.Errorf("%s: %+v", name, w.Status())
+		}
+	}
+}
+
+func TestRestoredAgentRevivesNoRoot(t *testing.T) {
+	w := newWorld(t)
+	w.rotate()
+	file, own := w.file, w.own
+	w.pass(2 * day)
+	w.pass(2 * day)
+	w.file, w.own = file, own
+	if w.restart(); len(content(w.own).Roots) != 1 || len(w.issue()) != 1 {
+		t.Errorf("%+v", w.Status())
+	}
+}
+
+// 0.3.0 erased a former key after a day, and its proxies presented the cross-certificate for 45.
+func TestRotationByTheLastReleaseKeepsItsCrossCertificate(t *testing.T) {
+	w := newWorld(t)
+	w.peerAway = true
+	w.rotate()
+	keys := w.cfg.Signer.Keyring()
+	keys.Former[0].Private = nil
+	var err error
+	w.file, err = keys.Text()
+	w.must(err)
+	w.restart()
+	w.pass(40 * day)
+	w.must(w.verify(w.issue(), content(w.peer).Roots...))
+	w.peerAway = false
+	w.pass(day)
+	w.pass(day)
+	w.must(inOrder(w.issue(), content(w.own).Roots))
 }
 
 // The other cluster connects once a month, another one every sixth year, and tokens are up to four years old.

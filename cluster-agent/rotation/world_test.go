@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -167,6 +168,21 @@ func (w *world) handshake(client *tls.Config, chain [][]byte) error {
 
 func (w *world) verify(chain [][]byte, roots ...[]byte) error {
 	return w.handshake(identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }, identity.PinClock(w.clock)), chain)
+}
+
+// inOrder verifies a chain as Java does: each certificate is signed by the next one, and the last by a root.
+func inOrder(chain, roots [][]byte) error {
+	for i, der := range chain {
+		issuers := roots
+		if i+1 < len(chain) {
+			issuers = chain[i+1 : i+2]
+		}
+		c := ca.Key{Root: der}.Certificate()
+		if !slices.ContainsFunc(issuers, func(by []byte) bool { return c.CheckSignatureFrom(ca.Key{Root: by}.Certificate()) == nil }) {
+			return fmt.Errorf("the issuer of certificate %d of %d is missing", i+1, len(chain))
+		}
+	}
+	return nil
 }
 
 func (w *world) copy(t rapid.TB) *world {

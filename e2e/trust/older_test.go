@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
@@ -41,7 +42,8 @@ func TestRotationWithOlderRelease(t *testing.T) {
 	site.app, w.sites = far, append(w.sites, site)
 	stop := w.requests()
 	w.run("keys rotate ca eu")
-	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.RetiresAt.IsZero() && len(c.Pending) == 1 })
+	expired := w.keyring(eu).Former[0].Until
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return time.Now().After(expired) && len(c.Pending) == 1 })
 	w.reaches(near)
 	w.noneFailed(stop())
 }

@@ -14,14 +14,17 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
 
 // The names of the files.
 const (
-	certificateFile, keyFile  = "svid.pem", "svid_key.pem"
-	bundleFile, bundleMapFile = "bundle.pem", "bundles.json"
-	federatedPrefix           = "federated."
-	tokenPrefix               = "jwt_svid."
+	certificateFile, keyFile = "svid.pem", "svid_key.pem"
+	// combinedFile and upstreamFile have a chain and its key, so that a reader gets both of one renewal.
+	combinedFile, upstreamFile = "svid_combined.pem", "svid_upstream.pem"
+	bundleFile, bundleMapFile  = "bundle.pem", "bundles.json"
+	federatedPrefix            = "federated."
+	tokenPrefix                = "jwt_svid."
 )
 
 // maxFileName leaves room for the name of a temporary file. A trust domain that does not fit is only in bundleMapFile.
@@ -107,6 +110,11 @@ func (s *state) files() ([]file, error) {
 		}
 	}
 	chain, key, err := s.svid.Marshal()
+	var upstream []byte
+	for _, c := range s.upstream {
+		upstream = append(upstream, pemtext.Encode(c.Raw)...)
+	}
+	out = append(out, file{upstreamFile, append(upstream, key...)}, file{combinedFile, slices.Concat(chain, key)})
 	return append(out, file{keyFile, key}, file{certificateFile, chain}), err
 }
 
@@ -155,6 +163,6 @@ func isOurs(name string) bool {
 	if target, temporary := atomicfile.TargetOf(name); temporary {
 		name = target
 	}
-	return slices.Contains([]string{certificateFile, keyFile, bundleFile, bundleMapFile}, name) ||
+	return slices.Contains([]string{certificateFile, keyFile, combinedFile, upstreamFile, bundleFile, bundleMapFile}, name) ||
 		strings.HasPrefix(name, federatedPrefix) || strings.HasPrefix(name, tokenPrefix)
 }

@@ -1,6 +1,7 @@
 package workloadapi
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/proto/spiffe/workload"
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -25,6 +27,7 @@ const (
 	securityHeader = "workload.spiffe.io"
 	maxRequest     = 128 << 10
 	maxStreams     = 256
+	upstreamHint   = "upstream"
 )
 
 // Serve serves the Workload API on a listener from Listen until ctx ends.
@@ -85,10 +88,21 @@ func (s server) FetchX509SVID(_ *workload.X509SVIDRequest, stream workload.Spiff
 			return nil, status.Errorf(codes.Unavailable, "the SVID expired at %s, and the site's agent has not renewed it", end.Format(time.RFC3339))
 		}
 		roots, domain := now.roots(), now.svid.ID.TrustDomain().IDString()
-		own := &workload.X509SVID{SpiffeId: now.svid.ID.String(), X509Svid: now.Chain, X509SvidKey: now.Key, Bundle: roots[domain]}
+		svids := now.x509SVIDs(roots[domain])
 		delete(roots, domain)
-		return &workload.X509SVIDResponse{Svids: []*workload.X509SVID{own}, Crl: now.CRLs, FederatedBundles: roots}, nil
+		return &workload.X509SVIDResponse{Svids: svids, Crl: now.CRLs, FederatedBundles: roots}, nil
 	})
+}
+
+// x509SVIDs returns the default SVID and, if its chain differs, the one for peers that trust only an upstream CA.
+func (s *state) x509SVIDs(bundle []byte) []*workload.X509SVID {
+	id, served, upstream := s.svid.ID.String(), concat(s.svid.Certificates), concat(s.upstream)
+	out := []*workload.X509SVID{{SpiffeId: id, X509Svid: served, X509SvidKey: s.Key, Bundle: bundle}}
+	// Libraries reject the whole response for one invalid SVID, and an earlier release may have installed CAs without a key usage.
+	if _, err := x509svid.ParseRaw(upstream, s.Key); err == nil && !bytes.HasPrefix(served, upstream) {
+		out = append(out, &workload.X509SVID{SpiffeId: id, X509Svid: upstream, X509SvidKey: s.Key, Bundle: bundle, Hint: upstreamHint})
+	}
+	return out
 }
 
 func (s server) FetchX509Bundles(_ *workload.X509BundlesRequest, stream workload.SpiffeWorkloadAPI_FetchX509BundlesServer) error {

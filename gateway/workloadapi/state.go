@@ -17,7 +17,7 @@ import (
 type stored struct {
 	// ProxyCertificate is the leaf with which Chain was requested.
 	ProxyCertificate []byte `json:"proxyCertificate,omitempty"`
-	// Chain is concatenated DER, and Key PKCS #8, as the Workload API sends them.
+	// Chain is the agent's certificates as concatenated DER, and Key is PKCS #8.
 	Chain   []byte                     `json:"chain,omitempty"`
 	Key     []byte                     `json:"key,omitempty"`
 	Bundles map[string]json.RawMessage `json:"bundles,omitempty"`
@@ -29,7 +29,9 @@ type stored struct {
 // state is one immutable version of the application's identity.
 type state struct {
 	stored
-	// svid is nil without an identity, and so are the next three.
+	// upstream is the certificate with the path to the cluster's upstream CA, if it has one, and else as in svid.
+	upstream []*x509.Certificate
+	// svid is nil without an identity, and so are the next three. Its chain is a path to a root of own.
 	svid    *x509svid.SVID
 	own     *spiffebundle.Bundle
 	bundles *spiffebundle.Set
@@ -47,13 +49,6 @@ func (s stored) parse(id spiffeid.ID) (*state, error) {
 	if s.Denied != "" {
 		return withoutIdentity(s.Denied), nil
 	}
-	svid, err := x509svid.ParseRaw(s.Chain, s.Key)
-	if err != nil {
-		return nil, err
-	}
-	if svid.ID != id {
-		return nil, fmt.Errorf("the certificate is for %s, not %s", svid.ID, id)
-	}
 	bundles := spiffebundle.NewSet()
 	for name, text := range s.Bundles {
 		domain, err := spiffeid.TrustDomainFromString(name)
@@ -70,7 +65,19 @@ func (s stored) parse(id spiffeid.ID) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &state{stored: s, svid: svid, own: own, bundles: bundles, tokens: &tokenCache{}, replaced: make(chan struct{})}, nil
+	issued, err := x509.ParseCertificates(s.Chain)
+	if err != nil {
+		return nil, err
+	}
+	served, upstream := paths(issued, own.X509Authorities())
+	svid, err := x509svid.ParseRaw(concat(served), s.Key)
+	if err != nil {
+		return nil, err
+	}
+	if svid.ID != id {
+		return nil, fmt.Errorf("the certificate is for %s, not %s", svid.ID, id)
+	}
+	return &state{stored: s, upstream: upstream, svid: svid, own: own, bundles: bundles, tokens: &tokenCache{}, replaced: make(chan struct{})}, nil
 }
 
 // check returns the status with which the Workload API responds if there is no identity.

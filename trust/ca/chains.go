@@ -9,8 +9,12 @@ import (
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
-// crossCarried is the time after a rotation for which new certificates carry the cross-certificate. It exceeds the longest outage from which an agent returns.
-const crossCarried = 45 * 24 * time.Hour
+const (
+	// crossCarried is the longest time after a rotation for which new certificates carry the cross-certificate. It exceeds the longest outage from which an agent returns.
+	crossCarried = 45 * 24 * time.Hour
+	// maxLinked is the number of cross-certificates in a chain. It leaves room in the bundle for the roots that retire meanwhile.
+	maxLinked = 5
+)
 
 // Bundle returns the content of the cluster's bundle, without its name and sequence.
 func (r Keyring) Bundle() model.Bundle {
@@ -39,20 +43,33 @@ func (r Keyring) Sign(trustDomain string, sequence uint64) (model.SignedBundle, 
 	return bundle.Sign(b, signers...)
 }
 
-// Intermediates returns the certificates that a new leaf is presented with: the upstream CA's, or cross-certificates for peers that have only a former root.
+// Intermediates returns the certificates that a proxy presents a new leaf with: the upstream CA's, or cross-certificates for peers that have only a former root.
 // Never both, because Envoy and OpenSSL follow the first issuer that fits and try no other.
-func (r Keyring) Intermediates(now time.Time) (chain [][]byte) {
+func (r Keyring) Intermediates(now time.Time) [][]byte {
 	if r.Active.Upstream != nil {
-		return r.Active.Upstream
+		return r.Active.upstreamPath()
 	}
-	keys := r.sound()
-	for _, k := range keys[:len(keys)-1] {
+	return r.crossPath(now)
+}
+
+// crossPath returns the cross-certificates that lead from the active key to the oldest linked one.
+func (r Keyring) crossPath(now time.Time) (chain [][]byte) {
+	for _, k := range r.lineage()[:min(len(r.Linked()), maxLinked)] {
 		if now.Sub(k.Since) > crossCarried {
 			break
 		}
 		chain = append(chain, k.Cross)
 	}
 	return chain
+}
+
+// Linked returns the former keys to which the chains of new certificates lead, newest first. Their roots stay in the bundle, because a verifier that takes a
+// chain as it is given, such as Java's, needs the issuer of the last certificate.
+func (r Keyring) Linked() []Key {
+	if end := slices.IndexFunc(r.Former, func(k Key) bool { return k.Unlinked || k.Compromised }); end >= 0 {
+		return r.Former[:end]
+	}
+	return r.Former
 }
 
 // AgentChain returns the certificates that follow the agent's own towards its proxies. They lead back to former roots, as far as a chain's length allows, for

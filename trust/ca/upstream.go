@@ -37,6 +37,16 @@ func (k Key) UpstreamTimes() (renewal, expiry time.Time) {
 	return from.Add(expiry.Sub(from) / 2), expiry
 }
 
+// upstreamPath returns the upstream chain without a root. Verifiers have that already, and SPIFFE libraries reject a chain whose root has no key usage.
+func (k Key) upstreamPath() [][]byte {
+	if n := len(k.Upstream); n > 1 {
+		if last := certificate(k.Upstream[n-1]); bytes.Equal(last.RawIssuer, last.RawSubject) {
+			return k.Upstream[:n-1]
+		}
+	}
+	return k.Upstream
+}
+
 // Install takes a validated chain from an upstream CA: for the requested key, which starts a rotation, or a renewed one for the active key.
 //
 // The root in the bundle is a self-signed twin of the intermediate, with its name and key. With the upstream CA's own root there, every intermediate below it

@@ -44,8 +44,8 @@ func (s *WorkloadSigner) load() *signerKeys {
 	return &signerKeys{r, r.Active.Authority}
 }
 
-// Issue signs a CSR that the registry has checked, for the name and identity in c. It returns the chain, which ends with the root, and c with the serial number
-// and the expiry.
+// Issue signs a CSR that the registry has checked, for the name and identity in c. It returns the chain, and c with the serial number and the expiry.
+// A proxy's chain ends with the root. An application's has the upstream path and then the cross-certificates, which its proxy serves apart.
 func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time.Duration) ([][]byte, model.WorkloadCertificate, error) {
 	r, now := s.load(), s.Clock.Now()
 	active, err := r.active()
@@ -61,6 +61,9 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 		return nil, c, err
 	}
 	c.Serial, c.NotAfter = leaf.SerialNumber.Bytes(), leaf.NotAfter
+	if c.Application {
+		return slices.Concat(chain[:1], r.Active.upstreamPath(), r.crossPath(now)), c, nil
+	}
 	return slices.Insert(chain, 1, r.Intermediates(now)...), c, nil
 }
 

@@ -67,7 +67,7 @@ func (x *SignX509Request) GetCsr() []byte {
 
 type SignX509Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// certificates is the chain, DER, leaf first.
+	// certificates is the leaf, the path to an upstream CA if there is one, and the cross-certificates, DER.
 	Certificates  [][]byte `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
