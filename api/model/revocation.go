@@ -2,6 +2,7 @@ package model
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strconv"
@@ -73,13 +74,19 @@ type RevokedWorkload struct {
 // Active reports whether peers must still reject the workload's certificates.
 func (w RevokedWorkload) Active() bool { return !w.Until.IsZero() }
 
-// Subject returns the subject of the revoked certificates as Envoy prints it (RFC 2253).
+// Subject returns the subject of the revoked proxy's certificates as Envoy prints it (RFC 2253).
 func (w RevokedWorkload) Subject() string {
 	subject := "CN=" + w.Workload + ",O=Hanse"
 	if w.Generation == 0 {
 		return subject
 	}
 	return "serialNumber=" + strconv.FormatUint(w.Generation, 10) + "," + subject
+}
+
+// ApplicationSerial returns the serialNumber attribute in the subject of a workload's application. It lets a revocation cover that certificate, without the
+// name that the machine has chosen.
+func ApplicationSerial(workload string, generation uint64) string {
+	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Append(nil, workload, "/", generation)))
 }
 
 // RevokedToken is a workload token that an operator has ended.
@@ -166,7 +173,7 @@ func IsRevocationKey(key string) bool { return strings.HasPrefix(key, revocation
 
 // WorkloadCertificate describes a certificate that a site's CA has issued to a workload.
 type WorkloadCertificate struct {
-	// Workload is the common name.
+	// Workload is the common name of a proxy's certificate.
 	Workload string
 	SPIFFEID string
 	// Generation is the serialNumber attribute of the subject. It is 0, and left out, unless a workload of the same name was revoked before.

@@ -25,6 +25,8 @@ var elsewhere = map[string]string{
 	"git":        "needs changes in a clone",
 	"go":         "is what runs this test",
 	"helm":       "needs a Kubernetes cluster",
+	"install":    "needs a proxy's files; a suite runs it: e2e/trust/peers_files_test.go",
+	"psql":       "needs a database; the same suite runs it",
 	"kind":       "needs a container runtime",
 	"kubectl":    "needs a Kubernetes cluster",
 	"openssl":    "needs the files that a certificate's command has made",

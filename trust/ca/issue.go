@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
@@ -12,9 +13,12 @@ import (
 	"net"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // maxCSR is the largest certificate request, in bytes.
@@ -32,7 +36,7 @@ type LeafRequest struct {
 	Generation uint64
 	DNSNames   []string
 	IPs        []net.IP
-	// Application marks a certificate whose key an application holds: see identity.WorkloadPeer.
+	// Application marks a certificate whose key an application holds: see identity.WorkloadPeer. Its subject does not show CommonName.
 	Application bool
 	// TTL is counted from Now; the certificate never outlives its issuer.
 	TTL time.Duration
@@ -77,17 +81,13 @@ func (a *Authority) issue(r LeafRequest) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	subject := pkix.Name{CommonName: r.CommonName, Organization: []string{"Hanse"}}
-	if r.Generation != 0 {
-		subject.SerialNumber = strconv.FormatUint(r.Generation, 10)
-	}
 	usage := x509.KeyUsageDigitalSignature
 	if r.Application {
 		usage |= x509.KeyUsageKeyAgreement
 	}
 	return a.sign(&x509.Certificate{
 		SerialNumber:          serial,
-		Subject:               subject,
+		Subject:               r.subject(id),
 		NotBefore:             r.Now.Add(-Skew),
 		NotAfter:              notAfter,
 		BasicConstraintsValid: true,
@@ -97,6 +97,27 @@ func (a *Authority) issue(r LeafRequest) ([][]byte, error) {
 		DNSNames:              r.DNSNames,
 		IPAddresses:           r.IPs,
 	}, public)
+}
+
+func (r LeafRequest) subject(id spiffeid.ID) pkix.Name {
+	subject := pkix.Name{CommonName: r.CommonName, Organization: []string{"Hanse"}}
+	if r.Application {
+		subject.CommonName, subject.SerialNumber = grantedName(id), model.ApplicationSerial(r.CommonName, r.Generation)
+	} else if r.Generation != 0 {
+		subject.SerialNumber = strconv.FormatUint(r.Generation, 10)
+	}
+	return subject
+}
+
+// grantedName returns NAMESPACE/SERVICE-ACCOUNT, because databases take the common name for a login. It is never a host name, to which OpenSSL and Java would
+// apply DNS name constraints, and fits a PostgreSQL identifier.
+func grantedName(id spiffeid.ID) string {
+	const maxName = 63
+	name := strings.Replace(strings.TrimPrefix(id.Path(), "/ns/"), "/sa/", "/", 1)
+	if len(name) > maxName {
+		return fmt.Sprintf("%.38s:%.12x", name, sha256.Sum256([]byte(name)))
+	}
+	return name
 }
 
 // Intermediate certifies the CA key of a request and returns its chain, DER, the new certificate first and the root last. When this CA is too many

@@ -1,7 +1,10 @@
 package ca
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,4 +64,29 @@ func FuzzParseKeyring(f *testing.F) {
 			t.Errorf("an accepted keyring cannot sign: %v", err)
 		}
 	})
+}
+
+func TestApplicationsSubjectSaysOnlyWhatWasGranted(t *testing.T) {
+	active, err := rotatingKeyring(t).Active.Authority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	long := strings.Repeat("a", 63)
+	for _, c := range []struct{ namespace, account, want string }{
+		{"shop", "cart", "shop/cart"},
+		{"sa", "sa", "sa/sa"},
+		{"ns", "db.example.org", "ns/db.example.org"},
+		{long, "one", long[:38] + ":" + fmt.Sprintf("%.12x", sha256.Sum256([]byte(long+"/one")))},
+	} {
+		chain, err := active.Issue(LeafRequest{
+			PublicKey: active.key.Public(), SPIFFEID: model.WorkloadID("eu.acme", c.namespace, c.account), CommonName: "owner", Application: true, TTL: time.Hour, Now: time.Now(),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		// Other sites' Envoys match the serial number, so it must not change.
+		if got, want := certificate(chain[0]).Subject.String(), "SERIALNUMBER=506db92e2dc33ae0b1559de0,CN="+c.want+",O=Hanse"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
 }

@@ -12,8 +12,7 @@ import (
 
 var errApplication = errors.New("the certificate is an application's, from the Workload API: only its proxy's is accepted")
 
-// isApplication reports whether a certificate was issued for the Workload API. The mark is a key usage that the X509-SVID standard allows, because the subject
-// must equal the proxy's for a revocation to cover both.
+// isApplication reports whether a certificate was issued for the Workload API. The mark is a key usage that the X509-SVID standard allows.
 func isApplication(cert *x509.Certificate) bool { return cert.KeyUsage&x509.KeyUsageKeyAgreement != 0 }
 
 // WorkloadPeer identifies the calling proxy by its certificate. It rejects an application's.
