@@ -183,6 +183,9 @@ e2e-robustness: build #: Check that nodes stay linearizable under random faults,
 e2e-trust: build #: Test CA rotation, enrollment and SPIFFE with real Envoys (RUN=TestSVID for one part)
 	@$(call E2E,) ./e2e/trust
 
+e2e-identities: build #: Test SVIDs with java-spiffe, py-spiffe, go-spiffe, OpenSSL, nginx and PostgreSQL through CA rotations, as root
+	@peers="$$(deploy/scripts/spiffe.sh)" && $(call E2E,HANSE_SPIFFE="$$peers") -run TestIdentities ./e2e/trust
+
 VAULT ?= vault
 e2e-vault: build #: Test a cluster CA as an intermediate of a real Vault; needs vault (VAULT=path) and openssl
 	@command -v $(VAULT) >/dev/null || { echo "$(VAULT) not found: install Vault, or set VAULT=path" >&2; exit 1; }
