@@ -2,14 +2,19 @@ package rotation
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/trust/upstream"
 )
 
 // requestTimeout is the time limit for the federation's and the upstream CA's responses.
 const requestTimeout = time.Minute
+
+// checkInterval is the time between two tests of the credential for the upstream CA, which may be needed only twice a year.
+const checkInterval = time.Hour
 
 // Poll makes the requests that the next step waits for. Only one goroutine may call it.
 func (r *Rotator) Poll(ctx context.Context) {
@@ -60,23 +65,39 @@ func uncertified(keys ca.Keyring, now time.Time) (ca.Key, bool) {
 }
 
 func (r *Rotator) pollUpstream(ctx context.Context) {
-	var err error
-	switch key, due := uncertified(r.cfg.Signer.Keyring(), r.cfg.Clock.Now()); {
-	case !due || r.cfg.Upstream == nil:
-		r.retry = time.Time{}
+	now := r.cfg.Clock.Now()
+	key, due := uncertified(r.cfg.Signer.Keyring(), now)
+	if due != r.due {
+		r.due, r.retry = due, time.Time{}
 		r.pauses.Reset()
-	case r.cfg.Clock.Now().Before(r.retry):
+	}
+	if r.cfg.Upstream == nil || now.Before(r.retry) {
 		return
-	default:
-		if err = r.certify(ctx, key); err != nil {
-			r.cfg.Logger.Warn("the upstream CA has not certified the site's CA", "error", err)
+	}
+	// Also after a success: an upstream CA near its own expiry returns certificates that are due at once.
+	pause := r.pauses.Next()
+	var err error
+	if checker, checks := r.cfg.Upstream.(upstream.Checker); due {
+		err = describe("the upstream CA has not certified the CA", r.certify(ctx, key))
+	} else if checks {
+		if err = describe("the next renewal at the upstream CA would fail", checker.Check(ctx)); err == nil {
+			pause = min(checkInterval, r.cfg.TTL)
+			r.pauses.Reset()
 		}
-		// Also after a success: an upstream CA near its own expiry returns certificates that are due at once.
-		r.retry = r.cfg.Clock.Now().Add(r.pauses.Next())
+	}
+	if r.retry = r.cfg.Clock.Now().Add(pause); err != nil {
+		r.cfg.Logger.Warn("a request to the upstream CA failed", "error", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.upstreamFailed = err
+}
+
+func describe(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", what, err)
 }
 
 func (r *Rotator) certify(ctx context.Context, key ca.Key) error {

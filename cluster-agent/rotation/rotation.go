@@ -82,6 +82,8 @@ type Rotator struct {
 	// retry and pauses space the requests to the upstream CA, and asked those to the federation; they belong to Poll.
 	retry, asked time.Time
 	pauses       backoff.Backoff
+	// due is whether the last request to the upstream CA was for a certificate.
+	due bool
 }
 
 // progress holds the reasons why the CA does not move on.

@@ -188,6 +188,8 @@ func TestUpstreamCA(t *testing.T) {
 	adopted := w.Status().Fingerprint
 
 	w.upstreamErr = errors.New("sealed")
+	w.pass(time.Hour)
+	w.wantProblem(model.ProblemCARotation, "would fail: sealed")
 	w.pass(17 * day)
 	w.wantProblem(model.ProblemCARotation, "sealed")
 	w.must(w.verify(w.issue(), w.company.Root()))

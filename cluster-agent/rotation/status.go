@@ -41,7 +41,7 @@ func (r *Rotator) problem(keys ca.Keyring) (model.ProblemCode, string) {
 	}
 	remedy := fmt.Sprintf("run 'hanse ca request %s --renew' and 'hanse ca install'", cluster)
 	if p.upstreamFailed != nil {
-		remedy = "the upstream CA has not certified the CA: " + p.upstreamFailed.Error()
+		remedy = p.upstreamFailed.Error()
 	}
 	switch {
 	case keys.NextStep == model.CAUnconfirmed:

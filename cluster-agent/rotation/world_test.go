@@ -153,6 +153,8 @@ func (w *world) Sign(_ context.Context, der []byte) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), w.upstreamErr
 }
 
+func (w *world) Check(context.Context) error { return w.upstreamErr }
+
 // issue returns a new chain as an Envoy presents it.
 func (w *world) issue() [][]byte {
 	chain, _, err := w.cfg.Signer.Issue(fixture.CSR(fixture.Key()), model.WorkloadCertificate{SPIFFEID: model.WorkloadID(domain, model.SystemNamespace, model.AgentServiceAccount)}, day)

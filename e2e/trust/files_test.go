@@ -52,15 +52,22 @@ func TestOwnCAByFiles(t *testing.T) {
 	w.fails(install, "another key")
 	sh(sign+"; truncate -s 500 eu.pem", csr)
 	w.fails(install, "truncated")
-	sh(sign+"-subj /CN=eu -days 10", csr)
+	sh(sign+"-sha1", csr)
+	w.fails(install, "insecure algorithm")
+	sh(sign+"-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max", csr)
+	w.fails(install, "RSA-PSS needs")
+	sh("grep -v keyUsage ext >bare; "+sign+"-extfile bare", csr)
+	w.fails(install, "has no key usage")
+	sh(sign+"-subj /CN=eu -days 10 -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest", csr)
 	w.fails(install+" -f "+filepath.Join(dir, "root.key"), "only certificates")
 	w.run(install)
 	chain := filepath.Join(w.Data(eu.app.Name), "svid.pem")
 	sh("openssl verify -CAfile root.pem -untrusted "+chain+" "+chain, "")
 
 	first := w.keyring(eu).Status()
-	sh("cp eu.pem first.pem; "+sign+"-days 60", w.run("ca request eu --renew"))
-	w.run(install)
+	sh("cp eu.pem first.pem; "+sign+"-days 60; openssl crl2pkcs7 -nocrl -certfile eu.pem -certfile root.pem -outform der -out eu.p7b; "+
+		"openssl crl2pkcs7 -nocrl -certfile issuing.pem | sed s/PKCS7/CERTIFICATE/ >issuing.p7b", w.run("ca request eu --renew"))
+	w.run("ca install eu -f " + filepath.Join(dir, "eu.p7b") + " -f " + filepath.Join(dir, "issuing.p7b"))
 	if is := w.keyring(eu).Status(); is.Fingerprint != first.Fingerprint || !is.UpstreamExpiry.After(first.UpstreamExpiry) {
 		t.Errorf("%+v is no renewal of %+v", is, first)
 	}

@@ -120,8 +120,15 @@ func TestVault(t *testing.T) {
 	w.write("token", "expired")
 	w.configure(eu, "first", "8760h")
 	w.finds("permission denied")
-	w.write("token", w.vault("token create -field=token -policy=hanse"))
+	token := w.vault("token create -field=token -policy=hanse")
+	w.write("token", token)
 	w.adopted(eu, "first")
+
+	// The renewal is half a year away.
+	w.vault("token revoke " + strings.TrimSpace(token))
+	w.finds("the next renewal at the upstream CA would fail")
+	w.write("token", w.vault("token create -field=token -policy=hanse -no-default-policy"))
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.Problem == "" })
 
 	// By files, with a CA that replaces the subject and drops the URI.
 	csr := w.write("us.csr", w.run("ca request us"))

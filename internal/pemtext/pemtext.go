@@ -8,6 +8,8 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -91,7 +93,30 @@ func Pool(text string) *x509.CertPool {
 
 // KeyPair reads a certificate chain and its private key.
 func KeyPair[T string | []byte](chain, key T) (tls.Certificate, error) {
-	return tls.X509KeyPair(clean(chain), clean(key))
+	pair, err := tls.X509KeyPair(clean(chain), clean(key))
+	if err != nil {
+		err = cmp.Or(UnsupportedKey(key), err)
+	}
+	return pair, err
+}
+
+// UnsupportedKey returns an error if a text has an intact private key in a form that cannot be used.
+func UnsupportedKey[T string | []byte](text T) error {
+	rsaPSS := asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 10}
+	blocks, _ := Blocks(text)
+	for _, b := range blocks {
+		if b.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(b.Headers["Proc-Type"], "ENCRYPTED") {
+			return errors.New("the private key is encrypted: decrypt it with 'openssl pkey'")
+		}
+		var key struct {
+			Version   int
+			Algorithm pkix.AlgorithmIdentifier
+		}
+		if _, err := asn1.Unmarshal(b.Bytes, &key); err == nil && key.Algorithm.Algorithm.Equal(rsaPSS) {
+			return errors.New("the private key has the type RSA-PSS, which is not supported: use an ordinary RSA key, or ECDSA")
+		}
+	}
+	return nil
 }
 
 // Encode returns DER certificates as PEM.

@@ -1,6 +1,7 @@
 package ca
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/x509"
 	"encoding/pem"
@@ -78,7 +79,7 @@ func Parse(data []byte) (*Authority, error) {
 func decode(data []byte) (crypto.Signer, [][]byte, error) {
 	keys := pemtext.OfType(data, keyBlock)
 	if len(keys) == 0 {
-		return nil, nil, errors.New("it has no private key")
+		return nil, nil, cmp.Or(pemtext.UnsupportedKey(data), errors.New("it has no private key"))
 	}
 	key, err := parseSigner(keys[len(keys)-1])
 	return key, pemtext.OfType(data, certBlock), err

@@ -1,7 +1,10 @@
 package ca
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
@@ -87,6 +91,27 @@ func TestApplicationsSubjectSaysOnlyWhatWasGranted(t *testing.T) {
 		// Other sites' Envoys match the serial number, so it must not change.
 		if got, want := certificate(chain[0]).Subject.String(), "SERIALNUMBER=506db92e2dc33ae0b1559de0,CN="+c.want+",O=Hanse"; got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestInstallTriesTheChain(t *testing.T) {
+	now, key := time.Now(), fixture.Key()
+	for want, change := range map[string]func(root, own *x509.Certificate){
+		"<nil>":            func(root, _ *x509.Certificate) { root.KeyUsage = 0 },
+		"has no key usage": func(_, own *x509.Certificate) { own.KeyUsage = 0 },
+		"does not verify":  func(root, _ *x509.Certificate) { root.PermittedURIDomains = []string{"us.acme"} },
+	} {
+		r := rotatingKeyring(t)
+		r.NextStep = model.CARequested
+		own := r.Next.Certificate()
+		root := &x509.Certificate{Subject: pkix.Name{CommonName: "company"}, NotAfter: now.Add(time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+		change(root, own)
+		r, err := r.Install([][]byte{
+			fixture.Must(x509.CreateCertificate(rand.Reader, own, root, own.PublicKey, key)), fixture.Must(x509.CreateCertificate(rand.Reader, root, root, key.Public(), key)),
+		}, now)
+		if !strings.Contains(fmt.Sprint(err), want) || len(r.Next.upstreamPath()) != 1 {
+			t.Errorf("got %v, want %s and a path without the root", err, want)
 		}
 	}
 }

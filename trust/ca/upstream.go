@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
@@ -47,7 +49,8 @@ func (k Key) upstreamPath() [][]byte {
 	return k.Upstream
 }
 
-// Install takes a validated chain from an upstream CA: for the requested key, which starts a rotation, or a renewed one for the active key.
+// Install takes a validated chain from an upstream CA: for the requested key, which starts a rotation, or a renewed one for the active key. After an error,
+// the result must be discarded.
 //
 // The root in the bundle is a self-signed twin of the intermediate, with its name and key. With the upstream CA's own root there, every intermediate below it
 // could sign for this cluster.
@@ -64,7 +67,7 @@ func (r Keyring) Install(chain [][]byte, now time.Time) (Keyring, error) {
 			}
 		}
 		r.Active.Upstream = chain
-		return r, nil
+		return r, r.Active.try(now)
 	}
 	switch {
 	case r.NextStep == model.CAPublishing && slices.EqualFunc(r.Next.Upstream, chain, bytes.Equal):
@@ -84,6 +87,41 @@ func (r Keyring) Install(chain [][]byte, now time.Time) (Keyring, error) {
 		return r, err
 	}
 	twin, err := x509.CreateCertificate(rand.Reader, template, template, next.key.Public(), next.key)
+	if err != nil {
+		return r, err
+	}
 	r.NextStep, r.Next = model.CAPublishing, Key{Private: r.Next.Private, Root: twin, First: twin, Upstream: chain, Since: now}
-	return r, err
+	return r, r.Next.try(now)
+}
+
+// try issues an SVID with a key that an upstream CA has certified, loads it as SPIFFE libraries do, and verifies it with the bundle and with that CA.
+func (k Key) try(now time.Time) error {
+	a, err := k.Authority()
+	if err != nil {
+		return err
+	}
+	id := model.WorkloadID(a.TrustDomain(), "trial", "trial")
+	issued, err := a.Issue(LeafRequest{PublicKey: a.key.Public(), SPIFFEID: id, Application: true, TTL: time.Minute, Now: now})
+	if err != nil {
+		return err
+	}
+	o := x509.VerifyOptions{Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	for _, der := range k.upstreamPath() {
+		c := certificate(der)
+		if c.KeyUsage == 0 {
+			return fmt.Errorf("certificate %.100q has no key usage, so SPIFFE libraries would reject the chain: issue it with keyCertSign", c.Subject)
+		}
+		o.Intermediates.AddCert(c)
+	}
+	if _, err := x509svid.ParseRaw(slices.Concat(issued[0], slices.Concat(k.upstreamPath()...)), k.Private); err != nil {
+		return fmt.Errorf("a trial SVID is invalid: %w", err)
+	}
+	for _, anchor := range []*x509.Certificate{a.cert, certificate(k.Upstream[len(k.Upstream)-1])} {
+		o.Roots = x509.NewCertPool()
+		o.Roots.AddCert(anchor)
+		if _, err := certificate(issued[0]).Verify(o); err != nil {
+			return fmt.Errorf("a trial SVID does not verify with %.100q: %w", anchor.Subject, err)
+		}
+	}
+	return nil
 }

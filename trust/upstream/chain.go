@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/x509"
+	"encoding/asn1"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,7 +52,7 @@ func Chain(text []byte, key crypto.PublicKey, trustDomain string, now time.Time)
 
 func named(c *x509.Certificate) string { return fmt.Sprintf("certificate %.100q", c.Subject) }
 
-// Parse returns the distinct certificates of a PEM text, or the one of a DER file.
+// Parse returns the distinct certificates of a file: X.509 or PKCS #7, as PEM or DER.
 func Parse(data []byte) ([]*x509.Certificate, error) {
 	if len(data) > MaxText {
 		return nil, fmt.Errorf("the chain has more than %d bytes: include only the intermediate and its issuers", MaxText)
@@ -58,12 +60,15 @@ func Parse(data []byte) ([]*x509.Certificate, error) {
 	if c, err := x509.ParseCertificate(data); err == nil {
 		return []*x509.Certificate{c}, nil
 	}
+	if certs := inPKCS7(data); certs != nil {
+		data = certs
+	}
 	text, err := textfile.Text(data)
 	if err != nil {
-		return nil, fmt.Errorf("the chain is neither PEM nor one DER certificate: %w", err)
+		return nil, fmt.Errorf("the chain is not PEM, and neither one certificate nor PKCS #7 in DER: %w", err)
 	}
 	// The files of a chain may have been joined without line breaks.
-	out, err := pemtext.Certificates(strings.ReplaceAll(text, "-----BEGIN", "\n-----BEGIN"))
+	out, err := pemtext.Certificates(unpacked(strings.ReplaceAll(text, "-----BEGIN", "\n-----BEGIN")))
 	switch {
 	case err != nil:
 		return nil, err
@@ -101,6 +106,10 @@ func order(certs []*x509.Certificate, key crypto.PublicKey) ([]*x509.Certificate
 	for _, c := range certs {
 		if !slices.ContainsFunc(dropped, func(o *x509.Certificate) bool { return signed(c, o) }) {
 			last := path[len(path)-1]
+			if slices.ContainsFunc(certs, func(issuer *x509.Certificate) bool { return unverifiable(issuer, last) }) {
+				return nil, fmt.Errorf("the signature of %s cannot be checked, because its algorithm or its issuer's key type is not supported. "+
+					"RSA-PSS needs an ordinary RSA key, and a salt as long as the hash (openssl: -sigopt rsa_pss_saltlen:digest)", named(last))
+			}
 			return nil, fmt.Errorf("%s did not sign %s: remove it, or add the missing issuer %.100q", named(c), named(last), last.Issuer)
 		}
 	}
@@ -109,4 +118,45 @@ func order(certs []*x509.Certificate, key crypto.PublicKey) ([]*x509.Certificate
 
 func signed(issuer, c *x509.Certificate) bool {
 	return bytes.Equal(c.RawIssuer, issuer.RawSubject) && issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
+}
+
+// unverifiable reports whether a certificate names an issuer, but Go cannot check the signature.
+func unverifiable(issuer, c *x509.Certificate) bool {
+	return bytes.Equal(c.RawIssuer, issuer.RawSubject) && (issuer.PublicKey == nil || c.SignatureAlgorithm == x509.UnknownSignatureAlgorithm)
+}
+
+// unpacked returns a PEM text with its PKCS #7 blocks replaced by their certificates. Their label is no guide: Windows uses CERTIFICATE.
+func unpacked(text string) string {
+	blocks, err := pemtext.Blocks(text)
+	if err != nil {
+		return text
+	}
+	var out []byte
+	for _, b := range blocks {
+		certs := inPKCS7(b.Bytes)
+		if certs == nil {
+			certs = pem.EncodeToMemory(b)
+		}
+		out = append(out, certs...)
+	}
+	return string(out)
+}
+
+// inPKCS7 returns the certificates of a SignedData (RFC 5652, section 5.1) as PEM; nil for anything else.
+func inPKCS7(der []byte) (text []byte) {
+	var message struct {
+		Type    asn1.ObjectIdentifier
+		Content struct {
+			Version          int
+			Digests, Payload asn1.RawValue
+			Certificates     []asn1.RawValue `asn1:"tag:0"`
+		} `asn1:"explicit,tag:0"`
+	}
+	if _, err := asn1.Unmarshal(der, &message); err != nil {
+		return nil
+	}
+	for _, c := range message.Content.Certificates {
+		text = append(text, pemtext.Encode(c.FullBytes)...)
+	}
+	return text
 }

@@ -80,6 +80,16 @@ func TestChainAcceptsAnyOrderAndEncoding(t *testing.T) {
 	if _, err := Chain(own.Raw, own.key.Public(), domain, now); err != nil {
 		t.Errorf("DER: %v", err)
 	}
+	wrap := func(class, tag int, parts ...[]byte) []byte {
+		return fixture.Must(asn1.Marshal(asn1.RawValue{Class: class, Tag: tag, IsCompound: true, Bytes: slices.Concat(parts...)}))
+	}
+	signedData := wrap(0, asn1.TagSequence, []byte{2, 1, 1}, wrap(0, asn1.TagSet), wrap(0, asn1.TagSequence), wrap(2, 0, issuing.Raw, own.Raw), wrap(0, asn1.TagSet))
+	p7b := wrap(0, asn1.TagSequence, fixture.Must(asn1.Marshal(asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 7, 2})), wrap(2, 0, signedData))
+	for _, file := range [][]byte{p7b, pem.EncodeToMemory(&pem.Block{Type: "PKCS7", Bytes: p7b})} {
+		if got, err := Chain(file, own.key.Public(), domain, now); len(got) != 2 {
+			t.Errorf("PKCS #7: got %d certificates, %v", len(got), err)
+		}
+	}
 }
 
 func TestChainRejects(t *testing.T) {

@@ -8,3 +8,8 @@ type Signer interface {
 	// Sign requests an intermediate CA certificate. The response is unverified: pass it to Chain.
 	Sign(ctx context.Context, csrDER []byte) (chainPEM []byte, err error)
 }
+
+// Checker is a Signer that can test its credential without getting a certificate.
+type Checker interface {
+	Check(ctx context.Context) error
+}

@@ -33,6 +33,7 @@ type Vault struct {
 
 // vaultResponse has the fields of all responses that are read.
 type vaultResponse struct {
+	status int
 	Errors []string `json:"errors"`
 	Auth   struct {
 		Token string `json:"client_token"`
@@ -44,15 +45,33 @@ type vaultResponse struct {
 	} `json:"data"`
 }
 
+// Check implements Checker. It sends the signing endpoint no CSR, so it needs no further permission: Vault authorizes a request before it validates it.
+func (v Vault) Check(ctx context.Context) error {
+	client, token, err := v.login(ctx)
+	if err != nil {
+		return err
+	}
+	if r, err := v.post(ctx, client, v.Path, token, map[string]any{}); r.status != http.StatusBadRequest {
+		return err
+	}
+	return nil
+}
+
+func (v Vault) login(ctx context.Context) (client *http.Client, token string, err error) {
+	if client, err = v.client(); err != nil {
+		return nil, "", fmt.Errorf("read Vault's CA file: %w", err)
+	}
+	if token, err = v.token(ctx, client); err != nil {
+		return nil, "", fmt.Errorf("log in to Vault: %w", err)
+	}
+	return client, token, nil
+}
+
 // Sign implements Signer.
 func (v Vault) Sign(ctx context.Context, csrDER []byte) ([]byte, error) {
-	client, err := v.client()
+	client, token, err := v.login(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read Vault's CA file: %w", err)
-	}
-	token, err := v.token(ctx, client)
-	if err != nil {
-		return nil, fmt.Errorf("log in to Vault: %w", err)
+		return nil, err
 	}
 	// Peers' clocks may be behind. The time counts towards the half-life, at which the certificate is renewed.
 	backdate := min(model.CertificateSkew, v.TTL/10)
@@ -135,6 +154,7 @@ func (v Vault) post(ctx context.Context, client *http.Client, path, token string
 		return out, err
 	}
 	defer func() { _ = resp.Body.Close() }()
+	out.status = resp.StatusCode
 	err = json.NewDecoder(io.LimitReader(resp.Body, MaxText)).Decode(&out)
 	switch {
 	case resp.StatusCode != http.StatusOK:

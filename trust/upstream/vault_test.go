@@ -12,11 +12,13 @@ import (
 )
 
 func fakeVault(w http.ResponseWriter, r *http.Request) {
-	var body struct{ Role, JWT string }
+	var body struct{ Role, JWT, CSR string }
 	_ = json.NewDecoder(r.Body).Decode(&body)
 	switch path := r.Header.Get("X-Vault-Namespace") + r.URL.Path; {
 	case path == "team/v1/auth/k8s/login" && body.Role == "agent" && body.JWT == "a.b.c":
 		fmt.Fprint(w, `{"auth":{"client_token":"valid"}}`)
+	case path == "team/v1/sign" && r.Header.Get("X-Vault-Token") == "valid" && body.CSR == "":
+		http.Error(w, `{"errors":["csr is empty"]}`, http.StatusBadRequest)
 	case path == "team/v1/sign" && r.Header.Get("X-Vault-Token") == "valid":
 		fmt.Fprint(w, `{"data":{"certificate":"own","issuing_ca":"issuer","ca_chain":["root"]}}`)
 	case path == "team/v1/html":
@@ -58,6 +60,9 @@ func TestVault(t *testing.T) {
 		v.Path, v.Role, v.TokenFile = c.path, c.role, write("token", c.token)
 		if got, err := v.Sign(t.Context(), nil); !strings.Contains(fmt.Sprint(string(got), err), c.want) {
 			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+		if err := v.Check(t.Context()); (err == nil) != (c.want == signed) {
+			t.Errorf("%+v: the check returns %v", c, err)
 		}
 	}
 	v.CAFile = ""

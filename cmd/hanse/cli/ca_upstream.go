@@ -44,8 +44,8 @@ func newCAInstallCommand(opts *client.Options) *cobra.Command {
 	var files []string
 	cmd := &cobra.Command{
 		Use: "install CLUSTER", Short: "Install the certificate that your own CA has issued for a cluster's CA",
-		Long: `Takes the certificate for the last 'hanse ca request' and those of the CAs above it, in any order. A new key starts to
-sign when every cluster has received it; no request fails.`,
+		Long: `Takes the certificate for the last 'hanse ca request' and those of the CAs above it, in any order. Nothing changes
+unless a trial certificate verifies. A new key starts to sign when every cluster has received it; no request fails.`,
 		Example: "  hanse ca install eu -f eu.pem -f company-root.pem", Args: daemon.OneArg("the cluster's name"), ValidArgsFunction: completeNames(opts, model.KindCluster),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(files) == 0 {
@@ -62,7 +62,7 @@ sign when every cluster has received it; no request fails.`,
 			return r.changeCA(cmd, opts, args[0], change)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "PEM or DER file with certificates (repeatable)")
+	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "file with certificates: X.509 or PKCS #7, as PEM or DER (repeatable)")
 	r.bind(cmd)
 	return cmd
 }
