@@ -34,6 +34,7 @@ type EnrolmentJWT struct {
 	JWKSRoots string           `json:"jwksRoots,omitempty" maxLength:"262144" doc:"PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine"`
 	Claims    []EnrolmentClaim `json:"claims" minItems:"1" maxItems:"16" unit:"claims" doc:"Claims that identify your group of machines; all must match. Required, because a cloud signs tokens with any audience for all its customers"`
 	NameClaim []string         `json:"nameClaim,omitempty" maxItems:"5" minLength:"1" maxLength:"256" example:"sub" unit:"names" doc:"Path to the claim that differs for each machine and gives the workload its name, outermost object first. Default: sub"`
+	Shared    bool             `json:"shared,omitempty" doc:"Set this if no claim differs between machines, as in an Azure scale set. A token then enrolls any number of them until it expires, each with nameClaim and a suffix as its name, and a revoked machine can return under a new name"`
 }
 
 // EnrolmentClaim is a condition on a claim. Unlike a ClaimMatch, it cannot match every value.

@@ -40,6 +40,17 @@ func credential(issuer string, claim []string, workload string) []byte {
 	return sum[:]
 }
 
+// Member returns one of the machines that share a proof. It keeps a name that it has got this way; a new one is named after its key.
+func (m Machine) Member(rule policy.EnrolmentRuleSpec, name string, keyHash []byte) Machine {
+	readable, _, _ := strings.Cut(m.Workload, "--")
+	group := fmt.Sprintf("%s--%.8x", strings.TrimRight(readable[:min(len(readable), 29)], "-"), sha256.Sum256([]byte(m.Workload)))
+	if fresh := fmt.Sprintf("%s%.8x", group, keyHash); len(name) != len(fresh) || !strings.HasPrefix(name, group) || model.ValidateLabel("workload", name) != nil {
+		name = fresh
+	}
+	// The token's times and other claims say nothing about this machine.
+	return Machine{Workload: name, Credentials: [][]byte{Credential(rule, name)}}
+}
+
 var separators = regexp.MustCompile(`[^a-z0-9]+`)
 
 // WorkloadName returns a claim or host name if it is a valid workload name, and otherwise a readable part of it with a hash.

@@ -50,6 +50,9 @@ func (s *Site) enrollMachine(ctx context.Context, req *hansev1.EnrollRequest) (_
 	if err != nil {
 		return nil, err
 	}
+	if rule.JWT != nil && rule.JWT.Shared {
+		m = m.Member(rule, req.GetWorkload(), keyHash)
+	}
 	if asked := req.GetWorkload(); asked != "" && asked != m.Workload {
 		return nil, status.Errorf(codes.PermissionDenied, "this machine is workload %q, not %.63q: start its proxy without --name and with an empty --data-dir", m.Workload, asked)
 	}
@@ -109,7 +112,7 @@ func (e enrolment) maySucceed(held enrolment, attached bool, now time.Time) erro
 	case bytes.Equal(e.KeyHash, held.KeyHash):
 	case !e.JWTUntil.IsZero() && !e.JWTIssued.After(held.JWTIssued):
 		return status.Errorf(codes.PermissionDenied, "this JWT of workload %q, or a newer one, was already used with another key: get a new one, "+
-			"and check that the rule's nameClaim differs for each machine", e.Workload)
+			"and check that the rule's nameClaim differs for each machine, or set shared", e.Workload)
 	case attached:
 		return status.Errorf(codes.AlreadyExists, "workload %q is attached with another key: stop that proxy, or check that each machine's proof has a name of its own", e.Workload)
 	case !e.sameIdentity(held) && e.Rule != held.Rule && held.lastExpiry().After(now):

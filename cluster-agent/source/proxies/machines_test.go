@@ -1,6 +1,7 @@
 package proxies
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -131,5 +132,37 @@ func TestMachineChurnStaysWithinLimits(t *testing.T) {
 	s.enrolled("with-token")
 	if s.enrolments["stays"].Rule == "" {
 		t.Error("a running machine was forgotten")
+	}
+}
+
+func TestMachinesShareAToken(t *testing.T) {
+	s := newRuledSite(t, t.TempDir())
+	s.spec.JWT.Shared = true
+	enroll := func(m *machine, name string) (string, error) {
+		proof := &hansev1.MachineProof{Rule: "group", Jwt: cloud.JWT("/subscriptions/s/virtualMachineScaleSets/web", s.clock.Now(), nil)}
+		_, err := s.Enroll(s.ctx, &hansev1.EnrollRequest{Csr: m.csr, Workload: name, Machine: proof})
+		keyHash := fixture.Must(readCSR(m.csr))
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for id, e := range s.enrolments {
+			if bytes.Equal(e.KeyHash, keyHash) {
+				return id, err
+			}
+		}
+		return "", err
+	}
+	first, second := fixture.Must(enroll(newMachine(t, "a"), "")), fixture.Must(enroll(newMachine(t, "b"), ""))
+	if first == second || !strings.HasPrefix(first, "web--") {
+		t.Fatalf("the machines are %q and %q", first, second)
+	}
+	_, err := enroll(newMachine(t, "c"), "owner")
+	wantStatus(t, err, codes.PermissionDenied, "without --name")
+
+	// A revocation bars one name, and a machine keeps its own although renewals have changed its key.
+	fixture.Must(0, s.revokeWorkload(first))
+	_, err = enroll(newMachine(t, "a"), first)
+	wantStatus(t, err, codes.PermissionDenied, "was revoked")
+	if name, err := enroll(newMachine(t, "b"), second); name != second {
+		t.Errorf("%s returns as %q: %v", second, name, err)
 	}
 }
