@@ -5,6 +5,7 @@ import (
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+	"regexp"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -115,12 +116,29 @@ type foreignServer struct {
 	trust string
 }
 
+var istioIdentity = regexp.MustCompile(`^spiffe://[^/]+/ns/[^/]+/sa/[^/]+$`)
+
+// istioProtocols returns the ALPN protocols by which a permissive Istio sidecar tells mTLS from the application's own TLS. Other servers choose the last one:
+// many reject a client with which they share none.
+func istioProtocols(p model.Protocol) []string {
+	switch {
+	case p == model.ProtocolHTTP:
+		return []string{"istio-http/1.1", "istio", "http/1.1"}
+	case p.IsHTTP():
+		return []string{"istio-h2", "istio", "h2"}
+	}
+	return []string{"istio", "http/1.1"}
+}
+
 func (t foreignServer) socket(p model.Protocol) *corev3.TransportSocket {
 	common := &tlsv3.CommonTlsContext{TlsParams: publicTLS()}
 	if p == model.ProtocolHTTP {
 		common.AlpnProtocols = []string{"http/1.1"}
 	} else if p.IsHTTP() {
 		common.AlpnProtocols = []string{"h2"}
+	}
+	if t.trust != "" && istioIdentity.MatchString(t.uris.items()[0]) {
+		common.AlpnProtocols = istioProtocols(p)
 	}
 	if t.certificate != "" {
 		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{clientSecretRef(t.certificate)}
