@@ -129,13 +129,19 @@ func (c *Core) OwnBundle() (model.SignedBundle, bool) {
 func (c *Core) Introduce(b model.SignedBundle, introduced, sole bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next, err := c.bundles.Introduce(b, introduced, sole)
+	parsed, _ := bundle.Parse(b)
+	e := bundle.Entry{Signed: b, Introduced: introduced, Sole: sole}
+	if held, known := c.bundles.Get(parsed.TrustDomain); known && held.SameCA(b) {
+		// The site's own bundle comes again at each start, and restored nodes may no longer show its CA.
+		e.Membership, e.Confirmed = held.Membership, held.Confirmed
+	}
+	next, err := c.bundles.Add(e)
 	if err != nil {
 		return err
 	}
 	c.bundles = next
 	// A new member introduces all others, one by one.
-	if parsed, _ := bundle.Parse(b); c.view != nil {
+	if c.view != nil {
 		if m, member := c.view.ClusterByTrustDomain(parsed.TrustDomain); member {
 			c.bindBundle(m)
 		}

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -50,6 +51,20 @@ func (c *Core) RejectedCAs() (out []model.ClusterName) {
 	return out
 }
 
+// rolledBack returns the problem of a trust domain for which restored nodes show a compromised CA; c.mu is held.
+func (c *Core) rolledBack(trustDomain string) (model.SiteProblem, bool) {
+	if c.view == nil {
+		return model.SiteProblem{}, false
+	}
+	e, _ := c.bundles.Get(trustDomain)
+	m, _ := c.view.ClusterByTrustDomain(trustDomain)
+	return model.SiteProblem{
+		Code: model.ProblemCAInvalid, Subject: model.TrustSubject(trustDomain),
+		Text: fmt.Sprintf("the nodes were restored to a CA that was since replaced as compromised, and new clusters would trust it. Do not accept it: "+
+			"run 'hanse keys rotate ca %s --compromised' again", m.Name),
+	}, e.RolledBack(m, c.view.Bundles[trustDomain])
+}
+
 // ExpectOwnCA names the root that is to replace the site's compromised one; empty for none. The site then switches with the state that confirms it, as other
 // clusters do, so that an acknowledged index means the same everywhere.
 func (c *Core) ExpectOwnCA(fingerprint string) {
@@ -78,6 +93,9 @@ func (c *Core) AcceptCA(trustDomain, fingerprint string) (out Acceptance, err er
 	defer c.Save()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if p, is := c.rolledBack(trustDomain); is && bundle.SignedByRoot(c.view.Bundles[trustDomain], out.Fingerprint) {
+		return out, errors.New(p.Text)
+	}
 	var held bool
 	if c.bundles, held = c.bundles.Expect(trustDomain, out.Fingerprint); !held {
 		return out, fmt.Errorf("no member's bundle is stored for trust domain %q: see 'hanse trust list'", trustDomain)

@@ -32,7 +32,9 @@ func (c *Core) problems() []model.SiteProblem {
 		}
 	}
 	for trustDomain, problem := range c.disbelieved {
-		if c.trusted(trustDomain) {
+		if restored, is := c.rolledBack(trustDomain); is {
+			out = append(out, restored)
+		} else if c.trusted(trustDomain) {
 			out = append(out, problem)
 		}
 	}

@@ -94,3 +94,12 @@ func (h Held) Replace(m model.Cluster, shown model.SignedBundle, confirmations b
 func (e Entry) Superseded(m model.Cluster) bool {
 	return m.ConfirmedCA != "" && m.ConfirmedCA != e.Confirmed
 }
+
+// RolledBack reports whether the federation shows a member's CA from before an admin replaced it as compromised, as it does after a restore.
+func (e Entry) RolledBack(m model.Cluster, shown model.SignedBundle) bool {
+	if e.Confirmed == "" || e.Confirmed == m.ConfirmedCA || e.Membership != membership(m) || e.SameCA(shown) {
+		return false
+	}
+	b, err := Parse(shown)
+	return err == nil && (m.ConfirmedCA == "" || b.Sequence < e.Bundle.Sequence)
+}
