@@ -180,6 +180,31 @@ func TestCompromise(t *testing.T) {
 	suite.Until(w.t, func() error { _, err := w.Run(t.Context(), "check"); return err })
 }
 
+func TestRestoreFromBeforeACompromise(t *testing.T) {
+	w := raiseTriangle(t, [3]string{"", "--trust-confirmations", "--trust-confirmations"})
+	eu, us, file := w.sites[0], w.sites[1], w.Data("snapshot")
+	stolen := w.keyring(eu).Status().Fingerprint
+	forged, _ := w.forge(eu)
+	w.run("snapshot save " + file)
+	w.run("keys rotate ca eu --compromised --fingerprint " + w.prepare(eu))
+	w.run("snapshot restore --yes " + file)
+	w.restart(eu)
+	suite.Until(t, func() error {
+		out, err := w.Run(t.Context(), "check")
+		said := fmt.Sprint(out, err)
+		return suite.Expect(strings.Contains(said, "Do not accept it") && !strings.Contains(said, "trust accept"), "%s", said)
+	})
+	w.fails(fmt.Sprintf("trust accept eu.%s --data-dir %s --fingerprint %s", w.Name, w.Data(us.AgentName()), stolen), "Do not accept it")
+	must(t, (&direct{certificate: forged, to: us.app, port: local.LinesPort}).rejected())
+
+	w.awaitCA(eu, func(rest.ClusterCA) bool { return true })
+	w.run("keys rotate ca eu --compromised --fingerprint " + w.prepare(eu))
+	for _, s := range w.sites {
+		w.reaches(s.app)
+	}
+	suite.Until(t, func() error { _, err := w.Run(t.Context(), "check"); return err })
+}
+
 // revoke enrols a workload in eu and revokes it. It returns a client of us with its certificate.
 func (w *triangle) revoke(name string) *direct {
 	t, eu, us := w.t, w.sites[0], w.sites[1]

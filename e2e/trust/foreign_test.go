@@ -46,7 +46,7 @@ func TestForeign(t *testing.T) {
 	w.withdraws("deletion", func() { w.shows("deleted", "delete", "foreigntrustdomain", "partner", "--yes") })
 
 	w.declare(fmt.Sprintf("bundle: %q", "\ufeff"+strings.ReplaceAll(foreigntest.PEM(w.ca.Root.Raw), "\n", "\r\n")))
-	suite.Until(w.t, w.bothWays)
+	w.withdraws("another root", func() { w.declare(fmt.Sprintf("bundle: %q", foreigntest.PEM(foreigntest.NewCA(t).Root.Raw))) })
 }
 
 func (w *foreignWorld) rejectsBadPolicies() {

@@ -27,7 +27,8 @@ func GatewayListener(sni string) Listener { return Listener("gateway/" + sni) }
 // withdrawn while it was lost keeps his sessions, but begins no new one.
 type Admissions struct {
 	listeners map[Listener]admission
-	// trust, workloads, terminated, served and unserved are those of the last snapshot.
+	// trust, services, workloads, terminated, served and unserved are those of the last snapshot.
+	services         []*ServicePort
 	trust            *Trust
 	workloads        []*Workload
 	terminated       []*Terminated
@@ -49,14 +50,14 @@ func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
 	sameTrust := reflect.DeepEqual(a.trust, s.Trust)
 	samePods := slices.Equal(a.served, s.Served) && slices.Equal(a.unserved, s.Unserved)
 	if sameTrust && samePods && slices.EqualFunc(a.workloads, s.Workloads, (*Workload).admitsLike) && slices.EqualFunc(a.terminated, s.Terminated, (*Terminated).admitsLike) {
-		a.workloads, a.terminated = s.Workloads, s.Terminated
+		a.services, a.workloads, a.terminated = s.Services, s.Workloads, s.Terminated
 		return a, false
 	}
 	c := admitter{
 		was: a, s: s, numbers: map[Listener]uint64{},
 		next: Admissions{listeners: make(map[Listener]admission, len(a.listeners)), trust: a.trust, distrust: a.distrust, withdrawn: a.withdrawn},
 	}
-	c.next.served, c.next.unserved = s.Served, s.Unserved
+	c.next.services, c.next.served, c.next.unserved = s.Services, s.Served, s.Unserved
 	if c.next.workloads, c.next.terminated = s.Workloads, s.Terminated; !sameTrust {
 		c.next.trust = s.Trust
 		c.followTrust()
@@ -119,6 +120,9 @@ type admitter struct {
 
 func (c *admitter) followTrust() {
 	c.next.distrust, c.affected = c.was.distrust.next(c.s.Trust)
+	if len(c.affected) > 0 {
+		c.next.distrust.Servers = c.next.distrust.servers(c.was.distrust, c.was.services, c.s)
+	}
 	if c.changed = !c.next.distrust.equal(c.was.distrust); c.changed {
 		for root := range c.was.distrust.numbers() {
 			c.numbers[root] = 0

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -147,4 +149,46 @@ func TestConnectionsOfWithdrawnRootsAreFoundOut(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestClientsOfDistrustedServersAreRenumbered(t *testing.T) {
+	serving := func(sni, domain string, p model.Protocol) *ServicePort {
+		return &ServicePort{SNI: sni, Port: port(80, "", p), Identities: []string{model.WorkloadID(domain, "shop", "pay")}}
+	}
+	all := []*ServicePort{serving("a-http", "a", model.ProtocolHTTP), serving("a-tcp", "a", model.ProtocolTCP), serving("b-tcp", "b", model.ProtocolTCP)}
+	root := func(domain, key string) model.Bundle {
+		return model.Bundle{TrustDomain: domain, Roots: [][]byte{[]byte(key)}}
+	}
+	b, rotated := root("b", "1"), root("a", "2")
+	rotated.Retired = root("a", "1").Roots
+	revoked := map[string]Revoked{"a": {Workloads: []model.RevokedWorkload{{Namespace: "shop", ServiceAccount: "pay", At: time.Unix(1, 0)}}}}
+	var a Admissions
+	for _, step := range []struct {
+		name     string
+		services []*ServicePort
+		trust    Trust
+		want     string
+	}{
+		{"start", all, Trust{Bundles: []model.Bundle{root("a", "1"), b}}, ""},
+		{"rotation", all, Trust{Bundles: []model.Bundle{rotated, b}}, ""},
+		{"revocation", all, Trust{Bundles: []model.Bundle{rotated, b}, Revoked: revoked}, "servers/a-tcp"},
+		{"its expiry", all, Trust{Bundles: []model.Bundle{rotated, b}}, ""},
+		{"compromise", all, Trust{Bundles: []model.Bundle{root("a", "3"), b}}, "servers servers/a-http servers/a-tcp"},
+		{"b leaves", append(all[:2:2], serving("b-tcp", "a", model.ProtocolTCP)), Trust{Bundles: []model.Bundle{root("a", "3")}}, "servers/b-tcp"},
+	} {
+		before, s := a.Withdrawn(), &Snapshot{Services: step.services, Trust: &step.trust}
+		a, _ = a.Next(s)
+		// A restart changes no number.
+		text, err := json.Marshal(a)
+		if a = (Admissions{}); err != nil || json.Unmarshal(text, &a) != nil {
+			t.Fatal(err)
+		}
+		a, _ = a.Next(s)
+		changed := slices.DeleteFunc([]string{"servers", "servers/a-http", "servers/a-tcp", "servers/b-tcp"}, func(e string) bool {
+			return a.Withdrawn()[Listener(e)] == before[Listener(e)]
+		})
+		if got := strings.Join(changed, " "); got != step.want {
+			t.Errorf("%s: renumbered %q, want %q", step.name, got, step.want)
+		}
+	}
 }

@@ -119,7 +119,7 @@ func Unknown(to netip.AddrPort) DirectoryEntry {
 // service adds the listener for a port of a service's address. It is that of a declared upstream, but binds nothing: the capture listener hands it its
 // connections. If the port cannot be offered, the listener closes them.
 func (d destination) service(b *builder, a *capture.Address, port uint16) DirectoryEntry {
-	listener, routes := outboundListener(ListenerFor(d.to), d.at()), ""
+	listener, routes := outboundListener(ListenerFor(d.to), d.at(), 0), ""
 	switch sp := b.port(keyAt(a, port)).From(d.consumer); {
 	case sp == nil || !slices.Contains(a.Ports, port):
 	case a.NodeLocal:
@@ -129,7 +129,7 @@ func (d destination) service(b *builder, a *capture.Address, port uint16) Direct
 		listener = d.asTCP(b, e)
 	case b.offer(sp, d.client):
 		b.offerBackends(sp, d.client)
-		if listener = callListener(listener.Name, d.at(), sp); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {
+		if listener = callListener(listener.Name, d.at(), sp, b.serversOf(sp)); sp.Port.Protocol.IsHTTP() && (sp.Routed || routed(sp)) {
 			routes = sp.SNI
 			use(b, upstreamRoutes{sp.SNI, d.consumer})
 		}
@@ -148,7 +148,7 @@ func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
 		// kube-proxy may pick a pod before its sidecar knows that the Service selects it.
 		proxy.BackoffOptions = &corev3.BackoffStrategy{BaseInterval: duration(200 * time.Millisecond), MaxInterval: duration(500 * time.Millisecond)}
 	}
-	return outboundListener(name, d.at(), tcpProxyFilter(proxy))
+	return outboundListener(name, d.at(), 0, tcpProxyFilter(proxy))
 }
 
 // listen adds the destination's listener, and returns its entry.

@@ -1,14 +1,18 @@
 package xds
 
 import (
+	"strconv"
 	"strings"
 
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	networkinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
 	sslinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/ssl/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
@@ -47,6 +51,18 @@ func (b *builder) distrusted(domains []string) []*fieldRule {
 		return nil
 	}
 	return []*fieldRule{{Predicate: anyClient(false, authz.Caller{}), OnMatch: nested(prefixMap(&sslinputsv3.UriSanInput{}, byDomain, nil))}}
+}
+
+// numbered gives a client's filter chain the number of snapshot.ServersOf. A new one replaces the chain, whose connections Envoy drains and then closes.
+func numbered(n uint64, chain *listenerv3.FilterChain) *listenerv3.FilterChain {
+	if n > 0 {
+		chain.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"hanse": textField("servers", strconv.FormatUint(n, 10))}}
+	}
+	return chain
+}
+
+func (b *builder) serversOf(sp *snapshot.ServicePort) uint64 {
+	return b.withdrawn(snapshot.ServersOf(sp.SNI))
 }
 
 func inputMatches(name string, input proto.Message, m *xdsmatcherv3.StringMatcher) *predicate {

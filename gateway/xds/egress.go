@@ -81,29 +81,29 @@ func (l egressListener) build(b *builder) none {
 	case l.at.udp:
 		r = datagramListener(l.name(), l.at, l.sni)
 	case sp.Port.Protocol.IsHTTP():
-		r = callsListener(l.name(), l.at, sp)
+		r = callsListener(l.name(), l.at, sp, b.serversOf(sp))
 	default:
-		r = sessionsListener(l.name(), l.at, sp, use(b, handOverCallers{}))
+		r = sessionsListener(l.name(), l.at, sp, use(b, handOverCallers{}), b.serversOf(sp))
 	}
 	b.add(ListenerType, l.bootstrap1.listener(r))
 	return none{}
 }
 
 // callsListener returns the listener for calls to one HTTP port. All HTTP ports share one resource of routes: see egressConfig.
-func callsListener(name string, at address, sp *snapshot.ServicePort) *Resource {
+func callsListener(name string, at address, sp *snapshot.ServicePort, number uint64) *Resource {
 	m := callsManager(egressPrefix + statName(sp.SNI))
 	m.EarlyHeaderMutationExtensions = labelled(sp)
 	m.RouteSpecifier = rds(egressRoutes)
 	if filtered(sp) {
 		withSteering(m)
 	}
-	return outboundListener(name, at, managerFilter(m))
+	return outboundListener(name, at, number, managerFilter(m))
 }
 
 // sessionsListener returns the listener for TCP sessions to one port of another protocol. The filter chain that accepts a session settles which
 // namespace it belongs to. Chains have names from the start, and do not change when a namespace gets an egress of its own or a pod: Envoy would end
 // their sessions.
-func sessionsListener(name string, at address, sp *snapshot.ServicePort, own handOver) *Resource {
+func sessionsListener(name string, at address, sp *snapshot.ServicePort, own handOver, number uint64) *Resource {
 	l := &listenerv3.Listener{
 		Name:                          name,
 		Address:                       at.proto(),
@@ -118,6 +118,9 @@ func sessionsListener(name string, at address, sp *snapshot.ServicePort, own han
 			filters := []*listenerv3.Filter{askFor(sp.SNI), egressSessions(sp, c.cluster, false)}
 			l.FilterChains = append(l.FilterChains, &listenerv3.FilterChain{Name: c.cluster, Filters: filters})
 		}
+	}
+	for _, chain := range l.GetFilterChains() {
+		numbered(number, chain)
 	}
 	return resource(name, l)
 }

@@ -28,7 +28,7 @@ const handshakeTimeout = 15 * time.Second
 const connectionBuffer = 256 << 10
 
 // callListener returns a listener at which local applications call one service port.
-func callListener(name string, at address, sp *snapshot.ServicePort) *Resource {
+func callListener(name string, at address, sp *snapshot.ServicePort, number uint64) *Resource {
 	stat := egressPrefix + statName(sp.ServerName())
 	sessions := divided(sessionsTo(tcpProxyConfig(stat, sp.SNI), sp), sp)
 	var filters []*listenerv3.Filter
@@ -51,12 +51,12 @@ func callListener(name string, at address, sp *snapshot.ServicePort) *Resource {
 		}
 		filter = managerFilter(m)
 	}
-	return outboundListener(name, at, append(filters, filter)...)
+	return outboundListener(name, at, number, append(filters, filter)...)
 }
 
 // outboundListener returns a listener for calls of local applications. They go on while the workload drains, which concerns only the calls that it
-// receives.
-func outboundListener(name string, at address, filters ...*listenerv3.Filter) *Resource {
+// receives. number is for numbered.
+func outboundListener(name string, at address, number uint64, filters ...*listenerv3.Filter) *Resource {
 	return resource(name, &listenerv3.Listener{
 		Name:             name,
 		Address:          at.proto(),
@@ -64,7 +64,7 @@ func outboundListener(name string, at address, filters ...*listenerv3.Filter) *R
 		DrainType:        listenerv3.Listener_MODIFY_ONLY,
 		// What is read in one go is sent in one go, and HTTP/2 pings wait behind it.
 		PerConnectionBufferLimitBytes: u32(sendBuffer),
-		FilterChains:                  []*listenerv3.FilterChain{{Filters: filters}},
+		FilterChains:                  []*listenerv3.FilterChain{numbered(number, &listenerv3.FilterChain{Filters: filters})},
 	})
 }
 

@@ -140,7 +140,7 @@ func (l openListener) build(b *builder) none {
 	if l.affinity {
 		filters = append(filters, ownCaller())
 	}
-	b.add(ListenerType, l.bootstrap1.listener(outboundListener(openRoutes, l.at, append(filters, managerFilter(m))...)))
+	b.add(ListenerType, l.bootstrap1.listener(outboundListener(openRoutes, l.at, b.withdrawn(snapshot.AnyServers), append(filters, managerFilter(m))...)))
 	return none{}
 }
 

@@ -76,7 +76,7 @@ func tunnelCalls(at address) *Resource {
 	m := httpManager(tunnels)
 	m.UpgradeConfigs = []*hcmv3.HttpConnectionManager_UpgradeConfig{upgradeUDP()}
 	m.RouteSpecifier = rds(tunnels)
-	return outboundListener(tunnels+"|calls", at, managerFilter(m))
+	return outboundListener(tunnels+"|calls", at, 0, managerFilter(m))
 }
 
 func upgradeUDP() *hcmv3.HttpConnectionManager_UpgradeConfig {

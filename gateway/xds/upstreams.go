@@ -41,7 +41,7 @@ type upstreamListener struct {
 
 func (l upstreamListener) build(b *builder) none {
 	sp := b.port(l.sni).From(l.consumer)
-	b.add(ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp)))
+	b.add(ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp, b.serversOf(sp))))
 	if sp.Routed || routed(sp) {
 		use(b, upstreamRoutes{l.sni, l.consumer})
 	}
