@@ -2921,6 +2921,9 @@ type EnrolmentJWT struct {
 	//
 	// Example: ["sub"]
 	NameClaim []string `json:"nameClaim,omitempty"`
+
+	// Shared Set this if no claim differs between machines, as in an Azure scale set. A token then enrolls any number of them until it expires, each with nameClaim and a suffix as its name, and a revoked machine can return under a new name
+	Shared bool `json:"shared,omitempty"`
 }
 
 // EnrolmentRule defines model for EnrolmentRule.

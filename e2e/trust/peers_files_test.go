@@ -66,7 +66,8 @@ func (w *peerWorld) startFileServers() {
 	w.startNginx()
 }
 
-// opensslGet reads the bundle of the server's trust domain, and a copy of the SVID, because OpenSSL opens it once for each option.
+// opensslGet reads the bundle of the server's trust domain, and a copy of the SVID, because OpenSSL opens it once for each option. It takes the CAs
+// from a file of their own, which must not be empty.
 func (w *peerWorld) opensslGet(port, serverName string) error {
 	roots := "bundle.pem"
 	for name, at := range w.servers {
@@ -74,8 +75,9 @@ func (w *peerWorld) opensslGet(port, serverName string) error {
 			roots = "federated." + w.us.id.TrustDomain().Name() + ".pem"
 		}
 	}
-	return w.sh(fmt.Sprintf(`cp %s own.pem; printf 'GET / HTTP/1.1\r\nHost: peer\r\nConnection: close\r\n\r\n' |
-		openssl s_client -quiet -verify_return_error -connect 127.0.0.1:%s -servername %s -cert own.pem -cert_chain own.pem -CAfile %s | grep ' 200 '`,
+	return w.sh(fmt.Sprintf(`cp %s own.pem; sed '1,/END CERT/d' own.pem >above.pem; chain=$(grep -q CERT above.pem && echo -cert_chain above.pem || true)
+		printf 'GET / HTTP/1.1\r\nHost: peer\r\nConnection: close\r\n\r\n' |
+		openssl s_client -quiet -verify_return_error -connect 127.0.0.1:%s -servername %s -cert own.pem $chain -CAfile %s | grep ' 200 '`,
 		w.eu.file("svid_combined.pem"), port, serverName, w.eu.file(roots)))
 }
 

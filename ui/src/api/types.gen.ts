@@ -423,6 +423,7 @@ export interface EnrolmentJWT {
   "jwksRoots"?: string
   "jwksUrl"?: string
   "nameClaim"?: Array<string>
+  "shared"?: boolean
 }
 
 export interface EnrolmentRule {
