@@ -1,7 +1,6 @@
 package site
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -51,18 +50,17 @@ func (c *Core) RejectedCAs() (out []model.ClusterName) {
 	return out
 }
 
-// rolledBack returns the problem of a trust domain for which restored nodes show a compromised CA; c.mu is held.
-func (c *Core) rolledBack(trustDomain string) (model.SiteProblem, bool) {
+// rolledBack returns an error if restored nodes show a compromised CA for a trust domain; c.mu is held.
+func (c *Core) rolledBack(trustDomain string) error {
 	if c.view == nil {
-		return model.SiteProblem{}, false
+		return nil
 	}
 	e, _ := c.bundles.Get(trustDomain)
-	m, _ := c.view.ClusterByTrustDomain(trustDomain)
-	return model.SiteProblem{
-		Code: model.ProblemCAInvalid, Subject: model.TrustSubject(trustDomain),
-		Text: fmt.Sprintf("the nodes were restored to a CA that was since replaced as compromised, and new clusters would trust it. Do not accept it: "+
-			"run 'hanse keys rotate ca %s --compromised' again", m.Name),
-	}, e.RolledBack(m, c.view.Bundles[trustDomain])
+	if m, _ := c.view.ClusterByTrustDomain(trustDomain); e.RolledBack(m, c.view.Bundles[trustDomain]) {
+		return fmt.Errorf("the nodes were restored to a CA that was since replaced as compromised, and new clusters would trust it. Do not accept it: "+
+			"run 'hanse keys rotate ca %s --compromised' again", m.Name)
+	}
+	return nil
 }
 
 // ExpectOwnCA names the root that is to replace the site's compromised one; empty for none. The site then switches with the state that confirms it, as other
@@ -93,8 +91,8 @@ func (c *Core) AcceptCA(trustDomain, fingerprint string) (out Acceptance, err er
 	defer c.Save()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p, is := c.rolledBack(trustDomain); is && bundle.SignedByRoot(c.view.Bundles[trustDomain], out.Fingerprint) {
-		return out, errors.New(p.Text)
+	if err := c.rolledBack(trustDomain); err != nil && bundle.SignedByRoot(c.view.Bundles[trustDomain], out.Fingerprint) {
+		return out, err
 	}
 	var held bool
 	if c.bundles, held = c.bundles.Expect(trustDomain, out.Fingerprint); !held {

@@ -32,8 +32,8 @@ func (c *Core) problems() []model.SiteProblem {
 		}
 	}
 	for trustDomain, problem := range c.disbelieved {
-		if restored, is := c.rolledBack(trustDomain); is {
-			out = append(out, restored)
+		if err := c.rolledBack(trustDomain); err != nil {
+			out = append(out, model.SiteProblem{Code: model.ProblemCAInvalid, Subject: model.TrustSubject(trustDomain), Text: err.Error()})
 		} else if c.trusted(trustDomain) {
 			out = append(out, problem)
 		}

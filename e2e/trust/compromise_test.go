@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -187,7 +188,10 @@ func TestRestoreFromBeforeACompromise(t *testing.T) {
 	forged, _ := w.forge(eu)
 	w.run("snapshot save " + file)
 	w.run("keys rotate ca eu --compromised --fingerprint " + w.prepare(eu))
-	w.run("snapshot restore --yes " + file)
+	w.Processes.Kill(w.node.Name)
+	must(t, os.RemoveAll(w.Data(w.node.Name)))
+	w.run(fmt.Sprintf("snapshot restore %s --yes --others-are-gone --root-key-file %s %s", file, w.Data("root.key"), strings.Join(w.NodeFlags(w.node), " ")))
+	must(t, w.StartNode(w.node, ""))
 	w.restart(eu)
 	suite.Until(t, func() error {
 		out, err := w.Run(t.Context(), "check")

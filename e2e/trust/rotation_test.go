@@ -28,6 +28,7 @@ var must = suite.Must
 type triangle struct {
 	*local.Federation
 	t     *testing.T
+	node  *local.Node
 	sites []*corner
 	// rate is the number of requests per second to each upstream.
 	rate int
@@ -42,7 +43,8 @@ type corner struct {
 // raiseTriangle starts the sites eu, us and ap, with the flags for their agents.
 func raiseTriangle(t *testing.T, flags [3]string) *triangle {
 	w, names := &triangle{Federation: suite.Federation(t, "trust.test"), t: t, rate: 2}, []string{"eu", "us", "ap"}
-	must(t, w.RaiseNodes(t.Context(), w.NewNode("node", "eu")))
+	w.node = w.NewNode("node", "eu")
+	must(t, w.RaiseNodes(t.Context(), w.node))
 	must(t, w.Apply(t.Context(), `{kind: ExportRule, name: shop, spec: {from: ['*'], namespaces: [shop], to: ['*']}}`))
 	for i, name := range names {
 		s := &corner{Site: w.NewSite(name), flags: strings.Fields(flags[i])}
