@@ -54,8 +54,8 @@ workload can return with a new token, or as a new pod.
 
 Envoy cannot close the TCP connections of a single client, so all connections to TCP ports that the workload's cluster
 can access are closed within a minute, and clients must reconnect. The command shows the maximum number affected and
-asks for confirmation unless you pass --yes. The workload's open HTTP streams (WebSocket, gRPC), and TCP connections to
-it, stay open until either side closes them.
+asks for confirmation unless you pass --yes. TCP connections to the services of its service account are closed too, in
+every cluster. The workload's open HTTP streams (WebSocket, gRPC) stay open until either side closes them.
 
 Revoking through the federation requires the admin role and a quorum, and is recorded in the audit log. With --data-dir,
 the command uses the agent's admin socket, and the revocation reaches other clusters even without a quorum.`,
