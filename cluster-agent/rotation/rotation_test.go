@@ -87,7 +87,11 @@ func TestFormerRootStaysWhileChainsLeadToIt(t *testing.T) {
 		w := newWorld(t)
 		w.peerAway, w.view.Foreign = c.peerAway, c.foreign
 		w.rotate()
-		w.pass(time.Duration(c.linkedDays) * day)
+		began := w.clock.Now()
+		if w.pass(time.Hour); w.Status().RetiresAt.Sub(began) != time.Duration(c.linkedDays+1)*day {
+			t.Errorf("%s: %+v", name, w.Status())
+		}
+		w.pass(time.Duration(c.linkedDays)*day - time.Hour)
 		last := w.issue()
 		w.pass(time.Minute)
 		if next := w.issue(); len(last) != 2 || len(next) != 1 {

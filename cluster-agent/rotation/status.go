@@ -15,10 +15,10 @@ const patience = 30 * time.Minute
 func (r *Rotator) Status() model.CAStatus {
 	keys := r.cfg.Signer.Keyring()
 	s, issued := keys.Status(), r.cfg.Site.Issued(keys.Active.Certificate().SubjectKeyId)
-	p := r.told.Load()
-	s.Proxies, s.Renewed, s.RotatesAt, s.Waiting = issued.Proxies, issued.Renewed, r.scheduled(keys, r.cfg.Site.CAView()), p.waiting
-	if linked := keys.LinkedUntil(p.everywhere); !linked.IsZero() {
-		s.RetiresAt = later(linked, r.cfg.Clock.Now()).Add(r.cfg.TTL).UTC()
+	p, view, now := r.told.Load(), r.cfg.Site.CAView(), r.cfg.Clock.Now()
+	s.Proxies, s.Renewed, s.RotatesAt, s.Waiting = issued.Proxies, issued.Renewed, r.scheduled(keys, view), p.waiting
+	if linked := keys.LinkedUntil(p.everywhere || !view.Foreign && now.Sub(s.Since) < spreadTime); !linked.IsZero() {
+		s.RetiresAt = later(linked, now).Add(r.cfg.TTL).UTC()
 	}
 	_, s.Problem = r.problem(keys)
 	return s

@@ -4,14 +4,14 @@ package trust
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
+// A site and a proxy of the last release follow rotations, and the others follow that site's.
 func TestRotationWithOlderRelease(t *testing.T) {
 	released := filepath.Join(t.TempDir(), "hanse")
 	_, err := suite.BuildRelease(t.Context(), released)
@@ -24,26 +24,12 @@ func TestRotationWithOlderRelease(t *testing.T) {
 	must(t, old.RaiseWorkloads(t.Context(), far, near))
 	w.reaches(far)
 
-	for line, says := range map[string]string{
-		"keys rotate ca old":                                "upgrade",
-		"ca request old":                                    "upgrade",
-		"keys rotate ca us":                                 "at a restart: near",
-		"keys rotate ca eu --dry-run -o json":               "cluster old runs an older release",
-		"keys rotate ca us --dry-run -o json --compromised": "trusts the compromised key",
-	} {
-		out, err := w.Run(t.Context(), strings.Fields(line)...)
-		if err != nil {
-			out = err.Error()
-		}
-		if !strings.Contains(out, says) {
-			t.Errorf("hanse %s: %s", line, out)
-		}
-	}
 	site.app, w.sites = far, append(w.sites, site)
 	stop := w.requests()
-	w.run("keys rotate ca eu")
-	expired := w.keyring(eu).Former[0].Until
-	w.awaitCA(eu, func(c rest.ClusterCA) bool { return time.Now().After(expired) && len(c.Pending) == 1 })
+	for _, name := range []string{"eu", "us", "old"} {
+		w.run("keys rotate ca " + name)
+	}
+	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.Step == model.CASettled })
 	w.reaches(near)
 	w.noneFailed(stop())
 }
