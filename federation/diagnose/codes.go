@@ -91,7 +91,7 @@ var (
 
 	removalUndone = kind{"removal-undone", Error, Feeds, "remove the cluster again with 'hanse leave NAME'; to keep it, remove it and rejoin it with a new token"}
 	stateOlder    = kind{"state-older", Error, Feeds, "start a majority of the nodes; if a node's directory was restored from a copy, stop it and run 'hanse server recover --from-copy'"}
-	memoryLow     = kind{"agent-memory-low", Warning, Feeds, "raise the limit (agent.resources in the chart) before the agent slows down and is killed"}
+	memoryLow     = kind{"agent-memory-low", Warning, Feeds, "double the limit (agent.resources in the chart, or MemoryMax of its systemd unit) before the agent slows down and is killed"}
 	diskFailing   = kind{"agent-disk-failing", Error, Feeds, "free space in the agent's --data-dir, or fix its disk; until then no workload can enroll, and a restart loses recent changes"}
 
 	clockSkew    = kind{"clock-skew", Warning, Clocks, "synchronize the clock (NTP, chrony): single sign-on tokens are rejected above one minute of skew, agents cannot join above five minutes, and requests fail above a few hours"}
