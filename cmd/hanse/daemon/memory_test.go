@@ -17,8 +17,8 @@ func TestAMemoryLimitIsAnnounced(t *testing.T) {
 }
 
 func TestGarbageIsAFixedAmountWithinTwoShares(t *testing.T) {
-	for live, want := range map[uint64]int{0: 50, 8 << 20: 50, 60 << 20: 26, 600 << 20: 20} {
-		if got := (pace{16 << 20, 20, 50}).percent(live); got != want {
+	for live, want := range map[uint64]int{0: 50, 8 << 20: 50, 60 << 20: 26, 600 << 20: 25} {
+		if got := (pace{16 << 20, 25, 50}).percent(live); got != want {
 			t.Errorf("with %d bytes live: %d %%, want %d", live, got, want)
 		}
 	}

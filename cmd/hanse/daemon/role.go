@@ -58,8 +58,8 @@ func UseOneCore() {
 func PaceCollector(garbage uint64) { pace{garbage, 100, 300}.keep() }
 
 // SpareMemoryAtScale is SpareMemory for a role whose heap grows with its clients. Garbage leaves holes between their objects, which cannot be returned to the
-// system, so a large heap may grow by only a fifth between collections.
-func SpareMemoryAtScale() { pace{16 << 20, 20, garbageShare}.keep() }
+// system, so a large heap may grow by only a quarter between collections.
+func SpareMemoryAtScale() { pace{16 << 20, 25, garbageShare}.keep() }
 
 // pace is the number of bytes by which the heap may grow between collections, within two percentages of its live size.
 type pace struct{ garbage, least, most uint64 }
