@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -72,8 +73,12 @@ func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clie
 	}
 	members, err := suite.Proxies{Separate: t.build == released}.Attach(ctx, t.Federation, site.Name, workloads, "--namespace", "shop", "--service", "*")
 	t.must(err)
-	for _, m := range members {
-		clients = append(clients, xdsclient.Client{Connect: m.Share})
+	for i, m := range members {
+		// If 10,000 opened their streams at once on the agent's two cores, some would time out, and these clients do not reconnect.
+		clients = append(clients, xdsclient.Client{Connect: func(ctx context.Context) (*grpc.ClientConn, func(), error) {
+			suite.Sleep(ctx, time.Duration(i)*4*time.Millisecond)
+			return m.Share(ctx)
+		}})
 	}
 	return clients
 }
