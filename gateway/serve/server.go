@@ -80,9 +80,8 @@ func (s *Server) DeltaAggregatedResources(st stream) error {
 	}
 	defer s.close(session)
 	ended := make(chan error, 1)
-	go s.receive(st, session, ended)
+	go func() { ended <- s.receive(st, session) }()
 	var again <-chan time.Time
-	send := func() (err error) { again, err = s.send(st, session); return err }
 	for {
 		select {
 		case err := <-ended:
@@ -90,7 +89,9 @@ func (s *Server) DeltaAggregatedResources(st stream) error {
 		case <-session.wake:
 		case <-again:
 		}
-		if err := run.Aside(send); err != nil {
+		// Not with run.Aside: to grow a new stack for each response would delay the last client.
+		var err error
+		if again, err = s.send(st, session); err != nil {
 			return err
 		}
 	}
@@ -143,19 +144,19 @@ func (s *Server) send(st stream, session *session) (<-chan time.Time, error) {
 	return s.cfg.Clock.After(again.Sub(now)), err
 }
 
-// receive handles a stream's requests until it ends. Each is awaited by a new goroutine, whose stack is still small.
-func (s *Server) receive(st stream, session *session, ended chan<- error) {
-	req, err := st.Recv()
-	if err == nil {
-		err = s.handle(session, req)
-	}
-	switch {
-	case err == nil:
-		go s.receive(st, session, ended)
-	case errors.Is(err, io.EOF):
-		ended <- nil
-	default:
-		ended <- err
+// receive handles a stream's requests until it ends.
+func (s *Server) receive(st stream, session *session) error {
+	for {
+		req, err := st.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = s.handle(session, req)
+		}
+		if err != nil {
+			return err
+		}
 	}
 }
 
