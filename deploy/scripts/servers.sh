@@ -9,7 +9,7 @@ for tool in java mvn node npm python3; do
   command -v $tool >/dev/null || { echo "$tool is missing. On Debian and Ubuntu: apt-get install default-jdk-headless maven nodejs npm python3-venv" >&2; exit 1; }
 done
 
-pinned=$(cat "$0" "$from/requirements.txt" "$from/package-lock.json" | sha256sum)
+pinned=$(cat "$0" "$root/deploy/scripts/nginx.sh" "$from/requirements.txt" "$from/package-lock.json" | sha256sum)
 if [ "$(cat "$to/installed" 2>/dev/null)" != "$pinned" ]; then
   echo "installing Tomcat, Flask, Express and nginx into .cache/servers"
   rm -rf "$to" && mkdir -p "$to" && cd "$to"
@@ -19,13 +19,7 @@ if [ "$(cat "$to/installed" 2>/dev/null)" != "$pinned" ]; then
   python3 -m venv flask
   flask/bin/python -m pip install --quiet --disable-pip-version-check --only-binary :all: -r "$from/requirements.txt"
   cp "$from"/package*.json . && npm ci --silent --ignore-scripts --no-audit --no-fund
-  if command -v nginx >/dev/null; then
-    ln -s "$(command -v nginx)" nginx
-  else
-    # The program alone: installing the package would start a server.
-    apt-get download -qq nginx || { echo "there is no nginx: put it on the PATH, or run apt-get update"; exit 1; }
-    dpkg-deb --fsys-tarfile nginx_*.deb | tar -x --strip-components=3 ./usr/sbin/nginx
-  fi
+  "$root/deploy/scripts/nginx.sh"
   echo "$pinned" >installed
 fi >&2
 echo "$to"

@@ -9,20 +9,14 @@ for tool in java mvn python3 openssl pg_config; do
   command -v $tool >/dev/null || { echo "$tool is missing. On Debian and Ubuntu: apt-get install default-jdk-headless maven python3-venv openssl postgresql" >&2; exit 1; }
 done
 
-pinned=$(cat "$0" "$from/requirements.txt" "$from/pom.xml" | sha256sum)
+pinned=$(cat "$0" "$root/deploy/scripts/nginx.sh" "$from/requirements.txt" "$from/pom.xml" | sha256sum)
 if [ "$(cat "$to/installed" 2>/dev/null)" != "$pinned" ]; then
   echo "installing java-spiffe, py-spiffe and nginx into $to"
   mkdir -p "$to" && cd "$to" && rm -rf java python nginx*
   mvn -q -B -f "$from/pom.xml" dependency:copy-dependencies -DoutputDirectory="$to/java"
   python3 -m venv python
   python/bin/python -m pip install --quiet --disable-pip-version-check --only-binary :all: -r "$from/requirements.txt"
-  if command -v nginx >/dev/null; then
-    ln -s "$(command -v nginx)" nginx
-  else
-    # The program alone: installing the package would start a server.
-    apt-get download -qq nginx || { echo "there is no nginx: put it on the PATH, or run apt-get update"; exit 1; }
-    dpkg-deb --fsys-tarfile nginx_*.deb | tar -x --strip-components=3 ./usr/sbin/nginx
-  fi
+  "$root/deploy/scripts/nginx.sh"
   echo "$pinned" >installed
 fi >&2
 echo "$to"
