@@ -1,11 +1,12 @@
 package xds
 
 import (
+	"regexp"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
-	"regexp"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
