@@ -25,9 +25,11 @@ const (
 	// clients that poll every 30 s a handshake.
 	poolIdleTimeout = 40 * time.Second
 	// silence is the time after which an HTTP connection is closed when nothing that it sends is acknowledged. It is shorter than pingPatience, because
-	// lost packets alone do not come near it: what is sent after them is acknowledged selectively. A GET that was under way when a path was cut then has
-	// time left to be answered elsewhere within two seconds.
+	// lost packets alone do not come near it: what is sent after them is acknowledged selectively.
 	silence = 800 * time.Millisecond
+	// distantSilence replaces silence where all endpoints are in other clusters. Linux starts to count after a loss probe and a retransmission timeout,
+	// which take 0.45 to 0.75 s at a round trip of 80 ms, and the retry needs a handshake with another region. With silence, a GET took two seconds.
+	distantSilence = 500 * time.Millisecond
 	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
 	// Mbit/s for half a second.
 	sendBuffer = 64 << 10
@@ -118,8 +120,11 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		return
 	}
 	unacknowledged, ping := silence, pingPatience
-	if k.patient {
+	switch {
+	case k.patient:
 		unacknowledged, ping = stallLimit, stallLimit
+	case k.distant:
+		unacknowledged = distantSilence
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
 	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))

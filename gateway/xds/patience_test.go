@@ -6,7 +6,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	upstreamhttpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 	"google.golang.org/protobuf/proto"
@@ -38,6 +40,20 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 	}
 }
 
+func TestAPartitionIsNoticedSoonerWhereAllEndpointsAreDistant(t *testing.T) {
+	for clusters, want := range map[string]time.Duration{"beta gamma": distantSilence, "alpha beta gamma": silence} {
+		sp := servedIn(clusters)
+		k := kinds{envoys: "trust", distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1}
+		if !timesOutAfter(serviceCluster(sp, k), want) {
+			t.Errorf("%s: no limit of %v", clusters, want)
+		}
+	}
+}
+
+func timesOutAfter(c *clusterv3.Cluster, limit time.Duration) bool {
+	return slices.ContainsFunc(c.GetUpstreamBindConfig().GetSocketOptions(), func(o *corev3.SocketOption) bool { return proto.Equal(o, userTimeout(limit)) })
+}
+
 func TestStreamsAreLimitedWhereRequestsCouldFailOver(t *testing.T) {
 	for own, want := range map[string]bool{"other.test": true, domainsOf([]string{paymentsID})[0]: false} {
 		sp := servedIn("alpha beta")
@@ -61,7 +77,7 @@ func TestConnectionsOutlastAStallOnlyWithoutAnAlternative(t *testing.T) {
 		for _, lost := range []bool{false, true} {
 			sp := servedIn(clusters)
 			k := kinds{envoys: "trust", check: "trust", lost: lost, patient: patient(sp, remoteClusters(sp, sp.Assignments[0].Assignment, "alpha"))}
-			waits := slices.ContainsFunc(serviceCluster(sp, k).GetUpstreamBindConfig().GetSocketOptions(), func(o *corev3.SocketOption) bool { return proto.Equal(o, userTimeout(stallLimit)) })
+			waits := timesOutAfter(serviceCluster(sp, k), stallLimit)
 			sp.Port.Protocol = model.ProtocolTCP
 			if keeps := !serviceCluster(sp, k).GetCloseConnectionsOnHostHealthFailure(); waits != want || keeps != want {
 				t.Errorf("%s, lost %v: HTTP waits: %v, TCP stays open: %v", clusters, lost, waits, keeps)
