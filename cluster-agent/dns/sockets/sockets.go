@@ -13,6 +13,10 @@ import (
 	"syscall"
 	"time"
 
+	wire "github.com/miekg/dns"
+	"golang.org/x/net/ipv4"
+	"golang.org/x/net/ipv6"
+
 	"github.com/hanse-mesh/hanse/cluster-agent/dns"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -46,8 +50,9 @@ type Server struct {
 func (s *Server) Run(ctx context.Context) error {
 	var tasks []func(context.Context) error
 	for _, conn := range s.UDP {
+		read := readerOf(conn)
 		for range udpReaders {
-			tasks = append(tasks, func(ctx context.Context) error { return s.serveUDP(ctx, conn) })
+			tasks = append(tasks, func(ctx context.Context) error { return s.serveUDP(ctx, conn, read) })
 		}
 	}
 	for _, l := range s.TCP {
@@ -60,12 +65,12 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) Connections() int { return int(s.open.Load()) }
 
 // serveUDP answers datagrams until ctx ends. Several may read from one socket.
-func (s *Server) serveUDP(ctx context.Context, conn net.PacketConn) error {
+func (s *Server) serveUDP(ctx context.Context, conn net.PacketConn, read datagramReader) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	// One byte more than a query may have: longer ones are recognised by it.
 	buffer := make([]byte, dns.MaxQuery+1)
 	for {
-		n, from, err := conn.ReadFrom(buffer)
+		n, from, answer, err := read(buffer)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -74,8 +79,32 @@ func (s *Server) serveUDP(ctx context.Context, conn net.PacketConn) error {
 		}
 		if reply := s.Respond(buffer[:n], dns.UDP, from); reply != nil {
 			// A caller who cannot be reached asks again, or does not exist.
-			_, _ = conn.WriteTo(reply, from)
+			_, _ = answer(reply)
 		}
+	}
+}
+
+// datagramReader reads a query, and returns its sender and the function that replies to it.
+type datagramReader func(buffer []byte) (n int, from net.Addr, answer func([]byte) (int, error), err error)
+
+// readerOf returns the reader of a socket. On a wildcard address, a reply must come from the address that was asked (RFC 2181, section 4.1), which the
+// kernel does not choose by itself.
+func readerOf(conn net.PacketConn) datagramReader {
+	udp, ok := conn.(*net.UDPConn)
+	if ok && udp.LocalAddr().(*net.UDPAddr).IP.IsUnspecified() {
+		// A socket for IPv6 also receives IPv4. One of the two options may be unavailable.
+		_, _ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true), ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true)
+		return func(buffer []byte) (int, net.Addr, func([]byte) (int, error), error) {
+			n, session, err := wire.ReadFromSessionUDP(udp, buffer)
+			if err != nil {
+				return 0, nil, nil, err
+			}
+			return n, session.RemoteAddr(), func(reply []byte) (int, error) { return wire.WriteToSessionUDP(udp, reply, session) }, nil
+		}
+	}
+	return func(buffer []byte) (int, net.Addr, func([]byte) (int, error), error) {
+		n, from, err := conn.ReadFrom(buffer)
+		return n, from, func(reply []byte) (int, error) { return conn.WriteTo(reply, from) }, err
 	}
 }
 
