@@ -24,7 +24,7 @@ type JWTProviderSpec struct {
 	// Audiences are the values of which the claim "aud" must have one; none is any, because some issuers leave the claim out.
 	Audiences []string `json:"audiences,omitempty" maxItems:"100" minLength:"1" maxLength:"256" omitted:"to also accept tokens issued for other applications" doc:"Accepted audiences. The aud claim must contain one of them. If omitted, tokens issued for other applications are also accepted"`
 	// JWKSURL is the https URL at which the issuer publishes its keys (RFC 7517). JWKS are the keys themselves, as JSON text. One of the two is given.
-	JWKSURL string `json:"jwksUrl,omitempty" maxLength:"1024" pattern:"^(https://.+)?$" example:"https://login.example.org/jwks" doc:"URL of the issuer's JSON Web Key Set (RFC 7517), which each cluster's agent fetches every minute. Set either jwksUrl or jwks"`
+	JWKSURL string `json:"jwksUrl,omitempty" maxLength:"1024" pattern:"^(https://.+)?$" example:"https://login.example.org/jwks" doc:"URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. Set either jwksUrl or jwks"`
 	JWKS    string `json:"jwks,omitempty" maxLength:"131072" doc:"Inline JSON Web Key Set, for issuers that the agents cannot reach"`
 	// JWKSRoots is empty for the authorities that the agent's machine trusts.
 	JWKSRoots string `json:"jwksRoots,omitempty" maxLength:"262144" doc:"PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine"`
@@ -36,6 +36,9 @@ type JWTProviderSpec struct {
 	Cookie       string        `json:"cookie,omitempty" maxLength:"128" pattern:"^[A-Za-z0-9_.-]*$" example:"session" invalid:": {value} is not a valid cookie name: use letters, digits, dots, hyphens and underscores" doc:"The cookie that contains the token, instead of a header"`
 	ClaimHeaders []ClaimHeader `json:"claimHeaders,omitempty" maxItems:"16" unit:"headers" doc:"Claims that the application receives as headers, at ports where an enforced AuthorizationPolicy names the provider. There, client-supplied values of these headers are always removed"`
 }
+
+// DiscoveryPath follows an issuer's URL in that of its OpenID discovery document, which names the URL of its keys.
+const DiscoveryPath = "/.well-known/openid-configuration"
 
 // authorizationHeader is the header that has tokens unless a provider names another one.
 const authorizationHeader = "authorization"
