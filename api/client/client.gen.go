@@ -3627,12 +3627,24 @@ type GatewayListenerTLS struct {
 	// CertificateRefs The certificates for Terminate, each in NAMESPACE/NAME/tls.crt and tls.key of the proxy's --tls-dir
 	CertificateRefs []CertificateReference `json:"certificateRefs,omitempty"`
 
+	// ClientCA PEM-encoded CA certificates. If set, clients must present a certificate that one of them has issued
+	ClientCA string `json:"clientCA,omitempty"`
+
 	// Mode Default Terminate. Passthrough requires protocol TLS
 	Mode GatewayListenerTLSMode `json:"mode,omitempty"`
 }
 
 // GatewayListenerTLSMode Default Terminate. Passthrough requires protocol TLS
 type GatewayListenerTLSMode string
+
+// GatewayRequests defines model for GatewayRequests.
+type GatewayRequests struct {
+	// ForwardClientCertificate Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn and ssl-client-verify, and removes the client's own ssl-client-* headers
+	ForwardClientCertificate bool `json:"forwardClientCertificate,omitempty"`
+
+	// MergeSlashes Replaces adjacent slashes in the path with one, for policies, routes and backends
+	MergeSlashes bool `json:"mergeSlashes,omitempty"`
+}
 
 // GatewaySpec defines model for GatewaySpec.
 type GatewaySpec struct {
@@ -3653,7 +3665,8 @@ type GatewaySpec struct {
 	// Namespace The Gateway's namespace
 	//
 	// Example: shop
-	Namespace string `json:"namespace"`
+	Namespace string          `json:"namespace"`
+	Requests  GatewayRequests `json:"requests,omitempty"`
 }
 
 // GatewayView defines model for GatewayView.
@@ -4122,7 +4135,7 @@ type HTTPHeaderFilter struct {
 	// Remove Names of headers to remove
 	Remove []string `json:"remove,omitempty"`
 
-	// Set Headers to set, replacing existing values
+	// Set Headers to set, replacing existing values. Setting a request's Host rewrites it
 	Set []HTTPHeader `json:"set,omitempty"`
 }
 
@@ -4142,7 +4155,7 @@ type HTTPPathMatchType string
 
 // HTTPPathModifier defines model for HTTPPathModifier.
 type HTTPPathModifier struct {
-	// ReplaceFullPath The new path. In a URLRewrite, a backslash and a digit insert that capture group of a RegularExpression match
+	// ReplaceFullPath The new path. In a URLRewrite, a backslash or $ and a digit insert that capture group of a RegularExpression match
 	ReplaceFullPath string `json:"replaceFullPath,omitempty"`
 
 	// ReplacePrefixMatch Replacement for the matched prefix. All matches of the rule must be of type PathPrefix
@@ -4527,7 +4540,7 @@ type JWTProviderSpec struct {
 	// JwksRoots PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine
 	JwksRoots string `json:"jwksRoots,omitempty"`
 
-	// JwksUrl URL of the issuer's JSON Web Key Set (RFC 7517), which each cluster's agent fetches every minute. Set either jwksUrl or jwks
+	// JwksUrl URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. Set either jwksUrl or jwks
 	//
 	// Example: https://login.example.org/jwks
 	JwksUrl string `json:"jwksUrl,omitempty"`

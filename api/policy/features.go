@@ -3,6 +3,7 @@ package policy
 import (
 	"regexp/syntax"
 	"slices"
+	"strings"
 )
 
 // The entries in SiteStatus.Enforces for fields that are newer than their kind. An agent without the entry cannot read a document that uses them.
@@ -14,11 +15,12 @@ const (
 	featureBalance  = "TrafficPolicy/per-request"
 	featureVouched  = "ExternalAuthorizer/grpc"
 	featureWriter   = "FailoverPolicy/active"
+	featureIngress  = "Gateway/requests-names"
 )
 
 // Features returns the entries that agents of this release announce for such fields.
 func Features() []string {
-	return []string{featureTokens, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched, featureWriter}
+	return []string{featureTokens, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched, featureWriter, featureIngress}
 }
 
 // Requires returns the entry in SiteStatus.Enforces of the agents that enforce the document: its kind, or one of Features.
@@ -30,6 +32,10 @@ func (d Document) Requires() string {
 	case *FailoverPolicy:
 		if _, fenced := p.Spec.Fence(); fenced {
 			return featureWriter
+		}
+	case *Gateway:
+		if p.Spec.Requests != nil || slices.ContainsFunc(p.Spec.Listeners, func(l GatewayListener) bool { return l.clientCA() != "" || beyondLabel(l.Name) }) {
+			return featureIngress
 		}
 	case *JWTProvider:
 		if p.Spec.Cookie != "" || len(p.Spec.ClaimHeaders) > 0 {
@@ -60,6 +66,9 @@ func (d Document) Requires() string {
 		}
 	case interface{ HTTP() HTTPRoute }:
 		s := p.HTTP().Spec
+		if slices.ContainsFunc(s.Rules, HTTPRouteRule.forIngresses) || slices.ContainsFunc(s.ParentRefs, func(r ParentReference) bool { return beyondLabel(r.SectionName) }) {
+			return featureIngress
+		}
 		if slices.ContainsFunc(s.ParentRefs, ParentReference.IsGateway) {
 			return string(KindGateway)
 		}
@@ -68,6 +77,14 @@ func (d Document) Requires() string {
 		}
 	}
 	return string(d.Kind)
+}
+
+func beyondLabel(name string) bool { return len(name) > maxLabelValue || strings.Contains(name, ".") }
+
+// forIngresses reports whether the rule has a value that agents without featureIngress reject or misread.
+func (r HTTPRouteRule) forIngresses() bool {
+	setsHost := func(b HTTPBackendRef) bool { return SetHost(b.Filters) != "" }
+	return beyondLabel(r.Name) || SetHost(r.Filters) != "" || slices.ContainsFunc(r.BackendRefs, setsHost) || slices.ContainsFunc(r.Filters, HTTPRouteFilter.hasDollar)
 }
 
 // extended reports whether the rule has a field or a value that agents without featureRoutes reject.

@@ -24,6 +24,13 @@ type GatewaySpec struct {
 	GatewayClassName string            `json:"gatewayClassName,omitempty" maxLength:"253" doc:"Has no effect in a document"`
 	Listeners        []GatewayListener `json:"listeners" minItems:"1" maxItems:"64" unit:"listeners" doc:"The ports and host names to accept"`
 	Clients          *GatewayClients   `json:"clients,omitempty" doc:"How to find a client's address behind a load balancer. By default it is the connection's source address"`
+	Requests         *GatewayRequests  `json:"requests,omitempty" doc:"How requests are changed before they are routed"`
+}
+
+// GatewayRequests holds the settings for all HTTP and HTTPS listeners of a Gateway.
+type GatewayRequests struct {
+	MergeSlashes             bool `json:"mergeSlashes,omitempty" doc:"Replaces adjacent slashes in the path with one, for policies, routes and backends"`
+	ForwardClientCertificate bool `json:"forwardClientCertificate,omitempty" doc:"Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn and ssl-client-verify, and removes the client's own ssl-client-* headers"`
 }
 
 // GatewayClients describes the load balancers in front of an ingress.
@@ -45,7 +52,7 @@ const (
 
 // GatewayListener is a port of a Gateway, for all host names or some.
 type GatewayListener struct {
-	Name          string              `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"http" doc:"The listener's name, for a route's sectionName"`
+	Name          string              `json:"name" maxLength:"253" pattern:"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$" example:"http" doc:"The listener's name, for a route's sectionName"`
 	Hostname      string              `json:"hostname,omitempty" maxLength:"253" doc:"A host name, or a wildcard such as *.example.org. Default: all hosts that no other listener on the port matches"`
 	Port          int32               `json:"port" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number"`
 	Protocol      string              `json:"protocol" enum:"HTTP,HTTPS,TLS,TCP" doc:"HTTP and HTTPS take HTTPRoutes and GRPCRoutes, TLS takes TLSRoutes, and TCP takes a TCPRoute"`
@@ -57,6 +64,7 @@ type GatewayListener struct {
 type GatewayListenerTLS struct {
 	Mode            string                 `json:"mode,omitempty" enum:"Terminate,Passthrough" doc:"Default Terminate. Passthrough requires protocol TLS"`
 	CertificateRefs []CertificateReference `json:"certificateRefs,omitempty" maxItems:"64" doc:"The certificates for Terminate, each in NAMESPACE/NAME/tls.crt and tls.key of the proxy's --tls-dir"`
+	ClientCA        string                 `json:"clientCA,omitempty" maxLength:"262144" doc:"PEM-encoded CA certificates. If set, clients must present a certificate that one of them has issued"`
 }
 
 // CertificateReference is the name of a certificate with its key. Only proxies have the content.
@@ -122,6 +130,8 @@ func (l GatewayListener) check(c *checker) {
 	c.failIf(l.TLS != nil && !l.Encrypted(), ".tls requires protocol HTTPS or TLS")
 	c.failIf(l.Protocol == ListenerHTTPS && !l.Terminates(), ".tls.mode: Passthrough requires protocol TLS")
 	c.failIf(l.Terminates() && len(l.certificateRefs()) == 0, ".tls.certificateRefs is missing: name the listener's certificate")
+	c.failIf(l.clientCA() != "" && !l.Terminates(), ".tls.clientCA requires mode Terminate")
+	c.roots(".tls.clientCA", l.clientCA())
 	_, invalid := l.RouteKinds()
 	c.failIf(invalid, ".allowedRoutes.kinds has a kind that protocol %s does not take", l.Protocol)
 }
@@ -147,6 +157,13 @@ func (l GatewayListener) TargetPort() model.Port {
 		return model.Port{Number: uint16(l.Port), Protocol: model.ProtocolHTTP}
 	}
 	return model.Port{Number: uint16(l.Port), Protocol: model.ProtocolTCP}
+}
+
+func (l GatewayListener) clientCA() string {
+	if l.TLS == nil {
+		return ""
+	}
+	return l.TLS.ClientCA
 }
 
 func (l GatewayListener) certificateRefs() []CertificateReference {

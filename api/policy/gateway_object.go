@@ -1,10 +1,20 @@
 package policy
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
+
+// AnnotationRouteDocuments is the annotation that lets route documents attach to a Gateway object, if it is "true".
+const AnnotationRouteDocuments = "hanse.dev/route-documents"
+
+var toolAnnotation = regexp.MustCompile(`^(kubectl[.]kubernetes[.]io|meta[.]helm[.]sh|external-dns[.][^/]*|([^/]*[.])?(argoproj[.]io|fluxcd[.]io|istio[.]io|k14s[.]io|hanse[.]dev))/`)
+
+// AboutItsObject reports whether an annotation must not be copied to a Gateway's Service, because its tool would then claim that too.
+func AboutItsObject(annotation string) bool { return toolAnnotation.MatchString(annotation) }
 
 // GatewayObject is a Gateway of a Kubernetes cluster, with its references resolved. Gateway documents are translated to this form too.
 type GatewayObject struct {
@@ -13,6 +23,7 @@ type GatewayObject struct {
 	// Listeners are the Gateway's own, followed by those of its permitted ListenerSets in their order of precedence.
 	Listeners []ListenerObject
 	Clients   GatewayClients
+	Requests  GatewayRequests
 	// Addresses are the IP addresses or host names at which clients reach the Gateway's Service.
 	Addresses []string
 	// Documents is set if route documents may attach.
@@ -44,8 +55,11 @@ func (p Gateway) Object() *GatewayObject {
 	if p.Spec.Clients != nil {
 		out.Clients = *p.Spec.Clients
 	}
+	if p.Spec.Requests != nil {
+		out.Requests = *p.Spec.Requests
+	}
 	for _, l := range p.Spec.Listeners {
-		out.Listeners = append(out.Listeners, ListenerObject{GatewayListener: l})
+		out.Listeners = append(out.Listeners, ListenerObject{GatewayListener: l, ClientCA: pemtext.Usable(l.clientCA())})
 	}
 	return out
 }

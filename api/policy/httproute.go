@@ -42,13 +42,13 @@ type ParentReference struct {
 	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The parent's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The parent's name"`
 	// SectionName and Port are empty for all HTTP and gRPC ports of the service.
-	SectionName string `json:"sectionName,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
+	SectionName string `json:"sectionName,omitempty" maxLength:"253" pattern:"^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$" doc:"Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
 	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. If neither port nor sectionName is set, all HTTP and gRPC ports"`
 }
 
 // HTTPRouteRule tells what becomes of the calls that one of its matches covers.
 type HTTPRouteRule struct {
-	Name string `json:"name,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" doc:"Optional name of the rule"`
+	Name string `json:"name,omitempty" maxLength:"253" pattern:"^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$" doc:"Optional name of the rule"`
 	// Matches are alternatives; without any, the rule covers every call.
 	Matches     []HTTPRouteMatch   `json:"matches,omitempty" maxItems:"64" doc:"Requests to match; any entry may match. Default: all requests"`
 	Filters     []HTTPRouteFilter  `json:"filters,omitempty" maxItems:"16" doc:"Filters that modify, mirror or redirect matching requests"`
@@ -121,7 +121,7 @@ type HTTPRouteFilter struct {
 
 // HTTPHeaderFilter changes headers. Each name may stand in it once.
 type HTTPHeaderFilter struct {
-	Set    []HTTPHeader `json:"set,omitempty" maxItems:"16" doc:"Headers to set, replacing existing values"`
+	Set    []HTTPHeader `json:"set,omitempty" maxItems:"16" doc:"Headers to set, replacing existing values. Setting a request's Host rewrites it"`
 	Add    []HTTPHeader `json:"add,omitempty" maxItems:"16" doc:"Headers to add, keeping existing values"`
 	Remove []string     `json:"remove,omitempty" maxItems:"16" maxLength:"256" doc:"Names of headers to remove"`
 }
@@ -154,7 +154,7 @@ const (
 // HTTPPathModifier replaces a path or the part of it that a PathPrefix matches; the query stays.
 type HTTPPathModifier struct {
 	Type               string `json:"type" enum:"ReplaceFullPath,ReplacePrefixMatch" doc:"Modifier type, which selects the field to set"`
-	ReplaceFullPath    string `json:"replaceFullPath,omitempty" maxLength:"1024" doc:"The new path. In a URLRewrite, a backslash and a digit insert that capture group of a RegularExpression match"`
+	ReplaceFullPath    string `json:"replaceFullPath,omitempty" maxLength:"1024" doc:"The new path. In a URLRewrite, a backslash or $ and a digit insert that capture group of a RegularExpression match"`
 	ReplacePrefixMatch string `json:"replacePrefixMatch,omitempty" maxLength:"1024" doc:"Replacement for the matched prefix. All matches of the rule must be of type PathPrefix"`
 }
 

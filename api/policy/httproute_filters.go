@@ -3,6 +3,7 @@ package policy
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -17,6 +18,8 @@ func (r HTTPRouteRule) checkFilters(c *checker) {
 			c.failIf(r.Filter(other) != nil, ": %s has no effect on redirected requests: remove it", other)
 		}
 	}
+	f := r.Filter(FilterRewrite)
+	c.failIf(f != nil && f.URLRewrite != nil && f.URLRewrite.Hostname != "" && SetHost(r.Filters) != "", " sets the host in two filters: remove one of them")
 	_, replaces := r.PrefixReplacement()
 	c.failIf(replaces && slices.ContainsFunc(r.Matches, func(m HTTPRouteMatch) bool { kind, _ := m.PathMatch(); return kind != MatchPathPrefix }),
 		": %s needs matches of type %s: there is no prefix to replace otherwise", ReplacePrefixMatch, MatchPathPrefix)
@@ -62,6 +65,7 @@ func (f HTTPRouteFilter) check(c *checker) {
 	for _, other := range types {
 		c.failIf(given[other] && other != f.Type, " sets the field for %s, but is of type %s: use a separate filter for each type", other, f.Type)
 	}
+	c.failIf(f.ResponseHeaderModifier.host() != "", ".responseHeaderModifier: a response has no header Host")
 	c.failIf(!given[f.Type], " is of type %s, but lacks the field %s", f.Type, filterField(f.Type))
 }
 
@@ -102,6 +106,26 @@ func (h *HTTPHeaderFilter) names() []string {
 	return out
 }
 
+// host returns the value to which the filter, which may be nil, sets the header Host; empty if it does not.
+func (h *HTTPHeaderFilter) host() string {
+	if h != nil {
+		if i := slices.IndexFunc(h.Set, HTTPHeader.IsHost); i >= 0 {
+			return h.Set[i].Value
+		}
+	}
+	return ""
+}
+
+// IsHost reports whether the header is Host.
+func (h HTTPHeader) IsHost() bool { return strings.EqualFold(h.Name, "host") }
+
+// SetHost returns the value to which a header modifier among filters sets the request's Host; empty if none does.
+func SetHost(filters []HTTPRouteFilter) string {
+	return filterOf(filters, FilterRequestHeaders).headers().host()
+}
+
+var authorityPattern = regexp.MustCompile(`^[A-Za-z0-9._-]+(:[0-9]{1,5})?$`)
+
 // common returns a header that both filters change; empty when there is none.
 func (h *HTTPHeaderFilter) common(o *HTTPHeaderFilter) string {
 	others := o.names()
@@ -118,8 +142,11 @@ func (h *HTTPHeaderFilter) check(c *checker) {
 	c.failIf(len(names) == 0, " is empty: specify set, add or remove")
 	for i, name := range names {
 		c.failIf(slices.Contains(names[:i], name), ": header %q is listed twice: each header can be modified only once", name)
-		c.add(changeable("", name))
+		if name != "host" || h.host() == "" {
+			c.add(changeable("", name))
+		}
 	}
+	c.failIf(h.host() != "" && !authorityPattern.MatchString(h.host()), ": %.80q is not a host name with an optional port", h.host())
 	for _, one := range slices.Concat(h.Set, h.Add) {
 		c.failIf(one.Value == "" || strings.ContainsFunc(one.Value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }),
 			": the value of header %q is empty or has control characters", one.Name)
@@ -138,7 +165,7 @@ func changeable(at, name string) error {
 	case !headerPattern.MatchString(name):
 		return fmt.Errorf("%s: %q is not a valid header name", at, name)
 	case name == "host":
-		return fmt.Errorf("%s: header %q can only be changed with the hostname field of filter %s", at, name, FilterRewrite)
+		return fmt.Errorf("%s: header %q can only be changed with set, or with the hostname field of filter %s", at, name, FilterRewrite)
 	case slices.Contains(framing, name), plain == "x-forwarded-client-cert", strings.HasPrefix(plain, "x-hanse-"), strings.HasPrefix(plain, "x-envoy-"):
 		return fmt.Errorf("%s: header %q cannot be changed: it is reserved for the mesh", at, name)
 	}

@@ -13,6 +13,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/gatewayapi"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -68,6 +69,7 @@ func manifestOf(k kind, g *gatewayapi.Gateway, template corev1.PodTemplateSpec) 
 	case k == accountKind:
 	case k == serviceKind:
 		m.Spec = serviceSpec(g)
+		inheritAnnotations(m.Metadata.Annotations, g.Source)
 	case !g.Parameters.Deploy:
 		return nil
 	case k == budgetKind:
@@ -101,6 +103,16 @@ func metadataOf(g *gatewayv1.Gateway, base metav1.ObjectMeta) metav1.ObjectMeta 
 		out.Labels[labelGateway] = g.Name
 	}
 	return out
+}
+
+// inheritAnnotations adds a Gateway's own annotations to those of its Service. Istio does so, and an internal load balancer must not become public when
+// its Gateway changes the class.
+func inheritAnnotations(annotations map[string]string, g *gatewayv1.Gateway) {
+	for key, value := range g.Annotations {
+		if _, set := annotations[key]; !set && !policy.AboutItsObject(key) {
+			annotations[key] = value
+		}
+	}
 }
 
 func serviceSpec(g *gatewayapi.Gateway) corev1.ServiceSpec {

@@ -170,7 +170,7 @@ func (r *router) attach(p policy.ParentReference, hostnames []string, rules []ra
 		return rejections[0].reason, fmt.Sprintf("parent %s %s does not exist, or is not accepted", p.Kind, p.Service().Path())
 	}
 	for i, l := range d.Listeners {
-		switch names := intersect(l.Host(), hostnames); {
+		switch names := model.CommonHosts(l.Host(), hostnames); {
 		case !l.selectedBy(p):
 		case !l.allows(r.origin):
 			passed = max(passed, 1)

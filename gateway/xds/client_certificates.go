@@ -27,10 +27,15 @@ func NewClientSecret(name string, certPEM, keyPEM []byte) *Resource {
 // NamedCertificates returns the certificates that clusters and listeners refer to, as NAMESPACE/NAME, sorted. It decodes no resource.
 func (r Resources) NamedCertificates() (out []string) {
 	for _, c := range slices.Concat(r[ClusterType], r[ListenerType]) {
-		for _, m := range clientSecretPattern.FindAllSubmatch(c.Body.GetValue(), -1) {
-			out = append(out, string(m[1]))
-		}
+		out = append(out, certificatesIn(c.Body.GetValue())...)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+func certificatesIn(encoded []byte) (out []string) {
+	for _, m := range clientSecretPattern.FindAllSubmatch(encoded, -1) {
+		out = append(out, string(m[1]))
+	}
+	return out
 }

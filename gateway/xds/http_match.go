@@ -84,7 +84,7 @@ func valueIs(m policy.HTTPValueMatch) *matcherv3.StringMatcher {
 
 // wholePath replaces a call's path, but not its query.
 func wholePath(by *policy.HTTPPathModifier, m policy.HTTPRouteMatch) *matcherv3.RegexMatchAndSubstitute {
-	return &matcherv3.RegexMatchAndSubstitute{Pattern: &matcherv3.RegexMatcher{Regex: by.Replaced(m)}, Substitution: by.ReplaceFullPath}
+	return &matcherv3.RegexMatchAndSubstitute{Pattern: &matcherv3.RegexMatcher{Regex: by.Replaced(m)}, Substitution: by.Substitution(m)}
 }
 
 // millionths returns a fraction as Envoy takes it.
@@ -114,6 +114,9 @@ func changeOf(f *policy.HTTPHeaderFilter) headerChange {
 	c := headerChange{remove: f.Remove}
 	add := func(list []policy.HTTPHeader, how corev3.HeaderValueOption_HeaderAppendAction) {
 		for _, h := range list {
+			if h.IsHost() {
+				continue // Envoy rejects it here: see forward and sharesOf.
+			}
 			// A single % would begin one of Envoy's variables.
 			value := strings.ReplaceAll(h.Value, "%", "%%")
 			c.add = append(c.add, &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: h.Name, Value: value}, AppendAction: how})

@@ -119,13 +119,15 @@ func forward(r *snapshot.CallRule, path pathCase, shares []*routev3.WeightedClus
 	a.ClusterNotFoundResponseCode = routev3.RouteAction_INTERNAL_SERVER_ERROR
 	a.RequestMirrorPolicies = mirrors(r)
 	a.PrefixRewrite = path.rewrite
+	host := policy.SetHost(r.Rule.Filters)
 	if f := r.Rule.Filter(policy.FilterRewrite); f != nil {
-		if host := f.URLRewrite.Hostname; host != "" {
-			a.HostRewriteSpecifier = &routev3.RouteAction_HostRewriteLiteral{HostRewriteLiteral: host}
-		}
+		host = cmp.Or(host, f.URLRewrite.Hostname)
 		if p := f.URLRewrite.Path; p != nil && p.Type == policy.ReplaceFullPath {
 			a.RegexRewrite = wholePath(p, r.Match)
 		}
+	}
+	if host != "" {
+		a.HostRewriteSpecifier = &routev3.RouteAction_HostRewriteLiteral{HostRewriteLiteral: host}
 	}
 	requests, responses := headerChanges(r.Rule.Filters)
 	to.RequestHeadersToAdd, to.RequestHeadersToRemove = requests.add, requests.remove
@@ -192,6 +194,9 @@ func sharesOf(r *snapshot.CallRule) []*routev3.WeightedCluster_ClusterWeight {
 			RequestHeadersToAdd: requests.add, RequestHeadersToRemove: requests.remove,
 			ResponseHeadersToAdd: responses.add, ResponseHeadersToRemove: responses.remove,
 		})
+		if host := policy.SetHost(b.Filters); host != "" {
+			out[len(out)-1].HostRewriteSpecifier = &routev3.WeightedCluster_ClusterWeight_HostRewriteLiteral{HostRewriteLiteral: host}
+		}
 	}
 	return out
 }

@@ -23,13 +23,14 @@ const IngressPrefix = "ingress|"
 // ingress adds the resources of a proxy that serves a Gateway.
 func ingress(b *builder, w *snapshot.Workload, c client) {
 	c.consumer = ""
-	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, c})
+	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, w.Bootstrap >= bootstrapWithGRPCWeb, c})
 }
 
 // ingressPorts holds an Envoy listener for each port of a Gateway.
 type ingressPorts struct {
 	gateway model.ServiceKey
 	bind    string
+	grpcWeb bool
 	client
 }
 
@@ -67,11 +68,11 @@ func (p ingressPort) build(b *builder) none {
 		switch encrypted = l.Encrypted(); {
 		case l.Protocol == policy.ListenerHTTP && chains != nil: // All HTTP listeners of a port share their chains.
 		case l.Protocol == policy.ListenerHTTP:
-			chains = p.httpChains(b, in.Gateway.Clients, ingressRoutes{p.gateway, p.port, "", p.client}, hostChain(policy.Any))
+			chains = p.httpChains(b, in.Gateway, ingressRoutes{p.gateway, p.port, "", p.client}, hostChain(policy.Any))
 		case l.Invalid != "" || l.Terminates() && len(l.Certificates(p.gateway.Namespace)) == 0:
 			chains = append(chains, hostChain(l.Host()))
 		case l.IsHTTP():
-			chains = append(chains, p.httpChains(b, in.Gateway.Clients, ingressRoutes{p.gateway, p.port, l.ID(), p.client}, p.terminating(b, l, l.Host()))...)
+			chains = append(chains, p.httpChains(b, in.Gateway, ingressRoutes{p.gateway, p.port, l.ID(), p.client}, p.terminating(b, l, l.Host()))...)
 		default:
 			chains = append(chains, p.connectionChains(b, in, i)...)
 		}
@@ -128,13 +129,18 @@ func (c clientRoots) build(b *builder) string {
 	return name
 }
 
-func (p ingressPort) httpChains(b *builder, clients policy.GatewayClients, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
-	return byPeer(use(b, routes).complete(chain), clients, func(trusted bool) *listenerv3.Filter {
-		m := edgeManager(routes.name())
-		if trusted && !clients.ProxyProtocol {
-			return managerFilter(behindBalancer(m, clients))
+func (p ingressPort) httpChains(b *builder, g *policy.GatewayObject, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
+	return byPeer(use(b, routes).complete(chain), g.Clients, func(trusted bool) *listenerv3.Filter {
+		m := edgeManager(routes.name(), p.grpcWeb)
+		if trusted && !g.Clients.ProxyProtocol {
+			behindBalancer(m, g.Clients)
+		} else {
+			facingClients(m, chain.GetTransportSocket() != nil)
 		}
-		return managerFilter(facingClients(m, chain.GetTransportSocket() != nil))
+		if m.MergeSlashes = g.Requests.MergeSlashes; g.Requests.ForwardClientCertificate {
+			m.EarlyHeaderMutationExtensions = append(m.EarlyHeaderMutationExtensions, withoutHeaders(certificateHeaders)...)
+		}
+		return managerFilter(m)
 	})
 }
 

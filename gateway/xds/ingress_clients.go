@@ -65,23 +65,21 @@ func ownAddressOnly() []*listenerv3.Filter {
 }
 
 // facingClients takes a client's address and scheme from its connection.
-func facingClients(m *hcmv3.HttpConnectionManager, encrypted bool) *hcmv3.HttpConnectionManager {
+func facingClients(m *hcmv3.HttpConnectionManager, encrypted bool) {
 	scheme := &corev3.SchemeHeaderTransformation_SchemeToOverwrite{SchemeToOverwrite: "http"}
 	if encrypted {
 		scheme.SchemeToOverwrite = "https"
 	}
 	m.UseRemoteAddress, m.SchemeHeaderTransformation = wrapperspb.Bool(true), &corev3.SchemeHeaderTransformation{Transformation: scheme}
 	m.EarlyHeaderMutationExtensions = withoutHeaders(reservedHeaders + "|" + forwardingHeaders)
-	return m
 }
 
 // behindBalancer takes a client's scheme from X-Forwarded-Proto, and its address from the last entry of X-Forwarded-For that is no load balancer's.
-func behindBalancer(m *hcmv3.HttpConnectionManager, clients policy.GatewayClients) *hcmv3.HttpConnectionManager {
+func behindBalancer(m *hcmv3.HttpConnectionManager, clients policy.GatewayClients) {
 	trusted := &xffv3.XffConfig{XffTrustedCidrs: &xffv3.XffTrustedCidrs{Cidrs: cidrRanges(policy.AddressRanges(clients.TrustedAddresses))}}
 	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.original_ip_detection.xff", TypedConfig: pack(trusted)}}
 	bare := earlyMutation(&headermutationv3.HeaderMutation{Mutations: appending(setHeader(forwardedFor, bareLastAddress))})
 	m.EarlyHeaderMutationExtensions = append(withoutHeaders(reservedHeaders), bare)
-	return m
 }
 
 func withoutHeaders(pattern string) []*corev3.TypedExtensionConfig {

@@ -6,6 +6,7 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	grpcwebv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/grpc_web/v3"
 	rbacfilterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	proxyprotocolv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/listener/proxy_protocol/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -46,7 +47,7 @@ func edgeListener(name string, at address, chains []*listenerv3.FilterChain, enc
 }
 
 // edgeManager returns the settings of an ingress's HTTP listeners. It has all filters, disabled until a route configures them.
-func edgeManager(routes string) *hcmv3.HttpConnectionManager {
+func edgeManager(routes string, grpcWeb bool) *hcmv3.HttpConnectionManager {
 	// Not callsManager: its custom methods are outside Envoy's threat model.
 	m := withSteering(httpManager(edgeStat))
 	m.RouteSpecifier = rds(routes)
@@ -58,10 +59,14 @@ func edgeManager(routes string) *hcmv3.HttpConnectionManager {
 	m.NormalizePath, m.PathWithEscapedSlashesAction, m.StripTrailingHostDot = wrapperspb.Bool(true), hcmv3.HttpConnectionManager_KEEP_UNCHANGED, true
 	m.LocalReplyConfig = &hcmv3.LocalReplyConfig{Mappers: []*hcmv3.ResponseMapper{
 		{Filter: responseFlags("NR"), Body: inlineString(noRouteText)},
-		{Filter: responseFlags("NC"), Body: inlineString("hanse: the route's backend is unknown or invalid\n")},
+		{Filter: responseFlags("NC"), Body: inlineString("hanse: the route's backend is unknown, invalid or without workloads\n")},
 	}}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(rbacFilter, &rbacfilterv3.RBAC{}))
 	policyFilters{true, true, true}.add(m)
+	if grpcWeb {
+		// It comes before the policies, whose denials it then translates too.
+		m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
+	}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, closesConnections())
 	for _, f := range m.HttpFilters[:len(m.HttpFilters)-1] {
 		f.Disabled = true

@@ -153,6 +153,10 @@ func (e *edge) get(v visit) string {
 	if err != nil {
 		return err.Error()
 	}
+	return answerOn(conn, v)
+}
+
+func answerOn(conn net.Conn, v visit) string {
 	response, err := v.send(conn)
 	if err != nil {
 		return "closed"

@@ -12,6 +12,9 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
+// misdirectedHost names the virtual host for the host names of other listeners.
+const misdirectedHost = "misdirected|"
+
 // ingressRoutes is the route configuration of an HTTPS listener or, without one, of all HTTP listeners on a port. It returns the guard of their filter chains.
 type ingressRoutes struct {
 	gateway  model.ServiceKey
@@ -38,7 +41,7 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 	var hosts []*Resource
 	var misdirected []string
 	var access snapshot.Access
-	rerouted := false
+	rerouted, verified := false, false
 	for i, l := range in.Listeners {
 		switch key := (listenerKey{r.gateway, l.ID()}); {
 		case l.Port != r.port || !l.Distinct():
@@ -47,17 +50,21 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 		case l.Invalid != "":
 			c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: l.Host(), Domains: []string{l.Host()}})
 		default:
-			access = in.Access[i]
+			access, verified = in.Access[i], l.ClientCA != "" && !l.ClientOptional
 			for _, name := range use(b, hostNamesInput{key}) {
 				host := ingressHost{hostInput{key, name}, r.port, in.Gateway.BackendCertificate, routesByVouched(use(b, hostInput{key, name}), access), large, r.client}
 				hosts, rerouted = append(hosts, use(b, host)), rerouted || host.rerouted
 			}
 		}
 	}
+	c.RequestHeadersToAdd = append(c.RequestHeadersToAdd, originHeaders(in.Gateway.Clients, r.port, r.listener != "")...)
+	if verified && in.Gateway.Requests.ForwardClientCertificate {
+		c.RequestHeadersToAdd = append(c.RequestHeadersToAdd, clientCertificateHeaders()...)
+	}
 	if len(misdirected) > 0 {
 		// Browsers reuse a connection for all names of its certificate, and open another one after this response.
 		elsewhere := answered(anyPath(), 421, "hanse: another listener serves this host: open a new connection\n")
-		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: "misdirected|", Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
+		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: misdirectedHost, Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
 	}
 	sni := ingressSNI(r.gateway, uint16(r.port))
 	g := b.guard(guardedPort{at: atIngress, sni: sni, access: access, callers: []string{b.site().trustDomain}, routes: c, rerouted: rerouted}, r.client)
@@ -105,7 +112,7 @@ func (h ingressHost) build(b *builder) *Resource {
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)
 			}
-			host.Routes = append(host.Routes, route)
+			host.Routes = append(host.Routes, forBackend(route, sp, rule))
 		}
 	}
 	if h.rerouted {

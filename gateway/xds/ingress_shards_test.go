@@ -123,7 +123,7 @@ func tableOf(hosts int, domain string) Resources {
 	for i := range hosts {
 		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Domains: []string{fmt.Sprintf(domain, i)}, RetryPolicy: callRetry, Routes: callRoutes("cart")[1:]})
 	}
-	return Resources{RouteType: {resource(name, c)}, ListenerType: {outboundListener(name, address{}, 0, managerFilter(edgeManager(name)))}}
+	return Resources{RouteType: {resource(name, c)}, ListenerType: {outboundListener(name, address{}, 0, managerFilter(edgeManager(name, true)))}}
 }
 
 func TestShardsLeaveARunningEnvoyItsListeners(t *testing.T) {

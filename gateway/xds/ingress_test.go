@@ -39,7 +39,7 @@ func TestIngressRoutes(t *testing.T) {
 	e.want(e.get, visit{sni: shop, host: "admin.example"}, "421")
 	e.want(e.get, visit{sni: shop, host: "other.test"}, "404 hanse: no route")
 	e.want(e.get, visit{sni: "admin.example"}, "404 hanse: no route")
-	e.want(e.get, visit{sni: shop, path: "/x/../gone"}, "500 hanse: the route's backend")
+	e.want(e.get, visit{sni: shop, path: "/x/../gone"}, "503 hanse: the route's backend")
 	e.want(e.get, visit{sni: shop, path: "/api/headers?x"}, "X-Forwarded-Proto: https")
 	e.want(e.get, visit{sni: shop, path: "/a%2Fb"}, "200 next")
 	e.want(e.get, visit{sni: shop, path: "/v4/advisory/" + strings.Repeat("a", 36) + "/clone"}, "200 next")

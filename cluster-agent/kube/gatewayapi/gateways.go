@@ -19,9 +19,6 @@ import (
 // IngressController is the controllerName of Hanse's GatewayClasses.
 const IngressController = "hanse.dev/ingress"
 
-// AnnotationDocuments is the annotation that lets route documents attach to a Gateway, if it is "true".
-const AnnotationDocuments = "hanse.dev/route-documents"
-
 // Objects are the objects of a cluster that define its Gateways, in any order. The agent and the ingress controller resolve them with the same code, so that
 // they agree on which Gateway may use which key.
 type Objects struct {
@@ -85,10 +82,11 @@ func (o Objects) Resolve() (out []*Gateway) {
 }
 
 func (o Objects) gateway(class *gatewayv1.GatewayClass, source *gatewayv1.Gateway) *Gateway {
-	g := &Gateway{Source: source, Object: &policy.GatewayObject{Key: keyOf(source), Generation: source.Generation, Documents: source.Annotations[AnnotationDocuments] == "true"}}
+	g := &Gateway{Source: source, Object: &policy.GatewayObject{Key: keyOf(source), Generation: source.Generation, Documents: source.Annotations[policy.AnnotationRouteDocuments] == "true"}}
 	g.Parameters, g.Rejected = o.gatewayParameters(class, source)
 	g.Rejected = cmp.Or(g.readAddresses(), g.Rejected)
 	g.Object.Clients = policy.GatewayClients{TrustedAddresses: g.Parameters.TrustedAddresses, ProxyProtocol: g.Parameters.ProxyProtocol}
+	g.Object.Requests = g.Parameters.Requests
 	if tls := source.Spec.TLS; tls != nil && tls.Backend != nil && tls.Backend.ClientCertificateRef != nil {
 		var secret model.ServiceKey
 		secret, g.unresolved = o.secret(g.referrer(), *tls.Backend.ClientCertificateRef, string(gatewayv1.GatewayReasonInvalidClientCertificateRef))

@@ -234,3 +234,13 @@ func TestTheIngressControllersFailuresAreProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestAGatewayWithoutProxiesAndARouteWithoutAParentAreProblems(t *testing.T) {
+	s := newSite(t, gateway(""), "Gateway shop/theirs gatewayClassName: other", "HTTPRoute shop/lost parentRefs: [{name: publik}]", "HTTPRoute shop/fine parentRefs: [{name: theirs}]")
+	s.service.Ready = false
+	s.read()
+	got := fmt.Sprint((&Writer{Clock: clock.NewFake(today.Add(time.Hour)), State: func() State { return s.state }}).Problems())
+	if !strings.Contains(got, "HTTPRoute shop/lost names shop/publik") || !strings.Contains(got, "no ready proxy") || strings.Contains(got, "fine") {
+		t.Error(got)
+	}
+}

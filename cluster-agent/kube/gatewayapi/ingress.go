@@ -17,6 +17,8 @@ type Ingress struct {
 	policies []resolvedPolicy
 	// parents has the Gateway for each parent that a route can name.
 	parents map[reference]model.ServiceKey
+	// existing are the Gateways of all classes.
+	existing map[model.ServiceKey]bool
 	// objects and backendTLS go into policy.RouteObjects.
 	objects    []*policy.GatewayObject
 	backendTLS []policy.BackendTLS
@@ -36,7 +38,10 @@ type servedGateway struct {
 
 // Next returns the successor, which shares the GatewayObjects that have not changed. service returns the Service of a name, or nil.
 func (in *Ingress) Next(o Objects, policies []*BackendPolicy, service func(model.ServiceKey) *Service) *Ingress {
-	out := &Ingress{parents: map[reference]model.ServiceKey{}}
+	out := &Ingress{parents: map[reference]model.ServiceKey{}, existing: map[model.ServiceKey]bool{}}
+	for _, g := range o.Gateways {
+		out.existing[keyOf(g)] = true
+	}
 	for _, c := range o.Classes {
 		if c.Spec.ControllerName == IngressController {
 			_, rejected := o.classParameters(c)
@@ -59,14 +64,14 @@ func (in *Ingress) Next(o Objects, policies []*BackendPolicy, service func(model
 	return out
 }
 
-// carryOver reuses the previous GatewayObject if it is equal. While parameters are invalid, the previous trusted addresses stay.
+// carryOver reuses the previous GatewayObject if it is equal. While parameters are invalid, the previous settings for clients and requests stay.
 func (in *Ingress) carryOver(g *Gateway) {
 	i, found := slices.BinarySearchFunc(in.objects, g.Object.Key, func(o *policy.GatewayObject, k model.ServiceKey) int { return o.Key.Compare(k) })
 	if !found {
 		return
 	}
 	if g.Rejected.Reason == string(gatewayv1.GatewayReasonInvalidParameters) {
-		g.Object.Clients = in.objects[i].Clients
+		g.Object.Clients, g.Object.Requests = in.objects[i].Clients, in.objects[i].Requests
 	}
 	if reflect.DeepEqual(in.objects[i], g.Object) {
 		g.Object = in.objects[i]

@@ -99,7 +99,7 @@ func (g gatewayPass) rivals(l *snapshot.IngressListener) []metav1.Condition {
 		return []metav1.Condition{condition(gatewayv1.ListenerConditionConflicted, true, f.Reason, f.Message)}
 	}
 	for _, o := range g.served.Listeners {
-		if o != l && o.Port == l.Port && l.Encrypted() && o.Distinct() && (snapshot.CoversHost(l.Host(), o.Host()) || snapshot.CoversHost(o.Host(), l.Host())) {
+		if o != l && o.Port == l.Port && l.Encrypted() && o.Distinct() && (model.CoversHost(l.Host(), o.Host()) || model.CoversHost(o.Host(), l.Host())) {
 			return []metav1.Condition{condition(gatewayv1.ListenerConditionOverlappingTLSConfig, true, gatewayv1.ListenerReasonOverlappingHostnames,
 				"The host name overlaps with that of listener "+o.ID())}
 		}

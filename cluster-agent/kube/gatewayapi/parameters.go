@@ -32,12 +32,14 @@ type Parameters struct {
 	ShutdownDelay    *metav1.Duration
 	TrustedAddresses []string
 	ProxyProtocol    bool
+	Requests         policy.GatewayRequests
 }
 
 func (p *Parameters) fields() map[string]any {
 	return map[string]any{
 		"deploy": &p.Deploy, "replicas": &p.Replicas, "serviceType": &p.ServiceType, "externalTrafficPolicy": &p.ExternalTrafficPolicy, "loadBalancerClass": &p.LoadBalancerClass,
 		"resources": &p.Resources, "shutdownDelay": &p.ShutdownDelay, "trustedAddresses": &p.TrustedAddresses, "proxyProtocol": &p.ProxyProtocol,
+		"mergeSlashes": &p.Requests.MergeSlashes, "forwardClientCertificate": &p.Requests.ForwardClientCertificate,
 	}
 }
 
@@ -51,6 +53,8 @@ func (o Objects) classParameters(class *gatewayv1.GatewayClass) (Parameters, Fau
 
 func (o Objects) gatewayParameters(class *gatewayv1.GatewayClass, g *gatewayv1.Gateway) (Parameters, Fault) {
 	p, f := o.classParameters(class)
+	// A Gateway that Istio kept inside the cluster must not get a load balancer when it changes the class.
+	p.ServiceType = cmp.Or(corev1.ServiceType(g.Annotations["networking.istio.io/service-type"]), p.ServiceType)
 	if g.Spec.Infrastructure != nil && g.Spec.Infrastructure.ParametersRef != nil {
 		ref := g.Spec.Infrastructure.ParametersRef
 		f = cmp.Or(f, o.override(&p, reference{ServiceKey: keyOf(g)}.target(gatewayv1.ObjectReference{Group: ref.Group, Kind: ref.Kind, Name: gatewayv1.ObjectName(ref.Name)})))

@@ -7,16 +7,24 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // expiryNotice is the time before its end date from which a certificate is reported. Renewal tools act earlier, also for certificates of six days.
 const expiryNotice = 36 * time.Hour
 
+// startTime is the time that a new Gateway's pods have to become ready.
+const startTime = 2 * time.Minute
+
 // Problems returns the faults of Gateways that do not pass by themselves, and those of the ingress controller.
 func (w *Writer) Problems() (out []model.SiteProblem) {
-	in := w.State().Ingress
+	state := w.State()
+	in := state.Ingress
 	if in == nil {
 		return nil
+	}
+	if orphans := in.orphans(state.Routes); len(orphans) > 0 {
+		out = append(out, model.SiteProblem{Code: model.ProblemKubernetes, Subject: model.ClusterSubject(w.Cluster), Text: "routes name a Gateway that does not exist: " + model.Few(orphans, 5)})
 	}
 	for _, g := range in.gateways {
 		for _, text := range g.problems(w.Clock.Now()) {
@@ -24,6 +32,18 @@ func (w *Writer) Problems() (out []model.SiteProblem) {
 		}
 		for _, text := range g.controllerProblems() {
 			out = append(out, model.SiteProblem{Code: model.ProblemControllerFailing, Subject: model.ControllerSubject(w.Cluster, "ingress"), Text: text})
+		}
+	}
+	return out
+}
+
+// orphans returns the routes with a parent Gateway that no controller has, so that none writes their status. A cluster without Hanse's Gateways has none.
+func (in *Ingress) orphans(routes []*Route) (out []string) {
+	for _, r := range routes {
+		for _, p := range r.Object.Parents {
+			if len(in.gateways) > 0 && p.Kind == policy.RefGateway && !in.existing[p.Service()] {
+				out = append(out, fmt.Sprintf("%s %s names %s", r.Object.Kind, r.Object.Path(), p.Service().Path()))
+			}
 		}
 	}
 	return out
@@ -48,6 +68,9 @@ func (g servedGateway) problems(now time.Time) (out []string) {
 	}
 	if add("", cmp.Or(g.Rejected, g.unresolved).Message); g.service != nil {
 		add("", g.service.report.Error)
+		if !g.service.Ready && now.Sub(g.Source.CreationTimestamp.Time) > startTime {
+			add("", "it has no ready proxy: see its pods with the label "+LabelIngress)
+		}
 	}
 	for i, f := range g.faults {
 		add("listener "+g.Object.Listeners[i].Name+": ", cmp.Or(f.rejected, f.unresolved).Message)

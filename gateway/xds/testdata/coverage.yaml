@@ -143,6 +143,9 @@ sections:
   examples:
   - {<<: *gateway, name: public, clients: {proxyProtocol: true, trustedAddresses: [10.0.0.0/8]}}
   - {namespace: shop, listeners: [{name: http, protocol: HTTP, port: 8080, hostname: a.example.org, allowedRoutes: {kinds: [{kind: HTTPRoute}]}}]}
+  - namespace: shop
+    requests: {mergeSlashes: true, forwardClientCertificate: true}
+    listeners: [{name: https, protocol: HTTPS, port: 8080, tls: {certificateRefs: [{name: a}], clientCA: $ROOTS}}]
   - {<<: *gateway, gatewayClassName: a}
   - {namespace: shop, listeners: [{name: http, protocol: HTTP, port: 8080, allowedRoutes: {namespaces: {from: Same}}}]}
   elsewhere:

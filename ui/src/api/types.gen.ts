@@ -768,7 +768,13 @@ export interface GatewayListener {
 
 export interface GatewayListenerTLS {
   "certificateRefs"?: Array<CertificateReference>
+  "clientCA"?: string
   "mode"?: "Terminate" | "Passthrough"
+}
+
+export interface GatewayRequests {
+  "forwardClientCertificate"?: boolean
+  "mergeSlashes"?: boolean
 }
 
 export interface GatewaySpec {
@@ -777,6 +783,7 @@ export interface GatewaySpec {
   "listeners": Array<GatewayListener>
   "name"?: string
   "namespace": string
+  "requests"?: GatewayRequests
 }
 
 export interface GatewayView {

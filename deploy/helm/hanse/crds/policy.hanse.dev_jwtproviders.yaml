@@ -109,9 +109,9 @@ spec:
                 maxLength: 262144
                 type: string
               jwksUrl:
-                description: URL of the issuer's JSON Web Key Set (RFC 7517), which
-                  each cluster's agent fetches every minute. Set either jwksUrl or
-                  jwks
+                description: URL of the issuer's JSON Web Key Set (RFC 7517) or of
+                  its /.well-known/openid-configuration, which each cluster's agent
+                  fetches every minute. Set either jwksUrl or jwks
                 maxLength: 1024
                 pattern: ^(https://.+)?$
                 type: string
