@@ -12,9 +12,9 @@ import (
 // healthHandler also feeds name servers. They face the internet, so they get no access to the admin socket, and nothing but what DNS may make public.
 func (a *agentParts) healthHandler() http.Handler {
 	mux := process.HealthHandler(a.notReady, a.registry, a.notes)
-	mux.HandleFunc("GET /global-names", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /global-names", func(w http.ResponseWriter, r *http.Request) {
 		if a.assembled.Load() && !a.standby.Load() {
-			if answers, settled := a.core.NameServerAnswers(); settled {
+			if answers, settled := a.core.NameServerAnswers(r.URL.Query().Get("zone")); settled {
 				process.WriteJSON(w, answers)
 				return
 			}

@@ -34,6 +34,7 @@ type globalState struct {
 	// asked is the time of a name server's last request. probing is when the first probes began, and settled is set once they are over.
 	asked, probing time.Time
 	settled        bool
+	zones          global.Zones
 	// known is set once record has been derived.
 	known bool
 }
@@ -122,7 +123,7 @@ func (c *Core) stepNames(published map[model.ClusterName]global.Member, now time
 		// The ingress of a drained cluster may be stopped on purpose.
 		g.problems = nil
 	}
-	g.problems = append(g.problems, problems...)
+	g.problems = slices.Concat(g.problems, problems, g.zones.Outside(names, now.Add(-nameServerTime)))
 }
 
 func (c *Core) ingressSite() global.Site {
@@ -193,8 +194,8 @@ func (c *Core) Global() model.SiteGlobal {
 	return model.SiteGlobal{Names: c.global.answers, Shares: c.global.shares}
 }
 
-// NameServerAnswers returns the answers for all GlobalNames; false until their addresses have been probed.
-func (c *Core) NameServerAnswers() ([]global.Feed, bool) {
+// NameServerAnswers returns the answers for all GlobalNames to the name server of a zone; false until their addresses have been probed.
+func (c *Core) NameServerAnswers(zone string) ([]global.Feed, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	g, now := &c.global, c.cfg.Clock.Now()
@@ -202,7 +203,7 @@ func (c *Core) NameServerAnswers() ([]global.Feed, bool) {
 		g.probing, g.settled = time.Time{}, false
 		c.changed()
 	}
-	g.asked = now
+	g.asked, g.zones = now, g.zones.With(zone, now)
 	return append([]global.Feed{}, g.feeds...), g.settled
 }
 

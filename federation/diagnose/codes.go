@@ -65,7 +65,7 @@ var kinds = []kind{
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
-	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName,
+	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName, ingressMissing,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
 	policyNotEnforced, objectRejected, policyIneffective, policyBypassed, policyEscaped, onlyLifted, writerConflict, clientHeader, unknownName, unknownRegion, nodeRegion, passedOver, unknownCluster, policyReduced, rolloutStopped, ruleOpensNothing, unknownService, providerUnreachable, authorizerSilent, podsCutOff, siteProblem, notSeen,
@@ -158,6 +158,7 @@ var (
 	gatewayDraining    = kind{"gateway-draining", Warning, Gateways, "if the gateway was drained, run 'hanse proxy undrain' on its host; otherwise check why its Envoy is not ready"}
 	clusterDrained     = kind{"cluster-drained", Info, Gateways, "after maintenance, run 'hanse cluster undrain'"}
 	globalName         = kind{"global-name", Warning, Gateways, "fix the cluster's ingress, or remove the cluster from the GlobalName; 'hanse resolve' shows the present answer"}
+	ingressMissing     = kind{"ingress-missing", Warning, Gateways, "start a proxy with 'hanse proxy --ingress NAMESPACE/NAME', or correct the route's parentRefs"}
 	gatewaysOut        = kind{"no-gateway-in-rotation", Error, Gateways, "undrain a gateway ('hanse proxy undrain'), or start another"}
 	gatewayUnpublished = kind{"gateway-not-published", Error, Gateways, "fix the reported problem in the gateway's flags"}
 	pathDegraded       = kind{"path-degraded", Warning, Gateways, "check the network between the two clusters; requests use other clusters where possible"}

@@ -63,7 +63,7 @@ func cluster(name string, changes ...func(*Cluster)) func(*Report) {
 	c := Cluster{
 		Cluster: view.Cluster{Cluster: model.Cluster{
 			Name: model.ClusterName(name), Region: name + "-west", TrustDomain: name + ".test", ExportNamespaces: []string{"shop"}, JoinedAt: now.Add(-time.Hour),
-		}, Feed: &view.Feed{}, Status: &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"FailoverPolicy", "FailoverPolicy/active", "AuthorizationPolicy", "RateLimit", "TrafficPolicy", "HTTPRoute", "GRPCRoute", "JWTProvider", "ExternalAuthorizer"}}}, Paths: Have([]Path{}), Agent: Have(AgentSelf{Version: "v1", Clock: Clock{Within: 20 * time.Millisecond}, Certificates: []Certificate{
+		}, Feed: &view.Feed{}, Status: &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"Gateway", "FailoverPolicy", "FailoverPolicy/active", "AuthorizationPolicy", "RateLimit", "TrafficPolicy", "HTTPRoute", "GRPCRoute", "JWTProvider", "ExternalAuthorizer"}}}, Paths: Have([]Path{}), Agent: Have(AgentSelf{Version: "v1", Clock: Clock{Within: 20 * time.Millisecond}, Certificates: []Certificate{
 			{Of: "agent", Until: now.Add(5 * 24 * time.Hour)}, {Of: "ca", Until: now.Add(9 * 365 * 24 * time.Hour)},
 		}}),
 	}

@@ -612,6 +612,18 @@ var faults = map[string]fault{
 			}})
 		}), Warning, "unknown-name", "RateLimit/busy", []string{`did you mean "cart"?`}, 1,
 	},
+	"a Gateway without proxies": {
+		with(cluster("eu"), func(r *Report) {
+			store(r, policy.Gateway{Name: "public", Spec: policy.GatewaySpec{Namespace: "shop", Listeners: []policy.GatewayListener{{Name: "http", Port: 80, Protocol: policy.ListenerHTTP}}}})
+		}), Warning, "ingress-missing", "Gateway/public", []string{"no proxy"}, 0,
+	},
+	"a route without a parent": {
+		with(cluster("eu"), func(r *Report) {
+			store(r, policy.HTTPRoute{Name: "front", Spec: policy.HTTPRouteSpec{
+				ParentRefs: []policy.ParentReference{{Kind: policy.RefGateway, Namespace: "shop", Name: "public"}}, Rules: []policy.HTTPRouteRule{{BackendRefs: []policy.HTTPBackendRef{{Name: "cart"}}}},
+			}})
+		}), Warning, "ingress-missing", "HTTPRoute/front", []string{"shop/public"}, 0,
+	},
 	"a policy without effect": {
 		with(cluster("eu", status(func(s *model.SiteStatus) {
 			s.SetProblems([]model.SiteProblem{{Code: model.ProblemPolicyIneffective, Subject: "AuthorizationPolicy/p", Text: "port db serves TCP sessions"}})

@@ -49,6 +49,7 @@ func (d *diagnosis) policies() {
 		}
 	}
 	linter := lint.New(d.report.Federation(lost...))
+	d.unserved(linter.Federation)
 	for e := range linter.Policies.All() {
 		// A rollout remains when it has ended, and its old version is gone. While it runs, its route has the same names.
 		if e.Policy != nil && e.Kind != policy.KindRollout {

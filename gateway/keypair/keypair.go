@@ -33,6 +33,12 @@ func Encode(chain [][]byte, key crypto.PrivateKey) (PEM, error) {
 type Pair struct {
 	PEM
 	NotBefore, NotAfter time.Time
+	DNSNames            []string
+}
+
+// Covers reports whether clients accept the pair, which may be nil, for a host name.
+func (p *Pair) Covers(host string) bool {
+	return p != nil && (&x509.Certificate{DNSNames: p.DNSNames}).VerifyHostname(host) == nil
 }
 
 func (p *Pair) validAt(now time.Time) bool {
@@ -67,7 +73,7 @@ func parse(text PEM) (*Pair, error) {
 		return nil, errors.New("its key must be RSA with at least 2048 bits, or ECDSA with P-256, P-384 or P-521")
 	}
 	text, err = Encode(pair.Certificate, pair.PrivateKey)
-	return &Pair{text, pair.Leaf.NotBefore, pair.Leaf.NotAfter}, err
+	return &Pair{text, pair.Leaf.NotBefore, pair.Leaf.NotAfter, pair.Leaf.DNSNames}, err
 }
 
 func envoyAccepts(c *x509.Certificate) bool {

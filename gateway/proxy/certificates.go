@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -82,8 +83,9 @@ type certificates struct {
 
 	// mu is taken before the state's lock, so subscribers to the configuration must not ask for certificates.
 	mu sync.Mutex
-	// needed are the names in the configuration with this digest.
+	// needed and served are the names and their hosts in the configuration with this digest.
 	needed  []string
+	served  []xds.ServedHosts
 	digest  string
 	held    map[string]heldCertificate
 	secrets []*xds.Resource
@@ -97,7 +99,8 @@ type heldCertificate struct {
 // refresh also reads the pairs that are not needed yet, and forgets those that are neither needed nor present. It returns what is wrong with the needed ones.
 func (f *certificates) refresh(now time.Time) string {
 	if digest := f.state.Digest(); digest == "" || digest != f.digest {
-		f.digest, f.needed = digest, f.state.Relayed().NamedCertificates()
+		relayed := f.state.Relayed()
+		f.digest, f.needed, f.served = digest, relayed.NamedCertificates(), relayed.ServedHosts()
 	}
 	var problems []string
 	var secrets []*xds.Resource
@@ -116,8 +119,24 @@ func (f *certificates) refresh(now time.Time) string {
 		f.secrets = secrets
 		f.state.change(func(c *Configuration) { c.clientSecrets = secrets })
 	}
-	return strings.Join(problems, "; ")
+	return strings.Join(append(problems, f.wrongHosts()...), "; ")
 }
+
+// wrongHosts returns a problem for each listener with hosts that none of its certificates has. A missing certificate is a problem already.
+func (f *certificates) wrongHosts() (out []string) {
+	for _, s := range f.served {
+		lacking := slices.DeleteFunc(slices.Clone(s.Hosts), func(host string) bool {
+			return slices.ContainsFunc(s.Certificates, func(name string) bool { return f.held[name].Good == nil || f.held[name].Good.Covers(host) })
+		})
+		if len(lacking) > 0 {
+			out = append(out, fmt.Sprintf("certificate %s is not valid for %s, so clients reject it", strings.Join(s.Certificates, " or "), model.Few(lacking, 3)))
+		}
+	}
+	return slices.Compact(out[:min(len(out), maxWrongHosts)])
+}
+
+// maxWrongHosts bounds the listeners that wrongHosts names.
+const maxWrongHosts = 3
 
 func (f *certificates) load(name string, held *heldCertificate, now time.Time) error {
 	switch {

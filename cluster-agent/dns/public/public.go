@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"sync/atomic"
 	"time"
@@ -202,7 +203,7 @@ func (s *Server) fetch(ctx context.Context) (data []byte, err error) {
 func (s *Server) get(ctx context.Context, address string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/global-names", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/global-names?zone="+url.QueryEscape(s.Zone), nil)
 	if err != nil {
 		return nil, err
 	}
