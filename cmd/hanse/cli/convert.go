@@ -37,7 +37,7 @@ func NewConvertCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "convert -f FILE",
 		Short: "Translate Istio's configuration to Hanse's policies",
-		Long: `Translates VirtualService, DestinationRule, ServiceEntry, AuthorizationPolicy, RequestAuthentication and
+		Long: `Translates Gateway, VirtualService, DestinationRule, ServiceEntry, AuthorizationPolicy, RequestAuthentication and
 PeerAuthentication, and prints policies for 'hanse apply'. It contacts neither a cluster nor the federation, so pass the
 Services, workloads and Namespaces too: subsets and selectors are resolved with them.
 
@@ -49,7 +49,7 @@ last two change who has access; then nothing is written and the exit code is 7, 
 	}
 	o.files.bind(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.manifests, "manifests", "", "file to write the objects for 'kubectl apply' to, such as a Service for each subset")
+	f.StringVar(&o.manifests, "manifests", "", "file to write the objects for 'kubectl apply' to, such as Gateways and a Service for each subset")
 	f.StringSliceVar(&o.TrustDomains, "trust-domain", nil, "trust domain of each cluster, CLUSTER.FEDERATION, to replace cluster.local in principals (repeatable)")
 	f.StringVar(&o.RootNamespace, "root-namespace", "istio-system", "namespace whose policies Istio applies to the whole mesh")
 	f.DurationVar(&o.faultsFor, "faults-for", 24*time.Hour, "time from now after which injected faults end")
@@ -91,6 +91,7 @@ func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
 	}
 	warn(cmd, warnings)
 	o.Namespace, o.FaultsUntil = o.files.namespace, clock.Real{}.Now().Add(o.faultsFor)
+	o.WithoutGateways = o.manifests == ""
 	return convert.Istio(files, o.Options)
 }
 

@@ -46,7 +46,7 @@ func (r router) action(n *node) (rule policy.HTTPRouteRule) {
 	})
 	set("retries", setRetries)
 	set("fault", func(to *policy.HTTPRouteRule, n *node) { to.Fault = r.fault(n) })
-	r.addFilter(&rule, n.get("redirect"), Omitted, redirect(n.get("redirect")))
+	r.addFilter(&rule, n.get("redirect"), Omitted, r.redirect(n.get("redirect")))
 	r.addFilter(&rule, n.get("corsPolicy"), Omitted, cors(n.get("corsPolicy")))
 	// Headers are also set or removed so that clients cannot forge them.
 	r.addFilter(&rule, n.get("headers"), Looser, headerFilters(n.get("headers"))...)
@@ -141,7 +141,7 @@ func faultPercent(n *node) int32 {
 	return int32(percent)
 }
 
-func redirect(n *node) policy.HTTPRouteFilter {
+func (r router) redirect(n *node) policy.HTTPRouteFilter {
 	const istioDefault = 301
 	f := &policy.HTTPRequestRedirectFilter{
 		Scheme: n.get("scheme").text(), Hostname: n.get("authority").text(), Port: n.get("port").integer(), StatusCode: cmp.Or(n.get("redirectCode").integer(), istioDefault),
@@ -150,9 +150,12 @@ func redirect(n *node) policy.HTTPRouteFilter {
 		if number, err := strconv.ParseUint(port, 10, 16); err == nil {
 			f.Hostname, f.Port = host, cmp.Or(f.Port, int32(number))
 		}
-	} else if f.Hostname != "" && f.Port == 0 {
+	} else if f.Hostname != "" && f.Port == 0 && len(r.bindings) == 0 {
 		// Without a scheme, the service's port would be added.
 		f.Scheme = cmp.Or(f.Scheme, "http")
+	}
+	if slices.ContainsFunc(r.bindings, func(b *binding) bool { return b.port != 80 && b.port != 443 }) && n.given() && f.Port == 0 && f.Scheme+f.Hostname != "" {
+		n.note(Differs, "the port of the new URL may differ at listeners other than 80 and 443: specify port")
 	}
 	if uri := n.get("uri").text(); uri != "" {
 		f.Path = &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: uri}

@@ -40,7 +40,7 @@ func (c *converter) authorizationPolicy(o *object) {
 	case g.spec.Action == policy.ActionCustom:
 		name := o.spec.get("provider", "name")
 		g.spec.Authorizer = name.text()
-		name.note(Stricter, "matching requests are denied until you write the ExternalAuthorizer %s from the extensionProviders of Istio's mesh configuration", name.text())
+		c.authorizer(name)
 	}
 	if dryRun, _ := strconv.ParseBool(o.root.get("metadata", "annotations", "istio.io/dry-run").text()); dryRun {
 		g.spec.Mode = policy.ModeDryRun
@@ -98,6 +98,10 @@ func (g guard) write(part string, rules []policy.AuthorizationRule) {
 	if g.of.namespace == g.RootNamespace {
 		namespace = asName(g.spec.Target.Namespaces[0])
 	}
+	if g.spec.Target.AtIngress() {
+		part = g.spec.Target.Gateways[0]
+		g.of.spec.note(Differs, "a denied request that matches no route gets 404 instead of 403")
+	}
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.RequestMatch { return &r.To })
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.CallerMatch { return &r.From })
 	if slices.ContainsFunc(rules, policy.AuthorizationRule.AsksRequests) {
@@ -150,8 +154,8 @@ type condition struct {
 // attributes gives the fields of sources and operations the names that when has for them.
 var attributes = map[string]string{
 	"source.principals": "source.principal", "source.namespaces": "source.namespace", "source.serviceAccounts": "source.serviceAccount",
-	"source.requestPrincipals": "request.auth.principal",
-	"operation.hosts":          "request.headers[host]", "operation.ports": "destination.port", "operation.methods": "method", "operation.paths": "path",
+	"source.requestPrincipals": "request.auth.principal", "source.ipBlocks": "source.ip", "source.remoteIpBlocks": "remote.ip",
+	"operation.hosts": "request.headers[host]", "operation.ports": "destination.port", "operation.methods": "method", "operation.paths": "path",
 }
 
 // alternatives returns the combinations of a rule's sources and operations, each with all conditions that must hold.

@@ -41,12 +41,17 @@ func (g guard) with(k clause, one condition, values []string) (clause, error) {
 	switch attribute, key, _ := strings.Cut(strings.TrimSuffix(one.attribute, "]"), "["); attribute {
 	case "source.namespace", "source.principal", "source.serviceAccount":
 		g.noteGatewayClients(one, values)
-		err = g.withClients(&k.from, one, values)
+		err = g.withClients(&k.from, one, g.withIngresses(one, values))
+	case "source.ip", "remote.ip":
+		err = g.withAddresses(&k.from, one, values)
 	case "method":
 		if one.negated || !slices.Contains(values, policy.Any) {
 			err = one.restrict(&k.to.Methods, &k.to.NotMethods, values)
 		}
 	case "path":
+		if !g.admits(one) {
+			one.note(Differs, "also covers other spellings of these paths, such as in upper case")
+		}
 		err = one.restrict(&k.to.Paths, &k.to.NotPaths, mapped(values, pathPattern))
 	case "request.headers":
 		h := policy.HeaderMatch{Name: key, Values: values}

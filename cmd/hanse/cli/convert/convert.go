@@ -26,6 +26,8 @@ type Options struct {
 	TrustDomains []string
 	// FaultsUntil is the end of injected faults, which have none in Istio.
 	FaultsUntil time.Time
+	// WithoutGateways leaves Gateways out. A command line without a file for their objects must not fail, because it did not in 0.3.0.
+	WithoutGateways bool
 }
 
 // Effect is the consequence of a note.
@@ -72,6 +74,12 @@ type converter struct {
 	objects []*object
 	inventory
 	istioGateways []workload
+	ingresses     []*ingress
+	// mesh is Istio's mesh configuration; nil if the input lacks it.
+	mesh *node
+	// bound are the VirtualServices that were converted for HTTP listeners, and applied their routes and matches that apply anywhere.
+	bound   []*binding
+	applied map[*node]bool
 	// external has the ExternalService of each ServiceEntry host.
 	external  map[string]*policy.ExternalService
 	providers []*provider
@@ -89,6 +97,7 @@ type translation struct {
 // translations are ordered so that each kind finds what it refers to.
 var translations = []translation{
 	{"ServiceEntry", (*converter).serviceEntry, Omitted},
+	{"Gateway", (*converter).gateway, Omitted},
 	{"DestinationRule", (*converter).destinationRule, Omitted},
 	{"VirtualService", (*converter).virtualService, Omitted},
 	{"RequestAuthentication", (*converter).requestAuthentication, Looser},
@@ -98,7 +107,7 @@ var translations = []translation{
 
 // Istio translates Istio's objects. The Services, workloads and Namespaces among the files resolve their subsets and selectors.
 func Istio(files []File, options Options) (Result, error) {
-	c := &converter{Options: options, external: map[string]*policy.ExternalService{}, claimed: map[string]*object{}}
+	c := &converter{Options: options, external: map[string]*policy.ExternalService{}, claimed: map[string]*object{}, applied: map[*node]bool{}}
 	for _, f := range files {
 		if err := c.read(f); err != nil {
 			return Result{}, fmt.Errorf("%s: %w", f.Name, err)
@@ -114,6 +123,10 @@ func Istio(files []File, options Options) (Result, error) {
 	for _, p := range c.providers {
 		c.verifyTokens(p)
 	}
+	for _, in := range c.ingresses {
+		c.writeIngress(in)
+	}
+	c.noteDefaults()
 	if len(c.errs) > 0 {
 		const shown = 20
 		return Result{}, errors.Join(c.errs[:min(len(c.errs), shown)]...)

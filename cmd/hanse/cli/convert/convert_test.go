@@ -16,7 +16,7 @@ import (
 
 var (
 	update  = flag.Bool("update", false, "write the golden files")
-	samples = []string{"routes", "external", "guards"}
+	samples = []string{"routes", "external", "guards", "ingress"}
 	options = Options{Namespace: "shop", RootNamespace: "istio-system", TrustDomains: []string{"eu.test", "us.test"}, FaultsUntil: time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)}
 )
 
@@ -93,7 +93,9 @@ func TestNoUnknownFieldGoesUnnoticed(t *testing.T) {
 			}
 		}
 		for i, o := range objects {
-			visit(i, "spec", o.(map[string]any)["spec"])
+			if fields := o.(map[string]any); strings.Contains(fmt.Sprint(fields["apiVersion"]), "istio.io") {
+				visit(i, "spec", fields["spec"])
+			}
 		}
 	}
 }

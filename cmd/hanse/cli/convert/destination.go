@@ -102,6 +102,7 @@ func (c *converter) trafficPolicies(target policy.Target, part string, l ...*nod
 		target.Ports = []string{fmt.Sprint(port)}
 		write(target.Ports[0], own)
 	}
+	c.failoverPolicy(target, part, l)
 	if e := c.external[o.spec.get("host").text()]; e != nil && part == "" {
 		originateTLS(e, l)
 	}
@@ -134,9 +135,6 @@ func trafficSettings(l layers, ports []servicePort) policy.TrafficPolicySpec {
 	}
 	if idle := pool.get("tcp", "idleTimeout").duration(); idle.Length() > 0 {
 		spec.TCP = &policy.TrafficTCP{Idle: idle}
-	}
-	if locality := balancer.get("localityLbSetting"); locality.given() {
-		locality.drop(Omitted, "write a FailoverPolicy")
 	}
 	return spec
 }

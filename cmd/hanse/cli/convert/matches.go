@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ type entry struct {
 	// Every path that matches begins with stem; if open is set, every such path matches.
 	stem string
 	open bool
+	// guards is set if the route keeps requests from a service, or clients from setting a header.
+	guards bool
 }
 
 // matchesOf returns a route's matches, or an empty one for a route that takes everything.
@@ -29,23 +32,15 @@ func matchesOf(route *node) []*node {
 }
 
 // expressible reports whether all conditions of a match were read. Without one of them, it would take requests that are not meant.
-func expressible(match *node, lost Effect) bool {
-	if !forSidecars(match.get("gateways")) {
-		match.drop(Omitted, "applies only to gateways")
-		return false
-	}
-	// A match is read again for each host.
-	match.used = false
+func (r router) expressible(match *node, lost Effect) bool {
+	// A match is read again for each parent.
+	r.applied[match], match.used = true, false
 	rest := match.unread()
 	for _, n := range rest {
 		n.note(lost, "has no equivalent, so the whole match is left out and its requests go to later rules")
 	}
 	match.used = true
 	return len(rest) == 0
-}
-
-func rewritesPrefix(route *node) bool {
-	return route.get("rewrite", "uri").given() && slices.ContainsFunc(matchesOf(route), func(m *node) bool { return len(m.get("uri", "prefix").text()) > 1 })
 }
 
 // lossOf returns the effect of leaving out HTTP routes. Some keep requests from the service, or keep clients from setting a header.
@@ -60,12 +55,17 @@ func lossOf(routes ...*node) Effect {
 	return Omitted
 }
 
-// entries translates a route. With segments, prefixes become PathPrefix matches instead of regular expressions.
-func (r router) entries(route *node, segments bool) (out []entry) {
+// entries translates a route.
+func (r router) entries(route *node) (out []entry) {
+	matches := filter(matchesOf(route), r.takes)
+	if len(matches) == 0 {
+		return nil
+	}
+	r.applied[route] = true
 	action, lost := r.action(route), lossOf(route)
-	for _, m := range matchesOf(route) {
-		e := entry{node: m, action: action, port: m.get("port").integer()}
-		e.readPath(segments)
+	for _, m := range matches {
+		e := entry{node: m, action: action, port: m.get("port").integer(), guards: lost == Looser}
+		e.readPath(route.get("rewrite", "uri").text())
 		e.match.Method = m.get("method", "exact").text()
 		e.match.Headers, e.match.QueryParams = mapped(m.get("headers").fields(), valueMatch), mapped(m.get("queryParams").fields(), valueMatch)
 		for _, label := range filter([]*node{m.get("name"), m.get("statPrefix")}, (*node).given) {
@@ -73,8 +73,9 @@ func (r router) entries(route *node, segments bool) (out []entry) {
 		}
 		r.rewrite(&e, route.get("rewrite"))
 		if err := r.invalid(policy.HTTPRouteRule{Matches: unlessZero(e.match)}); err != nil {
+			r.applied[m] = true
 			m.drop(lost, "%v; its requests go to later rules", err)
-		} else if expressible(m, lost) {
+		} else if r.expressible(m, lost) {
 			out = append(out, e)
 		}
 	}
@@ -85,7 +86,8 @@ func (e *entry) setPath(kind, value string) {
 	e.match.Path = &policy.HTTPPathMatch{Type: kind, Value: value}
 }
 
-func (e *entry) readPath(segments bool) {
+// readPath sets the path match. Istio's prefixes are not whole segments, so they become expressions, with a group for the rest if the prefix is rewritten.
+func (e *entry) readPath(rewrite string) {
 	exact, prefix, expression := e.get("uri", "exact"), e.get("uri", "prefix"), e.get("uri", "regex")
 	anyCase := e.get("ignoreUriCase").truth()
 	switch {
@@ -98,13 +100,12 @@ func (e *entry) readPath(segments bool) {
 	case exact.given():
 		e.stem = exact.text()
 		e.setPath(policy.MatchExact, e.stem)
-	case prefix.text() == "" || prefix.text() == "/":
+	case e.rewritesPrefix(rewrite):
+		e.stem, e.open = e.prefix(), true
+		e.setPath(policy.MatchRegularExpression, regexp.QuoteMeta(e.stem)+"(.*)")
+	case e.prefix() == "/":
 		e.open = true
 		return
-	case segments:
-		e.stem = strings.TrimSuffix(prefix.text(), "/")
-		e.setPath(policy.MatchPathPrefix, e.stem)
-		prefix.note(Differs, "matches %s and the paths below it, because prefixes are rewritten by whole segments", e.stem)
 	default:
 		e.stem, e.open = prefix.text(), true
 		e.setPath(policy.MatchRegularExpression, regexp.QuoteMeta(e.stem)+".*")
@@ -113,6 +114,13 @@ func (e *entry) readPath(segments bool) {
 		e.setPath(policy.MatchRegularExpression, "(?i)"+e.expression())
 		e.stem, e.open = "", false
 	}
+}
+
+func (e entry) prefix() string { return cmp.Or(e.get("uri", "prefix").text(), "/") }
+
+// rewritesPrefix reports whether a match is one of a prefix, and a rewrite changes that.
+func (e entry) rewritesPrefix(to string) bool {
+	return to != "" && !e.get("uri", "exact").given() && !e.get("uri", "regex").given() && (to != e.prefix() || e.get("ignoreUriCase").truth())
 }
 
 func valueMatch(n *node) policy.HTTPValueMatch {
@@ -133,19 +141,47 @@ func valueMatch(n *node) policy.HTTPValueMatch {
 // rewrite adds the filter for a route's rewrite. Istio replaces what the match covers: the prefix, or else the whole path.
 func (r router) rewrite(e *entry, n *node) {
 	f := policy.HTTPURLRewriteFilter{Hostname: n.get("authority").text()}
-	switch uri := n.get("uri").text(); {
-	case uri == "":
-	case e.get("uri", "exact").given() || e.get("uri", "regex").given():
-		f.Path = &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: uri}
-	default:
-		f.Path = &policy.HTTPPathModifier{Type: policy.ReplacePrefixMatch, ReplacePrefixMatch: uri}
-		if prefix := e.get("uri", "prefix").text(); strings.HasSuffix(uri, "/") != (prefix == "" || strings.HasSuffix(prefix, "/")) {
-			n.get("uri").note(Differs, "exactly one slash separates it from the rest of the path")
+	if path := e.rewrittenPath(n); path != "" {
+		f.Path = &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: path}
+		if f.Path.Substitution(e.match) != path {
+			n.note(Differs, "$ and a digit insert a capture group")
 		}
+	}
+	if host := f.Hostname; strings.Contains(host, ":") {
+		f.Hostname = ""
+		r.try(&e.action, n.get("authority"), Omitted, func(to *policy.HTTPRouteRule) { setHost(to, host) })
 	}
 	if block(f) != nil {
 		e.action.Matches = unlessZero(e.match)
 		r.addFilter(&e.action, n, Omitted, policy.HTTPRouteFilter{Type: policy.FilterRewrite, URLRewrite: &f})
 		e.action.Matches = nil
 	}
+}
+
+// rewrittenPath returns the ReplaceFullPath for a rewrite; empty if the path stays.
+func (e entry) rewrittenPath(n *node) string {
+	uri, byExpression, own := n.get("uri").text(), n.get("uriRegexRewrite"), e.get("uri", "regex")
+	bare := func(n *node) string { return strings.TrimSuffix(strings.TrimPrefix(n.text(), "^"), "$") }
+	switch {
+	case byExpression.given() && own.given() && bare(own) == bare(byExpression.get("match")):
+		return byExpression.get("rewrite").text()
+	case byExpression.given():
+		byExpression.drop(Omitted, "is converted only if its match is the route's uri.regex")
+	case e.rewritesPrefix(uri):
+		return uri + `\1`
+	case e.get("uri", "exact").given() || own.given():
+		return uri
+	}
+	return ""
+}
+
+// setHost rewrites the host by a header modifier, which unlike a URLRewrite takes a port.
+func setHost(rule *policy.HTTPRouteRule, host string) {
+	var changes policy.HTTPHeaderFilter
+	if f := rule.Filter(policy.FilterRequestHeaders); f != nil {
+		changes = *f.RequestHeaderModifier
+	}
+	changes.Set = append(slices.Clip(changes.Set), policy.HTTPHeader{Name: "host", Value: host})
+	others := filter(rule.Filters, func(f policy.HTTPRouteFilter) bool { return f.Type != policy.FilterRequestHeaders })
+	rule.Filters = append(others, policy.HTTPRouteFilter{Type: policy.FilterRequestHeaders, RequestHeaderModifier: &changes})
 }

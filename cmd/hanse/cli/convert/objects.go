@@ -84,6 +84,8 @@ func (c *converter) add(place object, content any) {
 		o.root.fail("is not a Kubernetes manifest: it needs apiVersion and kind")
 	case strings.HasSuffix(group, ".istio.io"):
 		c.addIstio(o)
+	case o.kind == "ConfigMap":
+		c.readMesh(o)
 	case !strings.Contains(group, ".") || o.kind == "ServiceExport":
 		c.record(o)
 	case policy.Kind(o.kind).Known() && (group == policy.ObjectGroup || group == "gateway.networking.k8s.io"):
@@ -95,7 +97,6 @@ func (c *converter) add(place object, content any) {
 
 // untranslated has the notes about Istio's kinds that are not converted.
 var untranslated = map[string]Note{
-	"Gateway":       {Effect: Omitted, Text: "Hanse's ingress uses Gateway API: translate it with ingress2gateway"},
 	"Sidecar":       {Effect: Looser, Text: "sidecars find their destinations themselves, and do not restrict egress"},
 	"WorkloadEntry": {Effect: Omitted, Text: "run 'hanse proxy' on the machine"},
 	"WorkloadGroup": {Effect: Omitted, Text: "run 'hanse proxy' on the machines"},

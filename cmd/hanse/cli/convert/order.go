@@ -35,10 +35,6 @@ func inOrder(entries []entry) (out []entry) {
 }
 
 func (e *entry) precede(later entry) {
-	if _, pinned := e.action.PrefixReplacement(); pinned && later.overtakes(*e) {
-		later.note(Differs, "is more specific than an earlier match whose prefix is rewritten, and gets the requests that both match")
-		return
-	}
 	for extra := ""; later.overtakes(*e); extra = padding {
 		e.setPath(policy.MatchRegularExpression, extra+e.expression())
 	}
@@ -63,10 +59,8 @@ func (e entry) expression() string {
 		return path
 	case kind == policy.MatchExact:
 		return regexp.QuoteMeta(path)
-	case path == "/":
-		return "/.*"
 	default:
-		return regexp.QuoteMeta(path) + "(/.*)?"
+		return "/.*"
 	}
 }
 
@@ -105,8 +99,6 @@ func (e entry) within(o entry) bool {
 	has := func(own, required []policy.HTTPValueMatch) bool {
 		return !slices.ContainsFunc(required, func(m policy.HTTPValueMatch) bool { return !slices.Contains(own, m) })
 	}
-	kind, _ := o.match.PathMatch()
-	path := e.expression() == o.expression() || o.open && strings.HasPrefix(e.stem, o.stem) || e.onlyPath() && o.matchesPath(e.stem) ||
-		kind == policy.MatchPathPrefix && strings.HasPrefix(e.stem, o.stem+"/")
+	path := e.expression() == o.expression() || o.open && strings.HasPrefix(e.stem, o.stem) || e.onlyPath() && o.matchesPath(e.stem)
 	return path && (o.match.Method == "" || o.match.Method == e.match.Method) && has(e.match.Headers, o.match.Headers) && has(e.match.QueryParams, o.match.QueryParams)
 }

@@ -12,15 +12,29 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// targets returns what a security policy applies to, with one target for each namespace; none if that cannot be expressed.
-func (c *converter) targets(o *object) (out []policy.Target) {
+// targets returns what a security policy applies to, with one target for each namespace and ingress; none if that cannot be expressed.
+func (c *converter) targets(o *object) []policy.Target {
+	wanted := o.spec.get("selector", "matchLabels").labels()
+	var ingresses []*ingress
+	if !o.spec.get("targetRefs").given() && !o.spec.get("targetRef").given() {
+		ingresses = filter(c.ingresses, func(in *ingress) bool {
+			return (o.namespace == in.Namespace || o.namespace == c.RootNamespace) && wanted.selects(in.pods)
+		})
+		if !c.allConverted(o, wanted, ingresses) {
+			c.noteGatewayTarget(o.spec, wanted)
+		}
+	}
+	others := func(w workload) bool { return wanted.selects(w.podLabels) && !c.isIngress(w) }
+	if len(ingresses) > 0 && len(wanted) > 0 && c.gatewayLabels(wanted) && !slices.ContainsFunc(c.workloads, others) && len(o.spec.get("selector").unread()) == 0 {
+		return mapped(ingresses, (*ingress).target)
+	}
+	return append(c.serviceTargets(o, wanted), mapped(ingresses, (*ingress).target)...)
+}
+
+func (c *converter) serviceTargets(o *object, wanted labels) (out []policy.Target) {
 	selector := o.spec.get("selector")
 	refs := filter(append(o.spec.get("targetRefs").items(), o.spec.get("targetRef")), (*node).given)
 	var keys []model.ServiceKey
-	wanted := selector.get("matchLabels").labels()
-	if len(refs) == 0 {
-		c.noteGatewayTarget(o.spec, wanted)
-	}
 	switch {
 	case len(selector.unread()) > 0:
 		selector.fail("supports only matchLabels")

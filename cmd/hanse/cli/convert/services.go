@@ -11,12 +11,13 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// Manifest is a Service, ServiceExport or Namespace.
+// Manifest is a Kubernetes object.
 type Manifest struct {
-	APIVersion string       `json:"apiVersion"`
-	Kind       string       `json:"kind"`
-	Metadata   metadata     `json:"metadata"`
-	Spec       *serviceSpec `json:"spec,omitempty"`
+	APIVersion string   `json:"apiVersion"`
+	Kind       string   `json:"kind"`
+	Metadata   metadata `json:"metadata"`
+	Spec       any      `json:"spec,omitempty"`
+	Data       labels   `json:"data,omitempty"`
 }
 
 type metadata struct {
@@ -79,6 +80,8 @@ type service struct {
 	model.ServiceKey
 	serviceSpec
 	parent *service
+	// of is the object of the Service, or of its parent.
+	of *object
 }
 
 // workload is a pod, or the template of a controller's pods.
@@ -119,7 +122,7 @@ func readService(o *object) *service {
 	ports := mapped(o.spec.get("ports").items(), func(p *node) servicePort {
 		return servicePort{p.get("name").text(), p.get("port").integer(), p.get("protocol").text(), p.get("appProtocol").text(), p.get("targetPort").value}
 	})
-	return &service{ServiceKey: o.key(), serviceSpec: serviceSpec{o.spec.get("selector").labels(), ports, o.spec.get("ipFamilyPolicy").text()}}
+	return &service{ServiceKey: o.key(), of: o, serviceSpec: serviceSpec{o.spec.get("selector").labels(), ports, o.spec.get("ipFamilyPolicy").text()}}
 }
 
 func readWorkload(pod *node) workload {
@@ -178,7 +181,7 @@ func subsetKey(parent model.ServiceKey, subset string) model.ServiceKey {
 
 // derive returns the Service for those of a parent's pods that have further labels, and adds its manifest unless it exists.
 func (c *converter) derive(from *node, parent *service, suffix string, further labels) *service {
-	s := &service{subsetKey(parent.ServiceKey, suffix), parent.serviceSpec, parent}
+	s := &service{subsetKey(parent.ServiceKey, suffix), parent.serviceSpec, parent, parent.of}
 	s.Selector = maps.Clone(parent.Selector)
 	maps.Copy(s.Selector, further)
 	if held := c.service(s.ServiceKey); held != nil {
@@ -192,14 +195,14 @@ func (c *converter) derive(from *node, parent *service, suffix string, further l
 		from.fail("%v", err)
 	}
 	c.services = append(c.services, s)
-	c.Manifests = append(c.Manifests, Manifest{"v1", "Service", metadata{Name: s.Name, Namespace: s.Namespace}, &s.serviceSpec})
+	c.Manifests = append(c.Manifests, Manifest{APIVersion: "v1", Kind: "Service", Metadata: metadata{Name: s.Name, Namespace: s.Namespace}, Spec: &s.serviceSpec})
 	return s
 }
 
 // exportLike exports a subset's Service if its parent is exported, because routes apply in every cluster.
 func (c *converter) exportLike(parent, subset *service) {
 	if export := cmp.Or(filter(c.exports, func(o *object) bool { return o.key() == parent.ServiceKey })...); export != nil {
-		c.Manifests = append(c.Manifests, Manifest{export.root.get("apiVersion").text(), export.kind, metadata{Name: subset.Name, Namespace: subset.Namespace}, nil})
+		c.Manifests = append(c.Manifests, Manifest{APIVersion: export.root.get("apiVersion").text(), Kind: export.kind, Metadata: metadata{Name: subset.Name, Namespace: subset.Namespace}})
 	}
 }
 

@@ -28,6 +28,9 @@ func (c *converter) requestAuthentication(o *object) {
 			Issuer: rule.get("issuer").text(), Audiences: rule.get("audiences").texts(), JWKS: rule.get("jwks").text(),
 			JWKSURL: cmp.Or(rule.get("jwksUri").text(), rule.get("jwks_uri").text()), RemoveToken: !rule.get("forwardOriginalToken").truth(),
 		}
+		if spec.JWKS+spec.JWKSURL == "" {
+			spec.JWKSURL = strings.TrimSuffix(spec.Issuer, "/") + policy.DiscoveryPath
+		}
 		for _, h := range rule.get("outputClaimToHeaders").items() {
 			path := strings.Split(h.get("claim").text(), ".")
 			spec.ClaimHeaders = append(spec.ClaimHeaders, policy.ClaimHeader{Header: h.get("header").text(), Claim: path[len(path)-1], Within: path[:len(path)-1]})
@@ -80,23 +83,36 @@ func (c *converter) verifyTokens(p *provider) {
 		})
 	}
 	for _, t := range filter(p.targets, func(t policy.Target) bool { return !verified(t) }) {
+		if t.AtIngress() {
+			c.verifyAtIngress(p, t)
+			continue
+		}
 		known := filter(c.services, func(s *service) bool { return t.Covers(s.ServiceKey) })
 		if len(t.Services) == 0 || len(known) < len(t.Services) {
 			p.rule.note(Looser, "tokens are verified only for the Services of the input")
 		}
 		for _, s := range filter(known, func(s *service) bool { return !verified(policy.TargetOf(s.ServiceKey)) }) {
-			c.verifyAt(p, s)
+			c.verifyAtService(p, s)
 		}
 	}
 }
 
-// verifyAt names a provider in a Deny rule that no request matches. It is limited to HTTP ports, because it would match every TCP connection.
-func (c *converter) verifyAt(p *provider, s *service) {
+func (c *converter) verifyAtService(p *provider, s *service) {
 	c.noteUndeclared(p.rule, Looser, s.ServiceKey)
-	target, tokens := policy.TargetOf(s.ServiceKey), []policy.TokenMatch{{Provider: p.Name}}
-	if target.Ports = mapped(filter(s.Ports, servicePort.isHTTP), func(p servicePort) string { return fmt.Sprint(p.Port) }); len(target.Ports) > 0 {
+	c.verifyAt(p, policy.TargetOf(s.ServiceKey), s.Name, mapped(filter(s.Ports, servicePort.isHTTP), func(p servicePort) int32 { return p.Port }))
+}
+
+func (c *converter) verifyAtIngress(p *provider, t policy.Target) {
+	in := filter(c.ingresses, func(in *ingress) bool { return in.target().Overlaps(t) })[0]
+	c.verifyAt(p, t, "gateway-"+in.Name, mapped(filter(in.listeners, policy.GatewayListener.IsHTTP), func(l policy.GatewayListener) int32 { return l.Port }))
+}
+
+// verifyAt names a provider in a Deny rule that no request matches. It is limited to HTTP ports, because it would match every TCP connection.
+func (c *converter) verifyAt(p *provider, target policy.Target, name string, ports []int32) {
+	tokens := []policy.TokenMatch{{Provider: p.Name}}
+	if target.Ports = mapped(distinct(ports), func(port int32) string { return fmt.Sprint(port) }); len(target.Ports) > 0 {
 		c.emit(p.rule, Looser, policy.DocumentOf(policy.AuthorizationPolicy{
-			Name: policy.ManifestName(s.Namespace, s.Name+"--verify--"+p.Name), Labels: p.Labels,
+			Name: policy.ManifestName(target.Namespaces[0], name+"--verify--"+p.Name), Labels: p.Labels,
 			Spec: policy.AuthorizationPolicySpec{Target: target, Action: policy.ActionDeny, Rules: []policy.AuthorizationRule{{Tokens: tokens, NotTokens: tokens}}},
 		}))
 	}

@@ -16,34 +16,44 @@ const (
 	maxRuleMatches = 8
 )
 
-// router is the translation of a VirtualService for one of its hosts.
+// router is the translation of a VirtualService for one of its hosts, or for some listeners of an ingress.
 type router struct {
 	*converter
-	of     *object
+	of *object
+	// parent is the service or the Gateway.
 	parent model.ServiceKey
-	// part tells the routes of several hosts apart.
+	// part tells the routes of several parents apart.
 	part string
+	// bindings is empty for a service.
+	bindings []*binding
 }
 
 func (c *converter) virtualService(o *object) {
-	gateways, hosts := o.spec.get("gateways"), o.spec.get("hosts").items()
-	if !forSidecars(gateways) {
-		o.spec.drop(Omitted, "applies only to gateways: translate it with ingress2gateway")
+	atIngress := c.ingressRoutes(o)
+	if inMesh := forSidecars(o.spec.get("gateways")) && c.meshRoutes(o); !inMesh && !atIngress {
+		o.spec.used = true
 		return
 	}
-	for _, g := range filter(gateways.items(), func(g *node) bool { return g.text() != "mesh" }) {
-		g.drop(Omitted, "the routes are converted only for requests within the mesh")
+	for _, n := range slices.Concat(o.spec.get("http").items(), o.spec.get("tcp").items()) {
+		for _, unused := range filter(append(n.get("match").items(), n), func(part *node) bool { return !c.applied[part] && (part == n || c.applied[n]) }) {
+			unused.drop(Omitted, "applies to no port or gateway that is converted")
+		}
 	}
+}
+
+// meshRoutes converts a VirtualService for sidecars, and reports whether that has succeeded for any host.
+func (c *converter) meshRoutes(o *object) bool {
+	lost := lossOf(o.spec.get("http").items()...)
 	if !o.forAllClients() {
-		o.spec.drop(lossOf(o.spec.get("http").items()...), "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
-		return
+		o.spec.note(lost, "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
+		return false
 	}
 	converted := 0
-	for _, host := range hosts {
+	for _, host := range o.spec.get("hosts").items() {
 		if key, ok := c.resolve(host); !ok {
-			host.drop(Omitted, unknownHost, host.text())
+			host.drop(Omitted, unknownHost+", so sidecars get no route for it", host.text())
 		} else if c.claim(host, key) {
-			r := router{c, o, key, ""}
+			r := router{converter: c, of: o, parent: key}
 			if converted++; converted > 1 {
 				r.part = key.Namespace + "-" + key.Name
 			}
@@ -52,8 +62,17 @@ func (c *converter) virtualService(o *object) {
 		}
 	}
 	if converted == 0 {
-		o.spec.drop(lossOf(o.spec.get("http").items()...), "has no host that can be converted")
+		o.spec.note(lost, "has no host that can be converted for sidecars")
 	}
+	return converted > 0
+}
+
+// takes reports whether a match applies to the router's parent.
+func (r router) takes(match *node) bool {
+	if len(r.bindings) > 0 {
+		return r.bindings[0].takes(match)
+	}
+	return forSidecars(match.get("gateways"))
 }
 
 func forSidecars(gateways *node) bool {
@@ -82,6 +101,9 @@ func (r router) routedPorts(n *node, named []int32, http bool) []int32 {
 }
 
 func (r router) parents(port int32) []policy.ParentReference {
+	if len(r.bindings) > 0 {
+		return mapped(r.bindings, func(b *binding) policy.ParentReference { return b.in.parent(b.listener) })
+	}
 	return []policy.ParentReference{{Kind: policy.RefService, Namespace: r.parent.Namespace, Name: r.parent.Name, Port: port}}
 }
 
@@ -93,19 +115,20 @@ func (r router) routeName(port int32, i int) string {
 }
 
 func (r router) httpRoutes(list *node) {
-	// Only a PathPrefix can be rewritten, and every regular expression would take precedence over it.
-	segments := slices.ContainsFunc(list.items(), rewritesPrefix)
-	entries := slices.Concat(mapped(list.items(), func(n *node) []entry { return r.entries(n, segments) })...)
+	entries := slices.Concat(mapped(list.items(), r.entries)...)
 	for _, port := range r.routedPorts(list, mapped(entries, func(e entry) int32 { return e.port }), true) {
 		r.noteUndeclared(list, Differs, r.parent)
-		rules := rulesOf(inOrder(filter(entries, func(e entry) bool { return e.port == 0 || e.port == port })))
-		for i, chunk := range slices.Collect(slices.Chunk(rules, maxRouteRules)) {
-			if r.routeName(port, i) < r.routeName(port, max(0, i-1)) {
-				list.note(Differs, "becomes several routes, whose names decide between equally specific matches: use a shorter name without dots")
-			}
-			spec := policy.HTTPRouteSpec{ParentRefs: r.parents(port), Rules: chunk}
-			r.emit(list, Omitted, policy.DocumentOf(policy.HTTPRoute{Name: r.routeName(port, i), Labels: r.of.labels(), Spec: spec}))
+		r.writeRoutes(list, port, nil, inOrder(filter(entries, func(e entry) bool { return e.port == 0 || e.port == port })))
+	}
+}
+
+func (r router) writeRoutes(list *node, port int32, hostnames []string, entries []entry) {
+	for i, chunk := range slices.Collect(slices.Chunk(rulesOf(entries), maxRouteRules)) {
+		if r.routeName(port, i) < r.routeName(port, max(0, i-1)) {
+			list.note(Differs, "becomes several routes, whose names decide between equally specific matches: use a shorter name without dots")
 		}
+		spec := policy.HTTPRouteSpec{ParentRefs: r.parents(port), Hostnames: hostnames, Rules: chunk}
+		r.emit(list, lossOf(list.items()...), policy.DocumentOf(policy.HTTPRoute{Name: r.routeName(port, i), Labels: r.of.labels(), Spec: spec}))
 	}
 }
 
@@ -127,20 +150,24 @@ func (r router) tcpRoutes(list *node) {
 	var ports []int32
 	var rules []*node
 	for _, n := range list.items() {
-		for _, m := range matchesOf(n) {
-			if port := m.get("port").integer(); expressible(m, Omitted) {
+		for _, m := range filter(matchesOf(n), r.takes) {
+			r.applied[n] = true
+			if port := m.get("port").integer(); r.expressible(m, Omitted) {
 				ports, rules = append(ports, port), append(rules, n)
 			}
 		}
 	}
 	for _, port := range r.routedPorts(list, ports, false) {
 		n := rules[slices.IndexFunc(ports, func(p int32) bool { return p == 0 || p == port })]
-		backends := mapped(r.backends(n.get("route")), func(b policy.HTTPBackendRef) policy.TCPBackendRef {
-			return policy.TCPBackendRef{Namespace: b.Namespace, Name: b.Name, Port: b.Port, Weight: b.Weight}
-		})
-		spec := policy.TCPRouteSpec{ParentRefs: r.parents(port), Rules: []policy.TCPRouteRule{{BackendRefs: backends}}}
+		spec := policy.TCPRouteSpec{ParentRefs: r.parents(port), Rules: r.tcpRules(n)}
 		r.emit(n, Omitted, policy.DocumentOf(policy.TCPRoute{Name: r.routeName(port, 0), Labels: r.of.labels(), Spec: spec}))
 	}
+}
+
+func (r router) tcpRules(route *node) []policy.TCPRouteRule {
+	return []policy.TCPRouteRule{{BackendRefs: mapped(r.backends(route.get("route")), func(b policy.HTTPBackendRef) policy.TCPBackendRef {
+		return policy.TCPBackendRef{Namespace: b.Namespace, Name: b.Name, Port: b.Port, Weight: b.Weight}
+	})}}
 }
 
 func (r router) backends(list *node) []policy.HTTPBackendRef {
@@ -164,8 +191,12 @@ func (r router) backend(n *node) policy.BackendReference {
 		host.note(Differs, unknownHost+": requests fail until the service %s exists", host.text(), key)
 	}
 	out := policy.BackendReference{Port: portNumber(n)}
-	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && key != r.parent {
+	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && (key != r.parent || len(r.bindings) > 0) {
 		out.Port = ports[0].Port
+	} else if out.Port == 0 && len(r.bindings) > 0 {
+		// Istio falls back on the listener's port too.
+		out.Port = r.bindings[0].port
+		n.note(Differs, "names no port, so requests go to port %d: specify one, or add Service %s to the input", out.Port, key)
 	}
 	if subset.text() != "" {
 		if key = subsetKey(key, subset.text()); r.service(key) == nil {

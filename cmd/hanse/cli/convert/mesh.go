@@ -1,0 +1,91 @@
+package convert
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/internal/textfile"
+)
+
+// readMesh takes in Istio's mesh configuration from istiod's ConfigMap. Its notes have the line of that.
+func (c *converter) readMesh(o *object) {
+	text := o.root.get("data", "mesh")
+	if o.namespace != c.RootNamespace || !strings.HasPrefix(o.name, "istio") || !text.given() {
+		return
+	}
+	for _, part := range textfile.Split(text.text()) {
+		document, err := part.Parse()
+		if err != nil {
+			text.fail("%v", err)
+		}
+		c.mesh = &node{of: o, path: text.path, value: document.Content}
+	}
+}
+
+// meshSetting returns a value of the mesh configuration, which is absent if the input lacks that.
+func (c *converter) meshSetting(names ...string) *node {
+	return cmp.Or(c.mesh, &node{}).get(names...)
+}
+
+// mergesSlashes reports whether Istio's policies and routes see paths without adjacent slashes.
+func (c *converter) mergesSlashes() bool {
+	n := c.meshSetting("pathNormalization", "normalization")
+	if n.text() == "DECODE_AND_MERGE_SLASHES" {
+		n.note(Differs, "%%2F stays in paths")
+	}
+	return strings.HasSuffix(n.text(), "MERGE_SLASHES")
+}
+
+// authorizer writes the ExternalAuthorizer for the name of an extension provider, unless it exists.
+func (c *converter) authorizer(name *node) {
+	if slices.ContainsFunc(c.Policies, func(d policy.Document) bool {
+		return d.Kind == policy.KindExternalAuthorizer && d.Name() == name.text()
+	}) {
+		return
+	}
+	for _, p := range filter(c.meshSetting("extensionProviders").items(), func(p *node) bool { return p.get("name").text() == name.text() }) {
+		n := cmp.Or(append(filter([]*node{p.get("envoyExtAuthzGrpc")}, (*node).given), p.get("envoyExtAuthzHttp"))...)
+		if n.given() && c.emit(n, Stricter, policy.DocumentOf(policy.ExternalAuthorizer{Name: name.text(), Spec: c.authorizerSpec(n)})) {
+			// An authorizer that gets less of a request, such as no body, may allow more.
+			n.dropRest(Looser)
+			return
+		}
+	}
+	name.note(Stricter, "matching requests are denied until you write the ExternalAuthorizer %s, or add Istio's ConfigMap with its extensionProviders to the input", name.text())
+}
+
+func (c *converter) authorizerSpec(n *node) policy.ExternalAuthorizerSpec {
+	// The host may follow a namespace and a slash.
+	key, _ := c.resolve(&node{of: n.of, value: path.Base(n.get("service").text())})
+	spec := policy.ExternalAuthorizerSpec{
+		Service:  policy.AuthorizerService{Namespace: key.Namespace, Name: key.Name, Port: fmt.Sprint(n.get("port").port())},
+		Protocol: policy.AskGRPC, Timeout: n.get("timeout").duration(), FailOpen: n.get("failOpen").truth(),
+	}
+	if !n.get("timeout").given() {
+		n.note(Differs, "a check times out after %s instead of 600s", spec.Patience())
+	}
+	if status := n.get("statusOnError"); !spec.FailOpen && status.text() != "503" {
+		n.note(Differs, "requests get 503 while the authorizer does not respond")
+	}
+	if n.name() == "envoyExtAuthzGrpc" {
+		return spec
+	}
+	sent := append(n.get("includeRequestHeadersInCheck").texts(), n.get("includeHeadersInCheck").texts()...)
+	returned := n.get("headersToUpstreamOnAllow").texts()
+	if onDeny := n.get("headersToDownstreamOnDeny"); len(onDeny.texts()) > 0 {
+		onDeny.note(Differs, "the client gets all headers of a denial")
+	}
+	for _, h := range n.get("headersToDownstreamOnAllow").items() {
+		if strings.EqualFold(h.text(), "set-cookie") {
+			returned = append(returned, h.text())
+		} else {
+			h.note(Omitted, "only Set-Cookie reaches the client of an allowed request")
+		}
+	}
+	spec.Protocol, spec.HTTP = policy.AskHTTP, block(policy.AuthorizerHTTP{Path: n.get("pathPrefix").text(), AllowedHeaders: sent, AllowedResponseHeaders: distinct(returned)})
+	return spec
+}
