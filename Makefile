@@ -163,6 +163,9 @@ e2e-vm: #: Test traffic capture on a VM, as root
 e2e-faults e2e-ingress e2e-vm: build
 	@$(call E2E,) ./$(subst -,/,$@)
 
+e2e-browser: build #: Use an application behind an ingress in Chromium: a login, a websocket, events, an upload and gRPC-Web (CHROMIUM=PATH)
+	@$(call E2E,CHROMIUM="$(or $(CHROMIUM),chromium)") -run TestBrowser ./e2e/ingress
+
 e2e-matrix: build #: Run the fault matrix alone and write its table into docs/benchmarks/failover.md (ROW=part_of_a_name runs some rows and writes nothing)
 	@$(call E2E,HANSE_MATRIX_WRITE="$(CURDIR)/docs/benchmarks/failover.md") -run 'TestMatrix/./$(ROW)' ./e2e/matrix
 	@$(if $(ROW),true,$(MAKE) --no-print-directory docs)
