@@ -42,6 +42,8 @@ type RouteObject struct {
 	Rules           []RouteObjectRule
 	// Granted are the backends in other namespaces that a ReferenceGrant permits.
 	Granted []BackendReference
+	// Ingress is set if the route is made of a Kubernetes Ingress.
+	Ingress *IngressSettings
 }
 
 // RouteParent is a parent of a route object.
@@ -68,6 +70,9 @@ func (o *RouteObject) Ref() model.Ref { return model.Ref{Kind: string(o.Kind), N
 func (o *RouteObject) Backends() (out []BackendReference) {
 	for _, r := range o.Rules {
 		out = append(out, r.backends()...)
+	}
+	if o.Ingress != nil && o.Ingress.Login != nil {
+		out = append(out, o.Ingress.Login.Backend)
 	}
 	return out
 }

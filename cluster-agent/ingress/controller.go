@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -42,14 +43,16 @@ type Config struct {
 type Controller struct {
 	cfg Config
 
-	stores     []watched
-	classes    *store[*gatewayv1.GatewayClass]
-	gateways   *store[*gatewayv1.Gateway]
-	sets       *store[*gatewayv1.ListenerSet]
-	grants     *store[gatewayapi.Grant]
-	namespaces *store[*object]
-	secrets    *store[keypair.PEM]
-	configMaps gatewayapi.ConfigMaps
+	stores         []watched
+	classes        *store[*gatewayv1.GatewayClass]
+	gateways       *store[*gatewayv1.Gateway]
+	sets           *store[*gatewayv1.ListenerSet]
+	grants         *store[gatewayapi.Grant]
+	ingressClasses *store[*networkingv1.IngressClass]
+	ingresses      *store[*networkingv1.Ingress]
+	namespaces     *store[*object]
+	secrets        *store[keypair.PEM]
+	configMaps     gatewayapi.ConfigMaps
 	// owned are the objects with the controller's label.
 	owned map[kind]*store[*object]
 	// slots are the last good pairs of the Secrets that Gateways use.
@@ -81,6 +84,8 @@ func New(cfg Config) *Controller {
 	c.gateways = newStore(c, custom(gatewayapi.GatewayKind), gatewayapi.Read[gatewayv1.Gateway])
 	c.sets = newStore(c, custom(gatewayapi.ListenerSetKind), gatewayapi.Read[gatewayv1.ListenerSet])
 	c.grants = newStore(c, custom(gatewayapi.GrantKind), gatewayapi.ReadGrant)
+	c.ingressClasses = newStore(c, builtIn(gatewayapi.IngressClassResource), gatewayapi.Read[networkingv1.IngressClass])
+	c.ingresses = newStore(c, builtIn(gatewayapi.IngressResource), gatewayapi.Read[networkingv1.Ingress])
 	c.namespaces = newStore(c, builtIn(corev1.SchemeGroupVersion.WithResource("namespaces")), readMetadata)
 	c.secrets = newStore(c, builtIn(corev1.SchemeGroupVersion.WithResource("secrets")).Where("type="+string(corev1.SecretTypeTLS)), readSecret)
 	c.configMaps.Client, c.configMaps.Changed = cfg.Client, func() { run.Signal(c.unresolved) }
@@ -143,6 +148,7 @@ func (c *Controller) follow(ctx context.Context) error {
 func (c *Controller) resolve(ctx context.Context) {
 	objects := gatewayapi.Objects{
 		Classes: c.classes.all(), Gateways: c.gateways.all(), Sets: c.sets.all(), Grants: c.grants.all(), Namespaces: map[string]labels.Set{}, ConfigMap: c.configMaps.Get,
+		IngressClasses: c.ingressClasses.all(), Ingresses: c.ingresses.all(),
 	}
 	for _, namespace := range c.namespaces.all() {
 		objects.Namespaces[namespace.GetName()] = namespace.GetLabels()

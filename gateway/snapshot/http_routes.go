@@ -26,6 +26,9 @@ type CallRule struct {
 	Rollout string
 	// Primary is the SNI of the backend whose traffic policies apply to a rule at an ingress: the first one that resolves.
 	Primary string
+	// Ingress is set for a rule that is made of a Kubernetes Ingress, and Login is the backend of its login proxy.
+	Ingress *policy.IngressSettings
+	Login   Backend
 }
 
 // Backend is a service port to which a rule sends calls.
@@ -244,7 +247,7 @@ func (r *router) ranked(one CallRule, sp *ServicePort) (out []rankedRule) {
 // renamed notes a new Host for calls that leave the federation: there it is always the server's own.
 func (r *router) renamed(rule policy.HTTPRouteRule, parent *ServicePort, to []Backend) {
 	f := rule.Filter(policy.FilterRewrite)
-	if f == nil || f.URLRewrite.Hostname == "" {
+	if (f == nil || f.URLRewrite.Hostname == "") && policy.SetHost(rule.Filters) == "" {
 		return
 	}
 	for i, b := range rule.BackendRefs {

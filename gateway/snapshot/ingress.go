@@ -124,7 +124,7 @@ func (r *router) attachObject(s RouteStatus) {
 		}
 		status := &s.Parents[i]
 		r.origin = originOf(o)
-		r.attachment = &attachment{o, p, status}
+		r.attachment = &attachment{object: o, parent: p, status: status}
 		var rules []rankedRule
 		for at, rule := range o.Rules {
 			rules = append(rules, r.ingressRule(at, rule.HTTPRouteRule, p.Service())...)

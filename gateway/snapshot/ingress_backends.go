@@ -11,7 +11,7 @@ import (
 // ingressRule resolves a rule of the present route at a Gateway, and returns it once for each of its matches.
 func (r *router) ingressRule(at int, rule policy.HTTPRouteRule, gateway model.ServiceKey) []rankedRule {
 	parent := &ServicePort{Service: gateway}
-	one := r.resolve(at, rule, parent)
+	one := r.resolveAtIngress(at, rule, parent)
 	if i := slices.IndexFunc(one.Backends, func(b Backend) bool { return b.SNI != "" }); i >= 0 {
 		one.Primary = one.Backends[i].SNI
 	}
@@ -19,9 +19,32 @@ func (r *router) ingressRule(at int, rule policy.HTTPRouteRule, gateway model.Se
 	for _, list := range [][]Backend{one.Backends, one.Mirrors} {
 		for i := range list {
 			r.adapt(&list[i])
+			if s := one.Ingress; s != nil && s.TLS && list[i].TLS == nil {
+				list[i].TLS = &policy.BackendTLS{Unverified: true}
+			}
 		}
 	}
 	return r.ranked(one, parent)
+}
+
+// resolveAtIngress is resolve, with the named ports and the login proxy of a Kubernetes Ingress.
+func (r *router) resolveAtIngress(at int, rule policy.HTTPRouteRule, parent *ServicePort) CallRule {
+	a := r.attachment
+	if a == nil || a.object.Ingress == nil {
+		return r.resolve(at, rule, parent)
+	}
+	s := a.object.Ingress
+	a.portName = s.PortNames[at]
+	one := r.resolve(at, rule, parent)
+	if one.Ingress = s; s.Login != nil && len(rule.BackendRefs) > 0 {
+		kind := r.kind
+		// A login proxy speaks HTTP, also in front of gRPC.
+		a.portName, r.kind = s.Login.PortName, policy.KindHTTPRoute
+		one.Login = r.backend(s.Login.Backend, parent, "no client can log in")
+		r.adapt(&one.Login)
+		r.kind = kind
+	}
+	return one
 }
 
 // splitBackends replaces each backend that has a rollout with its two versions. An ingress ignores the other routes of a backend.

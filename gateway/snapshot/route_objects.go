@@ -43,6 +43,8 @@ type attachment struct {
 	object *policy.RouteObject
 	parent policy.RouteParent
 	status *ParentStatus
+	// portName selects the port of the backend that is being resolved, in place of a number.
+	portName string
 }
 
 // note adds a note once. It does nothing for a document, whose attachment is nil.
@@ -86,7 +88,7 @@ func (r *router) object(o *policy.RouteObject, coverage *policy.Coverage) RouteS
 			continue
 		}
 		status := &out.Parents[i]
-		r.attachment = &attachment{o, p, status}
+		r.attachment = &attachment{object: o, parent: p, status: status}
 		ports := r.selectedByObject(p)
 		if status.Detached = r.detached(p, ports); status.Detached != "" {
 			r.problem(p.Service(), "%s", status.Detached)
@@ -192,7 +194,9 @@ func (r *router) objectBackend(ref policy.BackendReference, parent *ServicePort,
 func (r *router) objectPort(ref policy.BackendReference, fallback uint16) (*ServicePort, UnresolvedReason, string) {
 	subject := fmt.Sprintf("backend %s %s", ref.Kind, ref.Service())
 	ports, number := r.served(r.named(ref.Kind, ref.Service())), cmp.Or(uint16(ref.Port), fallback)
-	i := slices.IndexFunc(ports, func(sp *ServicePort) bool { return (number == 0 || sp.Port.Number == number) && !isUDP(sp.Port) })
+	i := slices.IndexFunc(ports, func(sp *ServicePort) bool {
+		return (number == 0 || sp.Port.Number == number) && cmp.Or(r.attachment.portName, sp.Port.Name) == sp.Port.Name && !isUDP(sp.Port)
+	})
 	switch a := r.attachment; {
 	case ref.Kind != policy.RefService && ref.Kind != policy.RefServiceImport:
 		return nil, invalidKind, subject + " is neither a Service nor a ServiceImport of group multicluster.x-k8s.io"
@@ -203,7 +207,7 @@ func (r *router) objectPort(ref policy.BackendReference, fallback uint16) (*Serv
 	case len(ports) == 0:
 		return nil, backendNotFound, subject + r.absent(ref.Kind)
 	case i < 0:
-		return nil, backendNotFound, fmt.Sprintf("%s has no port %d", subject, number)
+		return nil, backendNotFound, fmt.Sprintf("%s has no port %s", subject, cmp.Or(a.portName, fmt.Sprint(number)))
 	case !r.carries(ports[i].Port):
 		return nil, unsupportedProtocol, fmt.Sprintf("%s does not declare port %d as %s by its appProtocol or name", subject, number, r.protocols())
 	}

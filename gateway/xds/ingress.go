@@ -22,15 +22,14 @@ const IngressPrefix = "ingress|"
 
 // ingress adds the resources of a proxy that serves a Gateway.
 func ingress(b *builder, w *snapshot.Workload, c client) {
-	c.consumer = ""
-	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, w.Bootstrap >= bootstrapWithGRPCWeb, c})
+	c.consumer, c.routeFilters = "", w.Bootstrap >= bootstrapWithRouteFilters
+	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, c})
 }
 
 // ingressPorts holds an Envoy listener for each port of a Gateway.
 type ingressPorts struct {
 	gateway model.ServiceKey
 	bind    string
-	grpcWeb bool
 	client
 }
 
@@ -131,7 +130,7 @@ func (c clientRoots) build(b *builder) string {
 
 func (p ingressPort) httpChains(b *builder, g *policy.GatewayObject, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
 	return byPeer(use(b, routes).complete(chain), g.Clients, func(trusted bool) *listenerv3.Filter {
-		m := edgeManager(routes.name(), p.grpcWeb)
+		m := edgeManager(routes.name(), p.routeFilters)
 		if trusted && !g.Clients.ProxyProtocol {
 			behindBalancer(m, g.Clients)
 		} else {

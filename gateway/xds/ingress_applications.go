@@ -21,8 +21,9 @@ const (
 	forwardedHost, forwardedPort = "x-forwarded-host", "x-forwarded-port"
 	certificateHeaders           = `ssl[-_]client[-_].*`
 	grpcWebFilter                = "envoy.filters.http.grpc_web"
-	// bootstrapWithGRPCWeb is the version of the bootstrap from which on an ingress has grpcWebFilter. Adding it would close an older Envoy's connections.
-	bootstrapWithGRPCWeb = 4
+	// bootstrapWithRouteFilters is the version of the bootstrap from which on an ingress has grpcWebFilter and routeGuardFilters. Adding them would close an
+	// older Envoy's connections.
+	bootstrapWithRouteFilters = 4
 )
 
 // originHeaders returns the headers with the host and port that the client has requested. A trusted load balancer's values stay.
@@ -54,8 +55,8 @@ func forBackend(r *routev3.Route, sp *snapshot.ServicePort, rule snapshot.CallRu
 	if r.GetRoute() == nil {
 		return r
 	}
-	// A service on VMs is unknown while it has no workloads. Only for objects, whose names have a slash, does Gateway API prescribe 500.
-	if !strings.Contains(rule.Route, "/") {
+	// A service on VMs is unknown while it has no workloads. Gateway API prescribes 500 only for its own objects, whose names have a slash.
+	if !strings.Contains(rule.Route, "/") || rule.Ingress != nil {
 		r.GetRoute().ClusterNotFoundResponseCode = routev3.RouteAction_SERVICE_UNAVAILABLE
 	}
 	for _, name := range []string{forwardedHost, forwardedPort} {

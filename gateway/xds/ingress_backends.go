@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
@@ -13,21 +14,21 @@ import (
 
 // rulePort adds the clusters of a rule at an ingress. It returns a port with only that rule, and with the settings of its primary backend.
 func (b *builder) rulePort(rule snapshot.CallRule, certificate string, c client) *snapshot.ServicePort {
-	for _, to := range slices.Concat(rule.Backends, rule.Mirrors) {
+	for _, to := range slices.Concat(rule.Backends, rule.Mirrors, []snapshot.Backend{rule.Login}) {
 		if !b.offerBackend(to, c) || to.Protocol == "" && to.TLS == nil {
 			continue
 		}
 		u := adaptedUpstream{name: clusterOf(to), sni: to.SNI, from: c.from, clusters: listOf(to.Clusters), protocol: to.Protocol}
 		if t := to.TLS; t != nil {
-			if t.Invalid != "" || t.CA == "" && !use(b, systemTrust{}) {
+			if t.Invalid != "" || t.CA == "" && !t.Unverified && !use(b, systemTrust{}) {
 				continue // Without the cluster, its requests fail.
 			}
-			u.tls = foreignServer{t.Hostname, t.CA, certificate, listOf(t.DNSNames), listOf(t.URIs), ""}
+			u.tls, u.unverified = foreignServer{t.Hostname, t.CA, certificate, listOf(t.DNSNames), listOf(t.URIs), ""}, t.Unverified
 		}
 		use(b, u)
 	}
 	sp := *cmp.Or(b.port(rule.Primary), &snapshot.ServicePort{})
-	sp.Rules = []snapshot.CallRule{rule}
+	sp.Rules, sp.Traffic = []snapshot.CallRule{rule}, annotatedTraffic(sp.Traffic, rule.Ingress)
 	return &sp
 }
 
@@ -38,11 +39,13 @@ type adaptedUpstream struct {
 	clusters  list
 	protocol  model.Protocol
 	tls       foreignServer
+	// unverified accepts any certificate of the backend.
+	unverified bool
 }
 
 func (u adaptedUpstream) build(b *builder) none {
 	sp := b.port(u.sni)
-	protocol, secured := cmp.Or(u.protocol, sp.Port.Protocol), u.tls != foreignServer{}
+	protocol, secured := cmp.Or(u.protocol, sp.Port.Protocol), u.unverified || u.tls != foreignServer{}
 	b.offerAs(u.name, u.sni, u.from, func(c *clusterv3.Cluster) {
 		if protocol.IsHTTP() {
 			options := toApplication(protocol)
@@ -53,6 +56,9 @@ func (u adaptedUpstream) build(b *builder) none {
 		}
 		if secured {
 			c.TransportSocket, c.TransportSocketMatches, c.HealthChecks, c.UpstreamBindConfig = u.tls.socket(protocol), nil, nil, nil
+		}
+		if u.unverified {
+			rewrite(c.GetTransportSocket().GetTypedConfig(), &tlsv3.UpstreamTlsContext{}, func(t *tlsv3.UpstreamTlsContext) { t.CommonTlsContext.ValidationContextType = nil })
 		}
 	}, func(a route.Assignment) route.Assignment {
 		if u.clusters != "" {

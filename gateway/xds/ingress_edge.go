@@ -47,7 +47,7 @@ func edgeListener(name string, at address, chains []*listenerv3.FilterChain, enc
 }
 
 // edgeManager returns the settings of an ingress's HTTP listeners. It has all filters, disabled until a route configures them.
-func edgeManager(routes string, grpcWeb bool) *hcmv3.HttpConnectionManager {
+func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager {
 	// Not callsManager: its custom methods are outside Envoy's threat model.
 	m := withSteering(httpManager(edgeStat))
 	m.RouteSpecifier = rds(routes)
@@ -63,8 +63,9 @@ func edgeManager(routes string, grpcWeb bool) *hcmv3.HttpConnectionManager {
 	}}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(rbacFilter, &rbacfilterv3.RBAC{}))
 	policyFilters{true, true, true}.add(m)
-	if grpcWeb {
-		// It comes before the policies, whose denials it then translates too.
+	if routeFilters {
+		m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters()...)
+		// This one comes before the policies, whose denials it then translates too.
 		m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
 	}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, closesConnections())

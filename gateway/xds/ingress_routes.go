@@ -9,11 +9,15 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // misdirectedHost names the virtual host for the host names of other listeners.
 const misdirectedHost = "misdirected|"
+
+// manyListeners is the number of other listeners beyond which that host takes all other names. The lists would grow with the square of the Ingresses.
+const manyListeners = 64
 
 // ingressRoutes is the route configuration of an HTTPS listener or, without one, of all HTTP listeners on a port. It returns the guard of their filter chains.
 type ingressRoutes struct {
@@ -60,6 +64,9 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 	c.RequestHeadersToAdd = append(c.RequestHeadersToAdd, originHeaders(in.Gateway.Clients, r.port, r.listener != "")...)
 	if verified && in.Gateway.Requests.ForwardClientCertificate {
 		c.RequestHeadersToAdd = append(c.RequestHeadersToAdd, clientCertificateHeaders()...)
+	}
+	if len(misdirected) > manyListeners && !strings.HasPrefix(in.Listener(r.listener).Host(), policy.Any) {
+		misdirected = []string{policy.Any}
 	}
 	if len(misdirected) > 0 {
 		// Browsers reuse a connection for all names of its certificate, and open another one after this response.
@@ -112,7 +119,7 @@ func (h ingressHost) build(b *builder) *Resource {
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)
 			}
-			host.Routes = append(host.Routes, forBackend(route, sp, rule))
+			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
 		}
 	}
 	if h.rerouted {

@@ -56,6 +56,8 @@ type client struct {
 	consumer string
 	// transparent is set for the sidecar of a captured pod, from bootstrapTransparent on.
 	transparent bool
+	// routeFilters is set for an ingress, from bootstrapWithRouteFilters on.
+	routeFilters bool
 }
 
 // bootstrapTransparent is the version of the bootstrap from which on a captured pod keeps its streams when Services come and go, has the session affinity of

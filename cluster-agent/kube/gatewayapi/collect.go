@@ -37,6 +37,10 @@ func (s State) Collect(before *policy.RouteObjects, grants []Grant) *policy.Rout
 			out.List = append(out.List, new(o))
 		}
 	}
+	if len(s.Ingress.routes) > 0 {
+		out.List = append(out.List, s.Ingress.routes...)
+		slices.SortStableFunc(out.List, compareRoutes)
+	}
 	if slices.Equal(old.List, out.List) && slices.Equal(old.Gateways, out.Gateways) && reflect.DeepEqual(old.BackendTLS, out.BackendTLS) {
 		return before
 	}

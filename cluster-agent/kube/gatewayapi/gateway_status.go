@@ -83,7 +83,7 @@ func (g gatewayPass) updates() (out []update) {
 			"conditions": status.Conditions, "listeners": status.Listeners, "addresses": status.Addresses, "attachedListenerSets": status.AttachedListenerSets,
 		}})
 	}
-	return out
+	return append(out, g.ingressObjectUpdates()...)
 }
 
 func (g gatewayPass) status(attachedSets int32) (out gatewayv1.GatewayStatus) {

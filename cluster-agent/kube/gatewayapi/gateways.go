@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/ingressv1"
 )
 
 // IngressController is the controllerName of Hanse's GatewayClasses.
@@ -26,6 +28,9 @@ type Objects struct {
 	Gateways []*gatewayv1.Gateway
 	Sets     []*gatewayv1.ListenerSet
 	Grants   []Grant
+	// The Ingresses of an IngressClass go to the Gateway that it names.
+	IngressClasses []*networkingv1.IngressClass
+	Ingresses      []*networkingv1.Ingress
 	// Namespaces has the labels of each namespace.
 	Namespaces map[string]labels.Set
 	ConfigMap  func(model.ServiceKey) (map[string]string, error)
@@ -65,6 +70,7 @@ type Gateway struct {
 	unresolved Fault
 	// sets are the permitted ListenerSets, and denied the others that name it.
 	sets, denied []*gatewayv1.ListenerSet
+	ingresses    []*ingressv1.Served
 }
 
 // Resolve returns Hanse's Gateways, sorted by namespace and name.
@@ -98,6 +104,7 @@ func (o Objects) gateway(class *gatewayv1.GatewayClass, source *gatewayv1.Gatewa
 		o.addListener(g, g.referrer(), l)
 	}
 	o.addSets(g)
+	o.addIngresses(g)
 	return g
 }
 

@@ -22,6 +22,9 @@ type Ingress struct {
 	// objects and backendTLS go into policy.RouteObjects.
 	objects    []*policy.GatewayObject
 	backendTLS []policy.BackendTLS
+	// routes are those of Ingresses, sorted, and stray the result of strayClasses.
+	routes []*policy.RouteObject
+	stray  []string
 }
 
 // class is one of Hanse's GatewayClasses.
@@ -61,6 +64,8 @@ func (in *Ingress) Next(o Objects, policies []*BackendPolicy, service func(model
 		}
 	}
 	out.policies, out.backendTLS = o.backendTLS(policies)
+	out.addIngressRoutes(in)
+	out.stray = out.strayClasses(o.IngressClasses)
 	return out
 }
 
@@ -80,7 +85,7 @@ func (in *Ingress) carryOver(g *Gateway) {
 
 // SameConfiguration reports whether a successor differs only in what statuses depend on.
 func (in *Ingress) SameConfiguration(next *Ingress) bool {
-	return slices.Equal(in.objects, next.objects) && reflect.DeepEqual(in.parents, next.parents) && reflect.DeepEqual(in.backendTLS, next.backendTLS)
+	return slices.Equal(in.objects, next.objects) && slices.Equal(in.routes, next.routes) && reflect.DeepEqual(in.parents, next.parents) && reflect.DeepEqual(in.backendTLS, next.backendTLS)
 }
 
 // foreign reports whether a parent is a Gateway or ListenerSet that does not exist or belongs to another controller.

@@ -23,12 +23,18 @@ func (w *Writer) Problems() (out []model.SiteProblem) {
 	if in == nil {
 		return nil
 	}
+	add := func(format string, args ...any) {
+		out = append(out, model.SiteProblem{Code: model.ProblemKubernetes, Subject: model.ClusterSubject(w.Cluster), Text: fmt.Sprintf(format, args...)})
+	}
 	if orphans := in.orphans(state.Routes); len(orphans) > 0 {
-		out = append(out, model.SiteProblem{Code: model.ProblemKubernetes, Subject: model.ClusterSubject(w.Cluster), Text: "routes name a Gateway that does not exist: " + model.Few(orphans, 5)})
+		add("routes name a Gateway that does not exist: %s", model.Few(orphans, 5))
+	}
+	for _, class := range in.stray {
+		add("the Ingresses of IngressClass %s are not served: its spec.parameters must name a Gateway of the class hanse, with its apiGroup and namespace", class)
 	}
 	for _, g := range in.gateways {
 		for _, text := range g.problems(w.Clock.Now()) {
-			out = append(out, model.SiteProblem{Code: model.ProblemKubernetes, Subject: model.ClusterSubject(w.Cluster), Text: fmt.Sprintf("%s: %s", g.referrer(), text)})
+			add("%s: %s", g.referrer(), text)
 		}
 		for _, text := range g.controllerProblems() {
 			out = append(out, model.SiteProblem{Code: model.ProblemControllerFailing, Subject: model.ControllerSubject(w.Cluster, "ingress"), Text: text})

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
@@ -69,7 +71,7 @@ func (k Kind) identify(o interface {
 	return identity{k.resource(gvk.Version), gvk.Kind, o.GetNamespace(), o.GetName(), o.GetResourceVersion()}
 }
 
-// update is a merge patch for the status of an object.
+// update is a merge patch for the status of an object, or an Event to create.
 type update struct {
 	identity
 	status any
@@ -152,12 +154,19 @@ func (w *Writer) writeAll(ctx context.Context, updates []update, before map[iden
 
 // write replaces whole lists. The resource version keeps it from overwriting another controller's newer entries.
 func (w *Writer) write(ctx context.Context, u update) (superseded bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	if e, ok := u.status.(eventsv1.Event); ok {
+		e.EventTime = metav1.NewMicroTime(w.Clock.Now())
+		if _, err = w.Client.Resource(u.resource).Namespace(u.namespace).Create(ctx, recode[*unstructured.Unstructured](e), metav1.CreateOptions{}); apierrors.IsAlreadyExists(err) {
+			err = nil
+		}
+		return false, err
+	}
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": u.version}, "status": u.status})
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
 	written, err := w.Client.Resource(u.resource).Namespace(u.namespace).Patch(ctx, u.name, types.MergePatchType, patch, metav1.PatchOptions{}, "status")
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return true, nil

@@ -6,21 +6,26 @@ import (
 	"slices"
 	"sync/atomic"
 
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/gatewayapi"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // ingress is the part of the index for Gateways. They are few, so all are resolved again after any change.
 type ingress struct {
-	classes    *table[*unstructured.Unstructured, *gatewayv1.GatewayClass]
-	gateways   *table[*unstructured.Unstructured, *gatewayv1.Gateway]
-	sets       *table[*unstructured.Unstructured, *gatewayv1.ListenerSet]
-	policies   *table[*unstructured.Unstructured, *gatewayapi.BackendPolicy]
-	configMaps gatewayapi.ConfigMaps
+	classes        *table[*unstructured.Unstructured, *gatewayv1.GatewayClass]
+	gateways       *table[*unstructured.Unstructured, *gatewayv1.Gateway]
+	sets           *table[*unstructured.Unstructured, *gatewayv1.ListenerSet]
+	policies       *table[*unstructured.Unstructured, *gatewayapi.BackendPolicy]
+	ingressClasses *table[*unstructured.Unstructured, *networkingv1.IngressClass]
+	ingresses      *table[*unstructured.Unstructured, *networkingv1.Ingress]
+	configMaps     gatewayapi.ConfigMaps
 	// changed is set when resolved may be out of date, and waiting while it is because a ConfigMap has not been read.
 	changed  atomic.Bool
 	waiting  bool
@@ -31,6 +36,7 @@ func newIngress() *ingress {
 	in := &ingress{resolved: &gatewayapi.Ingress{}}
 	in.classes, in.gateways = ingressTable(in, gatewayapi.Read[gatewayv1.GatewayClass]), ingressTable(in, gatewayapi.Read[gatewayv1.Gateway])
 	in.sets, in.policies = ingressTable(in, gatewayapi.Read[gatewayv1.ListenerSet]), ingressTable(in, gatewayapi.ReadBackendPolicy)
+	in.ingressClasses, in.ingresses = ingressTable(in, gatewayapi.Read[networkingv1.IngressClass]), ingressTable(in, gatewayapi.Read[networkingv1.Ingress])
 	return in
 }
 
@@ -50,7 +56,7 @@ func (x *index) settleIngress(ctx context.Context) {
 	}
 	o := gatewayapi.Objects{
 		Classes: in.classes.values(), Gateways: in.gateways.values(), Sets: in.sets.values(), Grants: x.routes.grants.values(),
-		Namespaces: map[string]labels.Set{}, ConfigMap: in.configMaps.Get,
+		IngressClasses: in.ingressClasses.values(), Ingresses: in.ingresses.values(), Namespaces: map[string]labels.Set{}, ConfigMap: in.configMaps.Get,
 	}
 	for k, n := range x.namespaces.held {
 		o.Namespaces[k.name] = n.labels
@@ -79,7 +85,11 @@ func (s *Source) ingressKinds() []kind {
 	r := s.index.routes
 	gateways := s.objectKind(gatewayapi.GatewayKind, r.ingress.gateways)
 	gateways.expected = true
+	builtIn := func(r schema.GroupVersionResource, held holder) kind {
+		return kind{resource: r.GroupResource().String(), source: kubeclient.SourceOf(&unstructured.Unstructured{}, s.cfg.Objects.Resource(r)), held: held}
+	}
 	return []kind{
+		builtIn(gatewayapi.IngressClassResource, r.ingress.ingressClasses), builtIn(gatewayapi.IngressResource, r.ingress.ingresses),
 		gateways, s.objectKind(gatewayapi.ClassKind, r.ingress.classes), s.objectKind(gatewayapi.ListenerSetKind, r.ingress.sets),
 		s.objectKind(gatewayapi.BackendTLSKind, r.ingress.policies), s.objectKind(gatewayapi.TLSRouteKind, r.tls),
 	}

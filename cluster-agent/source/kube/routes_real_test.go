@@ -128,7 +128,7 @@ func (u routeUser) patch(path, body string) {
 
 func (u routeUser) permit(verb string) {
 	const rbac = "/apis/rbac.authorization.k8s.io/v1/"
-	u.create(rbac+"clusterroles", "{metadata: {name: "+verb+"}, rules: [{apiGroups: [gateway.networking.k8s.io], resources: ['*'], verbs: ["+verb+"]}]}")
+	u.create(rbac+"clusterroles", "{metadata: {name: "+verb+"}, rules: [{apiGroups: [gateway.networking.k8s.io, networking.k8s.io], resources: ['*'], verbs: ["+verb+"]}]}")
 	u.create(rbac+"clusterrolebindings", "{metadata: {name: "+verb+"}, roleRef: {kind: ClusterRole, name: "+verb+"}, subjects: [{kind: User, name: agent}]}")
 }
 

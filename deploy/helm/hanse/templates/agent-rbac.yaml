@@ -77,11 +77,17 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [gatewayclasses/status, gateways/status, listenersets/status, tlsroutes/status, backendtlspolicies/status]
     verbs: [patch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingressclasses, ingresses]
+    verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses/status]
+    verbs: [patch]
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, watch]
   {{- end }}
-  # Warnings at imports and exports that somebody else changes.
+  # Warnings at imports and exports that somebody else changes, and at Ingresses.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]

@@ -10,6 +10,9 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [gatewayclasses, gateways, listenersets, referencegrants]
     verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingressclasses, ingresses]
+    verbs: [list, watch]
   # RBAC cannot limit this to the Secrets of type kubernetes.io/tls, which are all that it requests.
   - apiGroups: [""]
     resources: [namespaces, configmaps, secrets]

@@ -1,0 +1,35 @@
+package policy
+
+import "net/netip"
+
+// IngressSettings are the parts of a Kubernetes Ingress for which a route has no fields. They apply to all rules of the RouteObject that is made of it.
+type IngressSettings struct {
+	// PortNames has, for each rule, the name of its backend's port, or is empty if that has a number.
+	PortNames []string
+	// TLS makes the ingress connect to backends with TLS. Without a BackendTLSPolicy it does not verify them.
+	TLS bool
+	// Idle and MaxBody replace the settings of the backend's TrafficPolicy, unless they are zero.
+	Idle    Duration
+	MaxBody int32
+	// Allowed are the only addresses that clients may have, unless it is empty. They may have none of Denied.
+	Allowed, Denied []netip.Prefix
+	Login           *Login
+}
+
+// Guards reports whether the settings, which may be nil, keep some clients out.
+func (s *IngressSettings) Guards() bool {
+	return s != nil && (len(s.Allowed)+len(s.Denied) > 0 || s.Login != nil)
+}
+
+// Login is a login proxy with the protocol of nginx's auth_request: a 2xx response allows a request, and 401 and 403 deny it.
+type Login struct {
+	Backend BackendReference
+	// PortName replaces the backend's port number.
+	PortName string
+	// Host, Path and SignIn may have the variables $scheme, $host, $http_host, $request_uri and $escaped_request_uri.
+	Host, Path string
+	// SignIn is the URL to which a 401 is redirected; empty if it is not.
+	SignIn string
+	// Headers are copied from the login proxy's response to the request. The client's own are removed.
+	Headers []string
+}

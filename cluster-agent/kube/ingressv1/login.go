@@ -1,0 +1,101 @@
+package ingressv1
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+)
+
+var (
+	// loginURL matches the scheme, the host with its port, and the rest of a URL that has nothing but printable ASCII.
+	loginURL    = regexp.MustCompile(`^(https?|\$scheme)://(\$host|\$http_host|[-a-z0-9.]+(?::[0-9]{1,5})?)(/[!-~]*)?$`)
+	variables   = regexp.MustCompile(`\$(scheme|host|http_host|request_uri|escaped_request_uri)\b`)
+	serviceHost = regexp.MustCompile(`^([-a-z0-9]+)[.]([-a-z0-9]+)[.]svc(?:[.]cluster[.]local[.]?)?(?::([0-9]+))?$`)
+	headerName  = regexp.MustCompile(`^[a-z0-9-]+$`)
+	ownHeader   = regexp.MustCompile(`^(host|connection|upgrade|te|content-length|transfer-encoding|x-forwarded-client-cert|x-(envoy|hanse)-.*)$`)
+)
+
+func checkURL(text string) error {
+	if !loginURL.MatchString(text) || strings.Contains(variables.ReplaceAllString(text, ""), "$") {
+		return errors.New("must be a URL with no variables but $scheme, $host, $http_host, $request_uri and $escaped_request_uri")
+	}
+	return nil
+}
+
+func checkHeaders(names []string) error {
+	if slices.ContainsFunc(names, func(name string) bool { return !headerName.MatchString(name) || ownHeader.MatchString(name) }) {
+		return errors.New("must list headers of letters, digits and hyphens that a proxy can set")
+	}
+	return nil
+}
+
+// login returns the login proxy for a host of an Ingress; nil if it has none, or is closed.
+func (t *Translation) login(s *Served, host string) *policy.Login {
+	m := loginURL.FindStringSubmatch(s.authURL)
+	if m == nil || s.Closed != "" {
+		return nil
+	}
+	l := &policy.Login{Host: m[2], Path: cmp.Or(m[3], "/"), SignIn: withReturn(s.signIn), Headers: s.authHeaders, Backend: policy.BackendReference{Kind: policy.RefService}}
+	if service := serviceHost.FindStringSubmatch(l.Host); service != nil && m[1] == "http" {
+		port, _ := strconv.ParseUint(cmp.Or(service[3], "80"), 10, 16)
+		l.Backend.Name, l.Backend.Namespace, l.Backend.Port = service[1], service[2], int32(port)
+		return l
+	}
+	if !strings.HasPrefix(l.Host, "$") {
+		host = l.Host
+	}
+	// The check goes straight to the backend to which the URL would lead. The root of the application's own host does not count: while the login proxy's
+	// Ingress is missing, an application there might allow every request with a 200.
+	least := 0
+	if slices.Contains(s.hosts(), host) {
+		least = 1
+	}
+	for _, other := range t.Served {
+		if b, length := other.backendFor(host, l.Path); b != nil && length >= least {
+			l.Backend.Name, l.Backend.Namespace, l.Backend.Port, l.PortName, least = b.Name, other.Namespace, b.Port.Number, b.Port.Name, length+1
+		}
+	}
+	if l.Backend.Name == "" {
+		s.close("annotation %sauth-url must lead to http://SERVICE.NAMESPACE.svc, or to an Ingress of this class without a login, a rewrite or TLS to its backend", nginxPrefix)
+		return nil
+	}
+	return l
+}
+
+// backendFor returns the Service for the longest prefix of a path, and its length, if the Ingress passes requests on as they are.
+func (s *Served) backendFor(host, path string) (out *networkingv1.IngressServiceBackend, longest int) {
+	if s.ignored || s.authURL != "" || s.expressions || s.settings.TLS {
+		return nil, 0
+	}
+	longest = -1
+	for _, rule := range s.Spec.Rules {
+		if rule.Host != host || rule.HTTP == nil {
+			continue
+		}
+		for _, p := range rule.HTTP.Paths {
+			if prefix := strings.TrimSuffix(p.Path, "/"); len(prefix) > longest && strings.HasPrefix(strings.Replace(path, "?", "/", 1)+"/", prefix+"/") {
+				out, longest = p.Backend.Service, len(prefix)
+			}
+		}
+	}
+	return out, longest
+}
+
+// withReturn adds the address of the request to that of a sign-in page, as ingress-nginx does.
+func withReturn(signIn string) string {
+	if signIn == "" || strings.Contains(signIn, "?rd=") || strings.Contains(signIn, "&rd=") {
+		return signIn
+	}
+	separator := "?"
+	if strings.Contains(signIn, "?") {
+		separator = "&"
+	}
+	return signIn + separator + "rd=$scheme://$http_host$escaped_request_uri"
+}

@@ -1,0 +1,129 @@
+package xds
+
+import (
+	"cmp"
+	"maps"
+	"strings"
+
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	rbacfilterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/trust/authz"
+)
+
+// The guards of a Kubernetes Ingress belong to its routes, and those of policies to a whole port. They have filters of their own, so that neither replaces the other.
+const sourcesFilter, loginFilter = "hanse.route_sources", "hanse.route_login"
+
+// loginScript asks a login proxy as nginx does. Envoy's external authorization takes only 200 for an allowed request, but oauth2-proxy sends 202, and it
+// cannot turn a 401 into a redirect. All settings come as data, in the filter's context.
+const loginScript = `local unsent = {["content-length"] = true, ["transfer-encoding"] = true, connection = true, upgrade = true, expect = true, te = true, ["content-type"] = true}
+local function escaped(text) return (text:gsub("[^%w._~-]", function(c) return string.format("%%%02X", c:byte()) end)) end
+function envoy_on_request(request)
+  local settings, headers = request:filterContext(), request:headers()
+  local scheme, host, uri = headers:get("x-forwarded-proto") or "http", headers:get(":authority"), headers:get(":path")
+  local values = {scheme = scheme, http_host = host, host = host:gsub(":%d+$", ""), request_uri = uri, escaped_request_uri = escaped(uri)}
+  local function expanded(name) return (settings:get(name):gsub("%$([%a_]+)", values)) end
+  local vouched, check, forged = settings:get("headers"), {}, {}
+  for name, value in pairs(headers) do
+    if vouched[name:gsub("_", "-")] then forged[#forged + 1] = name end
+    if name:sub(1, 1) ~= ":" and not unsent[name] then
+      check[name] = check[name] and check[name] .. (name == "cookie" and "; " or ", ") .. value or value
+    end
+  end
+  local address = request:streamInfo():downstreamRemoteAddress():gsub(":%d+$", ""):gsub("[%[%]]", "")
+  check[":method"], check[":authority"], check[":path"] = "GET", expanded("host"), expanded("path")
+  check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
+  check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
+  local signIn = expanded("signIn")
+  local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
+  local status = tonumber(answer[":status"])
+  if status == 401 and signIn ~= "" then
+    request:respond({[":status"] = "302", location = signIn, ["set-cookie"] = answer["set-cookie"]}, "")
+  elseif status == 401 or status == 403 then
+    request:respond({[":status"] = answer[":status"], ["www-authenticate"] = answer["www-authenticate"]}, "hanse: the login proxy denies this request\n")
+  elseif status < 200 or status > 299 then
+    request:respond({[":status"] = "503"}, "hanse: the login proxy fails with status " .. status .. "\n")
+  end
+  local function list(value) return type(value) == "table" and value or {value} end
+  headers = request:headers() -- Envoy's objects do not outlast a call.
+  for _, name in ipairs(forged) do headers:remove(name) end
+  for name in pairs(vouched) do
+    for _, value in ipairs(list(answer[name])) do headers:add(name, value) end
+  end
+  request:streamInfo():dynamicMetadata():set("` + loginFilter + `", "login", {cookies = table.concat(list(answer["set-cookie"]), "\n")})
+end
+function envoy_on_response(response)
+  local login = (response:streamInfo():dynamicMetadata():get("` + loginFilter + `") or {}).login
+  for cookie in (login and login.cookies or ""):gmatch("[^\n]+") do response:headers():add("set-cookie", cookie) end
+end`
+
+// loginPassed follows loginFilter, because Envoy lets a request go on when its script fails.
+const loginPassed = "hanse.route_login_passed"
+
+// routeGuardFilters returns the filters that withRouteGuards turns on.
+func routeGuardFilters() []*hcmv3.HttpFilter {
+	script := func(name, text string) *hcmv3.HttpFilter {
+		return httpFilter(name, &luav3.Lua{DefaultSourceCode: inlineString(text), ClearRouteCache: wrapperspb.Bool(false)})
+	}
+	return []*hcmv3.HttpFilter{httpFilter(sourcesFilter, &rbacfilterv3.RBAC{}), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
+  if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "503"}, "hanse: the login proxy could not be asked\n") end
+end`)}
+}
+
+// withRouteGuards applies the guards of an Ingress to a route of one of its rules. Where Envoy could skip them, it closes the route.
+func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool) *routev3.Route {
+	s := rule.Ingress
+	if !s.Guards() {
+		return r
+	} else if !enforceable {
+		return answered(r.GetMatch(), 503, "hanse: the guards of this Ingress cannot be enforced: restart an outdated proxy, or move routes that match an authorizer's headers to another host\n")
+	}
+	filters := map[string]*anypb.Any{}
+	if len(s.Allowed)+len(s.Denied) > 0 {
+		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
+		filters[sourcesFilter] = pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Matcher: firstOf([]*fieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY))}})
+	}
+	// Redirects to HTTPS and responses to preflight requests need no login.
+	if s.Login != nil && r.GetRoute() != nil {
+		filters[loginFilter], filters[loginPassed] = pack(&luav3.LuaPerRoute{FilterContext: loginSettings(s.Login, rule.Login)}), enabledFilter
+	}
+	maps.Copy(filters, r.GetTypedPerFilterConfig())
+	r.TypedPerFilterConfig = filters
+	return r
+}
+
+func loginSettings(l *policy.Login, at snapshot.Backend) *structpb.Struct {
+	vouched := &structpb.Struct{Fields: map[string]*structpb.Value{}}
+	for _, name := range l.Headers {
+		vouched.Fields[strings.ToLower(name)] = structpb.NewBoolValue(true)
+	}
+	out := &structpb.Struct{Fields: map[string]*structpb.Value{"headers": structpb.NewStructValue(vouched)}}
+	for name, value := range map[string]string{"cluster": clusterOf(at), "host": l.Host, "path": l.Path, "signIn": l.SignIn} {
+		out.Fields[name] = structpb.NewStringValue(value)
+	}
+	return out
+}
+
+// annotatedTraffic returns a backend's traffic policy with the limits of an Ingress. Both may be nil.
+func annotatedTraffic(t *policy.TrafficPolicySpec, s *policy.IngressSettings) *policy.TrafficPolicySpec {
+	if s == nil || s.Idle == "" && s.MaxBody == 0 {
+		return t
+	}
+	out := *cmp.Or(t, &policy.TrafficPolicySpec{})
+	if s.Idle != "" {
+		out.Timeouts = new(*cmp.Or(out.Timeouts, &policy.TrafficTimeouts{}))
+		out.Timeouts.Idle = s.Idle
+	}
+	if s.MaxBody > 0 {
+		out.Body = &policy.TrafficBody{MaxBytes: s.MaxBody}
+	}
+	return &out
+}
