@@ -6940,7 +6940,10 @@ type TroubleKind struct {
 type TrustBundle struct {
 	// JwtKeys The keys that verify JWT-SVIDs
 	JwtKeys []TrustJWTKey `json:"jwtKeys,omitempty"`
-	Roots   []TrustRoot   `json:"roots"`
+
+	// LinkedRoots Retired roots that unexpired certificate chains still lead to, as base64-encoded DER. Applications trust them, but proxies do not
+	LinkedRoots []string    `json:"linkedRoots,omitempty"`
+	Roots       []TrustRoot `json:"roots"`
 
 	// Sequence Increases with every new bundle
 	Sequence int64 `json:"sequence"`

@@ -2300,6 +2300,7 @@ export interface TroubleKind {
 
 export interface TrustBundle {
   "jwtKeys"?: Array<TrustJWTKey>
+  "linkedRoots"?: Array<string>
   "roots": Array<TrustRoot>
   "sequence": number
 }

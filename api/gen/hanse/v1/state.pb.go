@@ -2883,6 +2883,7 @@ type BundleStatement struct {
 	Retired           [][]byte  `protobuf:"bytes,4,rep,name=retired,proto3" json:"retired,omitempty"`
 	CrossCertificates [][]byte  `protobuf:"bytes,5,rep,name=cross_certificates,json=crossCertificates,proto3" json:"cross_certificates,omitempty"`
 	JwtKeys           []*JWTKey `protobuf:"bytes,6,rep,name=jwt_keys,json=jwtKeys,proto3" json:"jwt_keys,omitempty"`
+	Linked            uint32    `protobuf:"varint,17,opt,name=linked,proto3" json:"linked,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2957,6 +2958,13 @@ func (x *BundleStatement) GetJwtKeys() []*JWTKey {
 		return x.JwtKeys
 	}
 	return nil
+}
+
+func (x *BundleStatement) GetLinked() uint32 {
+	if x != nil {
+		return x.Linked
+	}
+	return 0
 }
 
 type JWTKey struct {
@@ -3894,14 +3902,15 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"signatures\"J\n" +
 	"\x0fBundleSignature\x12\x19\n" +
 	"\bkey_hash\x18\x01 \x01(\fR\akeyHash\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xdc\x01\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xf4\x01\n" +
 	"\x0fBundleStatement\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
 	"\x05roots\x18\x03 \x03(\fR\x05roots\x12\x18\n" +
 	"\aretired\x18\x04 \x03(\fR\aretired\x12-\n" +
 	"\x12cross_certificates\x18\x05 \x03(\fR\x11crossCertificates\x12+\n" +
-	"\bjwt_keys\x18\x06 \x03(\v2\x10.hanse.v1.JWTKeyR\ajwtKeys\"7\n" +
+	"\bjwt_keys\x18\x06 \x03(\v2\x10.hanse.v1.JWTKeyR\ajwtKeys\x12\x16\n" +
+	"\x06linked\x18\x11 \x01(\rR\x06linked\"7\n" +
 	"\x06JWTKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
