@@ -14,7 +14,7 @@ const MaxStatement = 128 << 10
 
 // MarshalBundle encodes a bundle's statement: the bytes that CA keys sign and that are kept unchanged from then on.
 func MarshalBundle(b model.Bundle) ([]byte, error) {
-	p := &hansev1.BundleStatement{TrustDomain: b.TrustDomain, Sequence: b.Sequence, Roots: b.Roots, Retired: b.Retired, CrossCertificates: b.CrossCertificates}
+	p := &hansev1.BundleStatement{TrustDomain: b.TrustDomain, Sequence: b.Sequence, Roots: b.Roots, Retired: b.Retired, Linked: b.Linked, CrossCertificates: b.CrossCertificates}
 	for _, k := range b.JWTKeys {
 		p.JwtKeys = append(p.JwtKeys, &hansev1.JWTKey{Id: k.ID, PublicKey: k.PublicKey})
 	}
@@ -37,7 +37,9 @@ func UnmarshalBundle(statement []byte) (model.Bundle, error) {
 	if err := proto.Unmarshal(statement, &p); err != nil {
 		return model.Bundle{}, fmt.Errorf("decode bundle: %w", err)
 	}
-	b := model.Bundle{TrustDomain: p.GetTrustDomain(), Sequence: p.GetSequence(), Roots: p.GetRoots(), Retired: p.GetRetired(), CrossCertificates: p.GetCrossCertificates()}
+	b := model.Bundle{
+		TrustDomain: p.GetTrustDomain(), Sequence: p.GetSequence(), Roots: p.GetRoots(), Retired: p.GetRetired(), Linked: p.GetLinked(), CrossCertificates: p.GetCrossCertificates(),
+	}
 	for _, k := range p.GetJwtKeys() {
 		b.JWTKeys = append(b.JWTKeys, model.JWTKey{ID: k.GetId(), PublicKey: k.GetPublicKey()})
 	}

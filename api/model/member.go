@@ -144,11 +144,18 @@ type Bundle struct {
 	Sequence    uint64
 	// Roots are X.509 CA certificates, DER, in the statement's order.
 	Roots [][]byte
-	// Retired are former roots, DER, whose certificates have expired. They verify nothing, but connections that they have verified may stay open.
+	// Retired are former roots, DER, whose certificates have expired. Envoys do not trust them, but connections that they have verified may stay open.
 	Retired [][]byte
+	// Linked is the number of roots at the end of Retired to which the cross-certificates of unexpired chains lead.
+	Linked uint32
 	// CrossCertificates lead from former keys to the present ones, oldest first, DER: a holder of an older bundle catches up by them.
 	CrossCertificates [][]byte
 	JWTKeys           []JWTKey
+}
+
+// LinkedRoots returns the retired roots that verifiers outside Envoy still need. Java validates a chain as it is given, up to the issuer of its last certificate.
+func (b Bundle) LinkedRoots() [][]byte {
+	return b.Retired[len(b.Retired)-int(min(int64(b.Linked), int64(len(b.Retired)))):]
 }
 
 // FewNames lists the first five clusters for a person, and the number of further ones.

@@ -13,9 +13,6 @@ import (
 // requestTimeout is the time limit for the federation's and the upstream CA's responses.
 const requestTimeout = time.Minute
 
-// spreadTime is the time within which a root reaches the clusters that are connected.
-const spreadTime = time.Minute
-
 // checkInterval is the time between two tests of the credential for the upstream CA, which may be needed only twice a year.
 const checkInterval = time.Hour
 
@@ -31,13 +28,9 @@ func (r *Rotator) pollClusters(ctx context.Context) {
 	r.mu.Lock()
 	s := r.spread
 	r.mu.Unlock()
-	// A cluster may be away for weeks.
-	now := r.cfg.Clock.Now()
-	hurry := r.cfg.Signer.Keyring().NextStep == model.CAPublishing || now.Sub(s.since) < spreadTime
-	if s.missing == "" || !hurry && now.Sub(r.asked).Abs() < r.cfg.TTL/24 {
+	if s.missing == "" {
 		return
 	}
-	r.asked = now
 	clusters, err := r.cfg.Site.Followed(ctx, s.index)
 	if err != nil {
 		return

@@ -73,15 +73,15 @@ type Rotator struct {
 
 	mu sync.Mutex
 	progress
-	// spread is the distribution of the newest root, once the federation holds it.
+	// spread is the distribution of the next root, once the federation holds it.
 	spread spread
 
 	// checked caches the result of Outdated, which every request of a proxy needs.
 	checked atomic.Pointer[check]
 
-	// retry and pauses space the requests to the upstream CA, and asked those to the federation; they belong to Poll.
-	retry, asked time.Time
-	pauses       backoff.Backoff
+	// retry and pauses space the requests to the upstream CA; they belong to Poll.
+	retry  time.Time
+	pauses backoff.Backoff
 	// due is whether the last request to the upstream CA was for a certificate.
 	due bool
 }
@@ -90,12 +90,9 @@ type Rotator struct {
 type progress struct {
 	waiting                string
 	failed, upstreamFailed error
-	// everywhere is set if every peer is known to have the newest root. Foreign trust domains do not tell.
-	everywhere bool
 }
 
 type spread struct {
-	root  []byte
 	index uint64
 	since time.Time
 	// missing names the clusters that lack the root; empty once all have it.
@@ -149,7 +146,7 @@ func (r *Rotator) Step(ctx context.Context) error {
 func (r *Rotator) advance(keys ca.Keyring, view site.CAView) (_ ca.Keyring, err error) {
 	now, shown := r.cfg.Clock.Now(), content(view.Bundle)
 	r.waiting = ""
-	if keys, err = r.withRenewedRoot(keys).Retire(now, shown.Retired).Age(now); err != nil {
+	if keys, err = r.withRenewedRoot(keys).Age(now); err != nil {
 		return keys, err
 	}
 	// The file and the bundle of an upgraded site stay unchanged while it can roll back.
@@ -158,41 +155,20 @@ func (r *Rotator) advance(keys ca.Keyring, view site.CAView) (_ ca.Keyring, err 
 			return keys, err
 		}
 	}
-	r.trackSpread(keys, view, shown)
-	if len(keys.Linked()) > 0 {
-		keys = keys.Unlink(now, r.lastExpiry(), r.everywhere)
+	if keys.NextStep != model.CAPublishing {
+		r.spread = spread{}
+	} else if r.spread.index == 0 && slices.ContainsFunc(shown.Roots, keys.Next.Has) {
+		r.spread = spread{index: view.Index, since: now, missing: "all clusters"}
 	}
 	if keys.NextStep == "" {
 		return r.beginIfDue(keys, view)
 	}
-	if r.waiting = r.obstacle(keys, view, r.cfg.Site.Issued(nil)); r.waiting != "" {
+	issued := r.cfg.Site.Issued(nil)
+	if r.waiting = r.obstacle(keys, view, issued); r.waiting != "" {
 		return keys, nil
 	}
-	return keys.Activate(now, r.lastExpiry())
-}
-
-// lastExpiry returns the end of all certificates issued so far. Those of a longer --svid-ttl may outlast today's.
-func (r *Rotator) lastExpiry() time.Time {
-	return later(r.cfg.Clock.Now().Add(r.cfg.TTL), r.cfg.Site.Issued(nil).LastExpiry)
-}
-
-func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
-
-// trackSpread starts to follow the newest root through the federation, while the next key or the retirement of a former one waits for that.
-func (r *Rotator) trackSpread(keys ca.Keyring, view site.CAView, shown model.Bundle) {
-	var newest ca.Key
-	if keys.NextStep == model.CAPublishing {
-		newest = keys.Next
-	} else if len(keys.Linked()) > 0 {
-		newest = keys.Active
-	}
-	if !bytes.Equal(r.spread.root, newest.First) {
-		r.spread = spread{root: newest.First}
-	}
-	if r.spread.index == 0 && slices.ContainsFunc(shown.Roots, newest.Has) {
-		r.spread = spread{root: newest.First, index: view.Index, since: r.cfg.Clock.Now(), missing: "all clusters"}
-	}
-	r.everywhere = r.spread.index > 0 && r.spread.missing == "" && !view.Foreign
+	// Certificates that were issued with a longer --svid-ttl may outlast today's.
+	return keys.Activate(now, clock.Later(now.Add(r.cfg.TTL), issued.LastExpiry))
 }
 
 // withRenewedRoot adopts the renewed certificate that an older release has kept in the bundle alone.

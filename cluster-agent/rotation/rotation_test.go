@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -65,13 +66,12 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 					return
 				}
 				for _, c := range chains {
-					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...), inOrder(c, content(w.own).Roots)))
+					w.must(errors.Join(w.verify(c, content(w.peer).Roots...), w.verify(c, content(w.own).Roots...), inOrder(c, w.own)))
 				}
 			},
 		})
 		w.peerAway, w.noQuorum, w.diskErr = false, false, nil
 		w.pass(0)
-		w.pass(2 * day)
 		w.pass(2 * day)
 		if roots := content(w.peer).Roots; len(roots) != 1 || bundle.Fingerprint(roots[0]) != w.Status().Fingerprint {
 			t.Fatalf("the other cluster has %d roots at %+v", len(roots), w.Status())
@@ -79,61 +79,51 @@ func TestEveryCertificateStaysValid(t *testing.T) {
 	})
 }
 
-func TestFormerRootStaysWhileChainsLeadToIt(t *testing.T) {
-	for name, c := range map[string]struct {
-		peerAway, foreign bool
-		linkedDays        int
-	}{"all have the new root": {false, false, 1}, "a cluster is away": {true, false, 45}, "foreign trust domains": {false, true, 45}} {
-		w := newWorld(t)
-		w.peerAway, w.view.Foreign = c.peerAway, c.foreign
-		w.rotate()
-		began := w.clock.Now()
-		if w.pass(time.Hour); w.Status().RetiresAt.Sub(began) != time.Duration(c.linkedDays+1)*day {
-			t.Errorf("%s: %+v", name, w.Status())
-		}
-		w.pass(time.Duration(c.linkedDays)*day - time.Hour)
-		last := w.issue()
-		w.pass(time.Minute)
-		if next := w.issue(); len(last) != 2 || len(next) != 1 {
-			t.Errorf("%s: chains of %d and then %d certificates", name, len(last), len(next))
-		}
-		w.pass(day - time.Minute)
-		w.must(inOrder(last, content(w.own).Roots))
-		if w.pass(time.Hour); len(content(w.own).Roots) != 1 {
-			t.Errorf("%s: %+v", name, w.Status())
-		}
+func TestACopyOfTheRootsLasts45Days(t *testing.T) {
+	w := newWorld(t)
+	copied := content(w.own).Roots
+	w.rotate()
+	if w.pass(day + time.Second); len(content(w.own).Roots) != 1 || w.Status().Step != model.CASettled {
+		t.Errorf("the former key outlasts its certificates: %+v", w.Status())
+	}
+	w.pass(44*day - time.Second)
+	last := w.issue()
+	w.pass(time.Minute)
+	if next := w.issue(); len(next) != 1 {
+		t.Errorf("a chain of %d certificates after 45 days", len(next))
+	}
+	w.pass(day - time.Minute)
+	w.must(errors.Join(w.verify(last, copied...), inOrder(last, w.own)))
+	if w.pass(time.Second); len(content(w.own).LinkedRoots()) > 0 {
+		t.Error("applications trust the former root after the last chain has expired")
 	}
 }
 
-func TestRestoredAgentRevivesNoRoot(t *testing.T) {
+func TestACompromiseUnlinksFormerRoots(t *testing.T) {
 	w := newWorld(t)
 	w.rotate()
-	file, own := w.file, w.own
 	w.pass(2 * day)
-	w.pass(2 * day)
-	w.file, w.own = file, own
-	if w.restart(); len(content(w.own).Roots) != 1 || len(w.issue()) != 1 {
-		t.Errorf("%+v", w.Status())
+	w.replace()
+	for range 2 {
+		if b := content(w.own); len(b.Roots)+len(b.LinkedRoots()) != 1 || len(w.issue()) != 1 {
+			t.Errorf("%d roots, and %d linked ones", len(b.Roots), b.Linked)
+		}
+		w.pass(2 * day)
 	}
 }
 
-// 0.3.0 erased a former key after a day, and its proxies presented the cross-certificate for 45.
-func TestRotationByTheLastReleaseKeepsItsCrossCertificate(t *testing.T) {
+// 0.3.0 erased a former key without linking its root.
+func TestRotationByTheLastReleaseIsLinked(t *testing.T) {
 	w := newWorld(t)
-	w.peerAway = true
 	w.rotate()
 	keys := w.cfg.Signer.Keyring()
 	keys.Former[0].Private = nil
-	var err error
-	w.file, err = keys.Text()
-	w.must(err)
+	w.file = fixture.Must(keys.Text())
+	w.clock.Advance(40 * day)
 	w.restart()
-	w.pass(40 * day)
-	w.must(w.verify(w.issue(), content(w.peer).Roots...))
-	w.peerAway = false
-	w.pass(day)
-	w.pass(day)
-	w.must(inOrder(w.issue(), content(w.own).Roots))
+	if chain := w.issue(); len(chain) != 2 || inOrder(chain, w.own) != nil {
+		t.Errorf("a chain of %d certificates: %v", len(chain), inOrder(chain, w.own))
+	}
 }
 
 // The other cluster connects once a month, another one every sixth year, and tokens are up to four years old.

@@ -15,11 +15,7 @@ const patience = 30 * time.Minute
 func (r *Rotator) Status() model.CAStatus {
 	keys := r.cfg.Signer.Keyring()
 	s, issued := keys.Status(), r.cfg.Site.Issued(keys.Active.Certificate().SubjectKeyId)
-	p, view, now := r.told.Load(), r.cfg.Site.CAView(), r.cfg.Clock.Now()
-	s.Proxies, s.Renewed, s.RotatesAt, s.Waiting = issued.Proxies, issued.Renewed, r.scheduled(keys, view), p.waiting
-	if linked := keys.LinkedUntil(p.everywhere || !view.Foreign && now.Sub(s.Since) < spreadTime); !linked.IsZero() {
-		s.RetiresAt = later(linked, now).Add(r.cfg.TTL).UTC()
-	}
+	s.Proxies, s.Renewed, s.RotatesAt, s.Waiting = issued.Proxies, issued.Renewed, r.scheduled(keys, r.cfg.Site.CAView()), r.told.Load().waiting
 	_, s.Problem = r.problem(keys)
 	return s
 }

@@ -172,10 +172,10 @@ func (w *world) verify(chain [][]byte, roots ...[]byte) error {
 	return w.handshake(identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }, identity.PinClock(w.clock)), chain)
 }
 
-// inOrder verifies a chain as Java does: each certificate is signed by the next one, and the last by a root.
-func inOrder(chain, roots [][]byte) error {
+// inOrder verifies a chain as Java does: each certificate is signed by the next one, and the last by a root that applications get.
+func inOrder(chain [][]byte, signed model.SignedBundle) error {
 	for i, der := range chain {
-		issuers := roots
+		issuers := slices.Concat(content(signed).Roots, content(signed).LinkedRoots())
 		if i+1 < len(chain) {
 			issuers = chain[i+1 : i+2]
 		}

@@ -200,10 +200,8 @@ func TestRotation(t *testing.T) {
 			w.rotateWithKills(s)
 		}
 		for _, s := range rotated {
-			// The former keys' certificates expire meanwhile, but their roots stay for the cluster that is away.
-			expired := w.keyring(s).Former[0].Until
 			w.awaitCA(s, func(c rest.ClusterCA) bool {
-				return time.Now().After(expired) && c.Status.Step == model.CARetiring && slices.Equal(c.Pending, []model.ClusterName{model.ClusterName(away.Name)})
+				return c.Status.Step == model.CASettled && slices.Equal(c.Pending, []model.ClusterName{model.ClusterName(away.Name)})
 			})
 			w.restart(s)
 		}
@@ -212,7 +210,6 @@ func TestRotation(t *testing.T) {
 			w.awaitCA(s, func(c rest.ClusterCA) bool { return len(c.Pending)+len(c.Rejecting) == 0 })
 		}
 	}
-	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.Step == model.CASettled })
 	must(t, w.RaiseWorkloads(t.Context(), off, late))
 	w.reaches(off)
 	w.reaches(late)

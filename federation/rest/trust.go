@@ -29,6 +29,7 @@ type TrustDomain struct {
 type TrustBundle struct {
 	Sequence uint64        `json:"sequence" doc:"Increases with every new bundle"`
 	Roots    []TrustRoot   `json:"roots"`
+	Linked   [][]byte      `json:"linkedRoots,omitempty" doc:"Retired roots that unexpired certificate chains still lead to, as base64-encoded DER. Applications trust them, but proxies do not"`
 	JWTKeys  []TrustJWTKey `json:"jwtKeys,omitempty" doc:"The keys that verify JWT-SVIDs"`
 }
 
@@ -91,7 +92,7 @@ func trustDomain(v *state.View, c model.Cluster) TrustDomain {
 	if err != nil {
 		return out
 	}
-	out.Bundle = &TrustBundle{Sequence: content.Sequence, Roots: []TrustRoot{}}
+	out.Bundle = &TrustBundle{Sequence: content.Sequence, Roots: []TrustRoot{}, Linked: content.LinkedRoots()}
 	for _, k := range content.JWTKeys {
 		out.Bundle.JWTKeys = append(out.Bundle.JWTKeys, TrustJWTKey(k))
 	}

@@ -9,12 +9,8 @@ import (
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
-const (
-	// crossCarried is the longest time after a rotation for which new certificates carry the cross-certificate. It exceeds the longest outage from which an agent returns.
-	crossCarried = 45 * 24 * time.Hour
-	// maxLinked is the number of cross-certificates in a chain. It leaves room in the bundle for the roots that retire meanwhile.
-	maxLinked = 5
-)
+// crossCarried is the time after a rotation for which new certificates carry the cross-certificate. It exceeds the longest outage from which an agent returns.
+const crossCarried = 45 * 24 * time.Hour
 
 // Bundle returns the content of the cluster's bundle, without its name and sequence.
 func (r Keyring) Bundle() model.Bundle {
@@ -27,6 +23,10 @@ func (r Keyring) Bundle() model.Bundle {
 		b.CrossCertificates = append(b.CrossCertificates, keys[i-1].Cross)
 		if keys[i].Private == nil {
 			b.Retired = append(b.Retired, keys[i].Root)
+		}
+		// Another federation takes no more roots from a bundle endpoint.
+		if keys[i].Linked && len(b.Roots)+int(b.Linked) <= maxFormer {
+			b.Linked++
 		}
 	}
 	return b
@@ -52,24 +52,16 @@ func (r Keyring) Intermediates(now time.Time) [][]byte {
 	return r.crossPath(now)
 }
 
-// crossPath returns the cross-certificates that lead from the active key to the oldest linked one.
+// crossPath returns the cross-certificates that lead from the active key to those of the last crossCarried.
 func (r Keyring) crossPath(now time.Time) (chain [][]byte) {
-	for _, k := range r.lineage()[:min(len(r.Linked()), maxLinked)] {
+	keys := r.sound()
+	for _, k := range keys[:len(keys)-1] {
 		if now.Sub(k.Since) > crossCarried {
 			break
 		}
 		chain = append(chain, k.Cross)
 	}
 	return chain
-}
-
-// Linked returns the former keys to which the chains of new certificates lead, newest first. Their roots stay in the bundle, because a verifier that takes a
-// chain as it is given, such as Java's, needs the issuer of the last certificate.
-func (r Keyring) Linked() []Key {
-	if end := slices.IndexFunc(r.Former, func(k Key) bool { return k.Unlinked || k.Compromised }); end >= 0 {
-		return r.Former[:end]
-	}
-	return r.Former
 }
 
 // AgentChain returns the certificates that follow the agent's own towards its proxies. They lead back to former roots, as far as a chain's length allows, for

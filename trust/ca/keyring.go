@@ -43,12 +43,12 @@ type Key struct {
 	Cross []byte `json:"cross,omitempty"`
 	// Upstream is the chain from an upstream CA, the key's own certificate first.
 	Upstream [][]byte `json:"upstream,omitempty"`
-	// Since is the start of its last step. Until is the expiry of a former key's last certificate or, once it is Unlinked, of the last chain that leads to it.
+	// Since is the start of its last step, and Until the expiry of a former key's last certificate.
 	Since       time.Time `json:"since"`
 	Until       time.Time `json:"until,omitzero"`
 	Compromised bool      `json:"compromised,omitempty"`
-	// Unlinked is set when new chains no longer lead to a former key.
-	Unlinked bool `json:"unlinked,omitempty"`
+	// Linked is set while unexpired chains may lead to a key that was erased.
+	Linked bool `json:"linked,omitempty"`
 }
 
 // NewKeyring returns the keyring of a CA that has only its first key.

@@ -73,40 +73,13 @@ func (r Keyring) Activate(now, until time.Time) (Keyring, error) {
 	return next, err
 }
 
-// Unlink stops new chains from leading to the former keys that no peer needs any more. spread tells that every peer has had the active root, and until is the
-// expiry of the last certificate issued so far.
-func (r Keyring) Unlink(now, until time.Time, spread bool) Keyring {
-	linked := r.Linked()
-	keep := len(r.crossPath(now))
-	// Workloads that are cut off from their agents have the former root alone, for as long as their certificates last.
-	for spread && keep > 0 && now.After(linked[keep-1].Until) {
-		keep--
-	}
-	r.Former = slices.Clone(r.Former)
-	for i := keep; i < len(linked); i++ {
-		r.Former[i].Unlinked, r.Former[i].Until = true, until
-	}
-	return r
-}
-
-// Retire erases the former keys that a later bundle lists as retired, so that an agent restored from a backup does not publish their roots again.
-func (r Keyring) Retire(now time.Time, retired [][]byte) Keyring {
-	r.Former = slices.Clone(r.Former)
-	for i, k := range r.Former {
-		if k.Private != nil && (k.Unlinked || now.After(k.Until)) && slices.ContainsFunc(retired, k.Has) {
-			r.Former[i].Private, r.Former[i].Unlinked = nil, true
-		}
-	}
-	return r
-}
-
-// Age erases the former keys to which no valid chain leads, and renews the active root when a third of its life is left. A renewed root has the same name
+// Age erases the former keys whose certificates have expired, and renews the active root when a third of its life is left. A renewed root has the same name
 // and key, so nobody needs to hear of it for years.
 func (r Keyring) Age(now time.Time) (Keyring, error) {
 	r.Former = slices.Clone(r.Former)
 	for i, k := range r.Former {
-		if k.Unlinked && now.After(k.Until) {
-			r.Former[i].Private = nil
+		if now.After(k.Until) {
+			r.Former[i].Private, r.Former[i].Linked = nil, !k.Compromised && !now.After(k.Until.Add(crossCarried))
 		}
 	}
 	if r.Active.Certificate().NotAfter.Sub(now) >= RootTTL/3 {
@@ -117,17 +90,6 @@ func (r Keyring) Age(now time.Time) (Keyring, error) {
 		r.Active.Root, err = active.signOwn(now.Add(RootTTL))
 	}
 	return r, err
-}
-
-// LinkedUntil returns the time at which Unlink is due if every peer has the active root, or else if some may not. It is zero without a linked root in the bundle.
-func (r Keyring) LinkedUntil(spread bool) time.Time {
-	switch linked := r.Linked(); {
-	case len(linked) == 0 || linked[0].Private == nil:
-		return time.Time{}
-	case spread:
-		return linked[0].Until
-	}
-	return r.Active.Since.Add(crossCarried)
 }
 
 // Status returns the progress of the rotation, as far as the keys tell it.

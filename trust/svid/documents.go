@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,13 +29,13 @@ const (
 // EndpointID returns the SPIFFE ID with which all nodes serve the https_spiffe profile, so that they can share an address.
 func EndpointID(federation string) string { return "spiffe://" + federation + "/bundle-endpoint" }
 
-// MarshalBundle returns a bundle in the SPIFFE bundle format.
+// MarshalBundle returns a bundle in the SPIFFE bundle format, with its linked roots.
 func MarshalBundle(b model.Bundle) ([]byte, error) {
 	domain, err := spiffeid.TrustDomainFromString(b.TrustDomain)
 	if err != nil {
 		return nil, err
 	}
-	roots, err := x509.ParseCertificates(bytes.Join(b.Roots, nil))
+	roots, err := x509.ParseCertificates(bytes.Join(slices.Concat(b.Roots, b.LinkedRoots()), nil))
 	if err != nil {
 		return nil, fmt.Errorf("bundle of %s: %w", domain, err)
 	}

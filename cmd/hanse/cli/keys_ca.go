@@ -25,8 +25,8 @@ func newRotateCACommand(opts *client.Options) *cobra.Command {
 	var fingerprint string
 	cmd := &cobra.Command{
 		Use: "ca CLUSTER", Short: "Rotate the key of a cluster's CA", Args: daemon.OneArg("the cluster's name"), ValidArgsFunction: completeNames(opts, model.KindCluster),
-		Long: `The old key certifies the new one, proxies renew their certificates, and the old root leaves the bundle when no valid
-chain leads to it. No request fails. The command returns when all connected proxies have renewed. Agents also
+		Long: `The old key certifies the new one, proxies renew their certificates, and the old root leaves the bundle when its last
+certificate has expired. No request fails. The command returns when all connected proxies have renewed. Agents also
 rotate yearly by themselves. Make a new backup of the agent afterwards.
 
 --compromised withdraws the old key at once, in two runs. The first prepares a key, prints its fingerprint and exits

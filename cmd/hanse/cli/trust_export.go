@@ -143,6 +143,7 @@ func memberBundle(ctx context.Context, c *client.Client, cluster string) (model.
 		}
 		b.Roots = append(b.Roots, root.Certificate)
 	}
+	b.Roots = append(b.Roots, domain.Bundle.Linked...)
 	for _, k := range domain.Bundle.JWTKeys {
 		b.JWTKeys = append(b.JWTKeys, model.JWTKey(k))
 	}
