@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/x509"
 	"slices"
+
+	"github.com/hanse-mesh/hanse/internal/pki"
 )
 
 // paths orders the certificates that an agent of any release has sent, the leaf first.
@@ -20,7 +22,7 @@ func paths(issued, roots []*x509.Certificate) (served, upstream []*x509.Certific
 	served = issued[:1]
 	for _, path := range [][]*x509.Certificate{upstream, other} {
 		for n := len(served) + 1; n <= len(path); n++ {
-			if slices.ContainsFunc(roots, func(root *x509.Certificate) bool { return signed(root, path[n-1]) }) {
+			if slices.ContainsFunc(roots, func(root *x509.Certificate) bool { return pki.Signed(root, path[n-1]) }) {
 				served = path[:n]
 			}
 		}
@@ -34,15 +36,11 @@ func follow(leaf *x509.Certificate, candidates []*x509.Certificate) (path, rest 
 	for _, c := range candidates {
 		switch {
 		case bytes.Equal(c.RawIssuer, c.RawSubject):
-		case signed(c, path[len(path)-1]):
+		case pki.Signed(c, path[len(path)-1]):
 			path = append(path, c)
 		default:
 			rest = append(rest, c)
 		}
 	}
 	return path, rest
-}
-
-func signed(issuer, c *x509.Certificate) bool {
-	return bytes.Equal(c.RawIssuer, issuer.RawSubject) && issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }

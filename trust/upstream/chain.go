@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/pemtext"
+	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/internal/textfile"
 )
 
@@ -87,7 +88,7 @@ func order(certs []*x509.Certificate, key crypto.PublicKey) ([]*x509.Certificate
 	if at < 0 {
 		return nil, errors.New("the certificates are for another key: have the CA sign this cluster's latest request")
 	}
-	if signed(certs[at], certs[at]) {
+	if pki.Signed(certs[at], certs[at]) {
 		return nil, fmt.Errorf("%s is self-signed: have your CA sign the request", named(certs[at]))
 	}
 	var path, dropped []*x509.Certificate
@@ -101,10 +102,10 @@ func order(certs []*x509.Certificate, key crypto.PublicKey) ([]*x509.Certificate
 			}
 			return same
 		})
-		at = slices.IndexFunc(certs, func(issuer *x509.Certificate) bool { return signed(issuer, c) })
+		at = slices.IndexFunc(certs, func(issuer *x509.Certificate) bool { return pki.Signed(issuer, c) })
 	}
 	for _, c := range certs {
-		if !slices.ContainsFunc(dropped, func(o *x509.Certificate) bool { return signed(c, o) }) {
+		if !slices.ContainsFunc(dropped, func(o *x509.Certificate) bool { return pki.Signed(c, o) }) {
 			last := path[len(path)-1]
 			if slices.ContainsFunc(certs, func(issuer *x509.Certificate) bool { return unverifiable(issuer, last) }) {
 				return nil, fmt.Errorf("the signature of %s cannot be checked, because its algorithm or its issuer's key type is not supported. "+
@@ -114,10 +115,6 @@ func order(certs []*x509.Certificate, key crypto.PublicKey) ([]*x509.Certificate
 		}
 	}
 	return path, nil
-}
-
-func signed(issuer, c *x509.Certificate) bool {
-	return bytes.Equal(c.RawIssuer, issuer.RawSubject) && issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }
 
 // unverifiable reports whether a certificate names an issuer, but Go cannot check the signature.

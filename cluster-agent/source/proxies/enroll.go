@@ -15,6 +15,7 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -240,7 +241,7 @@ func (s *Site) admitEnrolment(e enrolment, since time.Time, intent *hansev1.Enro
 // store puts an enrolment in the place of its name's former one; s.mu is held.
 func (s *Site) store(e enrolment) {
 	held, known := s.enrolments[e.Workload]
-	e.JWTIssued, e.JWTUntil = later(e.JWTIssued, held.JWTIssued), later(e.JWTUntil, held.JWTUntil)
+	e.JWTIssued, e.JWTUntil = clock.Later(e.JWTIssued, held.JWTIssued), clock.Later(e.JWTUntil, held.JWTUntil)
 	s.enrolments[e.Workload] = e
 	s.versions.enrolments++
 	run.Signal(s.unsaved)
@@ -268,7 +269,7 @@ func (s *Site) makeRoom(now time.Time) error {
 		return nil
 	}
 	for id, e := range s.enrolments {
-		if (later(e.CertificateExpiry, e.JWTUntil).Before(now) || s.missed(e, now) || s.departed(e, now)) && !s.attached(id) {
+		if (clock.Later(e.CertificateExpiry, e.JWTUntil).Before(now) || s.missed(e, now) || s.departed(e, now)) && !s.attached(id) {
 			s.unenrol(id)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -85,7 +86,7 @@ func (s *Site) Issued(keyID []byte) (out Issued) {
 	}
 	slices.Sort(out.Older)
 	for _, e := range s.enrolments {
-		out.LastExpiry = later(out.LastExpiry, e.lastExpiry())
+		out.LastExpiry = clock.Later(out.LastExpiry, e.lastExpiry())
 	}
 	out.Revocations = slices.ContainsFunc(s.revoked.Workloads, func(w model.RevokedWorkload) bool {
 		// A machine's name stays in the list for ever, but not in the CRL.

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -28,18 +29,11 @@ func (e enrolment) unexpired(now time.Time) []certificate {
 
 // lastExpiry returns the time at which the last certificate that the agent knows of expires.
 func (e enrolment) lastExpiry() time.Time {
-	last := later(e.CertificateExpiry, e.UnlistedUntil)
+	last := clock.Later(e.CertificateExpiry, e.UnlistedUntil)
 	for _, c := range e.Certificates {
-		last = later(last, c.NotAfter)
+		last = clock.Later(last, c.NotAfter)
 	}
 	return last
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // mayHaveAnother returns an error, as a status, if the workload has too many certificates: a revocation must list them all.
@@ -91,7 +85,7 @@ func (s *Site) holder(who peer) (_ enrolment, err error) {
 			"workload %q is enrolled with another key: this machine's enrollment was replaced, or a copy of its key was used to renew it; enroll it with a token", who.id)
 	}
 	if !e.lists(who.certificate.Serial) {
-		e.UnlistedUntil = later(e.UnlistedUntil, who.certificate.NotAfter)
+		e.UnlistedUntil = clock.Later(e.UnlistedUntil, who.certificate.NotAfter)
 		e = s.list(e, who.certificate)
 	}
 	return e, nil

@@ -134,7 +134,7 @@ func (s *Site) gaps(r model.RevokeRequest, ending []enrolment, now time.Time) (o
 	var until time.Time
 	for _, e := range ending {
 		if e.UnlistedUntil.After(now) {
-			unlisted, until = append(unlisted, e.Workload), later(until, e.UnlistedUntil)
+			unlisted, until = append(unlisted, e.Workload), clock.Later(until, e.UnlistedUntil)
 		}
 		if t := s.tokens[e.TokenID]; r.Token == "" && t != nil && t.usable(Use{}, now) == nil {
 			out = append(out, fmt.Sprintf("its token can enroll %d more workloads under other names: if the machine was compromised, run 'hanse token revoke %s'",
@@ -158,7 +158,7 @@ func (s *Site) covering(w model.RevokedWorkload, e enrolment, groups hashes) mod
 		w.Namespace, w.ServiceAccount = e.Namespace, e.ServiceAccount
 	}
 	// An agent that was restored may not know of the newest certificate. Peers' clocks may be behind.
-	w.Until = later(w.Until, later(e.lastExpiry(), now.Add(s.cfg.SVIDTTL)).Add(model.CertificateSkew).Truncate(time.Millisecond).UTC())
+	w.Until = clock.Later(w.Until, clock.Later(e.lastExpiry(), now.Add(s.cfg.SVIDTTL)).Add(model.CertificateSkew).Truncate(time.Millisecond).UTC())
 	for _, c := range e.unexpired(now) {
 		w.Serials = including(w.Serials, c.Serial)
 	}
@@ -277,7 +277,7 @@ func united(list, other model.Revocations) model.Revocations {
 	for _, w := range other.Workloads {
 		if i, known := workloads[subject{w.Workload, w.Generation}]; known {
 			held := &list.Workloads[i]
-			held.Until, held.Serials = later(held.Until, w.Until), including(held.Serials, w.Serials...)
+			held.Until, held.Serials = clock.Later(held.Until, w.Until), including(held.Serials, w.Serials...)
 			held.KeyHashes, held.Permanent, held.PodUID = including(held.KeyHashes, w.KeyHashes...), held.Permanent || w.Permanent, cmp.Or(held.PodUID, w.PodUID)
 		} else {
 			list.Workloads = append(list.Workloads, w)
