@@ -31,6 +31,9 @@ const (
 // RevocationProtocol is the first protocol version in which agents revoke workloads, and are sent the revocations of all members.
 const RevocationProtocol = 6
 
+// SubjectCommands is the first command version at which agents keep a workload's name out of the subject of its proxy's certificate.
+const SubjectCommands = 7
+
 // The questions about revocations.
 const (
 	// QueryTokens lists a site's workload tokens: WorkloadTokensRequest, WorkloadTokens.
@@ -74,7 +77,7 @@ type RevokedWorkload struct {
 // Active reports whether peers must still reject the workload's certificates.
 func (w RevokedWorkload) Active() bool { return !w.Until.IsZero() }
 
-// Subject returns the subject of the revoked proxy's certificates as Envoy prints it (RFC 2253).
+// Subject returns the subject that the revoked proxy's certificates had up to 0.3.0, as Envoy prints it (RFC 2253).
 func (w RevokedWorkload) Subject() string {
 	subject := "CN=" + w.Workload + ",O=Hanse"
 	if w.Generation == 0 {
@@ -83,9 +86,9 @@ func (w RevokedWorkload) Subject() string {
 	return "serialNumber=" + strconv.FormatUint(w.Generation, 10) + "," + subject
 }
 
-// ApplicationSerial returns the serialNumber attribute in the subject of a workload's application. It lets a revocation cover that certificate, without the
-// name that the machine has chosen.
-func ApplicationSerial(workload string, generation uint64) string {
+// SubjectSerial returns the serialNumber attribute in the subjects of a workload's certificates. It lets a revocation cover them without the name that the
+// machine has chosen.
+func SubjectSerial(workload string, generation uint64) string {
 	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Append(nil, workload, "/", generation)))
 }
 
@@ -173,10 +176,10 @@ func IsRevocationKey(key string) bool { return strings.HasPrefix(key, revocation
 
 // WorkloadCertificate describes a certificate that a site's CA has issued to a workload.
 type WorkloadCertificate struct {
-	// Workload is the common name of a proxy's certificate.
+	// Workload is its name at the site.
 	Workload string
 	SPIFFEID string
-	// Generation is the serialNumber attribute of the subject. It is 0, and left out, unless a workload of the same name was revoked before.
+	// Generation is 0 unless a workload of the same name was revoked before.
 	Generation uint64
 	// KeyHash is the SHA-256 of the public key, PKIX DER.
 	KeyHash  []byte
@@ -257,4 +260,6 @@ type RevocationsHeld struct {
 	Number uint64 `json:"number"`
 	// Sessions is an upper bound of the TCP connections of the site's callers that another revocation of that cluster closes.
 	Sessions uint64 `json:"sessions"`
+	// Streams is set by agents that recognize a workload by its SubjectSerial, and close its HTTP streams.
+	Streams bool `json:"streams,omitempty"`
 }

@@ -55,7 +55,7 @@ func (a *agentParts) revocationsHeld(ctx context.Context, q model.RevocationsReq
 	defer cancel()
 	for a.core.RevocationsOf(q.Cluster) < q.Number && clock.Sleep(ctx, a.clock, revocationsPoll) == nil {
 	}
-	held := model.RevocationsHeld{Number: a.core.RevocationsOf(q.Cluster), Sessions: a.sessionsEndedBy(q.Cluster)}
+	held := model.RevocationsHeld{Number: a.core.RevocationsOf(q.Cluster), Sessions: a.sessionsEndedBy(q.Cluster), Streams: true}
 	if q.Number > 0 {
 		// The response acknowledges the list.
 		a.core.Save()

@@ -133,6 +133,7 @@ func (r *Rotator) Step(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	view := r.cfg.Site.CAView()
+	r.cfg.Signer.Rollback.Store(view.Rollback)
 	keys, err := r.advance(r.cfg.Signer.Keyring(), view)
 	if err == nil {
 		err = r.store(ctx, keys)

@@ -17,6 +17,8 @@ type CAView struct {
 	Confirmed string
 	// Committed is set once no node can return to a release without rotations.
 	Committed bool
+	// Rollback is set until the upgrade from 0.3.0 is committed.
+	Rollback bool
 	// Foreign is set if there are foreign trust domains, which poll for the bundle.
 	Foreign bool
 }
@@ -30,7 +32,7 @@ func (c *Core) CAView() CAView {
 	}
 	return CAView{
 		Index: c.view.Index, Bundle: c.view.Bundles[c.cfg.Member.TrustDomain], Confirmed: c.own().ConfirmedCA,
-		Committed: c.view.CommandVersion() >= model.CACommands, Foreign: len(c.foreign) > 0,
+		Committed: c.view.CommandVersion() >= model.CACommands, Rollback: c.view.CommandVersion() < model.SubjectCommands, Foreign: len(c.foreign) > 0,
 	}
 }
 

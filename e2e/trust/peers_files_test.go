@@ -14,8 +14,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/keypair/keypairtest"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/pemtext"
+	"github.com/hanse-mesh/hanse/trust/ca"
 )
 
 // fileServers are nginx and PostgreSQL, which use the files of eu.
@@ -101,7 +106,7 @@ func (w *peerWorld) startPostgreSQL() {
 	must(w.t, w.sh("mkdir .postgresql; "+asNobody+"$(pg_config --bindir)/initdb -D db --username=owner --no-sync --no-locale"))
 	for name, text := range map[string]string{
 		".postgresql/root.crt": string(pair.Chain), "db/server.crt": string(pair.Chain), "db/server.key": string(pair.Key),
-		"db/pg_hba.conf": "local all all trust" + w.example("# pg_hba.conf"), "db/pg_ident.conf": strings.Replace(w.example("# pg_ident.conf"), "shop/cart", "shop/web", 1),
+		"db/pg_hba.conf": "local all all trust\nhostssl all owner all cert" + w.example("# pg_hba.conf"), "db/pg_ident.conf": strings.Replace(w.example("# pg_ident.conf"), "shop/cart", "shop/web", 1),
 	} {
 		w.write(name, text)
 	}
@@ -138,7 +143,8 @@ func (w *peerWorld) login(dir, user string) error {
 	return w.sh(strings.NewReplacer("/run/hanse-proxy/svid/", dir+"/", "user=cart", "user="+user).Replace(w.example("install -m")))
 }
 
-// nameGrantsNothing enrolls a machine of another namespace under the name of the database's superuser. Its files are for all users, as in a pod.
+// nameGrantsNothing enrolls a machine of another namespace under the name of the database's superuser, who has no name map.
+// Its files are for all users, as in a pod.
 func (w *peerWorld) nameGrantsNothing() {
 	token, err := w.WorkloadToken(w.t.Context(), "eu", "--namespace", "sandbox", "--service-account", "web")
 	must(w.t, err)
@@ -151,5 +157,13 @@ func (w *peerWorld) nameGrantsNothing() {
 	}
 	w.Processes.Kill("owner")
 	must(w.t, w.sh(fmt.Sprintf("mkdir proxy; cat %s/svid.pem %[1]s/key.pem >proxy/svid_combined.pem", w.Data("owner"))))
+	must(w.t, svidFails(w.login(filepath.Join(w.dir, "proxy"), "owner"), "certificate authentication failed"))
+
+	// The machine can also ask as a proxy of 0.3.0 does.
+	signer, key := &ca.WorkloadSigner{Clock: clock.Real{}}, fixture.Key()
+	signer.Set(w.keys())
+	chain, _, err := signer.Issue(fixture.CSR(key), model.WorkloadCertificate{Workload: "owner", SPIFFEID: model.WorkloadID(w.eu.id.TrustDomain().Name(), "sandbox", "web")}, time.Hour)
+	must(w.t, err)
+	w.write("proxy/svid_combined.pem", string(pemtext.Encode(chain[0]))+string(fixture.KeyPEM(key)))
 	must(w.t, svidFails(w.login(filepath.Join(w.dir, "proxy"), "owner"), "certificate authentication failed"))
 }

@@ -173,6 +173,8 @@ func (s *service) addReach(ctx context.Context, out *model.Revoked) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s may accept the certificates until its agent is connected: %v", c, failures[i]))
 		case held[i].Number < q.Number:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s has not received the revocation yet, and accepts the certificates until it does", c))
+		case !held[i].Streams:
+			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s runs an older release, in which open HTTP connections and streams can continue: restart its proxies to end them", c))
 		}
 	}
 }

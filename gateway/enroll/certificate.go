@@ -18,6 +18,7 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -111,8 +112,8 @@ func (c *Client) stored() (use func(), err error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case leaf.Subject.CommonName != c.cfg.Workload && c.cfg.Workload != "":
-		return nil, fmt.Errorf("the stored certificate belongs to workload %q", leaf.Subject.CommonName)
+	case workloadOf(leaf) != c.cfg.Workload && c.cfg.Workload != "":
+		return nil, fmt.Errorf("the stored certificate belongs to workload %q", workloadOf(leaf))
 	case !now.Before(leaf.NotAfter):
 		return nil, fmt.Errorf("the stored certificate expired at %s", leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
@@ -304,8 +305,13 @@ func (c *Client) hasProof() bool { return c.isPod() || c.cfg.Prove != nil }
 // adoptName names a machine after its first certificate. That happens in Ensure, before other goroutines read the name.
 func (c *Client) adoptName(leaf *x509.Certificate) {
 	if c.cfg.Workload == "" {
-		c.cfg.Workload = leaf.Subject.CommonName
+		c.cfg.Workload = workloadOf(leaf)
 	}
+}
+
+func workloadOf(leaf *x509.Certificate) string {
+	name, _, _ := pki.Workload(leaf.Subject, leaf.Extensions)
+	return name
 }
 
 func (c *Client) hasToken() bool { return c.hasProof() || c.cfg.TokenID != "" }
@@ -323,8 +329,11 @@ func (c *Client) reject(err error) {
 }
 
 func (c *Client) csr(key crypto.Signer) ([]byte, error) {
-	der, err := x509.CreateCertificateRequest(rand.Reader,
-		&x509.CertificateRequest{Subject: pkix.Name{CommonName: c.cfg.Workload}}, key)
+	workload, err := pki.WorkloadExtension(c.cfg.Workload, 0)
+	if err != nil {
+		return nil, fmt.Errorf("create a certificate request: %w", err)
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{ExtraExtensions: []pkix.Extension{workload}}, key)
 	if err != nil {
 		return nil, fmt.Errorf("create a certificate request: %w", err)
 	}

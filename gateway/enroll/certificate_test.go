@@ -25,7 +25,7 @@ func TestEnrolsOnceAndLoadsAfterwards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id := leaf.URIs[0].String(); id != "spiffe://hamburg.example/ns/shop/sa/default" || leaf.Subject.CommonName != "vm-1" {
+	if id := leaf.URIs[0].String(); id != "spiffe://hamburg.example/ns/shop/sa/default" || workloadOf(leaf) != "vm-1" {
 		t.Errorf("certificate is for %s, %s", id, leaf.Subject)
 	}
 	// Without a token and without an agent: the stored certificate is enough.

@@ -5,6 +5,7 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"net"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/freeport"
+	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
@@ -36,7 +38,7 @@ func newAuthority() *authority { return &authority{fixture.SelfSigned(fixture.Ro
 
 func (a *authority) sign(public crypto.PublicKey, spiffeID, name string, ttl time.Duration) [][]byte {
 	leaf := fixture.Leaf(spiffeID)
-	leaf.Subject.CommonName, leaf.IPAddresses = name, []net.IP{net.IPv4(127, 0, 0, 1)}
+	leaf.ExtraExtensions, leaf.IPAddresses = []pkix.Extension{fixture.Must(pki.WorkloadExtension(name, 0))}, []net.IP{net.IPv4(127, 0, 0, 1)}
 	leaf.NotBefore, leaf.NotAfter = time.Now().Add(-time.Minute), time.Now().Add(ttl)
 	return [][]byte{a.Sign(leaf, public).Raw}
 }

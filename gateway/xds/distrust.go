@@ -39,9 +39,9 @@ func (b *builder) distrusted(domains []string) []*fieldRule {
 		for _, w := range use(b, revokedIn{d}) {
 			reasons = append(reasons, inputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: w.Subject()}}))
-			application := "serialNumber=" + model.ApplicationSerial(w.Workload, w.Generation) + ","
+			serial := "serialNumber=" + model.SubjectSerial(w.Workload, w.Generation) + ","
 			reasons = append(reasons, inputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
-				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: application}}))
+				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: serial}}))
 		}
 		if len(reasons) > 0 {
 			byDomain[spiffeScheme+d+"/"] = nested(firstOf([]*fieldRule{decision(anyOf(reasons...), model.ReasonRevoked, rbacv3.RBAC_DENY)}, nil))

@@ -26,7 +26,10 @@ import (
 )
 
 // siteCA is the CA of cluster alpha, as an agent has it.
-type siteCA struct{ *ca.Authority }
+type siteCA struct {
+	*ca.Authority
+	naming ca.Naming
+}
 
 func newSiteCA(t *testing.T) siteCA {
 	t.Helper()
@@ -34,7 +37,7 @@ func newSiteCA(t *testing.T) siteCA {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return siteCA{a}
+	return siteCA{a, ca.InExtension}
 }
 
 func (a siteCA) bundle() model.Bundle {
@@ -50,7 +53,7 @@ type enrolled struct {
 func (a siteCA) enrol(t *testing.T, name string, generation uint64) enrolled {
 	t.Helper()
 	key := fixture.Key()
-	chain, err := a.Issue(ca.LeafRequest{PublicKey: key.Public(), SPIFFEID: webID, CommonName: name, Generation: generation, TTL: time.Hour, Now: time.Now()})
+	chain, err := a.Issue(ca.LeafRequest{PublicKey: key.Public(), SPIFFEID: webID, CommonName: name, Generation: generation, Naming: a.naming, TTL: time.Hour, Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,9 +233,9 @@ func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 func testRevoked(t *testing.T, d *distrustingEnvoy, alpha siteCA) {
 	sibling, _ := d.connect(alpha.enrol(t, "web-1", 0))
 	var entries []model.RevokedWorkload
-	// The second one has the name of the first.
-	for _, generation := range []uint64{0, 1893553445000} {
-		c := alpha.enrol(t, "web-2", generation)
+	// All have the same name.
+	for i, naming := range []ca.Naming{ca.InSubject, ca.InSubject, ca.InExtension, ca.InSecondName} {
+		c := siteCA{alpha.Authority, naming}.enrol(t, "web-2", uint64(i)*1893553445000)
 		web, session := d.connect(c)
 		entries = append(entries, c.entry)
 		d.in.Revoked = alpha.revoke(t, entries...)

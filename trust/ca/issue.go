@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"net"
@@ -19,6 +20,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/pki"
 )
 
 // maxCSR is the largest certificate request, in bytes.
@@ -32,16 +34,29 @@ type LeafRequest struct {
 	// SPIFFEID is the one URI name; it lies in the authority's trust domain and has a path.
 	SPIFFEID   string
 	CommonName string
-	// Generation, unless it is 0, is the serialNumber attribute of the subject: see model.WorkloadCertificate.
+	// Generation is that of model.WorkloadCertificate.
 	Generation uint64
+	Naming     Naming
 	DNSNames   []string
 	IPs        []net.IP
-	// Application marks a certificate whose key an application holds: see identity.WorkloadPeer. Its subject does not show CommonName.
+	// Application marks a certificate whose key an application holds: see identity.WorkloadPeer. Its subject is always that of InExtension.
 	Application bool
 	// TTL is counted from Now; the certificate never outlives its issuer.
 	TTL time.Duration
 	Now time.Time
 }
+
+// Naming tells where a certificate has the CommonName and Generation of its request.
+type Naming uint8
+
+const (
+	// InSubject is for names that Hanse has granted, and for workloads while their agent can roll back to 0.3.0.
+	InSubject Naming = iota
+	// InExtension gives the subject only the granted identity, and a hash by which Envoys recognize a revoked workload.
+	InExtension
+	// InSecondName is InExtension for a proxy of 0.3.0, which reads its name from the last common name. PostgreSQL reads the first.
+	InSecondName
+)
 
 // IntermediateOptions describe a subordinate CA's certificate.
 type IntermediateOptions struct {
@@ -81,29 +96,41 @@ func (a *Authority) issue(r LeafRequest) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	usage := x509.KeyUsageDigitalSignature
-	if r.Application {
-		usage |= x509.KeyUsageKeyAgreement
-	}
-	return a.sign(&x509.Certificate{
+	template := &x509.Certificate{
 		SerialNumber:          serial,
-		Subject:               r.subject(id),
 		NotBefore:             r.Now.Add(-Skew),
 		NotAfter:              notAfter,
 		BasicConstraintsValid: true,
-		KeyUsage:              usage,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:                  []*url.URL{id.URL()},
 		DNSNames:              r.DNSNames,
 		IPAddresses:           r.IPs,
-	}, public)
+	}
+	if r.Application {
+		template.KeyUsage |= x509.KeyUsageKeyAgreement
+	}
+	if template.Subject = r.subject(id); r.Naming != InSubject {
+		workload, err := pki.WorkloadExtension(r.CommonName, r.Generation)
+		if err != nil {
+			return nil, err
+		}
+		template.ExtraExtensions = []pkix.Extension{workload}
+	}
+	return a.sign(template, public)
 }
+
+var oidCommonName, oidSerialNumber = asn1.ObjectIdentifier{2, 5, 4, 3}, asn1.ObjectIdentifier{2, 5, 4, 5}
 
 func (r LeafRequest) subject(id spiffeid.ID) pkix.Name {
 	subject := pkix.Name{CommonName: r.CommonName, Organization: []string{"Hanse"}}
-	if r.Application {
-		subject.CommonName, subject.SerialNumber = grantedName(id), model.ApplicationSerial(r.CommonName, r.Generation)
-	} else if r.Generation != 0 {
+	switch serial := model.SubjectSerial(r.CommonName, r.Generation); {
+	case r.Application || r.Naming == InExtension:
+		subject.CommonName, subject.SerialNumber = grantedName(id), serial
+	case r.Naming == InSecondName:
+		// These replace CommonName.
+		subject.ExtraNames = []pkix.AttributeTypeAndValue{{Type: oidCommonName, Value: grantedName(id)}, {Type: oidCommonName, Value: r.CommonName}, {Type: oidSerialNumber, Value: serial}}
+	case r.Generation != 0:
 		subject.SerialNumber = strconv.FormatUint(r.Generation, 10)
 	}
 	return subject

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
@@ -17,6 +18,8 @@ type WorkloadSigner struct {
 	// Authority is the CA until Set is called.
 	Authority *Authority
 	Clock     clock.Clock
+	// Rollback is set while the agent can return to 0.3.0, which reads a workload's name from the subject.
+	Rollback atomic.Bool
 
 	keys atomic.Pointer[signerKeys]
 }
@@ -52,7 +55,14 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 	if err != nil {
 		return nil, c, err
 	}
-	chain, err := active.Issue(LeafRequest{CSR: csr, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Application: c.Application, TTL: ttl, Now: now})
+	request, err := ParseCSR(csr)
+	if err != nil {
+		return nil, c, err
+	}
+	naming := s.naming(request, c)
+	chain, err := active.Issue(LeafRequest{
+		PublicKey: request.PublicKey, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Naming: naming, Application: c.Application, TTL: ttl, Now: now,
+	})
 	if err != nil {
 		return nil, c, err
 	}
@@ -65,6 +75,16 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 		return slices.Concat(chain[:1], r.Active.upstreamPath(), r.crossPath(now)), c, nil
 	}
 	return slices.Insert(chain, 1, r.Intermediates(now)...), c, nil
+}
+
+func (s *WorkloadSigner) naming(request *x509.CertificateRequest, c model.WorkloadCertificate) Naming {
+	switch _, _, extended := pki.Workload(request.Subject, request.Extensions); {
+	case s.Rollback.Load():
+		return InSubject
+	case extended || c.Application:
+		return InExtension
+	}
+	return InSecondName
 }
 
 // SignCRL returns each root's signature over the CRL that lists the serial numbers.

@@ -5,9 +5,9 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
-	"strconv"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/pki"
 )
 
 var errApplication = errors.New("the certificate is an application's, from the Workload API: only its proxy's is accepted")
@@ -30,10 +30,9 @@ func WorkloadPeer(ctx context.Context) (model.WorkloadCertificate, error) {
 // DescribeWorkload returns what a verified certificate says of a workload.
 func DescribeWorkload(cert *x509.Certificate) model.WorkloadCertificate {
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
-	// A subject without the attribute is of generation 0.
-	generation, _ := strconv.ParseUint(cert.Subject.SerialNumber, 10, 64)
+	workload, generation, _ := pki.Workload(cert.Subject, cert.Extensions)
 	return model.WorkloadCertificate{
-		Workload: cert.Subject.CommonName, SPIFFEID: name(cert), Generation: generation, KeyHash: sum[:], Serial: cert.SerialNumber.Bytes(), NotAfter: cert.NotAfter,
+		Workload: workload, SPIFFEID: name(cert), Generation: generation, KeyHash: sum[:], Serial: cert.SerialNumber.Bytes(), NotAfter: cert.NotAfter,
 		Application: isApplication(cert),
 	}
 }

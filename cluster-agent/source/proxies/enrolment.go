@@ -27,7 +27,7 @@ type enrolment struct {
 	KeyHash []byte `json:"keyHash"`
 	// PreviousKeyHash is the key before the last renewal. It may attach and repeat that renewal, as the response may have been lost.
 	PreviousKeyHash []byte `json:"previousKeyHash,omitempty"`
-	// Generation stands in the subject of its certificates: see model.WorkloadCertificate.
+	// Generation is in its certificates: see model.WorkloadCertificate.
 	Generation uint64 `json:"generation,omitempty"`
 	// Certificates are the unexpired ones that were issued under its name, to any key.
 	Certificates []certificate `json:"certificates,omitempty"`
