@@ -62,7 +62,7 @@ func (s *rotatedSite) Use(keys ca.Keyring, own model.SignedBundle) error {
 	}
 	// Deferred, because Introduce resets it.
 	defer s.core.ExpectOwnCA(replacement)
-	expiry := keys.Status().UpstreamExpiry
+	expiry := s.siteCA.UpstreamExpiry()
 	if err := s.certifySelf(keys); err != nil || bytes.Equal(own.Statement, s.used) && expiry.Equal(s.upstreamExpiry) {
 		return err
 	}

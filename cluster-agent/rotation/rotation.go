@@ -134,6 +134,7 @@ func (r *Rotator) Step(ctx context.Context) error {
 	defer r.mu.Unlock()
 	view := r.cfg.Site.CAView()
 	r.cfg.Signer.Rollback.Store(view.Rollback)
+	r.cfg.Signer.MembersOnly.Store(view.Index > 0 && !view.Foreign && !view.Rollback)
 	keys, err := r.advance(r.cfg.Signer.Keyring(), view)
 	if err == nil {
 		err = r.store(ctx, keys)

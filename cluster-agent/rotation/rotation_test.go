@@ -204,6 +204,22 @@ func TestUpstreamCA(t *testing.T) {
 	w.must(w.verify(w.issue(), w.company.Root()))
 }
 
+func TestOnlyForeignTrustDomainsGetTheUpstreamChain(t *testing.T) {
+	w := newWorld(t)
+	w.company = w.root()
+	w.restart()
+	w.pass(0)
+	w.pass(0)
+	if w.must(inOrder(w.issue(), w.own)); w.Status().Upstream == "" || !w.cfg.Signer.UpstreamExpiry().IsZero() {
+		t.Errorf("proxies are asked for a chain until %s: %+v", w.cfg.Signer.UpstreamExpiry(), w.Status())
+	}
+	w.view.Foreign = true
+	w.step()
+	if w.must(w.verify(w.issue(), w.company.Root())); w.cfg.Signer.UpstreamExpiry().IsZero() {
+		t.Error("proxies are not asked to renew")
+	}
+}
+
 func TestRestoredAgentWithdrawsNoRoot(t *testing.T) {
 	w := newWorld(t)
 	file, own := w.file, w.own

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
 	"log/slog"
@@ -18,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -157,7 +159,9 @@ func (w *world) Check(context.Context) error { return w.upstreamErr }
 
 // issue returns a new chain as an Envoy presents it.
 func (w *world) issue() [][]byte {
-	chain, _, err := w.cfg.Signer.Issue(fixture.CSR(fixture.Key()), model.WorkloadCertificate{SPIFFEID: model.WorkloadID(domain, model.SystemNamespace, model.AgentServiceAccount)}, day)
+	request := &x509.CertificateRequest{ExtraExtensions: []pkix.Extension{fixture.Must(pki.WorkloadExtension("", 0))}}
+	csr := fixture.Must(x509.CreateCertificateRequest(rand.Reader, request, fixture.Key()))
+	chain, _, err := w.cfg.Signer.Issue(csr, model.WorkloadCertificate{SPIFFEID: model.WorkloadID(domain, model.SystemNamespace, model.AgentServiceAccount)}, day)
 	w.must(err)
 	return chain[:len(chain)-1]
 }

@@ -4,6 +4,7 @@ package trust
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +13,10 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/trust/foreign/foreigntest"
 )
 
 // fails runs a command that must fail with a text.
@@ -21,6 +24,18 @@ func (w *triangle) fails(line, says string) {
 	w.t.Helper()
 	if _, err := w.Run(w.t.Context(), strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), says) {
 		w.t.Errorf("hanse %s: %v; want %q", line, err, says)
+	}
+}
+
+// declareForeign adds a ForeignTrustDomain, for which proxies present the chain to their upstream CA. It returns the function that deletes it.
+func declareForeign(t *testing.T, f *local.Federation) (remove func()) {
+	file, roots := f.Data("foreign.yaml"), foreigntest.PEM(foreigntest.NewCA(t).Root.Raw)
+	must(t, os.WriteFile(file, fmt.Appendf(nil, "{kind: ForeignTrustDomain, name: partner, spec: {trustDomain: %s, bundle: %q}}", foreigntest.Domain, roots), 0o600))
+	_, err := f.Run(t.Context(), "apply", "-f", file)
+	must(t, err)
+	return func() {
+		_, err := f.Run(t.Context(), "delete", "foreigntrustdomain", "partner", "--yes")
+		must(t, err)
 	}
 }
 
@@ -62,7 +77,14 @@ func TestOwnCAByFiles(t *testing.T) {
 	w.fails(install+" -f "+filepath.Join(dir, "root.key"), "only certificates")
 	w.run(install)
 	chain := filepath.Join(w.Data(eu.app.Name), "svid.pem")
-	sh("openssl verify -CAfile root.pem -untrusted "+chain+" "+chain, "")
+	verifies := func(flags ...string) {
+		suite.Until(w.t, func() error {
+			return exec.CommandContext(t.Context(), "openssl", append(append([]string{"verify"}, flags...), "-CAfile", filepath.Join(dir, "root.pem"), "-untrusted", chain, chain)...).Run()
+		})
+	}
+	// The next regular renewal is days away.
+	declareForeign(t, w.Federation)
+	verifies()
 
 	first := w.keyring(eu).Status()
 	sh("cp eu.pem first.pem; "+sign+"-days 60; openssl crl2pkcs7 -nocrl -certfile eu.pem -certfile root.pem -outform der -out eu.p7b; "+
@@ -72,10 +94,7 @@ func TestOwnCAByFiles(t *testing.T) {
 		t.Errorf("%+v is no renewal of %+v", is, first)
 	}
 	// The first intermediate expires before the workload's certificate, which must therefore be replaced.
-	later := strconv.FormatInt(first.UpstreamExpiry.Unix()+1, 10)
-	suite.Until(w.t, func() error {
-		return exec.CommandContext(t.Context(), "openssl", "verify", "-attime", later, "-CAfile", filepath.Join(dir, "root.pem"), "-untrusted", chain, chain).Run()
-	})
+	verifies("-attime", strconv.FormatInt(first.UpstreamExpiry.Unix()+1, 10))
 	w.fails("ca install eu -f "+filepath.Join(dir, "first.pem"), "older than")
 	w.fails("keys rotate ca eu", "--self-signed")
 	sh(sign+"-subj /CN=eu", w.run("ca request eu"))

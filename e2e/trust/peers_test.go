@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -49,6 +50,7 @@ func TestIdentities(t *testing.T) {
 	w.startLibraries(w.eu)
 	w.startLibraries(w.us)
 	w.startFileServers()
+	w.write("first.pem", string(w.read(w.eu.file("bundle.pem"))))
 	w.phase("before a rotation", func() {})
 	w.nameGrantsNothing()
 	w.phase("a rotation", func() { w.run(t, "keys", "rotate", "ca", "eu") })
@@ -57,7 +59,7 @@ func TestIdentities(t *testing.T) {
 	w.phase("leaving the own CA", func() { w.run(t, "keys", "rotate", "ca", "eu", "--self-signed") })
 }
 
-// phase makes handshakes during a change, until the former root has left the applications' bundles.
+// phase makes handshakes during a change, until the former key is erased and the applications know that.
 func (w *peerWorld) phase(name string, change func()) {
 	before, done := w.handshakes, make(chan struct{})
 	go func() { defer close(done); change() }()
@@ -79,12 +81,19 @@ func (w *peerWorld) retired(changed <-chan struct{}) error {
 	default:
 		return errors.New("the command is running")
 	}
-	active := w.keys().Active
+	if step := w.keys().Status().Step; step != model.CASettled {
+		return fmt.Errorf("the rotation is %s", step)
+	}
+	var held struct {
+		Domains map[string]struct {
+			Sequence uint64 `json:"spiffe_sequence"`
+		} `json:"trust_domains"`
+	}
+	published, _ := w.printedBundle(w.t, w.eu.id.TrustDomain()).SequenceNumber()
 	for _, a := range []*svidApp{w.eu, w.us} {
-		b, err := a.source.GetX509BundleForTrustDomain(w.eu.id.TrustDomain())
-		must(w.t, err)
-		if roots := b.X509Authorities(); len(roots) != 1 || !active.Has(roots[0].Raw) {
-			return fmt.Errorf("%s has %d roots of eu", a.name, len(roots))
+		must(w.t, json.Unmarshal(w.read(a.file("bundles.json")), &held))
+		if is := held.Domains[w.eu.id.TrustDomain().Name()].Sequence; is != published {
+			return fmt.Errorf("%s has bundle %d of eu, not %d", a.name, is, published)
 		}
 	}
 	return nil
@@ -110,16 +119,15 @@ func (w *peerWorld) round() error {
 		}
 	}
 	try("psql", w.login(w.eu.dir, "cart"))
-	envoy := func(client string) error {
-		return w.clients[client](fmt.Sprint(w.cart.Inbound), model.PassthroughSNI(model.ServiceKey{Namespace: "shop", Name: "cart"}, local.HTTPPort))
-	}
-	try("go-spiffe to Envoy", envoy("go-spiffe in eu"))
-	try("OpenSSL to Envoy", envoy("OpenSSL in eu"))
-	// Under an own CA, a proxy's chain ends at the company's root.
-	if _, company := os.Stat(filepath.Join(w.dir, "root.pem")); company != nil {
-		try("java-spiffe to Envoy", envoy("java-spiffe in eu"))
-	}
+	try("go-spiffe to Envoy", w.envoy("go-spiffe in eu"))
+	try("OpenSSL to Envoy", w.envoy("OpenSSL in eu"))
+	try("java-spiffe to Envoy", w.envoy("java-spiffe in eu"))
+	try("OpenSSL with the first bundle", w.sh("cp "+w.eu.file("svid.pem")+" now.pem; openssl verify -purpose sslclient -CAfile first.pem -untrusted now.pem now.pem"))
 	return errors.Join(failed...)
+}
+
+func (w *peerWorld) envoy(client string) error {
+	return w.clients[client](fmt.Sprint(w.cart.Inbound), model.PassthroughSNI(model.ServiceKey{Namespace: "shop", Name: "cart"}, local.HTTPPort))
 }
 
 func (w *peerWorld) startLibraries(a *svidApp) {
@@ -183,9 +191,14 @@ func (w *peerWorld) companyRootAlone() {
 	chain, _, err := svids[1].Marshal()
 	must(w.t, err)
 	w.write("hinted.pem", string(chain))
-	for _, file := range []string{"hinted.pem", w.eu.file("svid_upstream.pem"), w.Data(w.cart.Name + "/svid.pem")} {
-		must(w.t, w.sh("openssl verify -purpose sslclient -CAfile root.pem -untrusted "+file+" "+file))
+	verify := func(file string) error {
+		return w.sh("openssl verify -purpose sslclient -CAfile root.pem -untrusted " + file + " " + file)
 	}
+	must(w.t, verify("hinted.pem"), verify(w.eu.file("svid_upstream.pem")))
+	remove, proxy := declareForeign(w.t, w.Federation), w.Data(w.cart.Name+"/svid.pem")
+	suite.Until(w.t, func() error { return verify(proxy) })
+	remove()
+	suite.Until(w.t, func() error { return w.envoy("java-spiffe in eu") })
 }
 
 func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }

@@ -83,7 +83,8 @@ func (w vaultWorld) verify(mount, chain string) error {
 // adopted waits until a site's workload has a chain that OpenSSL verifies with a company's root alone.
 func (w vaultWorld) adopted(s *corner, mount string) {
 	w.t.Helper()
-	w.awaitCA(s, func(c rest.ClusterCA) bool { return c.Status.Upstream == "CN="+mount })
+	w.awaitCA(s, func(c rest.ClusterCA) bool { return c.Status.Upstream == "CN="+mount && c.Status.Next == "" })
+	defer declareForeign(w.t, w.Federation)()
 	suite.Until(w.t, func() error { return w.verify(mount, filepath.Join(w.Data(s.app.Name), "svid.pem")) })
 }
 

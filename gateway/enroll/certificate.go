@@ -47,6 +47,8 @@ type certificate struct {
 	renewAt time.Time
 	// chainExpiry is the first expiry in its chain.
 	chainExpiry time.Time
+	// direct is set if its chain has only the root besides.
+	direct bool
 }
 
 // Ensure loads the stored certificate. It enrols with the token when there is no certificate for this key and workload, when it has expired, and when

@@ -24,15 +24,19 @@ func (c *Client) noteIssuer(chain [][]byte) {
 	certs, _ := x509.ParseCertificates(slices.Concat(chain...))
 	c.proxyState.issuer = string(certs[0].AuthorityKeyId)
 	c.cert.chainExpiry = slices.MinFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+	c.cert.direct = len(certs) <= 2
 	c.renewIfFormer()
 	// An agent that was restored from a backup signs with a former key again, and must not be asked without end.
 	c.formerIssuers = nil
 }
 
-// renewIfFormer brings the renewal forward if a former key has signed the certificate, or a former chain cuts its life short; c.mu is held.
+// renewIfFormer brings the renewal forward if a former key has signed the certificate, a former chain cuts its life short, or it lacks the upstream CA's
+// chain; c.mu is held.
 func (c *Client) renewIfFormer() {
-	cutShort := c.cert.chainExpiry.Before(c.cert.expiry) && c.cert.chainExpiry.Before(c.formerIssuers.GetUpstreamExpiry().AsTime())
-	if cutShort || slices.ContainsFunc(c.formerIssuers.GetKeyIds(), func(id []byte) bool { return string(id) == c.proxyState.issuer }) {
+	upstream := c.formerIssuers.GetUpstreamExpiry().AsTime()
+	cutShort := c.cert.chainExpiry.Before(c.cert.expiry) && c.cert.chainExpiry.Before(upstream)
+	lacking := c.cert.direct && upstream.After(c.cfg.Clock.Now())
+	if cutShort || lacking || slices.ContainsFunc(c.formerIssuers.GetKeyIds(), func(id []byte) bool { return string(id) == c.proxyState.issuer }) {
 		delay := rand.N(max(1, c.formerIssuers.GetWithin().AsDuration()))
 		c.cert.renewAt = clock.Sooner(c.cert.renewAt, c.cfg.Clock.Now().Round(0).Add(delay))
 		run.Signal(c.due)

@@ -20,6 +20,8 @@ type WorkloadSigner struct {
 	Clock     clock.Clock
 	// Rollback is set while the agent can return to 0.3.0, which reads a workload's name from the subject.
 	Rollback atomic.Bool
+	// MembersOnly is set if every peer is known to be a member, and so has the bundle. Others may trust only the root of the upstream CA.
+	MembersOnly atomic.Bool
 
 	keys atomic.Pointer[signerKeys]
 }
@@ -74,7 +76,19 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 	if c.Application {
 		return slices.Concat(chain[:1], r.Active.upstreamPath(), r.crossPath(now)), c, nil
 	}
+	if r.Active.Upstream != nil && naming == InExtension && s.MembersOnly.Load() {
+		// Java would need the upstream CA's root for its path. Older proxies keep the path, because they do not renew when it is needed again.
+		return chain, c, nil
+	}
 	return slices.Insert(chain, 1, r.Intermediates(now)...), c, nil
+}
+
+// UpstreamExpiry returns the end of the upstream CA's path; zero if proxies need none.
+func (s *WorkloadSigner) UpstreamExpiry() time.Time {
+	if s.MembersOnly.Load() {
+		return time.Time{}
+	}
+	return s.Keyring().Status().UpstreamExpiry
 }
 
 func (s *WorkloadSigner) naming(request *x509.CertificateRequest, c model.WorkloadCertificate) Naming {

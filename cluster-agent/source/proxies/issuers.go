@@ -20,8 +20,8 @@ const renewalSpacing = 5 * time.Millisecond
 // maxKeyID bounds a key identifier in a proxy's report, in bytes.
 const maxKeyID = 64
 
-// FollowCA signs the revocations with the CA's present keys, and asks the proxies whose certificates are from former ones, or have an upstream chain that
-// expires too soon, to renew.
+// FollowCA signs the revocations with the CA's present keys, and asks the proxies whose certificates are from former ones, or whose upstream chain is
+// missing or expires too soon, to renew.
 func (s *Site) FollowCA(formerKeyIDs [][]byte, upstreamExpiry time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
