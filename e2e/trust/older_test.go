@@ -32,4 +32,10 @@ func TestRotationWithOlderRelease(t *testing.T) {
 	w.awaitCA(eu, func(c rest.ClusterCA) bool { return c.Status.Step == model.CASettled })
 	w.reaches(near)
 	w.noneFailed(stop())
+
+	// Without a token, the proxy must find its name in the stored certificate.
+	w.Processes.Kill(near.Name)
+	near.Token = ""
+	must(t, old.StartWorkloadProxy(near), w.Await(t.Context(), near.Name, near.Health))
+	w.reaches(near)
 }
