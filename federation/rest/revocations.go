@@ -161,6 +161,10 @@ func (s *service) addReach(ctx context.Context, out *model.Revoked) {
 		q.Number = out.Number
 	}
 	held, failures := askAll[model.RevocationsHeld](ctx, s, clusters, revocationPatience, model.QueryRevocations, q)
+	if len(clusters) > model.ManyTrustDomains {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("among more than %d trust domains, gateways do not close the workload's HTTP streams to servers without a sidecar: "+
+			"stop its machine, or restart those gateways", model.ManyTrustDomains))
+	}
 	for i, c := range clusters {
 		// The site's own are in its answer.
 		if len(out.Workloads) > 0 && c != out.Cluster {

@@ -41,7 +41,8 @@ type Learner struct {
 	// hosts is the last Output.Hosts, and promoted has its addresses.
 	hosts    []xds.DirectoryEntry
 	promoted map[netip.Addr]bool
-	// strict and neighbourhoods are those of the table.
+	// servers, strict and neighbourhoods are those of the table.
+	servers        uint64
 	strict         bool
 	neighbourhoods []netip.Prefix
 	// listChanged, hostsAdded and hostsChanged are set while the last Output lacks a change. Added hosts wait until rested.
@@ -116,7 +117,8 @@ func (l *Learner) SetTable(t xds.Table, now time.Time) {
 		}
 		l.setEntry(d, e)
 	}
-	l.forgotten, l.strict, l.neighbourhoods = still, t.Strict, t.Neighbourhoods
+	l.hostsChanged = l.hostsChanged || t.Servers != l.servers
+	l.forgotten, l.servers, l.strict, l.neighbourhoods = still, t.Servers, t.Strict, t.Neighbourhoods
 }
 
 func (l *Learner) setEntry(d *destination, e xds.DirectoryEntry) {

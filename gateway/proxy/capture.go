@@ -113,7 +113,7 @@ func (c *Capture) Step() time.Time {
 	set, now := c.cfg.State.Relayed(), c.cfg.Clock.Now()
 	if table := set.Destinations(); table != c.table {
 		t := xds.ReadTable(table)
-		c.table, c.detect = table, t.Detect
+		c.table, c.detect, c.resources.Servers = table, t.Detect, t.Servers
 		c.learner.SetTable(t, now)
 		run.Signal(c.bypassChanged)
 	}

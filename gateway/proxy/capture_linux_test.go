@@ -4,15 +4,19 @@ import (
 	"bufio"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
@@ -368,4 +372,29 @@ func (s shop) awaitDrain() {
 		}
 		return nil
 	})
+}
+
+func TestARevocationClosesConnectionsToPodAddresses(t *testing.T) {
+	s := newShop(t)
+	s.await(map[string]exchange{"the server's listeners": {s.plain.get, web, fromPlain + " as="}})
+	first, _ := s.client.open(s.server.at(9100))
+	suite.Eventually(t, "the removal of the first connection's cluster", func() error {
+		return suite.Expect(!slices.ContainsFunc(s.client.state.snapshot().own[xds.ClusterType], func(c *xds.Resource) bool { return strings.HasPrefix(c.Name, xds.FirstPrefix) }), "it is left")
+	})
+	s.settle()
+	later, _ := s.client.open(s.server.at(9100))
+	s.change(func(in *snapshot.Inputs) {
+		admissions, _ := new(snapshot.Admissions).Next(snapshot.Build(*in))
+		revoked := *in
+		revoked.Revoked = map[string]snapshot.Revoked{testDomain: {Workloads: []model.RevokedWorkload{{Namespace: "shop", ServiceAccount: "server", At: time.Now()}}}}
+		admissions, _ = admissions.Next(snapshot.Build(revoked))
+		// A compromised server would not close its side.
+		in.Withdrawn = map[snapshot.Listener]uint64{snapshot.PodServers: admissions.Withdrawn()[snapshot.PodServers]}
+	})
+	for _, c := range []net.Conn{first, later} {
+		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("a connection stays open: %v", err)
+		}
+	}
+	s.await(map[string]exchange{"a new connection": {s.client.banner, s.server.at(9100), fromClient}})
 }

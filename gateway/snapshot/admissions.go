@@ -27,8 +27,8 @@ func GatewayListener(sni string) Listener { return Listener("gateway/" + sni) }
 // withdrawn while it was lost keeps his sessions, but begins no new one.
 type Admissions struct {
 	listeners map[Listener]admission
-	// trust, services, workloads, terminated, served and unserved are those of the last snapshot.
-	services         []*ServicePort
+	// clients, trust, workloads, terminated, served and unserved are those of the last snapshot.
+	clients          clients
 	trust            *Trust
 	workloads        []*Workload
 	terminated       []*Terminated
@@ -50,14 +50,14 @@ func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
 	sameTrust := reflect.DeepEqual(a.trust, s.Trust)
 	samePods := slices.Equal(a.served, s.Served) && slices.Equal(a.unserved, s.Unserved)
 	if sameTrust && samePods && slices.EqualFunc(a.workloads, s.Workloads, (*Workload).admitsLike) && slices.EqualFunc(a.terminated, s.Terminated, (*Terminated).admitsLike) {
-		a.services, a.workloads, a.terminated = s.Services, s.Workloads, s.Terminated
+		a.clients, a.workloads, a.terminated = a.clients.next(s), s.Workloads, s.Terminated
 		return a, false
 	}
 	c := admitter{
 		was: a, s: s, numbers: map[Listener]uint64{},
 		next: Admissions{listeners: make(map[Listener]admission, len(a.listeners)), trust: a.trust, distrust: a.distrust, withdrawn: a.withdrawn},
 	}
-	c.next.services, c.next.served, c.next.unserved = s.Services, s.Served, s.Unserved
+	c.next.clients, c.next.served, c.next.unserved = a.clients.next(s), s.Served, s.Unserved
 	if c.next.workloads, c.next.terminated = s.Workloads, s.Terminated; !sameTrust {
 		c.next.trust = s.Trust
 		c.followTrust()
@@ -67,7 +67,7 @@ func (a Admissions) Next(s *Snapshot) (Admissions, bool) {
 			c.sessions(WorkloadListener(w.ID), w.Callers, closingGuard(w.sessionAccess()...))
 		}
 		if w.Serves() && slices.ContainsFunc(w.Ports, func(p model.WorkloadPort) bool { return !p.Protocol.HasSessions() }) {
-			c.requests(WorkloadListener(w.ID).Requests(), w.Callers)
+			c.requests(WorkloadListener(w.ID), w.Callers)
 		}
 	}
 	for _, t := range s.Terminated {
@@ -84,7 +84,7 @@ func (c *admitter) port(e Listener, p model.Protocol, listed []string, a Access)
 	if p.HasSessions() {
 		c.sessions(e, listed, closingGuard(a))
 	} else {
-		c.requests(e.Requests(), listed)
+		c.requests(e, listed)
 	}
 }
 
@@ -121,7 +121,8 @@ type admitter struct {
 func (c *admitter) followTrust() {
 	c.next.distrust, c.affected = c.was.distrust.next(c.s.Trust)
 	if len(c.affected) > 0 {
-		c.next.distrust.Servers = c.next.distrust.servers(c.was.distrust, c.was.services, c.s)
+		lost, revoked := c.next.distrust.since(c.was.distrust, c.s.Trust)
+		c.next.distrust.Servers = c.next.clients.renumbered(c.was.distrust.Servers, c.s, lost, revoked)
 	}
 	if c.changed = !c.next.distrust.equal(c.was.distrust); c.changed {
 		for root := range c.was.distrust.numbers() {
@@ -151,12 +152,21 @@ func (c *admitter) sessions(e Listener, listed []string, guard string) {
 	}
 }
 
-// requests renumbers a listener for HTTP requests if a trust domain that it admits, or has just admitted, has lost a root since. Rules and revocations need no
-// number: they are checked for each request, while a request does not show which root has verified its connection.
-func (c *admitter) requests(e Listener, listed []string) {
-	was, _, _ := c.admit(e, listed, "")
+// requests renumbers a listener for HTTP requests if a trust domain that it admits, or has just admitted, has lost a root since: a request does not show which
+// root has verified its connection. Rules and revocations are checked for each request, so a revocation renumbers only the streams.
+func (c *admitter) requests(at Listener, listed []string) {
+	e := at.Requests()
+	was, is, _ := c.admit(e, listed, "")
 	if c.next.distrust.newest(was.callers, listed) > c.was.withdrawn[e] {
 		c.numbers[e] = c.next.distrust.Count
+	}
+	streams := at.Streams()
+	if slices.ContainsFunc(c.affected, func(d string) bool { return holds(was.callers, d) }) {
+		c.numbers[streams] = max(c.s.Index, c.was.withdrawn[streams]+1)
+	}
+	// Only a listener's number is kept.
+	if c.numbers[streams]+c.was.withdrawn[streams] > 0 {
+		c.next.listeners[streams] = is
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // A listener gets a new number if and only if a caller is withdrawn there, even if the agent restarts in between.
@@ -171,7 +172,7 @@ func TestClientsOfDistrustedServersAreRenumbered(t *testing.T) {
 	}{
 		{"start", all, Trust{Bundles: []model.Bundle{root("a", "1"), b}}, ""},
 		{"rotation", all, Trust{Bundles: []model.Bundle{rotated, b}}, ""},
-		{"revocation", all, Trust{Bundles: []model.Bundle{rotated, b}, Revoked: revoked}, "servers/a-tcp"},
+		{"revocation", all, Trust{Bundles: []model.Bundle{rotated, b}, Revoked: revoked}, "servers servers/a-http servers/a-tcp"},
 		{"its expiry", all, Trust{Bundles: []model.Bundle{rotated, b}}, ""},
 		{"compromise", all, Trust{Bundles: []model.Bundle{root("a", "3"), b}}, "servers servers/a-http servers/a-tcp"},
 		{"b leaves", append(all[:2:2], serving("b-tcp", "a", model.ProtocolTCP)), Trust{Bundles: []model.Bundle{root("a", "3")}}, "servers/b-tcp"},
@@ -189,6 +190,59 @@ func TestClientsOfDistrustedServersAreRenumbered(t *testing.T) {
 		})
 		if got := strings.Join(changed, " "); got != step.want {
 			t.Errorf("%s: renumbered %q, want %q", step.name, got, step.want)
+		}
+	}
+}
+
+// The revocation arrives after its workload has left the service, which has then gone from all routes.
+func TestRoutesToARevokedServerAreRenumbered(t *testing.T) {
+	serving := func(name string, p model.Protocol, rules ...CallRule) *ServicePort {
+		return &ServicePort{SNI: name, Port: port(80, "", p), Identities: []string{model.WorkloadID("a", "shop", name)}, Rules: rules}
+	}
+	to := func(sni string) []CallRule { return []CallRule{{Backends: []Backend{{SNI: sni}}}} }
+	site := func(backend string, services ...*ServicePort) *Snapshot {
+		listener := func(number int32, sni string) *IngressListener {
+			l := &IngressListener{Hosts: []*IngressHost{{Rules: to(sni)}}}
+			l.Port = number
+			return l
+		}
+		return &Snapshot{
+			TrustDomain: "b", Trust: &Trust{},
+			Services:  append([]*ServicePort{serving("dns", model.ProtocolUDP), serving("front", model.ProtocolHTTP, to(backend)...)}, services...),
+			Ingresses: []*Ingress{{Gateway: &policy.GatewayObject{}, Listeners: []*IngressListener{listener(80, backend), listener(81, "dns")}}},
+		}
+	}
+	a, _ := new(Admissions).Next(site("pay", serving("pay", model.ProtocolHTTP)))
+	s := site("")
+	if a, _ = a.Next(s); len(a.Withdrawn()) > 0 {
+		t.Errorf("numbers without a withdrawal: %v", a.Withdrawn())
+	}
+	s.Trust = &Trust{Revoked: map[string]Revoked{"a": {Workloads: []model.RevokedWorkload{{Namespace: "shop", ServiceAccount: "pay", At: time.Unix(1, 0)}}}}}
+	a, _ = a.Next(s)
+	if want := map[Listener]uint64{AnyServers: 1, ServersOf("front"): 1, IngressServers(model.ServiceKey{}, 80): 1}; !maps.Equal(a.Withdrawn(), want) {
+		t.Errorf("got %v, want %v", a.Withdrawn(), want)
+	}
+}
+
+func TestStreamsAreRenumberedOnceForEachRevocation(t *testing.T) {
+	revoked := func(domain string, at int64) map[string]Revoked {
+		return map[string]Revoked{domain: {Workloads: []model.RevokedWorkload{{At: time.Unix(at, 0)}}}}
+	}
+	var a Admissions
+	for i, step := range []struct {
+		revoked map[string]Revoked
+		want    uint64
+	}{{nil, 0}, {revoked("b", 1), 0}, {revoked("a", 2), 1}, {revoked("a", 2), 1}, {nil, 1}, {revoked("a", 3), 2}} {
+		a, _ = a.Next(&Snapshot{
+			Trust:      &Trust{Bundles: []model.Bundle{{TrustDomain: "a"}, {TrustDomain: "b"}}, Revoked: step.revoked},
+			Terminated: []*Terminated{{SNI: "web", Protocol: model.ProtocolHTTP, Callers: []string{"a"}}},
+		})
+		text, err := json.Marshal(a)
+		if a = (Admissions{}); err != nil || json.Unmarshal(text, &a) != nil {
+			t.Fatal(err)
+		}
+		if got := a.Withdrawn()[GatewayListener("web").Streams()]; got != step.want {
+			t.Errorf("step %d: number %d, want %d", i, got, step.want)
 		}
 	}
 }

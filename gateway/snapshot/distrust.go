@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // Revoked holds the workloads of one trust domain whose certificates are rejected.
@@ -23,16 +22,13 @@ type Revoked struct {
 // were last replaced.
 func (e Listener) Requests() Listener { return e + "/requests" }
 
+// Streams returns the key, in Snapshot.Withdrawn, of the streams at the listener's HTTP ports. Its number changes when a trust domain that may call them loses
+// a workload or a root.
+func (e Listener) Streams() Listener { return e + "/streams" }
+
 // RootOf returns the key, in Snapshot.Withdrawn, of a trust domain that has lost a root. Its number counts the roots that had been withdrawn with that one. So
 // a filter chain with a lower number may have connections that were verified by it.
 func RootOf(domain string) Listener { return Listener("root/" + domain) }
-
-// ServersOf returns the key, in Snapshot.Withdrawn, of the clients' listeners for a service port. Its number changes when their connections may lead to a server
-// that is no longer trusted.
-func ServersOf(sni string) Listener { return Listener("servers/" + sni) }
-
-// AnyServers is ServersOf for a listener that reaches all HTTP ports.
-const AnyServers Listener = "servers"
 
 // maxLostRoots bounds the memory of withdrawn roots. An old one does not matter: connections take new requests for an hour only.
 const maxLostRoots = 256
@@ -47,7 +43,7 @@ type distrust struct {
 	Lost  map[string]uint64 `json:"lost,omitempty"`
 	// Revoked has the time of each trust domain's newest active revocation, in Unix milliseconds.
 	Revoked map[string]int64 `json:"revoked,omitempty"`
-	// Servers has the numbers of ServersOf and AnyServers.
+	// Servers has the numbers of the clients' listeners: see ServersOf.
 	Servers map[Listener]uint64 `json:"servers,omitempty"`
 }
 
@@ -79,34 +75,6 @@ func (d distrust) next(t *Trust) (next distrust, affected []string) {
 	return next, affected
 }
 
-// servers returns Servers with new numbers for the ports that had a server of a trust domain which has lost a root since was. A revoked workload concerns only
-// the TCP ports of its identity, so that its siblings lose no HTTP request.
-func (d distrust) servers(was distrust, before []*ServicePort, s *Snapshot) map[Listener]uint64 {
-	lost, revoked := d.since(was, s.Trust)
-	out := map[Listener]uint64{}
-	renumber := func(e Listener) { out[e] = max(s.Index, was.Servers[e]+1) }
-	for _, sp := range s.Services {
-		if n := was.Servers[ServersOf(sp.SNI)]; n != 0 {
-			out[ServersOf(sp.SNI)] = n
-		}
-	}
-	if n := was.Servers[AnyServers]; n != 0 {
-		out[AnyServers] = n
-	}
-	for _, sp := range slices.Concat(before, s.Services) {
-		for _, id := range sp.servers() {
-			distrusted := lost[policy.TrustDomainOf(id)]
-			if distrusted || revoked[id] && sp.Port.Protocol.HasSessions() {
-				renumber(ServersOf(sp.SNI))
-			}
-			if distrusted && sp.Port.Protocol.IsHTTP() {
-				renumber(AnyServers)
-			}
-		}
-	}
-	return out
-}
-
 // since returns the trust domains that have lost a root after an earlier history, and the SPIFFE IDs that have lost a workload.
 func (d distrust) since(was distrust, t *Trust) (lost, revoked map[string]bool) {
 	lost, revoked = map[string]bool{}, map[string]bool{}
@@ -123,14 +91,6 @@ func (d distrust) since(was distrust, t *Trust) (lost, revoked map[string]bool) 
 		}
 	}
 	return lost, revoked
-}
-
-// servers returns the SPIFFE IDs that clients accept.
-func (s *ServicePort) servers() []string {
-	if s.External != nil {
-		return []string{s.External.Spec.SPIFFEID()}
-	}
-	return slices.Concat(s.Identities, s.Terminators)
 }
 
 func (d distrust) equal(o distrust) bool {

@@ -25,7 +25,7 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 	var t Table
 	pod := w.CapturesPod()
 	if p := use(b, podInput{w.ID}); pod && p != nil {
-		if t.Strict, t.Detect = p.Strict, p.Detect; p.Strict {
+		if t.Strict, t.Detect, t.Servers = p.Strict, p.Detect, b.withdrawn(snapshot.PodServers); p.Strict {
 			t.Neighbourhoods = use(b, neighbourhoodsInput{})
 		}
 	}
@@ -148,7 +148,11 @@ func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
 		// kube-proxy may pick a pod before its sidecar knows that the Service selects it.
 		proxy.BackoffOptions = &corev3.BackoffStrategy{BaseInterval: duration(200 * time.Millisecond), MaxInterval: duration(500 * time.Millisecond)}
 	}
-	return outboundListener(name, d.at(), 0, tcpProxyFilter(proxy))
+	var number uint64
+	if e.ServerName != "" {
+		number = b.withdrawn(snapshot.PodServers)
+	}
+	return outboundListener(name, d.at(), number, tcpProxyFilter(proxy))
 }
 
 // listen adds the destination's listener, and returns its entry.

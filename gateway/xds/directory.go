@@ -71,6 +71,8 @@ type Table struct {
 	Strict bool `json:"strict,omitempty"`
 	// Neighbourhoods are the ranges with captured pods; only a strict pod gets them.
 	Neighbourhoods []netip.Prefix `json:"neighbourhoods,omitempty"`
+	// Servers is the number of snapshot.PodServers.
+	Servers uint64 `json:"servers,omitempty"`
 	// Detect is that of capture.Pod.
 	Detect  []uint16         `json:"detect,omitempty"`
 	Entries []DirectoryEntry `json:"entries"`

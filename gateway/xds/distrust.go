@@ -53,12 +53,30 @@ func (b *builder) distrusted(domains []string) []*fieldRule {
 	return []*fieldRule{{Predicate: anyClient(false, authz.Caller{}), OnMatch: nested(prefixMap(&sslinputsv3.UriSanInput{}, byDomain, nil))}}
 }
 
-// numbered gives a client's filter chain the number of snapshot.ServersOf. A new one replaces the chain, whose connections Envoy drains and then closes.
+// numbered gives a filter chain a number of Snapshot.Withdrawn. A new one replaces the chain, whose connections Envoy drains and then closes.
 func numbered(n uint64, chain *listenerv3.FilterChain) *listenerv3.FilterChain {
-	if n > 0 {
-		chain.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"hanse": textField("servers", strconv.FormatUint(n, 10))}}
+	if n == 0 {
+		return chain
 	}
+	if chain.GetMetadata() == nil {
+		chain.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{}}
+	}
+	chain.Metadata.FilterMetadata["hanse.withdrawn"] = textField("number", strconv.FormatUint(n, 10))
 	return chain
+}
+
+// streams returns the number by which an HTTP port closes the streams of revoked clients. A gateway among manyDomains has none, because it would stall.
+func (b *builder) streams(p guardedPort) (n uint64) {
+	if p.at == atGateway && len(use(b, trustDomains{})) > manyDomains {
+		return 0
+	}
+	if p.at != atPod {
+		n = b.withdrawn(p.listener.Streams())
+	}
+	for _, l := range p.shared {
+		n += b.withdrawn(l.Streams())
+	}
+	return n
 }
 
 func (b *builder) serversOf(sp *snapshot.ServicePort) uint64 {

@@ -231,21 +231,38 @@ func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 }
 
 func testRevoked(t *testing.T, d *distrustingEnvoy, alpha siteCA) {
-	sibling, _ := d.connect(alpha.enrol(t, "web-1", 0))
 	var entries []model.RevokedWorkload
 	// All have the same name.
 	for i, naming := range []ca.Naming{ca.InSubject, ca.InSubject, ca.InExtension, ca.InSecondName} {
 		c := siteCA{alpha.Authority, naming}.enrol(t, "web-2", uint64(i)*1893553445000)
+		sibling, _ := d.connect(alpha.enrol(t, "web-1", 0))
 		web, session := d.connect(c)
+		stream, _ := d.connect(c)
+		_, _ = io.WriteString(stream.Conn, "GET /stream HTTP/1.1\r\nHost: payments\r\n\r\n")
+		response, err := http.ReadResponse(stream.Reader, nil)
+		suite.Must(t, err)
 		entries = append(entries, c.entry)
 		d.in.Revoked = alpha.revoke(t, entries...)
-		d.admit(t, d.id, "alpha")
+		d.admitRoutes()
 		eventually(t, "the request on the open connection is denied", answers(web, http.StatusForbidden))
+		suite.Must(t, answers(sibling, http.StatusOK)())
+		d.admit(t, d.id, "alpha")
 		d.expectRejected(c, d.webSNI, d.sni)
-		if err := errors.Join(ended(session), answers(sibling, http.StatusOK)()); err != nil {
+		if err := errors.Join(ended(session), ended(response.Body)); err != nil {
 			t.Error(err)
 		}
+		_ = response.Body.Close()
 	}
+}
+
+// admitRoutes gives Envoy only the new routes, so that no filter chain drains yet.
+func (d *distrustingEnvoy) admitRoutes() {
+	held, _ := d.envoy.current()
+	envoy, routes := d.envoy, maps.Clone(held)
+	d.envoy = nil
+	routes[RouteType] = d.admit(d.t, d.id, "alpha")[RouteType]
+	d.envoy = envoy
+	envoy.Set(routes)
 }
 
 func testWithdrawnRoot(t *testing.T, d *distrustingEnvoy, former siteCA) {
@@ -253,19 +270,38 @@ func testWithdrawnRoot(t *testing.T, d *distrustingEnvoy, former siteCA) {
 	idle, session := d.connect(c)
 	busy, _ := d.connect(c)
 	d.in.Bundles, d.in.Revoked = []model.Bundle{next.bundle(), d.in.Bundles[1]}, nil
-	// The routes alone deny the request, while the connection's filter chain is not draining yet.
-	held, _ := d.envoy.current()
-	envoy := d.envoy
-	d.envoy = nil
-	routes := maps.Clone(held)
-	routes[RouteType] = d.admit(t, d.id, "alpha")[RouteType]
-	envoy.Set(routes)
+	d.admitRoutes()
 	eventually(t, "the request on the open connection is denied", answers(busy, http.StatusForbidden))
-	d.envoy = envoy
 	d.admit(t, d.id, "alpha")
 	d.connect(next.enrol(t, "web-3", 0))
 	d.expectRejected(c, d.webSNI, d.sni)
 	if err := errors.Join(ended(session), ended(idle.Reader)); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAnIngressClosesItsStreamsToARevokedBackend(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener), toCart)
+	// The backend's own Envoy is left out: it cannot be relied on. The plain workload serves the stream.
+	e.in.Workloads = append(e.in.Workloads, model.Workload{
+		ID: "stolen", Service: model.ServiceKey{Namespace: "shop", Name: "cart"}, Namespace: "shop", ServiceAccount: "cart", Locality: here,
+		Address: "127.0.0.1", InboundPort: freePort(t), Ports: e.in.Workloads[1].Ports,
+	})
+	e.apply()
+	e.want(e.get, visit{}, "200 cart")
+	socket := visit{headers: []string{"Connection: Upgrade", "Upgrade: websocket"}}
+	conn := fixture.Must(e.dial(socket))
+	response, err := socket.send(conn)
+	if err != nil || response.StatusCode != http.StatusSwitchingProtocols {
+		t.Fatalf("upgrade: %v, %v", response, err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	admissions, _ := new(snapshot.Admissions).Next(snapshot.Build(e.in))
+	e.in.Workloads = e.in.Workloads[:len(e.in.Workloads)-1]
+	e.in.Revoked = map[string]snapshot.Revoked{"beta.acme": {Workloads: []model.RevokedWorkload{{Workload: "stolen", Namespace: "shop", ServiceAccount: "cart", At: time.Now()}}}}
+	admissions, _ = admissions.Next(snapshot.Build(e.in))
+	e.in.Withdrawn = admissions.Withdrawn()
+	e.apply()
+	suite.Must(t, ended(conn))
+	e.want(e.get, visit{}, "200 cart")
 }

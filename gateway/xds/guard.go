@@ -49,10 +49,10 @@ type chainGuard struct {
 	// trust names the validation context; empty for clients without a certificate.
 	trust   string
 	filters policyFilters
-	// closing is snapshot.Access.Closing, and number that of snapshot.Listener.Requests.
-	closing string
-	number  uint64
-	fence   fence
+	// closing is snapshot.Access.Closing, and number and streams are those of snapshot.Listener.Requests and Streams.
+	closing         string
+	number, streams uint64
+	fence           fence
 }
 
 // guard enforces a port's policies, at every kind of Envoy: it completes the routes, adds the secrets and clusters that they need, and returns the
@@ -76,7 +76,7 @@ func (b *builder) guard(p guardedPort, c client) chainGuard {
 		} else {
 			g.trust, g.open = b.trustAll()
 		}
-		distrusted = b.distrusted(p.callers)
+		distrusted, g.streams = b.distrusted(p.callers), b.streams(p)
 		if p.at != atPod {
 			g.number = b.withdrawn(p.listener.Requests())
 		}
@@ -140,7 +140,7 @@ func (g chainGuard) complete(chain *listenerv3.FilterChain, filters ...*listener
 		chain.Filters = slices.Insert(chain.Filters, 0, setText(chainKey, unary(g.number)))
 	}
 	chain.Filters = g.fence.around(chain.Filters)
-	return chain
+	return numbered(g.streams, chain)
 }
 
 // policyFilters are the HTTP filters of a port that policies configure through its routes.

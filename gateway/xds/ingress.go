@@ -76,6 +76,9 @@ func (p ingressPort) build(b *builder) none {
 			chains = append(chains, p.connectionChains(b, in, i)...)
 		}
 	}
+	for _, chain := range chains {
+		numbered(b.withdrawn(snapshot.IngressServers(p.gateway, p.port)), chain)
+	}
 	name := fmt.Sprint(IngressPrefix, p.port)
 	b.add(ListenerType, resource(name, edgeListener(name, address{host: p.bind, port: uint16(p.port)}, chains, encrypted, in.Gateway.Clients)))
 	return none{}

@@ -59,6 +59,8 @@ type Interception struct {
 	Loopback []netip.Addr
 	// Pod is set for the sidecar of a pod.
 	Pod bool
+	// Servers is Table.Servers, for the next SetHosts.
+	Servers uint64
 
 	// chains are all that the capture listener has ever had: removing one would close its connections. There is one for each identity and Service of pods.
 	chains    map[string]*listenerv3.FilterChain
@@ -121,6 +123,10 @@ func (i *Interception) capture(hosts []DirectoryEntry) *Resource {
 		logRejected(l, model.RejectedUnreachable, responseFlags("UF"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(i.chains)) {
+		// The first connection to a pod shares its chain with all other first connections.
+		if name != passStat && name != closedChain {
+			numbered(i.Servers, i.chains[name])
+		}
 		l.FilterChains = append(l.FilterChains, i.chains[name])
 	}
 	addresses, kinds := map[string][]netip.Addr{}, map[string]DirectoryEntry{}

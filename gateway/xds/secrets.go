@@ -10,6 +10,7 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/trust/authz"
@@ -38,7 +39,7 @@ func (b *builder) trustAll() (string, bool) {
 
 // manyDomains is the number of trust domains above which a gateway's HTTP ports get no CRLs. Envoy parses all roots again for each filter chain when their
 // validation context changes, so a revocation anywhere would stall the gateway for seconds. The routes deny revoked workloads all the same: see distrusted.
-const manyDomains = 100
+const manyDomains = model.ManyTrustDomains
 
 // trustRequests is trustAll for the HTTP ports of a gateway.
 func (b *builder) trustRequests() (string, bool) {

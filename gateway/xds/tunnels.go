@@ -39,7 +39,7 @@ func (e egressPorts) tunnels(b *builder, services []*snapshot.ServicePort) {
 	}
 	b.add(ListenerType, e.bootstrap1.listener(tunnelListener(in)))
 	if b.claim(out, tunnels+"|calls") {
-		b.add(ListenerType, e.bootstrap1.listener(tunnelCalls(out)))
+		b.add(ListenerType, e.bootstrap1.listener(tunnelCalls(out, b.withdrawn(snapshot.UDPServers))))
 	}
 	b.add(ClusterType, tunnelCluster(out))
 	b.add(RouteType, tunnelConfig(services, e.inboundPort))
@@ -72,11 +72,11 @@ func tunnelCluster(at address) *Resource {
 	return resource(tunnels, c)
 }
 
-func tunnelCalls(at address) *Resource {
+func tunnelCalls(at address, number uint64) *Resource {
 	m := httpManager(tunnels)
 	m.UpgradeConfigs = []*hcmv3.HttpConnectionManager_UpgradeConfig{upgradeUDP()}
 	m.RouteSpecifier = rds(tunnels)
-	return outboundListener(tunnels+"|calls", at, 0, managerFilter(m))
+	return outboundListener(tunnels+"|calls", at, number, managerFilter(m))
 }
 
 func upgradeUDP() *hcmv3.HttpConnectionManager_UpgradeConfig {

@@ -52,10 +52,10 @@ func newWorkloadRevokeCommand(opts *client.Options) *cobra.Command {
 handshakes and for HTTP requests on open connections. Other workloads with the same service account keep working. The
 workload can return with a new token, or as a new pod.
 
-Envoy cannot close the TCP connections of a single client, so all connections to TCP ports that the workload's cluster
-can access are closed within a minute, and clients must reconnect. The command shows the maximum number affected and
-asks for confirmation unless you pass --yes. TCP connections to the services of its service account are closed too, in
-every cluster. The workload's open HTTP streams (WebSocket, gRPC) stay open until either side closes them.
+Envoy cannot close the connections of a single peer. So all connections to the ports that the workload's cluster can
+access, and to the services of its service account, are drained and closed within a minute. TCP clients and HTTP streams
+(WebSocket, gRPC) must reconnect. The command shows how many TCP connections that affects at most, and asks for
+confirmation unless you pass --yes.
 
 Revoking through the federation requires the admin role and a quorum, and is recorded in the audit log. With --data-dir,
 the command uses the agent's admin socket, and the revocation reaches other clusters even without a quorum.`,
@@ -141,6 +141,9 @@ func revokedNames(done model.Revoked, req rest.NewRevocation) (names []string) {
 	return names
 }
 
+// leftOpen names the connections that no Envoy can attribute to a revoked workload.
+const leftOpen = "Stop its machine or pod to also end its plain text and Workload API connections, and those to it that were opened without an agent or by a route that is gone."
+
 func printRevoked(w io.Writer, done model.Revoked, names []string) {
 	result := "revoked"
 	switch {
@@ -154,14 +157,16 @@ func printRevoked(w io.Writer, done model.Revoked, names []string) {
 	}
 	if len(done.Workloads) > 0 {
 		output.Row(w, sessionsText(done))
+		output.Row(w, leftOpen)
 	}
 }
 
 func sessionsText(r model.Revoked) string {
+	const streams = " HTTP streams from and to the workload are closed within a minute, with other clients' streams at the same ports."
 	if r.Sessions == 0 {
-		return "No affected TCP connections are known to be open."
+		return "No affected TCP connections are known to be open." + streams
 	}
-	return fmt.Sprintf("Up to %s, including those of other clients, will be closed within a minute.", count(int(r.Sessions), "open TCP connection"))
+	return fmt.Sprintf("Up to %s, including those of other clients, will be closed within a minute.", count(int(r.Sessions), "open TCP connection")) + streams
 }
 
 // warn prints warnings, which may hold the text of an agent.
