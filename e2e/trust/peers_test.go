@@ -112,9 +112,10 @@ func (w *peerWorld) round() error {
 			failed = append(failed, fmt.Errorf("%s: %w", what, err))
 		}
 	}
-	w.reloadFileServers()
 	for client, get := range w.clients {
 		for server, port := range w.servers {
+			// A round can outlast a certificate.
+			w.reloadFileServers()
 			try(client+" to "+server, get(port, "peer.test"))
 		}
 	}
