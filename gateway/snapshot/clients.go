@@ -100,11 +100,12 @@ func departed(before, after []*ServicePort) map[string][]string {
 		for len(after) > 0 && after[0] != was && after[0].SNI < was.SNI {
 			after = after[1:]
 		}
-		var left []string
 		if len(after) > 0 && after[0] == was {
 			after = after[1:]
 			continue
-		} else if len(after) > 0 && after[0].SNI == was.SNI {
+		}
+		var left []string
+		if len(after) > 0 && after[0].SNI == was.SNI {
 			left = after[0].servers()
 		}
 		if ids := slices.DeleteFunc(was.servers(), func(id string) bool { return slices.Contains(left, id) }); len(ids) > 0 {
