@@ -292,6 +292,105 @@ func (x *RenewAgentResponse) GetCertificates() [][]byte {
 	return nil
 }
 
+type SwapAgentLeaseRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// put has no lease for a read.
+	Put *PutAgentLease `protobuf:"bytes,1,opt,name=put,proto3" json:"put,omitempty"`
+	// signature is by the agent's key, so that the leader need not believe the node that forwards the request.
+	Signature     []byte `protobuf:"bytes,2,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SwapAgentLeaseRequest) Reset() {
+	*x = SwapAgentLeaseRequest{}
+	mi := &file_hanse_v1_federation_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SwapAgentLeaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SwapAgentLeaseRequest) ProtoMessage() {}
+
+func (x *SwapAgentLeaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_federation_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SwapAgentLeaseRequest.ProtoReflect.Descriptor instead.
+func (*SwapAgentLeaseRequest) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SwapAgentLeaseRequest) GetPut() *PutAgentLease {
+	if x != nil {
+		return x.Put
+	}
+	return nil
+}
+
+func (x *SwapAgentLeaseRequest) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
+type SwapAgentLeaseResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// lease is the one in force after the request.
+	Lease         *AgentLease `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SwapAgentLeaseResponse) Reset() {
+	*x = SwapAgentLeaseResponse{}
+	mi := &file_hanse_v1_federation_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SwapAgentLeaseResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SwapAgentLeaseResponse) ProtoMessage() {}
+
+func (x *SwapAgentLeaseResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_federation_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SwapAgentLeaseResponse.ProtoReflect.Descriptor instead.
+func (*SwapAgentLeaseResponse) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *SwapAgentLeaseResponse) GetLease() *AgentLease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 type GetBundleRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TrustDomain   string                 `protobuf:"bytes,1,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
@@ -301,7 +400,7 @@ type GetBundleRequest struct {
 
 func (x *GetBundleRequest) Reset() {
 	*x = GetBundleRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[4]
+	mi := &file_hanse_v1_federation_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -313,7 +412,7 @@ func (x *GetBundleRequest) String() string {
 func (*GetBundleRequest) ProtoMessage() {}
 
 func (x *GetBundleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[4]
+	mi := &file_hanse_v1_federation_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -326,7 +425,7 @@ func (x *GetBundleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBundleRequest.ProtoReflect.Descriptor instead.
 func (*GetBundleRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{4}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetBundleRequest) GetTrustDomain() string {
@@ -347,7 +446,7 @@ type GetBundleResponse struct {
 
 func (x *GetBundleResponse) Reset() {
 	*x = GetBundleResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[5]
+	mi := &file_hanse_v1_federation_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -359,7 +458,7 @@ func (x *GetBundleResponse) String() string {
 func (*GetBundleResponse) ProtoMessage() {}
 
 func (x *GetBundleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[5]
+	mi := &file_hanse_v1_federation_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -372,7 +471,7 @@ func (x *GetBundleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBundleResponse.ProtoReflect.Descriptor instead.
 func (*GetBundleResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{5}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetBundleResponse) GetBundle() *SignedBundle {
@@ -402,7 +501,7 @@ type ApplyObjectsRequest struct {
 
 func (x *ApplyObjectsRequest) Reset() {
 	*x = ApplyObjectsRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[6]
+	mi := &file_hanse_v1_federation_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -414,7 +513,7 @@ func (x *ApplyObjectsRequest) String() string {
 func (*ApplyObjectsRequest) ProtoMessage() {}
 
 func (x *ApplyObjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[6]
+	mi := &file_hanse_v1_federation_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -427,7 +526,7 @@ func (x *ApplyObjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyObjectsRequest.ProtoReflect.Descriptor instead.
 func (*ApplyObjectsRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{6}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ApplyObjectsRequest) GetCluster() string {
@@ -461,7 +560,7 @@ type ApplyObjectsResponse struct {
 
 func (x *ApplyObjectsResponse) Reset() {
 	*x = ApplyObjectsResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[7]
+	mi := &file_hanse_v1_federation_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -473,7 +572,7 @@ func (x *ApplyObjectsResponse) String() string {
 func (*ApplyObjectsResponse) ProtoMessage() {}
 
 func (x *ApplyObjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[7]
+	mi := &file_hanse_v1_federation_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -486,7 +585,7 @@ func (x *ApplyObjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyObjectsResponse.ProtoReflect.Descriptor instead.
 func (*ApplyObjectsResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{7}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ApplyObjectsResponse) GetJson() []byte {
@@ -506,7 +605,7 @@ type GetFollowedRequest struct {
 
 func (x *GetFollowedRequest) Reset() {
 	*x = GetFollowedRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[8]
+	mi := &file_hanse_v1_federation_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -518,7 +617,7 @@ func (x *GetFollowedRequest) String() string {
 func (*GetFollowedRequest) ProtoMessage() {}
 
 func (x *GetFollowedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[8]
+	mi := &file_hanse_v1_federation_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -531,7 +630,7 @@ func (x *GetFollowedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFollowedRequest.ProtoReflect.Descriptor instead.
 func (*GetFollowedRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{8}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetFollowedRequest) GetIndex() uint64 {
@@ -551,7 +650,7 @@ type GetFollowedResponse struct {
 
 func (x *GetFollowedResponse) Reset() {
 	*x = GetFollowedResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[9]
+	mi := &file_hanse_v1_federation_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -563,7 +662,7 @@ func (x *GetFollowedResponse) String() string {
 func (*GetFollowedResponse) ProtoMessage() {}
 
 func (x *GetFollowedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[9]
+	mi := &file_hanse_v1_federation_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -576,7 +675,7 @@ func (x *GetFollowedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFollowedResponse.ProtoReflect.Descriptor instead.
 func (*GetFollowedResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{9}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetFollowedResponse) GetJson() []byte {
@@ -602,7 +701,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[10]
+	mi := &file_hanse_v1_federation_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +713,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[10]
+	mi := &file_hanse_v1_federation_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +726,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{10}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SessionRequest) GetMessage() isSessionRequest_Message {
@@ -731,7 +830,7 @@ type SessionHello struct {
 
 func (x *SessionHello) Reset() {
 	*x = SessionHello{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[11]
+	mi := &file_hanse_v1_federation_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +842,7 @@ func (x *SessionHello) String() string {
 func (*SessionHello) ProtoMessage() {}
 
 func (x *SessionHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[11]
+	mi := &file_hanse_v1_federation_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +855,7 @@ func (x *SessionHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionHello.ProtoReflect.Descriptor instead.
 func (*SessionHello) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{11}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SessionHello) GetProtocolMin() uint32 {
@@ -804,7 +903,7 @@ type ImportResync struct {
 
 func (x *ImportResync) Reset() {
 	*x = ImportResync{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[12]
+	mi := &file_hanse_v1_federation_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +915,7 @@ func (x *ImportResync) String() string {
 func (*ImportResync) ProtoMessage() {}
 
 func (x *ImportResync) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[12]
+	mi := &file_hanse_v1_federation_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +928,7 @@ func (x *ImportResync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResync.ProtoReflect.Descriptor instead.
 func (*ImportResync) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{12}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportResync) GetOrigin() string {
@@ -861,7 +960,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[13]
+	mi := &file_hanse_v1_federation_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -873,7 +972,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[13]
+	mi := &file_hanse_v1_federation_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -886,7 +985,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{13}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SessionResponse) GetMessage() isSessionResponse_Message {
@@ -1092,7 +1191,7 @@ type Confirmations struct {
 
 func (x *Confirmations) Reset() {
 	*x = Confirmations{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[14]
+	mi := &file_hanse_v1_federation_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1203,7 @@ func (x *Confirmations) String() string {
 func (*Confirmations) ProtoMessage() {}
 
 func (x *Confirmations) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[14]
+	mi := &file_hanse_v1_federation_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1216,7 @@ func (x *Confirmations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confirmations.ProtoReflect.Descriptor instead.
 func (*Confirmations) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{14}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Confirmations) GetOrigins() []string {
@@ -1162,7 +1261,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[15]
+	mi := &file_hanse_v1_federation_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1273,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[15]
+	mi := &file_hanse_v1_federation_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1286,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{15}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Query) GetId() uint64 {
@@ -1226,7 +1325,7 @@ type QueryAnswer struct {
 
 func (x *QueryAnswer) Reset() {
 	*x = QueryAnswer{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[16]
+	mi := &file_hanse_v1_federation_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1337,7 @@ func (x *QueryAnswer) String() string {
 func (*QueryAnswer) ProtoMessage() {}
 
 func (x *QueryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[16]
+	mi := &file_hanse_v1_federation_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1350,7 @@ func (x *QueryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryAnswer.ProtoReflect.Descriptor instead.
 func (*QueryAnswer) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{16}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QueryAnswer) GetId() uint64 {
@@ -1296,7 +1395,7 @@ type Publisher struct {
 
 func (x *Publisher) Reset() {
 	*x = Publisher{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[17]
+	mi := &file_hanse_v1_federation_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1308,7 +1407,7 @@ func (x *Publisher) String() string {
 func (*Publisher) ProtoMessage() {}
 
 func (x *Publisher) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[17]
+	mi := &file_hanse_v1_federation_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1321,7 +1420,7 @@ func (x *Publisher) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Publisher.ProtoReflect.Descriptor instead.
 func (*Publisher) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{17}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Publisher) GetInstance() string {
@@ -1359,7 +1458,7 @@ type SessionWelcome struct {
 
 func (x *SessionWelcome) Reset() {
 	*x = SessionWelcome{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[18]
+	mi := &file_hanse_v1_federation_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1470,7 @@ func (x *SessionWelcome) String() string {
 func (*SessionWelcome) ProtoMessage() {}
 
 func (x *SessionWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[18]
+	mi := &file_hanse_v1_federation_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1483,7 @@ func (x *SessionWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionWelcome.ProtoReflect.Descriptor instead.
 func (*SessionWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{18}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SessionWelcome) GetProtocol() uint32 {
@@ -1431,7 +1530,7 @@ type OriginDropped struct {
 
 func (x *OriginDropped) Reset() {
 	*x = OriginDropped{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[19]
+	mi := &file_hanse_v1_federation_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1542,7 @@ func (x *OriginDropped) String() string {
 func (*OriginDropped) ProtoMessage() {}
 
 func (x *OriginDropped) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[19]
+	mi := &file_hanse_v1_federation_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1555,7 @@ func (x *OriginDropped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OriginDropped.ProtoReflect.Descriptor instead.
 func (*OriginDropped) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{19}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OriginDropped) GetOrigin() string {
@@ -1475,7 +1574,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[20]
+	mi := &file_hanse_v1_federation_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1586,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[20]
+	mi := &file_hanse_v1_federation_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1599,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{20}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Refusals) GetRefusals() []*Refusal {
@@ -1520,7 +1619,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[21]
+	mi := &file_hanse_v1_federation_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1631,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[21]
+	mi := &file_hanse_v1_federation_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1644,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{21}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Refusal) GetKey() string {
@@ -1571,7 +1670,7 @@ type PublishResync struct {
 
 func (x *PublishResync) Reset() {
 	*x = PublishResync{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[22]
+	mi := &file_hanse_v1_federation_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1682,7 @@ func (x *PublishResync) String() string {
 func (*PublishResync) ProtoMessage() {}
 
 func (x *PublishResync) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[22]
+	mi := &file_hanse_v1_federation_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1695,7 @@ func (x *PublishResync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResync.ProtoReflect.Descriptor instead.
 func (*PublishResync) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{22}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PublishResync) GetReason() string {
@@ -1620,7 +1719,7 @@ type JoinNodeRequest struct {
 
 func (x *JoinNodeRequest) Reset() {
 	*x = JoinNodeRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[23]
+	mi := &file_hanse_v1_federation_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1731,7 @@ func (x *JoinNodeRequest) String() string {
 func (*JoinNodeRequest) ProtoMessage() {}
 
 func (x *JoinNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[23]
+	mi := &file_hanse_v1_federation_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1744,7 @@ func (x *JoinNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinNodeRequest.ProtoReflect.Descriptor instead.
 func (*JoinNodeRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{23}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JoinNodeRequest) GetTokenId() string {
@@ -1703,7 +1802,7 @@ type JoinNodeResponse struct {
 
 func (x *JoinNodeResponse) Reset() {
 	*x = JoinNodeResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[24]
+	mi := &file_hanse_v1_federation_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1814,7 @@ func (x *JoinNodeResponse) String() string {
 func (*JoinNodeResponse) ProtoMessage() {}
 
 func (x *JoinNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[24]
+	mi := &file_hanse_v1_federation_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1827,7 @@ func (x *JoinNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinNodeResponse.ProtoReflect.Descriptor instead.
 func (*JoinNodeResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{24}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JoinNodeResponse) GetFederation() string {
@@ -1797,7 +1896,7 @@ type GetProgressRequest struct {
 
 func (x *GetProgressRequest) Reset() {
 	*x = GetProgressRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[25]
+	mi := &file_hanse_v1_federation_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +1908,7 @@ func (x *GetProgressRequest) String() string {
 func (*GetProgressRequest) ProtoMessage() {}
 
 func (x *GetProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[25]
+	mi := &file_hanse_v1_federation_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +1921,7 @@ func (x *GetProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetProgressRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{25}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetProgressRequest) GetNode() string {
@@ -1859,7 +1958,7 @@ type GetProgressResponse struct {
 
 func (x *GetProgressResponse) Reset() {
 	*x = GetProgressResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[26]
+	mi := &file_hanse_v1_federation_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1871,7 +1970,7 @@ func (x *GetProgressResponse) String() string {
 func (*GetProgressResponse) ProtoMessage() {}
 
 func (x *GetProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[26]
+	mi := &file_hanse_v1_federation_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1884,7 +1983,7 @@ func (x *GetProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetProgressResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{26}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetProgressResponse) GetNode() string {
@@ -1983,6 +2082,7 @@ type ForwardRequest struct {
 	//	*ForwardRequest_PutAuthority
 	//	*ForwardRequest_GossipRingTaken
 	//	*ForwardRequest_RenewAgent
+	//	*ForwardRequest_SwapAgentLease
 	Request       isForwardRequest_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1990,7 +2090,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[27]
+	mi := &file_hanse_v1_federation_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2002,7 +2102,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[27]
+	mi := &file_hanse_v1_federation_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2015,7 +2115,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{27}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ForwardRequest) GetRequest() isForwardRequest_Request {
@@ -2097,6 +2197,15 @@ func (x *ForwardRequest) GetRenewAgent() *RenewAgentRequest {
 	return nil
 }
 
+func (x *ForwardRequest) GetSwapAgentLease() *SwapAgentLeaseRequest {
+	if x != nil {
+		if x, ok := x.Request.(*ForwardRequest_SwapAgentLease); ok {
+			return x.SwapAgentLease
+		}
+	}
+	return nil
+}
+
 type isForwardRequest_Request interface {
 	isForwardRequest_Request()
 }
@@ -2137,6 +2246,10 @@ type ForwardRequest_RenewAgent struct {
 	RenewAgent *RenewAgentRequest `protobuf:"bytes,8,opt,name=renew_agent,json=renewAgent,proto3,oneof"`
 }
 
+type ForwardRequest_SwapAgentLease struct {
+	SwapAgentLease *SwapAgentLeaseRequest `protobuf:"bytes,9,opt,name=swap_agent_lease,json=swapAgentLease,proto3,oneof"`
+}
+
 func (*ForwardRequest_JoinCluster) isForwardRequest_Request() {}
 
 func (*ForwardRequest_JoinNode) isForwardRequest_Request() {}
@@ -2153,6 +2266,8 @@ func (*ForwardRequest_GossipRingTaken) isForwardRequest_Request() {}
 
 func (*ForwardRequest_RenewAgent) isForwardRequest_Request() {}
 
+func (*ForwardRequest_SwapAgentLease) isForwardRequest_Request() {}
+
 type ForwardResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -2165,7 +2280,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[28]
+	mi := &file_hanse_v1_federation_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2292,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[28]
+	mi := &file_hanse_v1_federation_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2305,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{28}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ForwardResponse) GetIndex() uint64 {
@@ -2228,7 +2343,7 @@ type SyncRequest struct {
 
 func (x *SyncRequest) Reset() {
 	*x = SyncRequest{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[29]
+	mi := &file_hanse_v1_federation_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2355,7 @@ func (x *SyncRequest) String() string {
 func (*SyncRequest) ProtoMessage() {}
 
 func (x *SyncRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[29]
+	mi := &file_hanse_v1_federation_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2368,7 @@ func (x *SyncRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncRequest.ProtoReflect.Descriptor instead.
 func (*SyncRequest) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SyncRequest) GetMessage() isSyncRequest_Message {
@@ -2323,7 +2438,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[30]
+	mi := &file_hanse_v1_federation_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2450,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[30]
+	mi := &file_hanse_v1_federation_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2463,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{30}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Prune) GetOrigin() string {
@@ -2370,7 +2485,7 @@ type SyncHello struct {
 
 func (x *SyncHello) Reset() {
 	*x = SyncHello{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[31]
+	mi := &file_hanse_v1_federation_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2497,7 @@ func (x *SyncHello) String() string {
 func (*SyncHello) ProtoMessage() {}
 
 func (x *SyncHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[31]
+	mi := &file_hanse_v1_federation_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2510,7 @@ func (x *SyncHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncHello.ProtoReflect.Descriptor instead.
 func (*SyncHello) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{31}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SyncHello) GetProtocolMin() uint32 {
@@ -2439,7 +2554,7 @@ type Have struct {
 
 func (x *Have) Reset() {
 	*x = Have{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[32]
+	mi := &file_hanse_v1_federation_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2451,7 +2566,7 @@ func (x *Have) String() string {
 func (*Have) ProtoMessage() {}
 
 func (x *Have) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[32]
+	mi := &file_hanse_v1_federation_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2464,7 +2579,7 @@ func (x *Have) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Have.ProtoReflect.Descriptor instead.
 func (*Have) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{32}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Have) GetOrigin() string {
@@ -2504,7 +2619,7 @@ type Haves struct {
 
 func (x *Haves) Reset() {
 	*x = Haves{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[33]
+	mi := &file_hanse_v1_federation_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2516,7 +2631,7 @@ func (x *Haves) String() string {
 func (*Haves) ProtoMessage() {}
 
 func (x *Haves) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[33]
+	mi := &file_hanse_v1_federation_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2529,7 +2644,7 @@ func (x *Haves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Haves.ProtoReflect.Descriptor instead.
 func (*Haves) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{33}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Haves) GetHave() []*Have {
@@ -2553,7 +2668,7 @@ type SyncResponse struct {
 
 func (x *SyncResponse) Reset() {
 	*x = SyncResponse{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[34]
+	mi := &file_hanse_v1_federation_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2680,7 @@ func (x *SyncResponse) String() string {
 func (*SyncResponse) ProtoMessage() {}
 
 func (x *SyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[34]
+	mi := &file_hanse_v1_federation_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2693,7 @@ func (x *SyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncResponse.ProtoReflect.Descriptor instead.
 func (*SyncResponse) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{34}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SyncResponse) GetMessage() isSyncResponse_Message {
@@ -2648,7 +2763,7 @@ type SyncWelcome struct {
 
 func (x *SyncWelcome) Reset() {
 	*x = SyncWelcome{}
-	mi := &file_hanse_v1_federation_proto_msgTypes[35]
+	mi := &file_hanse_v1_federation_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2775,7 @@ func (x *SyncWelcome) String() string {
 func (*SyncWelcome) ProtoMessage() {}
 
 func (x *SyncWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_federation_proto_msgTypes[35]
+	mi := &file_hanse_v1_federation_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2788,7 @@ func (x *SyncWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncWelcome.ProtoReflect.Descriptor instead.
 func (*SyncWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{35}
+	return file_hanse_v1_federation_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SyncWelcome) GetProtocol() uint32 {
@@ -2716,7 +2831,12 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\tsignature\x18\x02 \x01(\fR\tsignature\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\tR\acluster\"8\n" +
 	"\x12RenewAgentResponse\x12\"\n" +
-	"\fcertificates\x18\x01 \x03(\fR\fcertificates\"5\n" +
+	"\fcertificates\x18\x01 \x03(\fR\fcertificates\"`\n" +
+	"\x15SwapAgentLeaseRequest\x12)\n" +
+	"\x03put\x18\x01 \x01(\v2\x17.hanse.v1.PutAgentLeaseR\x03put\x12\x1c\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"D\n" +
+	"\x16SwapAgentLeaseResponse\x12*\n" +
+	"\x05lease\x18\x01 \x01(\v2\x14.hanse.v1.AgentLeaseR\x05lease\"5\n" +
 	"\x10GetBundleRequest\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\"W\n" +
 	"\x11GetBundleResponse\x12.\n" +
@@ -2835,7 +2955,7 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\n" +
 	"successors\x18\v \x01(\rR\n" +
 	"successors\x12'\n" +
-	"\x0fcommand_version\x18\f \x01(\rR\x0ecommandVersion\"\x8c\x04\n" +
+	"\x0fcommand_version\x18\f \x01(\rR\x0ecommandVersion\"\xd9\x04\n" +
 	"\x0eForwardRequest\x12A\n" +
 	"\fjoin_cluster\x18\x01 \x01(\v2\x1c.hanse.v1.JoinClusterRequestH\x00R\vjoinCluster\x128\n" +
 	"\tjoin_node\x18\x02 \x01(\v2\x19.hanse.v1.JoinNodeRequestH\x00R\bjoinNode\x124\n" +
@@ -2846,7 +2966,8 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\rput_authority\x18\x06 \x01(\v2\x16.hanse.v1.PutAuthorityH\x00R\fputAuthority\x12G\n" +
 	"\x11gossip_ring_taken\x18\a \x01(\v2\x19.hanse.v1.GossipRingTakenH\x00R\x0fgossipRingTaken\x12>\n" +
 	"\vrenew_agent\x18\b \x01(\v2\x1b.hanse.v1.RenewAgentRequestH\x00R\n" +
-	"renewAgentB\t\n" +
+	"renewAgent\x12K\n" +
+	"\x10swap_agent_lease\x18\t \x01(\v2\x1f.hanse.v1.SwapAgentLeaseRequestH\x00R\x0eswapAgentLeaseB\t\n" +
 	"\arequest\"\x8e\x01\n" +
 	"\x0fForwardResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12+\n" +
@@ -2879,7 +3000,7 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\amessage\"=\n" +
 	"\vSyncWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\tR\x04node2\xcd\x03\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node2\xa2\x04\n" +
 	"\x11FederationService\x12J\n" +
 	"\vJoinCluster\x12\x1c.hanse.v1.JoinClusterRequest\x1a\x1d.hanse.v1.JoinClusterResponse\x12G\n" +
 	"\n" +
@@ -2887,7 +3008,8 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\tGetBundle\x12\x1a.hanse.v1.GetBundleRequest\x1a\x1b.hanse.v1.GetBundleResponse\x12B\n" +
 	"\aSession\x12\x18.hanse.v1.SessionRequest\x1a\x19.hanse.v1.SessionResponse(\x010\x01\x12M\n" +
 	"\fApplyObjects\x12\x1d.hanse.v1.ApplyObjectsRequest\x1a\x1e.hanse.v1.ApplyObjectsResponse\x12J\n" +
-	"\vGetFollowed\x12\x1c.hanse.v1.GetFollowedRequest\x1a\x1d.hanse.v1.GetFollowedResponse2\x97\x02\n" +
+	"\vGetFollowed\x12\x1c.hanse.v1.GetFollowedRequest\x1a\x1d.hanse.v1.GetFollowedResponse\x12S\n" +
+	"\x0eSwapAgentLease\x12\x1f.hanse.v1.SwapAgentLeaseRequest\x1a .hanse.v1.SwapAgentLeaseResponse2\x97\x02\n" +
 	"\vNodeService\x12A\n" +
 	"\bJoinNode\x12\x19.hanse.v1.JoinNodeRequest\x1a\x1a.hanse.v1.JoinNodeResponse\x12>\n" +
 	"\aForward\x12\x18.hanse.v1.ForwardRequest\x1a\x19.hanse.v1.ForwardResponse\x129\n" +
@@ -2906,126 +3028,135 @@ func file_hanse_v1_federation_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_federation_proto_rawDescData
 }
 
-var file_hanse_v1_federation_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_hanse_v1_federation_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_hanse_v1_federation_proto_goTypes = []any{
-	(*JoinClusterRequest)(nil),    // 0: hanse.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),   // 1: hanse.v1.JoinClusterResponse
-	(*RenewAgentRequest)(nil),     // 2: hanse.v1.RenewAgentRequest
-	(*RenewAgentResponse)(nil),    // 3: hanse.v1.RenewAgentResponse
-	(*GetBundleRequest)(nil),      // 4: hanse.v1.GetBundleRequest
-	(*GetBundleResponse)(nil),     // 5: hanse.v1.GetBundleResponse
-	(*ApplyObjectsRequest)(nil),   // 6: hanse.v1.ApplyObjectsRequest
-	(*ApplyObjectsResponse)(nil),  // 7: hanse.v1.ApplyObjectsResponse
-	(*GetFollowedRequest)(nil),    // 8: hanse.v1.GetFollowedRequest
-	(*GetFollowedResponse)(nil),   // 9: hanse.v1.GetFollowedResponse
-	(*SessionRequest)(nil),        // 10: hanse.v1.SessionRequest
-	(*SessionHello)(nil),          // 11: hanse.v1.SessionHello
-	(*ImportResync)(nil),          // 12: hanse.v1.ImportResync
-	(*SessionResponse)(nil),       // 13: hanse.v1.SessionResponse
-	(*Confirmations)(nil),         // 14: hanse.v1.Confirmations
-	(*Query)(nil),                 // 15: hanse.v1.Query
-	(*QueryAnswer)(nil),           // 16: hanse.v1.QueryAnswer
-	(*Publisher)(nil),             // 17: hanse.v1.Publisher
-	(*SessionWelcome)(nil),        // 18: hanse.v1.SessionWelcome
-	(*OriginDropped)(nil),         // 19: hanse.v1.OriginDropped
-	(*Refusals)(nil),              // 20: hanse.v1.Refusals
-	(*Refusal)(nil),               // 21: hanse.v1.Refusal
-	(*PublishResync)(nil),         // 22: hanse.v1.PublishResync
-	(*JoinNodeRequest)(nil),       // 23: hanse.v1.JoinNodeRequest
-	(*JoinNodeResponse)(nil),      // 24: hanse.v1.JoinNodeResponse
-	(*GetProgressRequest)(nil),    // 25: hanse.v1.GetProgressRequest
-	(*GetProgressResponse)(nil),   // 26: hanse.v1.GetProgressResponse
-	(*ForwardRequest)(nil),        // 27: hanse.v1.ForwardRequest
-	(*ForwardResponse)(nil),       // 28: hanse.v1.ForwardResponse
-	(*SyncRequest)(nil),           // 29: hanse.v1.SyncRequest
-	(*Prune)(nil),                 // 30: hanse.v1.Prune
-	(*SyncHello)(nil),             // 31: hanse.v1.SyncHello
-	(*Have)(nil),                  // 32: hanse.v1.Have
-	(*Haves)(nil),                 // 33: hanse.v1.Haves
-	(*SyncResponse)(nil),          // 34: hanse.v1.SyncResponse
-	(*SyncWelcome)(nil),           // 35: hanse.v1.SyncWelcome
-	(*Cluster)(nil),               // 36: hanse.v1.Cluster
-	(*SignedBundle)(nil),          // 37: hanse.v1.SignedBundle
-	(*Batch)(nil),                 // 38: hanse.v1.Batch
-	(*State)(nil),                 // 39: hanse.v1.State
-	(*StateChange)(nil),           // 40: hanse.v1.StateChange
-	(*Version)(nil),               // 41: hanse.v1.Version
-	(*Node)(nil),                  // 42: hanse.v1.Node
-	(*PutBundle)(nil),             // 43: hanse.v1.PutBundle
-	(*PutNode)(nil),               // 44: hanse.v1.PutNode
-	(*PutAuthority)(nil),          // 45: hanse.v1.PutAuthority
-	(*GossipRingTaken)(nil),       // 46: hanse.v1.GossipRingTaken
-	(*timestamppb.Timestamp)(nil), // 47: google.protobuf.Timestamp
+	(*JoinClusterRequest)(nil),     // 0: hanse.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),    // 1: hanse.v1.JoinClusterResponse
+	(*RenewAgentRequest)(nil),      // 2: hanse.v1.RenewAgentRequest
+	(*RenewAgentResponse)(nil),     // 3: hanse.v1.RenewAgentResponse
+	(*SwapAgentLeaseRequest)(nil),  // 4: hanse.v1.SwapAgentLeaseRequest
+	(*SwapAgentLeaseResponse)(nil), // 5: hanse.v1.SwapAgentLeaseResponse
+	(*GetBundleRequest)(nil),       // 6: hanse.v1.GetBundleRequest
+	(*GetBundleResponse)(nil),      // 7: hanse.v1.GetBundleResponse
+	(*ApplyObjectsRequest)(nil),    // 8: hanse.v1.ApplyObjectsRequest
+	(*ApplyObjectsResponse)(nil),   // 9: hanse.v1.ApplyObjectsResponse
+	(*GetFollowedRequest)(nil),     // 10: hanse.v1.GetFollowedRequest
+	(*GetFollowedResponse)(nil),    // 11: hanse.v1.GetFollowedResponse
+	(*SessionRequest)(nil),         // 12: hanse.v1.SessionRequest
+	(*SessionHello)(nil),           // 13: hanse.v1.SessionHello
+	(*ImportResync)(nil),           // 14: hanse.v1.ImportResync
+	(*SessionResponse)(nil),        // 15: hanse.v1.SessionResponse
+	(*Confirmations)(nil),          // 16: hanse.v1.Confirmations
+	(*Query)(nil),                  // 17: hanse.v1.Query
+	(*QueryAnswer)(nil),            // 18: hanse.v1.QueryAnswer
+	(*Publisher)(nil),              // 19: hanse.v1.Publisher
+	(*SessionWelcome)(nil),         // 20: hanse.v1.SessionWelcome
+	(*OriginDropped)(nil),          // 21: hanse.v1.OriginDropped
+	(*Refusals)(nil),               // 22: hanse.v1.Refusals
+	(*Refusal)(nil),                // 23: hanse.v1.Refusal
+	(*PublishResync)(nil),          // 24: hanse.v1.PublishResync
+	(*JoinNodeRequest)(nil),        // 25: hanse.v1.JoinNodeRequest
+	(*JoinNodeResponse)(nil),       // 26: hanse.v1.JoinNodeResponse
+	(*GetProgressRequest)(nil),     // 27: hanse.v1.GetProgressRequest
+	(*GetProgressResponse)(nil),    // 28: hanse.v1.GetProgressResponse
+	(*ForwardRequest)(nil),         // 29: hanse.v1.ForwardRequest
+	(*ForwardResponse)(nil),        // 30: hanse.v1.ForwardResponse
+	(*SyncRequest)(nil),            // 31: hanse.v1.SyncRequest
+	(*Prune)(nil),                  // 32: hanse.v1.Prune
+	(*SyncHello)(nil),              // 33: hanse.v1.SyncHello
+	(*Have)(nil),                   // 34: hanse.v1.Have
+	(*Haves)(nil),                  // 35: hanse.v1.Haves
+	(*SyncResponse)(nil),           // 36: hanse.v1.SyncResponse
+	(*SyncWelcome)(nil),            // 37: hanse.v1.SyncWelcome
+	(*Cluster)(nil),                // 38: hanse.v1.Cluster
+	(*PutAgentLease)(nil),          // 39: hanse.v1.PutAgentLease
+	(*AgentLease)(nil),             // 40: hanse.v1.AgentLease
+	(*SignedBundle)(nil),           // 41: hanse.v1.SignedBundle
+	(*Batch)(nil),                  // 42: hanse.v1.Batch
+	(*State)(nil),                  // 43: hanse.v1.State
+	(*StateChange)(nil),            // 44: hanse.v1.StateChange
+	(*Version)(nil),                // 45: hanse.v1.Version
+	(*Node)(nil),                   // 46: hanse.v1.Node
+	(*PutBundle)(nil),              // 47: hanse.v1.PutBundle
+	(*PutNode)(nil),                // 48: hanse.v1.PutNode
+	(*PutAuthority)(nil),           // 49: hanse.v1.PutAuthority
+	(*GossipRingTaken)(nil),        // 50: hanse.v1.GossipRingTaken
+	(*timestamppb.Timestamp)(nil),  // 51: google.protobuf.Timestamp
 }
 var file_hanse_v1_federation_proto_depIdxs = []int32{
-	36, // 0: hanse.v1.JoinClusterResponse.cluster:type_name -> hanse.v1.Cluster
-	37, // 1: hanse.v1.GetBundleResponse.bundle:type_name -> hanse.v1.SignedBundle
-	11, // 2: hanse.v1.SessionRequest.hello:type_name -> hanse.v1.SessionHello
-	38, // 3: hanse.v1.SessionRequest.batch:type_name -> hanse.v1.Batch
-	37, // 4: hanse.v1.SessionRequest.bundle:type_name -> hanse.v1.SignedBundle
-	12, // 5: hanse.v1.SessionRequest.resync:type_name -> hanse.v1.ImportResync
-	16, // 6: hanse.v1.SessionRequest.answer:type_name -> hanse.v1.QueryAnswer
-	18, // 7: hanse.v1.SessionResponse.welcome:type_name -> hanse.v1.SessionWelcome
-	39, // 8: hanse.v1.SessionResponse.state:type_name -> hanse.v1.State
-	38, // 9: hanse.v1.SessionResponse.import:type_name -> hanse.v1.Batch
-	19, // 10: hanse.v1.SessionResponse.dropped:type_name -> hanse.v1.OriginDropped
-	20, // 11: hanse.v1.SessionResponse.refused:type_name -> hanse.v1.Refusals
-	22, // 12: hanse.v1.SessionResponse.resync:type_name -> hanse.v1.PublishResync
-	17, // 13: hanse.v1.SessionResponse.publisher:type_name -> hanse.v1.Publisher
-	15, // 14: hanse.v1.SessionResponse.query:type_name -> hanse.v1.Query
-	40, // 15: hanse.v1.SessionResponse.state_change:type_name -> hanse.v1.StateChange
-	38, // 16: hanse.v1.SessionResponse.revocations:type_name -> hanse.v1.Batch
-	14, // 17: hanse.v1.SessionResponse.confirmations:type_name -> hanse.v1.Confirmations
-	41, // 18: hanse.v1.Publisher.held:type_name -> hanse.v1.Version
-	41, // 19: hanse.v1.SessionWelcome.held:type_name -> hanse.v1.Version
-	21, // 20: hanse.v1.Refusals.refusals:type_name -> hanse.v1.Refusal
-	42, // 21: hanse.v1.JoinNodeRequest.node:type_name -> hanse.v1.Node
-	42, // 22: hanse.v1.JoinNodeResponse.nodes:type_name -> hanse.v1.Node
-	0,  // 23: hanse.v1.ForwardRequest.join_cluster:type_name -> hanse.v1.JoinClusterRequest
-	23, // 24: hanse.v1.ForwardRequest.join_node:type_name -> hanse.v1.JoinNodeRequest
-	43, // 25: hanse.v1.ForwardRequest.put_bundle:type_name -> hanse.v1.PutBundle
-	44, // 26: hanse.v1.ForwardRequest.put_node:type_name -> hanse.v1.PutNode
-	6,  // 27: hanse.v1.ForwardRequest.apply_objects:type_name -> hanse.v1.ApplyObjectsRequest
-	45, // 28: hanse.v1.ForwardRequest.put_authority:type_name -> hanse.v1.PutAuthority
-	46, // 29: hanse.v1.ForwardRequest.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	2,  // 30: hanse.v1.ForwardRequest.renew_agent:type_name -> hanse.v1.RenewAgentRequest
-	36, // 31: hanse.v1.ForwardResponse.cluster:type_name -> hanse.v1.Cluster
-	7,  // 32: hanse.v1.ForwardResponse.objects:type_name -> hanse.v1.ApplyObjectsResponse
-	31, // 33: hanse.v1.SyncRequest.hello:type_name -> hanse.v1.SyncHello
-	32, // 34: hanse.v1.SyncRequest.pull:type_name -> hanse.v1.Have
-	30, // 35: hanse.v1.SyncRequest.prune:type_name -> hanse.v1.Prune
-	32, // 36: hanse.v1.SyncHello.have:type_name -> hanse.v1.Have
-	41, // 37: hanse.v1.Have.version:type_name -> hanse.v1.Version
-	47, // 38: hanse.v1.Have.produced_at:type_name -> google.protobuf.Timestamp
-	32, // 39: hanse.v1.Haves.have:type_name -> hanse.v1.Have
-	35, // 40: hanse.v1.SyncResponse.welcome:type_name -> hanse.v1.SyncWelcome
-	38, // 41: hanse.v1.SyncResponse.batch:type_name -> hanse.v1.Batch
-	33, // 42: hanse.v1.SyncResponse.haves:type_name -> hanse.v1.Haves
-	0,  // 43: hanse.v1.FederationService.JoinCluster:input_type -> hanse.v1.JoinClusterRequest
-	2,  // 44: hanse.v1.FederationService.RenewAgent:input_type -> hanse.v1.RenewAgentRequest
-	4,  // 45: hanse.v1.FederationService.GetBundle:input_type -> hanse.v1.GetBundleRequest
-	10, // 46: hanse.v1.FederationService.Session:input_type -> hanse.v1.SessionRequest
-	6,  // 47: hanse.v1.FederationService.ApplyObjects:input_type -> hanse.v1.ApplyObjectsRequest
-	8,  // 48: hanse.v1.FederationService.GetFollowed:input_type -> hanse.v1.GetFollowedRequest
-	23, // 49: hanse.v1.NodeService.JoinNode:input_type -> hanse.v1.JoinNodeRequest
-	27, // 50: hanse.v1.NodeService.Forward:input_type -> hanse.v1.ForwardRequest
-	29, // 51: hanse.v1.NodeService.Sync:input_type -> hanse.v1.SyncRequest
-	25, // 52: hanse.v1.NodeService.GetProgress:input_type -> hanse.v1.GetProgressRequest
-	1,  // 53: hanse.v1.FederationService.JoinCluster:output_type -> hanse.v1.JoinClusterResponse
-	3,  // 54: hanse.v1.FederationService.RenewAgent:output_type -> hanse.v1.RenewAgentResponse
-	5,  // 55: hanse.v1.FederationService.GetBundle:output_type -> hanse.v1.GetBundleResponse
-	13, // 56: hanse.v1.FederationService.Session:output_type -> hanse.v1.SessionResponse
-	7,  // 57: hanse.v1.FederationService.ApplyObjects:output_type -> hanse.v1.ApplyObjectsResponse
-	9,  // 58: hanse.v1.FederationService.GetFollowed:output_type -> hanse.v1.GetFollowedResponse
-	24, // 59: hanse.v1.NodeService.JoinNode:output_type -> hanse.v1.JoinNodeResponse
-	28, // 60: hanse.v1.NodeService.Forward:output_type -> hanse.v1.ForwardResponse
-	34, // 61: hanse.v1.NodeService.Sync:output_type -> hanse.v1.SyncResponse
-	26, // 62: hanse.v1.NodeService.GetProgress:output_type -> hanse.v1.GetProgressResponse
-	53, // [53:63] is the sub-list for method output_type
-	43, // [43:53] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	38, // 0: hanse.v1.JoinClusterResponse.cluster:type_name -> hanse.v1.Cluster
+	39, // 1: hanse.v1.SwapAgentLeaseRequest.put:type_name -> hanse.v1.PutAgentLease
+	40, // 2: hanse.v1.SwapAgentLeaseResponse.lease:type_name -> hanse.v1.AgentLease
+	41, // 3: hanse.v1.GetBundleResponse.bundle:type_name -> hanse.v1.SignedBundle
+	13, // 4: hanse.v1.SessionRequest.hello:type_name -> hanse.v1.SessionHello
+	42, // 5: hanse.v1.SessionRequest.batch:type_name -> hanse.v1.Batch
+	41, // 6: hanse.v1.SessionRequest.bundle:type_name -> hanse.v1.SignedBundle
+	14, // 7: hanse.v1.SessionRequest.resync:type_name -> hanse.v1.ImportResync
+	18, // 8: hanse.v1.SessionRequest.answer:type_name -> hanse.v1.QueryAnswer
+	20, // 9: hanse.v1.SessionResponse.welcome:type_name -> hanse.v1.SessionWelcome
+	43, // 10: hanse.v1.SessionResponse.state:type_name -> hanse.v1.State
+	42, // 11: hanse.v1.SessionResponse.import:type_name -> hanse.v1.Batch
+	21, // 12: hanse.v1.SessionResponse.dropped:type_name -> hanse.v1.OriginDropped
+	22, // 13: hanse.v1.SessionResponse.refused:type_name -> hanse.v1.Refusals
+	24, // 14: hanse.v1.SessionResponse.resync:type_name -> hanse.v1.PublishResync
+	19, // 15: hanse.v1.SessionResponse.publisher:type_name -> hanse.v1.Publisher
+	17, // 16: hanse.v1.SessionResponse.query:type_name -> hanse.v1.Query
+	44, // 17: hanse.v1.SessionResponse.state_change:type_name -> hanse.v1.StateChange
+	42, // 18: hanse.v1.SessionResponse.revocations:type_name -> hanse.v1.Batch
+	16, // 19: hanse.v1.SessionResponse.confirmations:type_name -> hanse.v1.Confirmations
+	45, // 20: hanse.v1.Publisher.held:type_name -> hanse.v1.Version
+	45, // 21: hanse.v1.SessionWelcome.held:type_name -> hanse.v1.Version
+	23, // 22: hanse.v1.Refusals.refusals:type_name -> hanse.v1.Refusal
+	46, // 23: hanse.v1.JoinNodeRequest.node:type_name -> hanse.v1.Node
+	46, // 24: hanse.v1.JoinNodeResponse.nodes:type_name -> hanse.v1.Node
+	0,  // 25: hanse.v1.ForwardRequest.join_cluster:type_name -> hanse.v1.JoinClusterRequest
+	25, // 26: hanse.v1.ForwardRequest.join_node:type_name -> hanse.v1.JoinNodeRequest
+	47, // 27: hanse.v1.ForwardRequest.put_bundle:type_name -> hanse.v1.PutBundle
+	48, // 28: hanse.v1.ForwardRequest.put_node:type_name -> hanse.v1.PutNode
+	8,  // 29: hanse.v1.ForwardRequest.apply_objects:type_name -> hanse.v1.ApplyObjectsRequest
+	49, // 30: hanse.v1.ForwardRequest.put_authority:type_name -> hanse.v1.PutAuthority
+	50, // 31: hanse.v1.ForwardRequest.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	2,  // 32: hanse.v1.ForwardRequest.renew_agent:type_name -> hanse.v1.RenewAgentRequest
+	4,  // 33: hanse.v1.ForwardRequest.swap_agent_lease:type_name -> hanse.v1.SwapAgentLeaseRequest
+	38, // 34: hanse.v1.ForwardResponse.cluster:type_name -> hanse.v1.Cluster
+	9,  // 35: hanse.v1.ForwardResponse.objects:type_name -> hanse.v1.ApplyObjectsResponse
+	33, // 36: hanse.v1.SyncRequest.hello:type_name -> hanse.v1.SyncHello
+	34, // 37: hanse.v1.SyncRequest.pull:type_name -> hanse.v1.Have
+	32, // 38: hanse.v1.SyncRequest.prune:type_name -> hanse.v1.Prune
+	34, // 39: hanse.v1.SyncHello.have:type_name -> hanse.v1.Have
+	45, // 40: hanse.v1.Have.version:type_name -> hanse.v1.Version
+	51, // 41: hanse.v1.Have.produced_at:type_name -> google.protobuf.Timestamp
+	34, // 42: hanse.v1.Haves.have:type_name -> hanse.v1.Have
+	37, // 43: hanse.v1.SyncResponse.welcome:type_name -> hanse.v1.SyncWelcome
+	42, // 44: hanse.v1.SyncResponse.batch:type_name -> hanse.v1.Batch
+	35, // 45: hanse.v1.SyncResponse.haves:type_name -> hanse.v1.Haves
+	0,  // 46: hanse.v1.FederationService.JoinCluster:input_type -> hanse.v1.JoinClusterRequest
+	2,  // 47: hanse.v1.FederationService.RenewAgent:input_type -> hanse.v1.RenewAgentRequest
+	6,  // 48: hanse.v1.FederationService.GetBundle:input_type -> hanse.v1.GetBundleRequest
+	12, // 49: hanse.v1.FederationService.Session:input_type -> hanse.v1.SessionRequest
+	8,  // 50: hanse.v1.FederationService.ApplyObjects:input_type -> hanse.v1.ApplyObjectsRequest
+	10, // 51: hanse.v1.FederationService.GetFollowed:input_type -> hanse.v1.GetFollowedRequest
+	4,  // 52: hanse.v1.FederationService.SwapAgentLease:input_type -> hanse.v1.SwapAgentLeaseRequest
+	25, // 53: hanse.v1.NodeService.JoinNode:input_type -> hanse.v1.JoinNodeRequest
+	29, // 54: hanse.v1.NodeService.Forward:input_type -> hanse.v1.ForwardRequest
+	31, // 55: hanse.v1.NodeService.Sync:input_type -> hanse.v1.SyncRequest
+	27, // 56: hanse.v1.NodeService.GetProgress:input_type -> hanse.v1.GetProgressRequest
+	1,  // 57: hanse.v1.FederationService.JoinCluster:output_type -> hanse.v1.JoinClusterResponse
+	3,  // 58: hanse.v1.FederationService.RenewAgent:output_type -> hanse.v1.RenewAgentResponse
+	7,  // 59: hanse.v1.FederationService.GetBundle:output_type -> hanse.v1.GetBundleResponse
+	15, // 60: hanse.v1.FederationService.Session:output_type -> hanse.v1.SessionResponse
+	9,  // 61: hanse.v1.FederationService.ApplyObjects:output_type -> hanse.v1.ApplyObjectsResponse
+	11, // 62: hanse.v1.FederationService.GetFollowed:output_type -> hanse.v1.GetFollowedResponse
+	5,  // 63: hanse.v1.FederationService.SwapAgentLease:output_type -> hanse.v1.SwapAgentLeaseResponse
+	26, // 64: hanse.v1.NodeService.JoinNode:output_type -> hanse.v1.JoinNodeResponse
+	30, // 65: hanse.v1.NodeService.Forward:output_type -> hanse.v1.ForwardResponse
+	36, // 66: hanse.v1.NodeService.Sync:output_type -> hanse.v1.SyncResponse
+	28, // 67: hanse.v1.NodeService.GetProgress:output_type -> hanse.v1.GetProgressResponse
+	57, // [57:68] is the sub-list for method output_type
+	46, // [46:57] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_federation_proto_init() }
@@ -3035,14 +3166,14 @@ func file_hanse_v1_federation_proto_init() {
 	}
 	file_hanse_v1_catalog_proto_init()
 	file_hanse_v1_state_proto_init()
-	file_hanse_v1_federation_proto_msgTypes[10].OneofWrappers = []any{
+	file_hanse_v1_federation_proto_msgTypes[12].OneofWrappers = []any{
 		(*SessionRequest_Hello)(nil),
 		(*SessionRequest_Batch)(nil),
 		(*SessionRequest_Bundle)(nil),
 		(*SessionRequest_Resync)(nil),
 		(*SessionRequest_Answer)(nil),
 	}
-	file_hanse_v1_federation_proto_msgTypes[13].OneofWrappers = []any{
+	file_hanse_v1_federation_proto_msgTypes[15].OneofWrappers = []any{
 		(*SessionResponse_Welcome)(nil),
 		(*SessionResponse_State)(nil),
 		(*SessionResponse_Import)(nil),
@@ -3055,7 +3186,7 @@ func file_hanse_v1_federation_proto_init() {
 		(*SessionResponse_Revocations)(nil),
 		(*SessionResponse_Confirmations)(nil),
 	}
-	file_hanse_v1_federation_proto_msgTypes[27].OneofWrappers = []any{
+	file_hanse_v1_federation_proto_msgTypes[29].OneofWrappers = []any{
 		(*ForwardRequest_JoinCluster)(nil),
 		(*ForwardRequest_JoinNode)(nil),
 		(*ForwardRequest_PutBundle)(nil),
@@ -3064,13 +3195,14 @@ func file_hanse_v1_federation_proto_init() {
 		(*ForwardRequest_PutAuthority)(nil),
 		(*ForwardRequest_GossipRingTaken)(nil),
 		(*ForwardRequest_RenewAgent)(nil),
+		(*ForwardRequest_SwapAgentLease)(nil),
 	}
-	file_hanse_v1_federation_proto_msgTypes[29].OneofWrappers = []any{
+	file_hanse_v1_federation_proto_msgTypes[31].OneofWrappers = []any{
 		(*SyncRequest_Hello)(nil),
 		(*SyncRequest_Pull)(nil),
 		(*SyncRequest_Prune)(nil),
 	}
-	file_hanse_v1_federation_proto_msgTypes[34].OneofWrappers = []any{
+	file_hanse_v1_federation_proto_msgTypes[36].OneofWrappers = []any{
 		(*SyncResponse_Welcome)(nil),
 		(*SyncResponse_Batch)(nil),
 		(*SyncResponse_Haves)(nil),
@@ -3081,7 +3213,7 @@ func file_hanse_v1_federation_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_federation_proto_rawDesc), len(file_hanse_v1_federation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -19,12 +19,13 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	FederationService_JoinCluster_FullMethodName  = "/hanse.v1.FederationService/JoinCluster"
-	FederationService_RenewAgent_FullMethodName   = "/hanse.v1.FederationService/RenewAgent"
-	FederationService_GetBundle_FullMethodName    = "/hanse.v1.FederationService/GetBundle"
-	FederationService_Session_FullMethodName      = "/hanse.v1.FederationService/Session"
-	FederationService_ApplyObjects_FullMethodName = "/hanse.v1.FederationService/ApplyObjects"
-	FederationService_GetFollowed_FullMethodName  = "/hanse.v1.FederationService/GetFollowed"
+	FederationService_JoinCluster_FullMethodName    = "/hanse.v1.FederationService/JoinCluster"
+	FederationService_RenewAgent_FullMethodName     = "/hanse.v1.FederationService/RenewAgent"
+	FederationService_GetBundle_FullMethodName      = "/hanse.v1.FederationService/GetBundle"
+	FederationService_Session_FullMethodName        = "/hanse.v1.FederationService/Session"
+	FederationService_ApplyObjects_FullMethodName   = "/hanse.v1.FederationService/ApplyObjects"
+	FederationService_GetFollowed_FullMethodName    = "/hanse.v1.FederationService/GetFollowed"
+	FederationService_SwapAgentLease_FullMethodName = "/hanse.v1.FederationService/SwapAgentLease"
 )
 
 // FederationServiceClient is the client API for FederationService service.
@@ -45,6 +46,8 @@ type FederationServiceClient interface {
 	ApplyObjects(ctx context.Context, in *ApplyObjectsRequest, opts ...grpc.CallOption) (*ApplyObjectsResponse, error)
 	// GetFollowed tells up to which Raft index the Envoys of each cluster follow.
 	GetFollowed(ctx context.Context, in *GetFollowedRequest, opts ...grpc.CallOption) (*GetFollowedResponse, error)
+	// SwapAgentLease reads or replaces the lease of a VM site's two agents. It is linearizable.
+	SwapAgentLease(ctx context.Context, in *SwapAgentLeaseRequest, opts ...grpc.CallOption) (*SwapAgentLeaseResponse, error)
 }
 
 type federationServiceClient struct {
@@ -118,6 +121,16 @@ func (c *federationServiceClient) GetFollowed(ctx context.Context, in *GetFollow
 	return out, nil
 }
 
+func (c *federationServiceClient) SwapAgentLease(ctx context.Context, in *SwapAgentLeaseRequest, opts ...grpc.CallOption) (*SwapAgentLeaseResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SwapAgentLeaseResponse)
+	err := c.cc.Invoke(ctx, FederationService_SwapAgentLease_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // FederationServiceServer is the server API for FederationService service.
 // All implementations must embed UnimplementedFederationServiceServer
 // for forward compatibility.
@@ -136,6 +149,8 @@ type FederationServiceServer interface {
 	ApplyObjects(context.Context, *ApplyObjectsRequest) (*ApplyObjectsResponse, error)
 	// GetFollowed tells up to which Raft index the Envoys of each cluster follow.
 	GetFollowed(context.Context, *GetFollowedRequest) (*GetFollowedResponse, error)
+	// SwapAgentLease reads or replaces the lease of a VM site's two agents. It is linearizable.
+	SwapAgentLease(context.Context, *SwapAgentLeaseRequest) (*SwapAgentLeaseResponse, error)
 	mustEmbedUnimplementedFederationServiceServer()
 }
 
@@ -163,6 +178,9 @@ func (UnimplementedFederationServiceServer) ApplyObjects(context.Context, *Apply
 }
 func (UnimplementedFederationServiceServer) GetFollowed(context.Context, *GetFollowedRequest) (*GetFollowedResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetFollowed not implemented")
+}
+func (UnimplementedFederationServiceServer) SwapAgentLease(context.Context, *SwapAgentLeaseRequest) (*SwapAgentLeaseResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SwapAgentLease not implemented")
 }
 func (UnimplementedFederationServiceServer) mustEmbedUnimplementedFederationServiceServer() {}
 func (UnimplementedFederationServiceServer) testEmbeddedByValue()                           {}
@@ -282,6 +300,24 @@ func _FederationService_GetFollowed_Handler(srv interface{}, ctx context.Context
 	return interceptor(ctx, in, info, handler)
 }
 
+func _FederationService_SwapAgentLease_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SwapAgentLeaseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(FederationServiceServer).SwapAgentLease(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: FederationService_SwapAgentLease_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(FederationServiceServer).SwapAgentLease(ctx, req.(*SwapAgentLeaseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // FederationService_ServiceDesc is the grpc.ServiceDesc for FederationService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -308,6 +344,10 @@ var FederationService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetFollowed",
 			Handler:    _FederationService_GetFollowed_Handler,
+		},
+		{
+			MethodName: "SwapAgentLease",
+			Handler:    _FederationService_SwapAgentLease_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -2276,6 +2276,7 @@ type AttachResponse struct {
 	//	*AttachResponse_Callers
 	//	*AttachResponse_Tap
 	//	*AttachResponse_FormerIssuers
+	//	*AttachResponse_Agents
 	Message       isAttachResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2372,6 +2373,15 @@ func (x *AttachResponse) GetFormerIssuers() *FormerIssuers {
 	return nil
 }
 
+func (x *AttachResponse) GetAgents() *Agents {
+	if x != nil {
+		if x, ok := x.Message.(*AttachResponse_Agents); ok {
+			return x.Agents
+		}
+	}
+	return nil
+}
+
 type isAttachResponse_Message interface {
 	isAttachResponse_Message()
 }
@@ -2404,6 +2414,10 @@ type AttachResponse_FormerIssuers struct {
 	FormerIssuers *FormerIssuers `protobuf:"bytes,6,opt,name=former_issuers,json=formerIssuers,proto3,oneof"`
 }
 
+type AttachResponse_Agents struct {
+	Agents *Agents `protobuf:"bytes,7,opt,name=agents,proto3,oneof"`
+}
+
 func (*AttachResponse_Welcome) isAttachResponse_Message() {}
 
 func (*AttachResponse_Problems) isAttachResponse_Message() {}
@@ -2415,6 +2429,54 @@ func (*AttachResponse_Callers) isAttachResponse_Message() {}
 func (*AttachResponse_Tap) isAttachResponse_Message() {}
 
 func (*AttachResponse_FormerIssuers) isAttachResponse_Message() {}
+
+func (*AttachResponse_Agents) isAttachResponse_Message() {}
+
+// Agents is sent at a site that has had a standby agent. Older proxies ignore it.
+type Agents struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// addresses are host:port, that of the active agent first.
+	Addresses     []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Agents) Reset() {
+	*x = Agents{}
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Agents) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Agents) ProtoMessage() {}
+
+func (x *Agents) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Agents.ProtoReflect.Descriptor instead.
+func (*Agents) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Agents) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
 
 // FormerIssuers asks a proxy to renew its certificate if a former key of the site's CA has signed it. Older proxies ignore it.
 type FormerIssuers struct {
@@ -2431,7 +2493,7 @@ type FormerIssuers struct {
 
 func (x *FormerIssuers) Reset() {
 	*x = FormerIssuers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2505,7 @@ func (x *FormerIssuers) String() string {
 func (*FormerIssuers) ProtoMessage() {}
 
 func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2518,7 @@ func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerIssuers.ProtoReflect.Descriptor instead.
 func (*FormerIssuers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FormerIssuers) GetKeyIds() [][]byte {
@@ -2489,7 +2551,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2563,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2576,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2537,7 +2599,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2611,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2624,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2604,7 +2666,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2678,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2691,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2648,7 +2710,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[33]
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2722,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[33]
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2735,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{33}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2865,15 +2927,18 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\n" +
 	"unanswered\x18\x05 \x01(\x04R\n" +
 	"unanswered\x12\x16\n" +
-	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xc4\x02\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xf0\x02\n" +
 	"\x0eAttachResponse\x123\n" +
 	"\awelcome\x18\x01 \x01(\v2\x17.hanse.v1.AttachWelcomeH\x00R\awelcome\x120\n" +
 	"\bproblems\x18\x02 \x01(\v2\x12.hanse.v1.ProblemsH\x00R\bproblems\x122\n" +
 	"\acounted\x18\x03 \x01(\v2\x16.hanse.v1.CallsCountedH\x00R\acounted\x126\n" +
 	"\acallers\x18\x04 \x01(\v2\x1a.hanse.v1.CallersConfirmedH\x00R\acallers\x12\x12\n" +
 	"\x03tap\x18\x05 \x01(\fH\x00R\x03tap\x12@\n" +
-	"\x0eformer_issuers\x18\x06 \x01(\v2\x17.hanse.v1.FormerIssuersH\x00R\rformerIssuersB\t\n" +
-	"\amessage\"\xa0\x01\n" +
+	"\x0eformer_issuers\x18\x06 \x01(\v2\x17.hanse.v1.FormerIssuersH\x00R\rformerIssuers\x12*\n" +
+	"\x06agents\x18\a \x01(\v2\x10.hanse.v1.AgentsH\x00R\x06agentsB\t\n" +
+	"\amessage\"&\n" +
+	"\x06Agents\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\"\xa0\x01\n" +
 	"\rFormerIssuers\x12\x17\n" +
 	"\akey_ids\x18\x01 \x03(\fR\x06keyIds\x121\n" +
 	"\x06within\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06within\x12C\n" +
@@ -2906,7 +2971,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*MachineProof)(nil),          // 1: hanse.v1.MachineProof
@@ -2937,17 +3002,18 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*ServiceCalls)(nil),          // 26: hanse.v1.ServiceCalls
 	(*ServiceRefusals)(nil),       // 27: hanse.v1.ServiceRefusals
 	(*AttachResponse)(nil),        // 28: hanse.v1.AttachResponse
-	(*FormerIssuers)(nil),         // 29: hanse.v1.FormerIssuers
-	(*CallsCounted)(nil),          // 30: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 31: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 32: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 33: hanse.v1.Problems
-	nil,                           // 34: hanse.v1.ProxyReport.ProtocolsEntry
-	(*Locality)(nil),              // 35: hanse.v1.Locality
-	(*Port)(nil),                  // 36: hanse.v1.Port
-	(*Nack)(nil),                  // 37: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 38: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 39: google.protobuf.Duration
+	(*Agents)(nil),                // 29: hanse.v1.Agents
+	(*FormerIssuers)(nil),         // 30: hanse.v1.FormerIssuers
+	(*CallsCounted)(nil),          // 31: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 32: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 33: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 34: hanse.v1.Problems
+	nil,                           // 35: hanse.v1.ProxyReport.ProtocolsEntry
+	(*Locality)(nil),              // 36: hanse.v1.Locality
+	(*Port)(nil),                  // 37: hanse.v1.Port
+	(*Nack)(nil),                  // 38: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 40: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	2,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
@@ -2958,7 +3024,7 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	7,  // 5: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
 	20, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
 	11, // 7: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	35, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	36, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
 	12, // 9: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
 	13, // 10: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
 	14, // 11: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
@@ -2966,12 +3032,12 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	15, // 13: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
 	10, // 14: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
 	9,  // 15: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	36, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	37, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	38, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	37, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	38, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	39, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
 	19, // 19: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
 	18, // 20: hanse.v1.ProxyReport.rejections:type_name -> hanse.v1.RejectedConnections
-	34, // 21: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
+	35, // 21: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
 	26, // 22: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
 	27, // 23: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
 	25, // 24: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
@@ -2979,25 +3045,26 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	22, // 26: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
 	21, // 27: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
 	24, // 28: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	31, // 29: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	33, // 30: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	30, // 31: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	32, // 32: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	29, // 33: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
-	39, // 34: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	38, // 35: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
-	39, // 36: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 37: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	4,  // 38: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	6,  // 39: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	3,  // 40: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	5,  // 41: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	28, // 42: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	40, // [40:43] is the sub-list for method output_type
-	37, // [37:40] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	32, // 29: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	34, // 30: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	31, // 31: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	33, // 32: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	30, // 33: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	29, // 34: hanse.v1.AttachResponse.agents:type_name -> hanse.v1.Agents
+	40, // 35: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	39, // 36: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
+	40, // 37: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 38: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 39: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 40: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	3,  // 41: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 42: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	28, // 43: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	41, // [41:44] is the sub-list for method output_type
+	38, // [38:41] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -3021,6 +3088,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachResponse_Callers)(nil),
 		(*AttachResponse_Tap)(nil),
 		(*AttachResponse_FormerIssuers)(nil),
+		(*AttachResponse_Agents)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3028,7 +3096,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

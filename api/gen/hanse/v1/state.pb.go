@@ -57,6 +57,7 @@ type Command struct {
 	//	*Command_RotateKeys
 	//	*Command_CommitUpgrade
 	//	*Command_ConfirmCa
+	//	*Command_PutAgentLease
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -314,6 +315,15 @@ func (x *Command) GetConfirmCa() *PutBundle {
 	return nil
 }
 
+func (x *Command) GetPutAgentLease() *PutAgentLease {
+	if x != nil {
+		if x, ok := x.Command.(*Command_PutAgentLease); ok {
+			return x.PutAgentLease
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -406,6 +416,11 @@ type Command_ConfirmCa struct {
 	ConfirmCa *PutBundle `protobuf:"bytes,29,opt,name=confirm_ca,json=confirmCa,proto3,oneof"`
 }
 
+type Command_PutAgentLease struct {
+	// put_agent_lease needs command version 7.
+	PutAgentLease *PutAgentLease `protobuf:"bytes,30,opt,name=put_agent_lease,json=putAgentLease,proto3,oneof"`
+}
+
 func (*Command_InitFederation) isCommand_Command() {}
 
 func (*Command_PutNode) isCommand_Command() {}
@@ -445,6 +460,8 @@ func (*Command_RotateKeys) isCommand_Command() {}
 func (*Command_CommitUpgrade) isCommand_Command() {}
 
 func (*Command_ConfirmCa) isCommand_Command() {}
+
+func (*Command_PutAgentLease) isCommand_Command() {}
 
 // RotateKeys is one step of the rotation of a key.
 type RotateKeys struct {
@@ -2660,7 +2677,9 @@ type Cluster struct {
 	// key_ordered is true from an operator's order for another key until the agent has replaced it.
 	KeyOrdered bool `protobuf:"varint,9,opt,name=key_ordered,json=keyOrdered,proto3" json:"key_ordered,omitempty"`
 	// confirmed_ca is the fingerprint of the root with which an admin last replaced a compromised CA.
-	ConfirmedCa   string `protobuf:"bytes,10,opt,name=confirmed_ca,json=confirmedCa,proto3" json:"confirmed_ca,omitempty"`
+	ConfirmedCa string `protobuf:"bytes,10,opt,name=confirmed_ca,json=confirmedCa,proto3" json:"confirmed_ca,omitempty"`
+	// agent_lease is unset unless the site has had a standby agent.
+	AgentLease    *AgentLease `protobuf:"bytes,11,opt,name=agent_lease,json=agentLease,proto3" json:"agent_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2765,6 +2784,143 @@ func (x *Cluster) GetConfirmedCa() string {
 	return ""
 }
 
+func (x *Cluster) GetAgentLease() *AgentLease {
+	if x != nil {
+		return x.AgentLease
+	}
+	return nil
+}
+
+// AgentLease is as in api/model.
+type AgentLease struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Active        string                 `protobuf:"bytes,2,opt,name=active,proto3" json:"active,omitempty"`
+	Standby       string                 `protobuf:"bytes,3,opt,name=standby,proto3" json:"standby,omitempty"`
+	Current       bool                   `protobuf:"varint,4,opt,name=current,proto3" json:"current,omitempty"`
+	Forced        bool                   `protobuf:"varint,5,opt,name=forced,proto3" json:"forced,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgentLease) Reset() {
+	*x = AgentLease{}
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgentLease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgentLease) ProtoMessage() {}
+
+func (x *AgentLease) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgentLease.ProtoReflect.Descriptor instead.
+func (*AgentLease) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *AgentLease) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *AgentLease) GetActive() string {
+	if x != nil {
+		return x.Active
+	}
+	return ""
+}
+
+func (x *AgentLease) GetStandby() string {
+	if x != nil {
+		return x.Standby
+	}
+	return ""
+}
+
+func (x *AgentLease) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+func (x *AgentLease) GetForced() bool {
+	if x != nil {
+		return x.Forced
+	}
+	return false
+}
+
+// PutAgentLease replaces a cluster's AgentLease, unless that has the same or a higher revision.
+type PutAgentLease struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Lease         *AgentLease            `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutAgentLease) Reset() {
+	*x = PutAgentLease{}
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutAgentLease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutAgentLease) ProtoMessage() {}
+
+func (x *PutAgentLease) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutAgentLease.ProtoReflect.Descriptor instead.
+func (*PutAgentLease) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *PutAgentLease) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+func (x *PutAgentLease) GetLease() *AgentLease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 // SignedBundle is a cluster's statement of its trust domain's roots.
 type SignedBundle struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2778,7 +2934,7 @@ type SignedBundle struct {
 
 func (x *SignedBundle) Reset() {
 	*x = SignedBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2790,7 +2946,7 @@ func (x *SignedBundle) String() string {
 func (*SignedBundle) ProtoMessage() {}
 
 func (x *SignedBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2803,7 +2959,7 @@ func (x *SignedBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignedBundle.ProtoReflect.Descriptor instead.
 func (*SignedBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SignedBundle) GetStatement() []byte {
@@ -2831,7 +2987,7 @@ type BundleSignature struct {
 
 func (x *BundleSignature) Reset() {
 	*x = BundleSignature{}
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2999,7 @@ func (x *BundleSignature) String() string {
 func (*BundleSignature) ProtoMessage() {}
 
 func (x *BundleSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +3012,7 @@ func (x *BundleSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleSignature.ProtoReflect.Descriptor instead.
 func (*BundleSignature) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *BundleSignature) GetKeyHash() []byte {
@@ -2890,7 +3046,7 @@ type BundleStatement struct {
 
 func (x *BundleStatement) Reset() {
 	*x = BundleStatement{}
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +3058,7 @@ func (x *BundleStatement) String() string {
 func (*BundleStatement) ProtoMessage() {}
 
 func (x *BundleStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +3071,7 @@ func (x *BundleStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleStatement.ProtoReflect.Descriptor instead.
 func (*BundleStatement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BundleStatement) GetTrustDomain() string {
@@ -2978,7 +3134,7 @@ type JWTKey struct {
 
 func (x *JWTKey) Reset() {
 	*x = JWTKey{}
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3146,7 @@ func (x *JWTKey) String() string {
 func (*JWTKey) ProtoMessage() {}
 
 func (x *JWTKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3159,7 @@ func (x *JWTKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JWTKey.ProtoReflect.Descriptor instead.
 func (*JWTKey) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JWTKey) GetId() string {
@@ -3030,7 +3186,7 @@ type PutBundle struct {
 
 func (x *PutBundle) Reset() {
 	*x = PutBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3198,7 @@ func (x *PutBundle) String() string {
 func (*PutBundle) ProtoMessage() {}
 
 func (x *PutBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3211,7 @@ func (x *PutBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBundle.ProtoReflect.Descriptor instead.
 func (*PutBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PutBundle) GetCluster() string {
@@ -3089,7 +3245,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3257,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3270,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Policy) GetKind() string {
@@ -3161,7 +3317,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3173,7 +3329,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3186,7 +3342,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutPolicy) GetPolicy() *Policy {
@@ -3206,7 +3362,7 @@ type DeletePolicy struct {
 
 func (x *DeletePolicy) Reset() {
 	*x = DeletePolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3218,7 +3374,7 @@ func (x *DeletePolicy) String() string {
 func (*DeletePolicy) ProtoMessage() {}
 
 func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3231,7 +3387,7 @@ func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePolicy.ProtoReflect.Descriptor instead.
 func (*DeletePolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DeletePolicy) GetKind() string {
@@ -3259,7 +3415,7 @@ type ApplyPolicies struct {
 
 func (x *ApplyPolicies) Reset() {
 	*x = ApplyPolicies{}
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3427,7 @@ func (x *ApplyPolicies) String() string {
 func (*ApplyPolicies) ProtoMessage() {}
 
 func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3440,7 @@ func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicies.ProtoReflect.Descriptor instead.
 func (*ApplyPolicies) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ApplyPolicies) GetPut() []*Policy {
@@ -3313,7 +3469,7 @@ type Modified struct {
 
 func (x *Modified) Reset() {
 	*x = Modified{}
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3481,7 @@ func (x *Modified) String() string {
 func (*Modified) ProtoMessage() {}
 
 func (x *Modified) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3494,7 @@ func (x *Modified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Modified.ProtoReflect.Descriptor instead.
 func (*Modified) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Modified) GetKind() string {
@@ -3399,7 +3555,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3411,7 +3567,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3424,7 +3580,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *State) GetIndex() uint64 {
@@ -3576,7 +3732,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3744,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3757,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StateChange) GetFrom() uint64 {
@@ -3636,7 +3792,7 @@ type RemovedObject struct {
 
 func (x *RemovedObject) Reset() {
 	*x = RemovedObject{}
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3648,7 +3804,7 @@ func (x *RemovedObject) String() string {
 func (*RemovedObject) ProtoMessage() {}
 
 func (x *RemovedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3661,7 +3817,7 @@ func (x *RemovedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedObject.ProtoReflect.Descriptor instead.
 func (*RemovedObject) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemovedObject) GetKind() string {
@@ -3682,7 +3838,7 @@ var File_hanse_v1_state_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9e\v\n" +
+	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe1\v\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -3715,7 +3871,8 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"rotateKeys\x12@\n" +
 	"\x0ecommit_upgrade\x18\x1c \x01(\v2\x17.hanse.v1.CommitUpgradeH\x00R\rcommitUpgrade\x124\n" +
 	"\n" +
-	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCaB\t\n" +
+	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCa\x12A\n" +
+	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLeaseB\t\n" +
 	"\acommand\"\xb2\x03\n" +
 	"\n" +
 	"RotateKeys\x12>\n" +
@@ -3881,7 +4038,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x06ca_end\x18\x02 \x01(\fR\x05caEnd\"J\n" +
 	"\aEndedCA\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"\xe7\x02\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\x9e\x03\n" +
 	"\aCluster\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12!\n" +
@@ -3894,7 +4051,19 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\vkey_ordered\x18\t \x01(\bR\n" +
 	"keyOrdered\x12!\n" +
 	"\fconfirmed_ca\x18\n" +
-	" \x01(\tR\vconfirmedCa\"g\n" +
+	" \x01(\tR\vconfirmedCa\x125\n" +
+	"\vagent_lease\x18\v \x01(\v2\x14.hanse.v1.AgentLeaseR\n" +
+	"agentLease\"\x8c\x01\n" +
+	"\n" +
+	"AgentLease\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06active\x18\x02 \x01(\tR\x06active\x12\x18\n" +
+	"\astandby\x18\x03 \x01(\tR\astandby\x12\x18\n" +
+	"\acurrent\x18\x04 \x01(\bR\acurrent\x12\x16\n" +
+	"\x06forced\x18\x05 \x01(\bR\x06forced\"U\n" +
+	"\rPutAgentLease\x12\x18\n" +
+	"\acluster\x18\x01 \x01(\tR\acluster\x12*\n" +
+	"\x05lease\x18\x02 \x01(\v2\x14.hanse.v1.AgentLeaseR\x05lease\"g\n" +
 	"\fSignedBundle\x12\x1c\n" +
 	"\tstatement\x18\x01 \x01(\fR\tstatement\x129\n" +
 	"\n" +
@@ -3980,7 +4149,7 @@ func file_hanse_v1_state_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_state_proto_rawDescData
 }
 
-var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_hanse_v1_state_proto_goTypes = []any{
 	(*Command)(nil),               // 0: hanse.v1.Command
 	(*RotateKeys)(nil),            // 1: hanse.v1.RotateKeys
@@ -4017,23 +4186,25 @@ var file_hanse_v1_state_proto_goTypes = []any{
 	(*RemoveCluster)(nil),         // 32: hanse.v1.RemoveCluster
 	(*EndedCA)(nil),               // 33: hanse.v1.EndedCA
 	(*Cluster)(nil),               // 34: hanse.v1.Cluster
-	(*SignedBundle)(nil),          // 35: hanse.v1.SignedBundle
-	(*BundleSignature)(nil),       // 36: hanse.v1.BundleSignature
-	(*BundleStatement)(nil),       // 37: hanse.v1.BundleStatement
-	(*JWTKey)(nil),                // 38: hanse.v1.JWTKey
-	(*PutBundle)(nil),             // 39: hanse.v1.PutBundle
-	(*Policy)(nil),                // 40: hanse.v1.Policy
-	(*PutPolicy)(nil),             // 41: hanse.v1.PutPolicy
-	(*DeletePolicy)(nil),          // 42: hanse.v1.DeletePolicy
-	(*ApplyPolicies)(nil),         // 43: hanse.v1.ApplyPolicies
-	(*Modified)(nil),              // 44: hanse.v1.Modified
-	(*State)(nil),                 // 45: hanse.v1.State
-	(*StateChange)(nil),           // 46: hanse.v1.StateChange
-	(*RemovedObject)(nil),         // 47: hanse.v1.RemovedObject
-	(*timestamppb.Timestamp)(nil), // 48: google.protobuf.Timestamp
+	(*AgentLease)(nil),            // 35: hanse.v1.AgentLease
+	(*PutAgentLease)(nil),         // 36: hanse.v1.PutAgentLease
+	(*SignedBundle)(nil),          // 37: hanse.v1.SignedBundle
+	(*BundleSignature)(nil),       // 38: hanse.v1.BundleSignature
+	(*BundleStatement)(nil),       // 39: hanse.v1.BundleStatement
+	(*JWTKey)(nil),                // 40: hanse.v1.JWTKey
+	(*PutBundle)(nil),             // 41: hanse.v1.PutBundle
+	(*Policy)(nil),                // 42: hanse.v1.Policy
+	(*PutPolicy)(nil),             // 43: hanse.v1.PutPolicy
+	(*DeletePolicy)(nil),          // 44: hanse.v1.DeletePolicy
+	(*ApplyPolicies)(nil),         // 45: hanse.v1.ApplyPolicies
+	(*Modified)(nil),              // 46: hanse.v1.Modified
+	(*State)(nil),                 // 47: hanse.v1.State
+	(*StateChange)(nil),           // 48: hanse.v1.StateChange
+	(*RemovedObject)(nil),         // 49: hanse.v1.RemovedObject
+	(*timestamppb.Timestamp)(nil), // 50: google.protobuf.Timestamp
 }
 var file_hanse_v1_state_proto_depIdxs = []int32{
-	48, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
+	50, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
 	15, // 1: hanse.v1.Command.actor:type_name -> hanse.v1.Actor
 	16, // 2: hanse.v1.Command.expect:type_name -> hanse.v1.Expectation
 	10, // 3: hanse.v1.Command.request:type_name -> hanse.v1.Request
@@ -4044,11 +4215,11 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	28, // 8: hanse.v1.Command.revoke_token:type_name -> hanse.v1.RevokeToken
 	30, // 9: hanse.v1.Command.join_cluster:type_name -> hanse.v1.JoinCluster
 	32, // 10: hanse.v1.Command.remove_cluster:type_name -> hanse.v1.RemoveCluster
-	39, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
-	41, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
-	42, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
+	41, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
+	43, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
+	44, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
 	31, // 14: hanse.v1.Command.redeem_node_token:type_name -> hanse.v1.RedeemNodeToken
-	43, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
+	45, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
 	14, // 16: hanse.v1.Command.record_deed:type_name -> hanse.v1.RecordDeed
 	25, // 17: hanse.v1.Command.put_authority:type_name -> hanse.v1.PutAuthority
 	26, // 18: hanse.v1.Command.certify_authorities:type_name -> hanse.v1.CertifyAuthorities
@@ -4056,55 +4227,58 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	21, // 20: hanse.v1.Command.set_node_role:type_name -> hanse.v1.SetNodeRole
 	1,  // 21: hanse.v1.Command.rotate_keys:type_name -> hanse.v1.RotateKeys
 	22, // 22: hanse.v1.Command.commit_upgrade:type_name -> hanse.v1.CommitUpgrade
-	39, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
-	2,  // 24: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
-	3,  // 25: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
-	4,  // 26: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	5,  // 27: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
-	6,  // 28: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
-	7,  // 29: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
-	10, // 30: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
-	48, // 31: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
-	13, // 32: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
-	34, // 33: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
-	35, // 34: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
-	48, // 35: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	15, // 36: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
-	23, // 37: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
-	29, // 38: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
-	23, // 39: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
-	24, // 40: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
-	29, // 41: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
-	48, // 42: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	48, // 43: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	23, // 44: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
-	48, // 45: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
-	36, // 46: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
-	38, // 47: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
-	35, // 48: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
-	40, // 49: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
-	40, // 50: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
-	42, // 51: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
-	23, // 52: hanse.v1.State.nodes:type_name -> hanse.v1.Node
-	34, // 53: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
-	29, // 54: hanse.v1.State.tokens:type_name -> hanse.v1.Token
-	35, // 55: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
-	40, // 56: hanse.v1.State.policies:type_name -> hanse.v1.Policy
-	44, // 57: hanse.v1.State.modified:type_name -> hanse.v1.Modified
-	17, // 58: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
-	11, // 59: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
-	33, // 60: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
-	24, // 61: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
-	48, // 62: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
-	8,  // 63: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
-	9,  // 64: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
-	45, // 65: hanse.v1.StateChange.now:type_name -> hanse.v1.State
-	47, // 66: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
-	67, // [67:67] is the sub-list for method output_type
-	67, // [67:67] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	41, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
+	36, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
+	2,  // 25: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
+	3,  // 26: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
+	4,  // 27: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	5,  // 28: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
+	6,  // 29: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
+	7,  // 30: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
+	10, // 31: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
+	50, // 32: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
+	13, // 33: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
+	34, // 34: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
+	37, // 35: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
+	50, // 36: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	15, // 37: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
+	23, // 38: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
+	29, // 39: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
+	23, // 40: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
+	24, // 41: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
+	29, // 42: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
+	50, // 43: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	50, // 44: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	23, // 45: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
+	50, // 46: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
+	35, // 47: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
+	35, // 48: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
+	38, // 49: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
+	40, // 50: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
+	37, // 51: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
+	42, // 52: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
+	42, // 53: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
+	44, // 54: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
+	23, // 55: hanse.v1.State.nodes:type_name -> hanse.v1.Node
+	34, // 56: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
+	29, // 57: hanse.v1.State.tokens:type_name -> hanse.v1.Token
+	37, // 58: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
+	42, // 59: hanse.v1.State.policies:type_name -> hanse.v1.Policy
+	46, // 60: hanse.v1.State.modified:type_name -> hanse.v1.Modified
+	17, // 61: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
+	11, // 62: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
+	33, // 63: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
+	24, // 64: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
+	50, // 65: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
+	8,  // 66: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
+	9,  // 67: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
+	47, // 68: hanse.v1.StateChange.now:type_name -> hanse.v1.State
+	49, // 69: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_state_proto_init() }
@@ -4133,6 +4307,7 @@ func file_hanse_v1_state_proto_init() {
 		(*Command_RotateKeys)(nil),
 		(*Command_CommitUpgrade)(nil),
 		(*Command_ConfirmCa)(nil),
+		(*Command_PutAgentLease)(nil),
 	}
 	file_hanse_v1_state_proto_msgTypes[1].OneofWrappers = []any{
 		(*RotateKeys_NewGossipKey)(nil),
@@ -4148,7 +4323,7 @@ func file_hanse_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_state_proto_rawDesc), len(file_hanse_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   48,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
