@@ -172,6 +172,7 @@ func ClusterToProto(c model.Cluster) *hansev1.Cluster {
 		NextAgentKey:     c.NextAgentKey,
 		KeyOrdered:       c.KeyOrdered,
 		ConfirmedCa:      c.ConfirmedCA,
+		AgentLease:       AgentLeaseToProto(c.AgentLease),
 	}
 }
 
@@ -186,6 +187,7 @@ func ClusterFromProto(p *hansev1.Cluster) (model.Cluster, error) {
 		NextAgentKey:     p.GetNextAgentKey(),
 		KeyOrdered:       p.GetKeyOrdered(),
 		ConfirmedCA:      p.GetConfirmedCa(),
+		AgentLease:       AgentLeaseFromProto(p.GetAgentLease()),
 	}
 	var err error
 	if c.Name, err = model.ParseClusterName(p.GetName()); err != nil {

@@ -25,6 +25,8 @@ type Cluster struct {
 	// ExportNamespaces are the namespaces that the cluster may export; "*" is all, none is none.
 	ExportNamespaces []string  `json:"exportNamespaces"`
 	JoinedAt         time.Time `json:"joinedAt"`
+	// AgentLease is zero unless the site has had a standby agent.
+	AgentLease AgentLease `json:"-"`
 }
 
 // TryKeys calls check with each key that counts for the cluster's agent until one passes, and returns the last error.

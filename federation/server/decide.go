@@ -77,6 +77,9 @@ func (s *Server) decide(ctx context.Context, r *hansev1.ForwardRequest) (*hansev
 	if q, ok := r.GetRequest().(*hansev1.ForwardRequest_ApplyObjects); ok {
 		return s.decideObjects(ctx, q.ApplyObjects)
 	}
+	if q := r.GetSwapAgentLease(); q != nil {
+		return s.decideAgentLease(ctx, q)
+	}
 	command, err := s.command(r)
 	if err != nil {
 		return nil, err

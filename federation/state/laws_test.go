@@ -115,7 +115,11 @@ func genKeyCommand() *rapid.Generator[Command] {
 	return rapid.Custom(func(t *rapid.T) Command {
 		genKey := rapid.Map(genName("key"), hash)
 		genCluster := rapid.Map(genName("c"), func(name string) model.ClusterName { return model.ClusterName(name) })
-		switch rapid.IntRange(0, 5).Draw(t, "what") {
+		switch rapid.IntRange(0, 6).Draw(t, "what") {
+		case 6:
+			return PutAgentLease{Cluster: genCluster.Draw(t, "cluster"), Lease: model.AgentLease{
+				Revision: rapid.Uint64Range(1, 5).Draw(t, "revision"), Active: genName("a").Draw(t, "active"), Standby: "b", Current: rapid.Bool().Draw(t, "current"),
+			}}
 		case 4:
 			return RenewAgentKey{Cluster: genCluster.Draw(t, "cluster")}
 		case 5:

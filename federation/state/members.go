@@ -114,6 +114,7 @@ func (s *State) joinCluster(index uint64, c JoinCluster, at time.Time) (model.Cl
 	if member {
 		next.Incarnation, next.JoinedAt = held.Incarnation, held.JoinedAt
 		next.NextAgentKey, next.KeyOrdered, next.ConfirmedCA = held.NextAgentKey, held.KeyOrdered, held.ConfirmedCA
+		next.AgentLease = held.AgentLease
 	}
 	s.putMember(next)
 	s.bind(t, key[:], string(c.Cluster))

@@ -68,6 +68,8 @@ func (s *State) checkFormer(clusters []FormerCluster) error {
 func (s *State) returnCluster(index uint64, former FormerCluster) {
 	c := former.Cluster
 	c.Incarnation = index
+	// Nodes of an older release would drop the lease. The active agent records it again.
+	c.AgentLease = model.AgentLease{}
 	s.touch(model.KindCluster, string(c.Name))
 	own(s, clusters, &s.view.Clusters)[c.Name] = c
 	if former.Bundle != nil {

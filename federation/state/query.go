@@ -90,6 +90,8 @@ func versionOf(command Command) uint32 {
 		return nodeAuthorities
 	case NewGossipKey, NextGossipRing, GossipRingTaken, RenewNodeKeys, RenewAgentKey, ReplaceAgentKey:
 		return keyRotations
+	case PutAgentLease:
+		return agentLeases
 	case ConfirmCA:
 		return model.CACommands
 	case PutBundle:

@@ -21,7 +21,7 @@ type Result struct {
 	// Fatal is set when this build cannot apply the entry. The state is unchanged and must not be used any further: a node that goes on would
 	// differ from the others.
 	Fatal error
-	// Cluster is the membership that JoinCluster made or found.
+	// Cluster is the membership that JoinCluster or PutAgentLease made or found.
 	Cluster model.Cluster
 	// Changed is true when the command changed more than the index.
 	Changed bool
@@ -182,6 +182,8 @@ func (s *State) run(index uint64, e Entry, r *Result) {
 		r.Changed, r.Err = s.renewAgentKey(index, e, c)
 	case ReplaceAgentKey:
 		r.Changed, r.Err = s.replaceAgentKey(c)
+	case PutAgentLease:
+		r.Cluster, r.Changed, r.Err = s.putAgentLease(c)
 	case CreateToken:
 		r.Changed, r.Err = s.createToken(c.Token, e.At)
 	case RevokeToken:

@@ -121,6 +121,8 @@ func setCommand(p *hansev1.Command, command Command) error {
 		p.Command = &hansev1.Command_ApplyPolicies{ApplyPolicies: set}
 	case RecordDeed:
 		p.Command = &hansev1.Command_RecordDeed{RecordDeed: &hansev1.RecordDeed{Kind: c.Ref.Kind, Name: c.Ref.Name, Before: c.Before, After: c.After}}
+	case PutAgentLease:
+		p.Command = &hansev1.Command_PutAgentLease{PutAgentLease: &hansev1.PutAgentLease{Cluster: string(c.Cluster), Lease: codec.AgentLeaseToProto(c.Lease)}}
 	case PutBack:
 		p.Command = &hansev1.Command_PutBack{PutBack: putBackToProto(c)}
 	case NewGossipKey, NextGossipRing, GossipRingTaken, RenewNodeKeys, RenewAgentKey, ReplaceAgentKey:
@@ -190,6 +192,8 @@ func commandOf(p *hansev1.Command) (Command, error) {
 	case *hansev1.Command_RecordDeed:
 		d := c.RecordDeed
 		return RecordDeed{Ref: model.Ref{Kind: d.GetKind(), Name: d.GetName()}, Before: d.GetBefore(), After: d.GetAfter()}, nil
+	case *hansev1.Command_PutAgentLease:
+		return PutAgentLease{Cluster: model.ClusterName(c.PutAgentLease.GetCluster()), Lease: codec.AgentLeaseFromProto(c.PutAgentLease.GetLease())}, nil
 	case *hansev1.Command_PutBack:
 		return putBackFromProto(c.PutBack)
 	case *hansev1.Command_RotateKeys:
