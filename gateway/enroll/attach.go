@@ -248,6 +248,10 @@ func (c *Client) hear(m *hansev1.AttachResponse) {
 		if c.cfg.OnProblems != nil {
 			c.cfg.OnProblems(m.Problems.GetProblems())
 		}
+	case *hansev1.AttachResponse_Agents:
+		if c.cfg.OnAgents != nil {
+			c.cfg.OnAgents(m.Agents.GetAddresses())
+		}
 	case *hansev1.AttachResponse_FormerIssuers:
 		c.hearIssuers(m.FormerIssuers)
 	case *hansev1.AttachResponse_Tap:

@@ -99,6 +99,8 @@ type Config struct {
 	OnCallers func()
 	// OnProblems is given the parts of the registration that cannot be offered; each list replaces the one before, also an empty one.
 	OnProblems func(problems []string)
+	// OnAgents is given the addresses of the site's agents, the active one's first, if the site has had a standby.
+	OnAgents func(addresses []string)
 }
 
 // Client is the proxy's side of the agent's site service. Its methods are safe for concurrent use, each Run by one goroutine at a time.

@@ -26,9 +26,9 @@ func (c *Core) pinSite(cfg *enroll.Config, pin []byte) {
 	cfg.Store = store
 	cfg.ConnectPinned = func(context.Context) (*grpc.ClientConn, error) {
 		if _, roots, _ := store.Load(); roots != nil && !hasRoot(roots, pin) {
-			return rpc.Dial(c.cfg.Agent, identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }))
+			return c.dial(rpc.Dial, identity.RootedClientTLS(func() ([][]byte, error) { return roots, nil }))
 		}
-		return rpc.Dial(c.cfg.Agent, identity.PinnedClientTLS(pin, identity.PinRenewed()))
+		return c.dial(rpc.Dial, identity.PinnedClientTLS(pin, identity.PinRenewed()))
 	}
 }
 

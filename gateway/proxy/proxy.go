@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 
@@ -79,6 +80,8 @@ type Core struct {
 	credentialSubscribers []func(identity.Credentials) error
 	// reporting serializes the reports of problems to the agent, so that the newest is sent last.
 	reporting sync.Mutex
+	// agents are further addresses, at a site with a standby agent.
+	agents atomic.Pointer[[]string]
 }
 
 // New returns a Core without a certificate. Envoy's secret is its first subscriber.
@@ -88,6 +91,7 @@ func New(cfg Config) *Core {
 	c.current.ingress, _ = model.ParseGateway(cfg.Ingress) // Zero for other roles.
 	c.current.roots.Store = c.storeRoots(filepath.Join(cfg.Dir, EnvoyDirectory, "roots"))
 	c.Shared = &rpc.Shared{Identity: c.Identity, Connect: c.Connect}
+	c.loadAgents()
 	c.Registry.Changed = c.reportProblems
 	c.OnCredentials(c.setCredentials)
 	return c
@@ -144,6 +148,7 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 		OnAway: func(err error) {
 			c.SetProblem("agent", "the site's agent at "+c.cfg.Agent+" is unreachable, so the workload is not registered there: "+err.Error())
 		},
+		OnAgents:   c.storeAgents,
 		OnRejected: func(err error) { c.SetUnready("registration", "the agent rejected this proxy: "+err.Error()) },
 		OnProblems: func(problems []string) {
 			for _, text := range problems {
@@ -177,7 +182,7 @@ func (c *Core) Agent() string { return c.cfg.Agent }
 
 // Connect dials the agent with the workload's certificate.
 func (c *Core) Connect(context.Context) (*grpc.ClientConn, error) {
-	return c.cfg.Mark.DialAgent(c.cfg.Agent, c.Identity.ClientTLS(nil))
+	return c.dial(c.cfg.Mark.DialAgent, c.Identity.ClientTLS(nil))
 }
 
 // SetProblem reports a problem that does not affect readiness: in the log, at /readyz and in 'hanse check'. An empty text clears the topic.

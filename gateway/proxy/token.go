@@ -58,6 +58,7 @@ func (c *Core) useWorkloadToken(ctx context.Context, cfg *enroll.Config) error {
 	if c.cfg.Agent == "" {
 		c.cfg.Agent = t.Addresses[0]
 	}
+	c.addAgents(t.Addresses)
 	cfg.TokenID, cfg.TokenSecret, cfg.NewToken = t.ID, t.Secret, t.fresh
 	c.pinSite(cfg, t.Pin)
 	if !t.fresh {
