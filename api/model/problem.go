@@ -126,6 +126,8 @@ const (
 	ProblemBackupOutdated ProblemCode = "agent-backup-outdated"
 	// ProblemBackupUnusable: the last backup of a VM site's agent could no longer restore the site.
 	ProblemBackupUnusable ProblemCode = "agent-backup-unusable"
+	// ProblemStandbyStale: the standby agent of a VM site could not take over.
+	ProblemStandbyStale ProblemCode = "standby-stale"
 	// ProblemAgentIsolated: proxies cannot reach the agent, which keeps their workloads registered.
 	ProblemAgentIsolated ProblemCode = "agent-isolated"
 	// ProblemRevocationKept: another cluster no longer lists a revocation, and the site still enforces it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
@@ -37,13 +38,15 @@ type Admin struct {
 	Sessions func(model.ClusterName) uint64
 	// Backup and RecordBackup serve the two requests of 'hanse agent backup'.
 	Backup, RecordBackup http.HandlerFunc
+	// Pair is nil in Kubernetes.
+	Pair *pair.Pair
 }
 
 // admin returns this agent's admin API.
 func (a *agentParts) admin() Admin {
 	return Admin{
 		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, CA: a.siteCA, Address: a.opts.Address,
-		Explain: a.explain, Sessions: a.sessionsEndedBy, Backup: a.serveBackup, RecordBackup: a.recordBackup,
+		Explain: a.explain, Sessions: a.sessionsEndedBy, Backup: a.serveBackup, RecordBackup: a.recordBackup, Pair: a.pair,
 	}
 }
 
@@ -75,6 +78,7 @@ func (a Admin) Handler() http.Handler {
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
+	a.handleStandby(mux)
 	return process.WithProfiles(mux)
 }
 
@@ -98,7 +102,7 @@ func (a Admin) mintWorkloadToken(w http.ResponseWriter, r *http.Request) {
 	}
 	t := token.Token{
 		Kind: token.Workload, ID: id, Secret: secret, Issuer: string(a.Member.Cluster),
-		Pin: token.PinOf(a.CA.Keyring().Active.First), Addresses: []string{a.Address},
+		Pin: token.PinOf(a.CA.Keyring().Active.First), Addresses: a.addresses(),
 	}
 	process.WriteJSON(w, site.WorkloadTokenAnswer{ID: id, Text: t.String()})
 }
@@ -108,7 +112,7 @@ func (a Admin) status() site.AgentStatus {
 	return site.AgentStatus{
 		Cluster: a.Member.Cluster, Federation: a.Member.Federation, Instance: a.Instance, Connected: s.Connected, Node: s.Node, Since: s.Since,
 		Epoch: s.Version.Epoch, Seq: s.Version.Seq, SupersededBy: s.SupersededBy, LastError: s.LastError, Imports: a.Core.Importing(a.Clock.Now()),
-		Problems: a.Core.Reported(),
+		Problems: a.Core.Reported(), Pair: a.pairStatus(),
 	}
 }
 

@@ -26,6 +26,8 @@ import (
 type Config struct {
 	DataDir, Cluster, Region string
 	Token, TokenFile         string
+	// Standby makes the token that of a standby agent.
+	Standby bool
 	// ReadToken reads a token file, and returns an empty text for a missing one.
 	ReadToken func(path string) (string, error)
 	Servers   []string
@@ -51,10 +53,13 @@ type Config struct {
 
 // Run runs an agent until ctx ends. When its cluster has joined as a new member, everything but the webhook starts again.
 func Run(ctx context.Context, cfg Config) (err error) {
+	if cfg.Kube == nil {
+		return runOnMachine(ctx, cfg)
+	}
 	known := problems.New(cfg.Clock, cfg.Logger)
 	var injector *webhook.Server
 	inject := func(context.Context) error { return nil }
-	if cfg.Kube != nil && cfg.Kube.Webhook != nil {
+	if cfg.Kube.Webhook != nil {
 		if injector, inject, err = cfg.Kube.NewWebhook(known); err != nil {
 			return err
 		}
@@ -96,10 +101,10 @@ func (a *agentParts) runMember(ctx context.Context) error {
 	)
 }
 
-// live runs the agent; in a Kubernetes cluster, only while it holds the lease.
+// live runs the agent while it holds the lease, and on standby until then.
 func (a *agentParts) live(ctx context.Context, siteListener net.Listener) error {
 	if a.kube == nil {
-		return a.work(ctx, siteListener)
+		return a.liveOnMachine(ctx, siteListener)
 	}
 	if err := a.standBy(ctx); err != nil {
 		return err
@@ -127,16 +132,16 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 	tasks := []func(context.Context) error{
 		a.runSource,
 		a.core.Run,
-		a.uplink.Run,
 		a.prober.Run,
 		a.ingressProber.Run,
 		a.publisher.Run,
 		a.renewMember,
-		a.replaceKey,
-		a.rejoin,
 		a.rotator.Run,
 		func(ctx context.Context) error { return a.siteServer.Serve(ctx, ttl.Recording(siteListener)) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, a.admin().Handler()) },
+	}
+	if !a.interim {
+		tasks = append(tasks, a.uplink.Run, a.replaceKey, a.rejoin)
 	}
 	if a.kube != nil {
 		tasks = append(tasks, func(ctx context.Context) error { return a.control(ctx, siteListener.Addr().(*net.TCPAddr).Port) })
@@ -165,12 +170,15 @@ func (a *agentParts) becomeMember(ctx context.Context) error {
 }
 
 // storeKeys returns once the keys in the data folder are stored in the cluster's Secrets, so that they outlive the pod. It is called before the join
-// token is used, and before the site's CA signs. Outside of Kubernetes it does nothing.
+// token is used, and before the site's CA signs. At a VM site, it waits for the standby agent instead.
 func (a *agentParts) storeKeys(ctx context.Context) error {
-	if a.kube == nil {
-		return nil
+	switch {
+	case a.kube != nil:
+		return a.kube.StoreKeys(ctx, a.waitFor)
+	case a.pair != nil:
+		return a.pair.Commit()
 	}
-	return a.kube.StoreKeys(ctx, a.waitFor)
+	return nil
 }
 
 // waitFor records what the agent waits for, which /readyz shows until it can serve.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 )
@@ -40,7 +41,7 @@ func addTree(files *tar.Writer, path, name string) error {
 	}
 	_, unfinished := atomicfile.TargetOf(filepath.Base(path))
 	switch {
-	case errors.Is(err, fs.ErrNotExist), unfinished, filepath.Base(path) == site.BackupFile:
+	case errors.Is(err, fs.ErrNotExist), unfinished, filepath.Base(path) == site.BackupFile, filepath.Base(path) == pair.KeyFile:
 		return nil
 	case err != nil:
 		return err

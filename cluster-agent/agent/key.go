@@ -29,6 +29,9 @@ const (
 // followMember takes this cluster as the federation holds it.
 func (a *agentParts) followMember(held model.Cluster) {
 	a.held.Store(&held)
+	if a.pair != nil {
+		a.pair.Observe(held.AgentLease)
+	}
 	a.rotator.Wake()
 	if held.KeyOrdered {
 		run.Signal(a.keyOrdered)
@@ -72,6 +75,10 @@ func (a *agentParts) beginNextKey(ctx context.Context) error {
 		return err
 	}
 	if err := a.certify(ctx, site.NextKeyFile, site.NextChainFile); err != nil {
+		return err
+	}
+	// With both next files, a copy that is interrupted between the present key and its certificate can be repaired.
+	if err := a.storeKeys(ctx); err != nil {
 		return err
 	}
 	if err := takeNextKey(dir); err != nil {

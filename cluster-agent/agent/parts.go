@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
+	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/probe"
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
@@ -78,6 +79,9 @@ type agentParts struct {
 	ingressProber *probe.Prober
 	// kube is nil at a site that is no Kubernetes cluster.
 	kube *kube.Cluster
+	// pair is nil in Kubernetes. interim is true while it lets a standby serve its copy, without a session with the federation.
+	pair    *pair.Pair
+	interim bool
 	// webhook is nil without sidecar injection.
 	webhook *webhook.Server
 
@@ -143,7 +147,7 @@ func (a *agentParts) assembleUplink() error {
 		Servers: a.servers, Dial: a.dialNode,
 		Sign:   func(r model.Record) (model.SignedRecord, error) { return records.Sign(a.signer(), r) },
 		Epochs: epochFileStore{filepath.Join(a.opts.DataDir, site.EpochFile)}, Handler: a.core, Answer: a.answer, Clock: a.clock, Logger: a.logger,
-		Refused: func() { run.Signal(a.refused) }, Known: a.core.StateIndex, Revocations: a.takeRevocations, Outdated: a.outdated,
+		Refused: func() { run.Signal(a.refused) }, Known: a.core.StateIndex, Revocations: a.takeRevocations, Outdated: a.withheld,
 	})
 	return nil
 }

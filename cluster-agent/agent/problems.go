@@ -37,6 +37,9 @@ func (a *agentParts) deriveProblems() {
 		a.loadBackupRecord()
 		a.known.Derive("backup", a.backupProblems)
 	}
+	if a.pair != nil {
+		a.known.Derive("standby", a.pairProblems)
+	}
 }
 
 // report takes the core's problems, and returns all.

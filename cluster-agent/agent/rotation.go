@@ -47,6 +47,12 @@ func (s *rotatedSite) Stranded(by time.Time) []string        { return s.site.Str
 func (s *rotatedSite) Issued(keyID []byte) proxies.Issued    { return s.site.Issued(keyID) }
 
 func (s *rotatedSite) Store(ctx context.Context, text []byte) error {
+	// An agent that may have been replaced must not find keys of its own on disk when it starts again.
+	if s.pair != nil {
+		if err := s.pair.Refusal(); err != nil {
+			return err
+		}
+	}
 	if err := atomicfile.Write(s.caFile(), text, 0o600); err != nil {
 		return err
 	}

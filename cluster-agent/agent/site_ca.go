@@ -30,8 +30,11 @@ func (a *agentParts) openSite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.storeKeys(ctx); err != nil {
-		return err
+	// A VM site has its first key before it can have a standby, and must start although it cannot reach that.
+	if a.kube != nil {
+		if err := a.storeKeys(ctx); err != nil {
+			return err
+		}
 	}
 	a.siteCA, a.siteIdentity = &ca.WorkloadSigner{Clock: a.clock}, identity.NewSource(a.clock)
 	a.siteCA.Set(keys)
@@ -47,7 +50,7 @@ func (a *agentParts) openSite(ctx context.Context) error {
 		Federation: a.member.Federation, Signer: a.siteCA, Peer: a.workloadPeer, Pods: a.pods(), Network: a.network(), Machines: a.machines(),
 		Clock: a.clock, Logger: a.logger, SVIDTTL: a.opts.SVIDTTL, WithdrawTTL: a.opts.WithdrawTTL, Declarable: a.opts.Declarable, Region: a.opts.Region,
 		Problems: a.source("workloads", model.ProblemControllerDegraded, ""), Verify: a.verifyWorkload, Outdated: a.outdated, Address: a.opts.Address,
-		Calls: a.takeCalls, Tapped: a.taps.Take, Accepted: a.accepted,
+		Standby: a.standbyOfSite(), Calls: a.takeCalls, Tapped: a.taps.Take, Accepted: a.accepted,
 		Outliers:  func() ([]policy.TrafficPolicy, []outlier.Pod) { return a.core.Outliers(), a.core.InjectedPods() },
 		EjectPods: func(v map[string]outlier.Verdict) { a.core.EjectPods(v) },
 	})

@@ -25,6 +25,8 @@ type AgentStatus struct {
 	Imports      []ImportStatus `json:"imports"`
 	// Problems are what the agent reports of its site to the federation.
 	Problems []model.SiteProblem `json:"problems,omitempty"`
+	// Pair is set at a VM site with a standby agent.
+	Pair *PairStatus `json:"pair,omitempty"`
 }
 
 // SupersededText says that another process publishes as the cluster.

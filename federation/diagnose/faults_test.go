@@ -241,6 +241,10 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemBackupUnusable, Text: "text"}))),
 		Warning, "agent-backup-unusable", "cluster/eu", []string{"hanse agent backup"}, 0,
 	},
+	"a standby agent that cannot take over": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStandbyStale, Text: "text"}))),
+		Warning, "standby-stale", "cluster/eu", []string{"hanse agent promote --force"}, 0,
+	},
 	"an agent that no proxy reaches": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemAgentIsolated, Text: "text"}))),
 		Warning, "agent-isolated", "cluster/eu", []string{"--agent"}, 0,

@@ -19,7 +19,7 @@ const (
 	version       = "1"
 	lengthSize    = 2
 	checksumSize  = 4
-	headerPattern = "hanse-cluster-1., hanse-node-1., hanse-operator-1. or hanse-workload-1."
+	headerPattern = "hanse-cluster-1., hanse-node-1., hanse-operator-1., hanse-standby-1. or hanse-workload-1."
 )
 
 // The errors of Parse, which wraps them: they tell what is wrong with a token's text.

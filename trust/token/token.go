@@ -20,8 +20,11 @@ import (
 // Workload is the kind of the tokens that a site's agent mints; the replicated state holds none of them.
 const Workload model.TokenKind = "workload"
 
+// Standby is the kind of the token with which a second agent enrolls at a VM site's active one.
+const Standby model.TokenKind = "standby"
+
 // Kinds lists the kinds of token.
-var Kinds = []model.TokenKind{model.TokenCluster, model.TokenNode, model.TokenOperator, Workload}
+var Kinds = []model.TokenKind{model.TokenCluster, model.TokenNode, model.TokenOperator, Workload, Standby}
 
 // The limits of a token's parts, in bytes; maxAddresses is a number of addresses.
 const (
@@ -85,7 +88,7 @@ func (t Token) Require(kind model.TokenKind) error {
 func (t Token) validate() error {
 	switch {
 	case !slices.Contains(Kinds, t.Kind):
-		return fmt.Errorf("token kind %q is not one of cluster, node, operator, workload", t.Kind)
+		return fmt.Errorf("token kind %q is not one of cluster, node, operator, workload, standby", t.Kind)
 	case t.ID == "" || len(t.ID) > maxName:
 		return fmt.Errorf("token id must have 1 to %d characters", maxName)
 	case t.Secret == "" || len(t.Secret) > maxName:

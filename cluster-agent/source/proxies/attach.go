@@ -89,7 +89,7 @@ func (s *Site) follow(stream hansev1.SiteService_AttachServer, a *attachment, me
 			}
 		case <-a.wake:
 			err = run.Aside(func() error {
-				return errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a))
+				return errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a), s.tellAgents(stream, a))
 			})
 		case o := <-a.taps:
 			err = run.Aside(func() error { return sendTap(stream, o) })

@@ -35,8 +35,12 @@ func (s *Site) Workload(id string) (model.SiteWorkload, error) {
 // disk when it returns. Errors are *model.QueryError, or the disk's.
 func (s *Site) Declare(w model.WorkloadWrite) (model.WorkloadWritten, error) {
 	out, err := s.declare(w)
-	if err != nil || w.DryRun || !out.Changed {
+	if err != nil || w.DryRun {
 		return out, err
+	}
+	if !out.Changed {
+		// This may repeat a change that was not committed.
+		return out, s.commitChange()
 	}
 	s.cfg.Logger.Info("a workload's registration was changed by an operator", "workload", w.Workload, "registered", w.Registration != nil,
 		"actor", w.Actor.Name, "request_id", w.Actor.RequestID)
@@ -44,7 +48,7 @@ func (s *Site) Declare(w model.WorkloadWrite) (model.WorkloadWritten, error) {
 		run.Signal(s.unsaved)
 		return out, fmt.Errorf("the change is in effect but not yet saved to disk: %w", err)
 	}
-	return out, nil
+	return out, s.commitChange()
 }
 
 func (s *Site) declare(w model.WorkloadWrite) (model.WorkloadWritten, error) {

@@ -167,6 +167,7 @@ func (s *Site) load() error {
 	if err := errors.Join(s.loadRecent(), s.loadUnenrolled()); err != nil {
 		return err
 	}
+	s.bindEnrolled()
 	var lost []lostWorkload
 	if err := s.files.lost.read(&lost); err != nil {
 		s.cfg.Logger.Error("which workloads were lost before the restart is not known any more", "error", err)

@@ -59,7 +59,7 @@ func peerWith(c model.WorkloadCertificate) peer {
 // Enroll redeems a workload token, a machine's proof, or a pod's service-account token. The use of a workload token is bound to the workload and its key, and is
 // on disk before the certificate is sent: the same key may ask again, so that a lost answer burns nothing.
 func (s *Site) Enroll(ctx context.Context, req *hansev1.EnrollRequest) (*hansev1.EnrollResponse, error) {
-	if err := s.available(); err != nil {
+	if err := s.mayEnrol(); err != nil {
 		return nil, err
 	}
 	if req.GetMachine() != nil {
@@ -104,6 +104,9 @@ func (s *Site) respond(csr []byte, e enrolment, event string, attrs ...any) (*ha
 // Renew signs a new certificate for the caller, for its present key or the next one.
 func (s *Site) Renew(ctx context.Context, req *hansev1.RenewRequest) (*hansev1.RenewResponse, error) {
 	who, err := s.peer(ctx)
+	if err == nil {
+		err = s.mayProlong(who)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +123,10 @@ func (s *Site) Renew(ctx context.Context, req *hansev1.RenewRequest) (*hansev1.R
 		return nil, err
 	}
 	if err := s.saveRecent(e.Workload); err != nil {
+		// The commit may just have shown that this agent is cut off.
+		if err := s.mayProlong(who); err != nil {
+			return nil, err
+		}
 		// A full disk must not let certificates expire. After a crash, holder recognises this one as newer than the agent's files.
 		s.cfg.Logger.Error("a renewal is not on disk yet", "workload", e.Workload, "error", err)
 	}

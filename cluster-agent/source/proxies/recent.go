@@ -51,13 +51,17 @@ func (s *Site) writeRecent(workload, path string, content func() (any, bool)) er
 	return atomicfile.Write(path, data, 0o600)
 }
 
-// saveRecent returns when a workload's enrolment is on disk, and with it the use of its token.
+// saveRecent returns when a workload's enrolment is on disk and committed, and with it the use of its token.
 func (s *Site) saveRecent(workload string) error {
-	return s.writeRecent(workload, s.recent.path(workload), func() (any, bool) {
+	err := s.writeRecent(workload, s.recent.path(workload), func() (any, bool) {
 		// Somebody may have ended it in this moment.
 		e, enrolled := s.enrolments[workload]
 		return e, enrolled
 	})
+	if err != nil {
+		return err
+	}
+	return s.cfg.Standby.Commit()
 }
 
 // saveRegistration returns when a workload's registration, or its withdrawal, is on disk for a restarted agent to publish. A full disk must not keep proxies

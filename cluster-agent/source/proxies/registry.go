@@ -68,8 +68,9 @@ type attachment struct {
 	sent []string
 	// confirmed is the newest confirmation of callers' addresses that the proxy was sent; it belongs to the stream's own goroutine.
 	confirmed time.Time
-	// formerIssuers were sent last; they belong to the stream's own goroutine.
+	// formerIssuers and agents were sent last; they belong to the stream's own goroutine.
 	formerIssuers *hansev1.FormerIssuers
+	agents        *hansev1.Agents
 }
 
 func newAttachment(who peer) *attachment {

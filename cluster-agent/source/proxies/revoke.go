@@ -34,7 +34,7 @@ func (s *Site) Revoke(r model.RevokeRequest) (model.Revoked, error) {
 	if err := s.saveAll(); err != nil {
 		return out, fmt.Errorf("the revocation is in effect but not yet saved to disk: %w", err)
 	}
-	return out, nil
+	return out, s.commitChange()
 }
 
 func (s *Site) revoke(r model.RevokeRequest) (model.Revoked, error) {

@@ -59,6 +59,8 @@ type Config struct {
 	Outdated func() error
 	// Address is the one at which proxies reach the agent.
 	Address string
+	// Standby may be nil.
+	Standby Standby
 	// Network is zero outside Kubernetes.
 	Network Network
 	// Pods looks up the pods of a Kubernetes cluster; nil at a site that is none, which takes no service-account tokens.
@@ -124,6 +126,8 @@ type Site struct {
 	callersConfirmed time.Time
 	// formerIssuers is replaced at each rotation of the CA; nil before the first.
 	formerIssuers *hansev1.FormerIssuers
+	// agents is replaced when it changes; nil at a site that has never had a standby agent.
+	agents *hansev1.Agents
 	// versions count changes of what the files hold.
 	versions versions
 	// changed and unsaved wake Run's two tasks; they hold at most one wake-up.
@@ -165,6 +169,9 @@ func (c Config) complete() (Config, error) {
 	}
 	if c.Clock == nil {
 		c.Clock = clock.Real{}
+	}
+	if c.Standby == nil {
+		c.Standby = noStandby{}
 	}
 	if c.Outdated == nil {
 		c.Outdated = func() error { return nil }

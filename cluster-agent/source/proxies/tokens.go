@@ -18,7 +18,10 @@ func (s *Site) Mint(spec TokenSpec) (id, secret string, err error) {
 	if err := s.addToken(&token); err != nil {
 		return "", "", fmt.Errorf("create a workload token: %w", err)
 	}
-	if err := s.saveTokens(); err != nil {
+	if err = s.saveTokens(); err == nil {
+		err = s.cfg.Standby.Commit()
+	}
+	if err != nil {
 		s.mu.Lock()
 		delete(s.tokens, token.ID)
 		s.mu.Unlock()

@@ -42,7 +42,7 @@ site's Envoys. Its state is stored on disk, so it keeps working without the fede
 
 In Kubernetes (--kubernetes), it reads Services, EndpointSlices and ServiceExports from the cluster's API server, writes
 ServiceImports and their derived Services, and stores its identity in Secrets. One agent per cluster is active; the
-others are on standby.
+others are on standby. A VM site can have a second agent (--standby), which mirrors the active one and takes over from it.
 
 Ports: 7710 for the site's proxies (mTLS), 7711 for health and metrics (loopback), 7712 for sidecar injection.
 
@@ -63,6 +63,7 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.StringVar(&o.DataDir, "data-dir", "/var/lib/hanse/agent", "directory for the agent's identity, CA, registrations and cache")
 	f.StringVar(&o.Token, "token", "", "join token, needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
 	f.StringVar(&o.TokenFile, "token-file", "", "file containing the join token; the agent waits for it to appear, and does not need it after joining")
+	f.BoolVar(&o.Standby, "standby", false, "enroll as the second agent of a VM site, with a token from 'hanse token create standby'")
 	f.StringVar(&o.Cluster, "cluster", "", "name of this cluster or site in the federation")
 	f.StringVar(&o.Region, "region", "", "region of the site")
 	f.StringVar(&o.site.Listen, "listen", "0.0.0.0:7710", "address to listen on for the site's proxies")
@@ -107,6 +108,9 @@ func (o *agentOptions) validate() error {
 	}
 	if o.Token != "" && o.TokenFile != "" {
 		return process.UsageError("--token and --token-file are mutually exclusive")
+	}
+	if o.Standby && o.kube.enabled {
+		return process.UsageError("--standby cannot be combined with --kubernetes: there, every replica but one is on standby")
 	}
 	var err error
 	if o.Gateways, err = o.kube.validate(o.Region); err != nil {

@@ -33,6 +33,11 @@ a mass removal are retained for 30 s and listed as held. Problems that the agent
 }
 
 func printAgentStatus(w io.Writer, s site.AgentStatus) {
+	if s.Pair != nil {
+		if printPair(w, s); !s.Pair.Active {
+			return
+		}
+	}
 	fmt.Fprintf(w, "agent of cluster %s in federation %s, instance %s\n", s.Cluster, s.Federation, shortInstance(s.Instance))
 	switch {
 	case s.Connected:

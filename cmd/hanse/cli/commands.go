@@ -90,5 +90,5 @@ func Quoted(word string) string {
 
 // NewAgentCommands returns the commands that talk to the agent on this machine.
 func NewAgentCommands() []*cobra.Command {
-	return []*cobra.Command{newAgentStatusCommand(), newAgentBackupCommand(), newAgentConfirmCommand(), newAgentExplainCommand()}
+	return []*cobra.Command{newAgentStatusCommand(), newAgentBackupCommand(), newAgentPromoteCommand(), newAgentRemoveStandbyCommand(), newAgentConfirmCommand(), newAgentExplainCommand()}
 }

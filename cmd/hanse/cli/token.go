@@ -35,6 +35,7 @@ func newTokenCreateCommand(opts *client.Options) *cobra.Command {
 		newTokenOperatorCommand(opts),
 		newTokenCertificateCommand(opts),
 		newTokenWorkloadCommand(),
+		newTokenStandbyCommand(),
 	)
 	return cmd
 }

@@ -1,0 +1,283 @@
+package pair
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+var (
+	errNotActive = errors.New("this agent is not the active one")
+	errStale     = errors.New("this agent is stale")
+	errContended = errors.New("the lease has just changed: try again")
+)
+
+// record is the part of an agent's knowledge that outlasts its process.
+type record struct {
+	// Self and Peer are hashes of public keys. Peer comes from the standby's enrolment, never from a lease: a node must not choose who gets the CA's key.
+	Self        string `json:"self"`
+	Peer        string `json:"peer,omitempty"`
+	PeerAddress string `json:"peerAddress,omitempty"`
+	// Lease is the newest one known.
+	Lease model.AgentLease `json:"lease"`
+	// Servers are the nodes that the active agent knows.
+	Servers    []string   `json:"servers,omitempty"`
+	Invitation invitation `json:"invitation,omitzero"`
+}
+
+func (r record) active() bool { return r.Lease.Revision == 0 || r.Lease.Active == r.Self }
+
+// single reports whether the agent is active, and has nobody to agree with.
+func (r record) single() bool {
+	return r.active() && r.Peer == "" && r.Lease.Standby == "" && !r.Lease.Forced
+}
+
+// next returns the following lease, in which this agent is active and a standby is stale.
+func (r record) next(standby string) model.AgentLease {
+	return model.AgentLease{Revision: r.Lease.Revision + 1, Active: r.Self, Standby: standby}
+}
+
+// reply is an agent's response to the other one.
+type reply struct {
+	Lease model.AgentLease `json:"lease"`
+	// Turn is what the next push must carry.
+	Turn uint64 `json:"turn"`
+	// Refusal is empty if the files are on disk.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// world is all input and output of a keeper. A request that fails may still take effect, at any later time.
+type world interface {
+	save(record) error
+	// swap proposes a lease, or none with the zero value, and returns the one in force.
+	swap(ctx context.Context, next model.AgentLease) (model.AgentLease, error)
+	// push offers the other agent the files as they are now.
+	push(ctx context.Context, r record, turn uint64) (reply, error)
+	expireTokens() error
+}
+
+// keeper makes one agent's decisions. It has no clock: times only decide when its methods are called. learn, propose and receive may be called at any
+// time, the other methods one at a time.
+type keeper struct {
+	world world
+
+	mu  sync.Mutex
+	rec record
+	// behind is true if the federation last showed an older lease than rec's, as after a restore.
+	behind bool
+	// promised is the last revision at which this agent may have proposed that its standby is current. That request can arrive until there is a higher one.
+	promised uint64
+
+	// peerTurn is the turn of the last reply.
+	peerTurn uint64
+
+	// applying is held while files are written. Only a push with the present turn is applied, so that a delayed one cannot undo a later one.
+	applying  sync.Mutex
+	mirroring bool
+	turn      uint64
+}
+
+// newKeeper continues from a stored record. turn must differ from those of earlier processes.
+func newKeeper(w world, stored record, turn uint64) *keeper {
+	return &keeper{world: w, rec: stored, promised: stored.Lease.Revision, turn: turn}
+}
+
+func (k *keeper) record() record {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.rec
+}
+
+// update changes the record if it can be stored.
+func (k *keeper) update(change func(*record)) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	next := k.rec
+	change(&next)
+	err := k.world.save(next)
+	if err == nil {
+		k.rec = next
+	}
+	return err
+}
+
+// learn adopts a newer lease, even on a full disk: an agent that restarts with an older one cannot acknowledge anything before it has learned this one again.
+func (k *keeper) learn(l model.AgentLease) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if l.Revision > k.rec.Lease.Revision {
+		k.rec.Lease = l
+		_ = k.world.save(k.rec)
+	}
+}
+
+// observe takes the lease in the federation's state.
+func (k *keeper) observe(l model.AgentLease) {
+	k.learn(l)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.behind = l != k.rec.Lease
+}
+
+// propose sends a lease to the federation, or none with the zero value, and returns the one in force.
+func (k *keeper) propose(ctx context.Context, next model.AgentLease) (model.AgentLease, error) {
+	held, err := k.world.swap(ctx, next)
+	if err == nil {
+		k.observe(held)
+	}
+	return held, err
+}
+
+// setMirroring decides whether pushes are applied. It waits for the one in progress.
+func (k *keeper) setMirroring(on bool) {
+	k.applying.Lock()
+	defer k.applying.Unlock()
+	k.mirroring = on
+}
+
+// activate must precede the work of an active agent. A stale standby cannot know which tokens were spent since it became stale.
+func (k *keeper) activate() error {
+	if k.record().Lease.Forced {
+		return k.world.expireTokens()
+	}
+	return nil
+}
+
+// round is the result of lead.
+type round struct {
+	// unconfirmed is nil if the changes that were on disk before the round may be acknowledged.
+	unconfirmed error
+	// unmirrored is the reason why the standby lacks them.
+	unmirrored error
+	// proposal, unless it is zero, is for propose. No acknowledgement waits for it.
+	proposal model.AgentLease
+}
+
+// lead mirrors the active agent's files, or else has the standby recorded as stale. Without confirm, it does not ask the federation for what it knows already.
+//
+// The design would let an agent acknowledge alone once its standby is recorded as stale. But an operator may have promoted that standby since, and two
+// agents would then spend the same tokens. So each acknowledgement needs the standby or the federation.
+func (k *keeper) lead(ctx context.Context, confirm bool) (out round) {
+	r := k.record()
+	switch {
+	case !r.active():
+		return round{unconfirmed: errNotActive}
+	case r.single():
+		return round{proposal: k.proposal(false)}
+	case r.Peer != "" && r.Lease.Standby == r.Peer && !r.Lease.Forced:
+		if out.unmirrored = k.mirror(ctx); out.unmirrored == nil {
+			return round{proposal: k.proposal(true)}
+		}
+	}
+	if confirm || !k.settled(k.record().Lease, r.Peer) {
+		out.unconfirmed = k.recordStale(ctx, r.Peer)
+	}
+	return out
+}
+
+// mirror returns nil when the standby has the files. A first push may only learn the turn, and which files the standby lacks.
+func (k *keeper) mirror(ctx context.Context) (err error) {
+	for range 2 {
+		var got reply
+		if got, err = k.world.push(ctx, k.record(), k.peerTurn); err != nil {
+			return err
+		}
+		k.learn(got.Lease)
+		if k.peerTurn = got.Turn; got.Refusal == "" {
+			return nil
+		}
+		err = errors.New(got.Refusal)
+	}
+	return err
+}
+
+// proposal returns the lease that the federation should have instead of its own; zero if there is none.
+func (k *keeper) proposal(mirrored bool) model.AgentLease {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	r := k.rec
+	// The next process must find the promised revision on disk.
+	if !r.active() || !k.behind && r.Lease.Current == mirrored || k.world.save(r) != nil {
+		return model.AgentLease{}
+	}
+	next := r.next(r.Peer)
+	next.Current, k.promised = mirrored, r.Lease.Revision
+	return next
+}
+
+// settled reports whether a lease lets this agent acknowledge without a standby, and no earlier request of it can change that.
+func (k *keeper) settled(l model.AgentLease, standby string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return !k.behind && l.Revision > k.promised && l == model.AgentLease{Revision: k.rec.Lease.Revision, Active: k.rec.Self, Standby: standby}
+}
+
+// recordStale returns nil when the federation has confirmed, during the call, that this agent is active and that a standby is stale.
+func (k *keeper) recordStale(ctx context.Context, standby string) error {
+	// A request can lose against an earlier one of this agent.
+	for range 3 {
+		r := k.record()
+		if !r.active() {
+			return errNotActive
+		}
+		var next model.AgentLease
+		if !k.settled(r.Lease, standby) {
+			next = r.next(standby)
+		}
+		if held, err := k.propose(ctx, next); err != nil || k.settled(held, standby) {
+			return err
+		}
+	}
+	return errContended
+}
+
+// setPeer replaces the standby; with an empty id, by none. The former one loses its right to take over before it stops getting files.
+func (k *keeper) setPeer(ctx context.Context, id, address string) error {
+	if err := k.recordStale(ctx, id); err != nil {
+		return err
+	}
+	return k.update(func(r *record) { r.Peer, r.PeerAddress, r.Invitation = id, address, invitation{} })
+}
+
+// receive applies a push of the other agent.
+func (k *keeper) receive(l model.AgentLease, turn uint64, apply func() error) reply {
+	k.learn(l)
+	k.applying.Lock()
+	defer k.applying.Unlock()
+	r, refusal := k.record(), ""
+	switch {
+	case r.Lease.Active != r.Peer:
+		refusal = "it believes that it is active"
+	case !k.mirroring:
+		refusal = "it is returning to standby"
+	case turn != k.turn:
+		refusal = "it has restarted"
+	default:
+		k.turn++
+		if err := apply(); err != nil {
+			refusal = err.Error()
+		}
+	}
+	return reply{Lease: r.Lease, Turn: k.turn, Refusal: refusal}
+}
+
+// promote takes the lease if the federation has this agent as the current standby, or with force.
+//
+// It need not wait for the other agent to stop. That one can acknowledge only what this one has on disk, and this one stops mirroring before it works.
+func (k *keeper) promote(ctx context.Context, force bool) error {
+	held, err := k.propose(ctx, model.AgentLease{})
+	r := k.record()
+	if err != nil || r.active() {
+		return err
+	}
+	next := r.next(r.Peer)
+	if next.Forced = held != r.Lease || !held.Current || held.Standby != r.Self; next.Forced && !force {
+		return errStale
+	}
+	if _, err := k.propose(ctx, next); err != nil || k.record().active() {
+		return err
+	}
+	return errContended
+}
