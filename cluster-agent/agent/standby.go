@@ -188,8 +188,10 @@ func (c *leaseClient) swap(ctx context.Context, servers []string, next model.Age
 	} else if len(servers) == 0 {
 		servers = member.Servers
 	}
-	err = errors.New("no federation node is known")
-	for range min(2, len(servers)) {
+	if len(servers) == 0 {
+		return model.AgentLease{}, errors.New("no federation node is known")
+	}
+	for range 2 {
 		first := int(c.failures.Load()) % len(servers)
 		var resp *hansev1.SwapAgentLeaseResponse
 		if resp, err = askForLease(ctx, slices.Concat(servers[first:], servers[:first]), own, member.Federation, r); err == nil {

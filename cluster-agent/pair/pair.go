@@ -83,6 +83,8 @@ type Pair struct {
 	dir    *directory
 	client *http.Client
 	wake   chan struct{}
+	// ran is true once Run has been called, and belongs to that.
+	ran bool
 
 	// deciding is held for the keeper's methods that must not overlap, and guards peerHas.
 	deciding sync.Mutex
@@ -98,6 +100,8 @@ type Pair struct {
 	pushed, heard time.Time
 	// interim is true while the role is Interim, and absent after longestAbsence, until the active agent is heard.
 	interim, absent bool
+	// displaced is true if this agent has been the standby since the other one last responded to a push.
+	displaced bool
 }
 
 // Open reads what a data directory knows of the other agent. It writes nothing at a site without one.
@@ -177,23 +181,25 @@ func (p *Pair) Run(ctx context.Context, l net.Listener, work func(context.Contex
 }
 
 func (p *Pair) begin(ctx context.Context, role Role) error {
-	r := p.keeper.record()
-	if r.Lease.Revision > 0 {
+	r, ran := p.keeper.record(), p.ran
+	if p.ran = true; r.Lease.Revision > 0 {
 		p.cfg.Logger.Info("the agent takes its role", "role", [...]string{"active", "standby", "interim"}[role], "lease", r.Lease.Revision, "other", r.PeerAddress)
 	}
 	switch role {
 	case Standby:
-		p.locked(func() { p.heard, p.lag, p.interim = p.cfg.Clock.Now(), nil, false })
+		p.locked(func() { p.heard, p.lag, p.interim, p.displaced = p.cfg.Clock.Now(), nil, false, true })
 		p.keeper.setMirroring(true)
 	case Interim:
 		p.finish(errInterim)
 	case Active:
-		p.locked(func() { p.interim, p.absent, p.pushed = false, false, time.Time{} })
+		p.locked(func() { p.interim, p.absent, p.pushed, p.lag = false, false, time.Time{}, nil })
 		if err := p.keeper.activate(); err != nil {
 			return fmt.Errorf("expire the workload tokens of a stale standby: %w", err)
 		}
-		// An agent that was replaced while it was down must not serve, even for a moment.
-		if p.lead(ctx); p.role() != Active {
+		// An agent that was replaced while it was down must not serve, even for a moment. One that has just taken over need not ask.
+		if ran {
+			p.finish(nil)
+		} else if p.lead(ctx); p.role() != Active {
 			return ErrRoleChanged
 		}
 	}

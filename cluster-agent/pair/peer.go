@@ -167,7 +167,9 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 	}
 	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", message{Lease: r.Lease, Servers: r.Servers, Turn: turn, Files: files, Contents: contents}, pushTimeout)
 	// After a failure, no contents are sent until the standby responds again.
-	p.peerHas = got.Files
+	if p.peerHas = got.Files; err == nil {
+		p.locked(func() { p.displaced = false })
+	}
 	return got.reply, err
 }
 
@@ -202,7 +204,14 @@ func (p *Pair) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/enroll", p.serveEnroll)
 	mux.HandleFunc("POST /v1/mirror", p.serveMirror)
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if idOf(req.TLS.PeerCertificates[0]) != p.keeper.record().Peer {
+			// A stranger gets one short request on a connection.
+			w.Header().Set("Connection", "close")
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(enrolTimeout))
+		}
+		mux.ServeHTTP(w, req)
+	})
 }
 
 func readMessage(w http.ResponseWriter, body io.Reader) (m message, ok bool) {
@@ -217,7 +226,6 @@ func readMessage(w http.ResponseWriter, body io.Reader) (m message, ok bool) {
 }
 
 func (p *Pair) serveEnroll(w http.ResponseWriter, req *http.Request) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(enrolTimeout))
 	m, ok := readMessage(w, io.LimitReader(req.Body, maxEnrolment))
 	if !ok {
 		return

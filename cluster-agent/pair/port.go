@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -49,7 +50,7 @@ func (p *port) accept(ctx context.Context) error {
 		conn, err := p.listener.Accept()
 		switch r := p.pair.keeper.record(); {
 		case errors.Is(err, net.ErrClosed):
-			return err
+			return cmp.Or(ctx.Err(), err)
 		case err != nil:
 			// Most likely there is no free file descriptor.
 			_ = clock.Sleep(ctx, clock.Real{}, 50*time.Millisecond)

@@ -128,7 +128,7 @@ func (s *Site) Renew(ctx context.Context, req *hansev1.RenewRequest) (*hansev1.R
 			return nil, err
 		}
 		// A full disk must not let certificates expire. After a crash, holder recognises this one as newer than the agent's files.
-		s.cfg.Logger.Error("a renewal is not on disk yet", "workload", e.Workload, "error", err)
+		s.cfg.Logger.Error("a renewal is not on disk yet, or not on the standby", "workload", e.Workload, "error", err)
 	}
 	return &hansev1.RenewResponse{Certificates: chain, Roots: s.cfg.Signer.Roots()}, nil
 }
@@ -158,7 +158,7 @@ func (s *Site) issue(csr []byte, e enrolment) ([][]byte, error) {
 }
 
 func (s *Site) diskError(err error) error {
-	s.cfg.Logger.Error("enrolment is not on disk", "error", err)
+	s.cfg.Logger.Error("enrolment is not on disk, or not on the standby", "error", err)
 	return status.Error(codes.Unavailable, "the agent cannot write its state now: check its log and try again")
 }
 
