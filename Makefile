@@ -186,6 +186,9 @@ e2e-robustness: build #: Check that nodes stay linearizable under random faults,
 e2e-trust: build #: Test CA rotation, enrollment and SPIFFE with real Envoys (RUN=TestSVID for one part)
 	@$(call E2E,) ./e2e/trust
 
+e2e-standby: build #: Kill, freeze and cut off a VM site's two agents (FAULTS=100, SEED=2, RUN=TestTakeover for one part)
+	@$(call E2E,) -timeout 2h ./e2e/standby $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
+
 e2e-identities: build #: Test SVIDs with java-spiffe, py-spiffe, go-spiffe, OpenSSL, nginx and PostgreSQL through CA rotations, as root
 	@peers="$$(deploy/scripts/spiffe.sh)" && $(call E2E,HANSE_SPIFFE="$$peers") -run TestIdentities ./e2e/trust
 

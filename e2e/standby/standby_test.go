@@ -1,0 +1,200 @@
+//go:build e2e
+
+package standby
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/internal/fixture"
+)
+
+// takeOver fails the active agent, and logs the time until the standby publishes and has all proxies.
+func (a *agent) takeOver(how string, fail func()) {
+	began := time.Now()
+	fail()
+	a.serves(a.cart.Name, a.us.GatewayName())
+	a.t.Logf("takeover after %s: %v", how, time.Since(began).Round(100*time.Millisecond))
+}
+
+func TestTakeover(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	kept, revoked := first.enrolled(), first.enrolled()
+	w.withoutFailures(func() {
+		must(t, first.revoke(t.Context(), revoked))
+		second.takeOver("SIGKILL", first.kill)
+		// Its token names only the first agent.
+		w.Processes.KillOnly(w.cart.Name)
+		must(t, w.StartWorkloadProxy(w.cart), w.Await(t.Context(), w.cart.Name, w.cart.Health))
+		second.serves(w.cart.Name)
+	})
+	second.verify(kept, revoked)
+	w.finds("standby-stale", first.inbound.address+" cannot take over: it is unreachable")
+	first.start()
+	if active, _ := w.settled(); active != second {
+		t.Error("the first agent has taken the lease back")
+	}
+	w.finds("standby-stale", "")
+}
+
+// A machine that fails resets no connection. When it returns, both agents believe that they are active.
+func TestSilentFailures(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	unused := fixture.Must(first.mint(t.Context()))
+	w.withoutFailures(func() {
+		second.takeOver("SIGSTOP", func() { w.Processes.Freeze(first.name) })
+		repair := cut(first.uplink, first.inbound, second.inbound)
+		w.Processes.Thaw(first.name)
+		m := newMachine(unused)
+		must(t, second.admit(m))
+		if !first.status().Pair.Active || first.enroll(t.Context(), newMachine(unused)) == nil {
+			t.Error("the first agent must believe that it is active, and enroll nobody")
+		}
+		first.fails("token create workload --namespace shop", "the standby may have taken over")
+		w.finds("standby-stale", "believes that it is active")
+		repair()
+		w.settled()
+		first.takeOver("'hanse agent promote'", func() { first.run("agent promote") })
+		first.verify(m)
+	})
+}
+
+func TestThreeLifetimes(t *testing.T) {
+	for _, nodes := range []string{"reachable", "unreachable"} {
+		t.Run("nodes "+nodes, func(t *testing.T) {
+			w := newWorld(t, "--svid-ttl", "1m")
+			first, second := w.raise()
+			unused, repair := fixture.Must(first.mint(t.Context())), func() {}
+			w.withoutFailures(func() {
+				if nodes == "unreachable" {
+					repair = cut(second.uplink)
+				}
+				first.kill()
+				// The last certificate of the first agent expires after one lifetime.
+				suite.Sleep(t.Context(), 3*time.Minute+10*time.Second)
+				if err := second.enroll(t.Context(), newMachine(unused)); (err == nil) != (nodes == "reachable") {
+					t.Errorf("an enrollment: %v", err)
+				}
+				// The first agent does not know the keys of these renewals.
+				first.start()
+				suite.Becomes(t, "the agents have met", func() bool { return first.status().Pair.Current })
+				repair()
+				active, _ := w.settled()
+				active.serves(w.cart.Name, w.us.GatewayName())
+			})
+		})
+	}
+}
+
+// The standby misses a rotation of the CA and of the agent's key, an enrollment and a revocation.
+func TestStandbyThatWasOffForAMonth(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	second.kill()
+	month := time.Now().AddDate(0, -1, 0)
+	must(t, os.Chtimes(filepath.Join(w.Data(second.name), "standby.json"), month, month))
+	w.run("keys rotate ca us")
+	w.run("keys rotate cluster us")
+	kept, revoked := first.enrolled(), first.enrolled()
+	must(t, first.revoke(t.Context(), revoked))
+	w.finds("standby-stale", "unreachable")
+
+	first.kill()
+	second.start()
+	second.says("is silent")
+	w.finds("standby-stale", "hanse agent promote --force")
+	if second.renew(t.Context(), revoked) == nil || local.Ready(t.Context(), second.health) == nil {
+		t.Error("a stale standby serves")
+	}
+	first.start()
+	w.settled()
+	second.takeOver("SIGKILL", first.kill)
+	second.verify(kept, revoked)
+}
+
+func TestForcedPromotion(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	revoked, spent := first.enrolled(), newMachine(fixture.Must(first.mint(t.Context())))
+	second.kill()
+	must(t, first.admit(spent))
+	w.run("workload revoke --yes us/" + revoked.name)
+	revoked.revoking, revoked.revoked = true, true
+	first.kill()
+	second.start()
+	second.says("this standby is stale")
+	second.fails("agent promote", "--force")
+	w.withoutFailures(func() { second.takeOver("'hanse agent promote --force'", func() { second.run("agent promote --force") }) })
+	second.verify(revoked, second.enrolled())
+	if err := second.admit(newMachine(spent.token)); err == nil || !strings.Contains(err.Error(), "expired") {
+		t.Errorf("a token that the lost agent has spent: %v", err)
+	}
+	second.run("agent remove-standby")
+	w.finds("standby-stale", "")
+	first.start()
+	first.says("this one is not its standby")
+}
+
+func TestFullDisks(t *testing.T) {
+	w := newWorld(t)
+	for _, a := range w.agents {
+		must(t, os.MkdirAll(w.Data(a.name), 0o700))
+		if err := syscall.Mount("tmpfs", w.Data(a.name), "tmpfs", 0, "size=32m,mode=0700"); err != nil {
+			t.Skipf("a small disk cannot be mounted here: %v", err)
+		}
+		t.Cleanup(func() { must(t, syscall.Unmount(w.Data(a.name), syscall.MNT_DETACH)) })
+	}
+	first, second := w.raise()
+	w.withoutFailures(func() {
+		free := second.fill()
+		kept := first.enrolled()
+		w.finds("standby-stale", "its disk is full")
+		free()
+		w.settled()
+
+		refused := newMachine(fixture.Must(first.mint(t.Context())))
+		free = first.fill()
+		if first.enroll(t.Context(), refused) == nil {
+			t.Error("an agent with a full disk has enrolled a machine")
+		}
+		w.finds("agent-disk-failing", "full")
+		second.takeOver("'hanse agent promote'", func() { second.run("agent promote") })
+		must(t, second.admit(refused))
+		second.verify(kept, refused)
+		free()
+		w.settled()
+	})
+}
+
+// fill uses up the agent's disk, and returns the function that frees it.
+func (a *agent) fill() func() {
+	f := fixture.Must(os.Create(filepath.Join(a.Data(a.name), "filler")))
+	_, _ = f.Write(make([]byte, 32<<20)) // It ends with the disk.
+	must(a.t, f.Close())
+	return func() { must(a.t, os.Remove(f.Name())) }
+}
+
+// A proxy of the last release knows one address, and reaches the active agent through the standby there.
+func TestOlderProxy(t *testing.T) {
+	released := filepath.Join(t.TempDir(), "hanse")
+	_, err := suite.BuildRelease(t.Context(), released)
+	must(t, err)
+	w := newWorld(t)
+	first, second := w.raise()
+	old := w.Define(&local.Workload{Name: "cart-2", Site: "us", Namespace: "shop", Service: "cart", Export: true})
+	must(t, w.Using(released).RaiseWorkloads(t.Context(), old))
+	w.withoutFailures(func() {
+		second.takeOver("SIGKILL", first.kill)
+		w.finds("agent-isolated", old.Name)
+		first.start()
+		second.serves(old.Name)
+	})
+}
