@@ -11,6 +11,7 @@ import (
 var (
 	errNotActive = errors.New("this agent is not the active one")
 	errStale     = errors.New("this agent is stale")
+	errUnstored  = errors.New("this agent has taken over, but cannot write the lease to its data directory")
 	errContended = errors.New("the lease has just changed: try again")
 )
 
@@ -69,6 +70,8 @@ type keeper struct {
 	behind bool
 	// promised is the last revision at which this agent may have proposed that its standby is current. That request can arrive until there is a higher one.
 	promised uint64
+	// moved is true from a change of the active agent until that is known to be on disk.
+	moved bool
 
 	// peerTurn is the turn of the last reply.
 	peerTurn uint64
@@ -103,14 +106,26 @@ func (k *keeper) update(change func(*record)) error {
 	return err
 }
 
-// learn adopts a newer lease, even on a full disk: an agent that restarts with an older one cannot acknowledge anything before it has learned this one again.
+// learn adopts a newer lease, even on a full disk.
 func (k *keeper) learn(l model.AgentLease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if l.Revision > k.rec.Lease.Revision {
+		moved := k.moved || l.Active != k.rec.Lease.Active
 		k.rec.Lease = l
-		_ = k.world.save(k.rec)
+		k.moved = k.world.save(k.rec) != nil && moved
 	}
+}
+
+// storeTakeover must succeed before an acknowledgement. An agent that restarted without it would let its predecessor overwrite its files.
+func (k *keeper) storeTakeover() (err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.moved {
+		err = k.world.save(k.rec)
+		k.moved = err != nil
+	}
+	return err
 }
 
 // observe takes the lease in the federation's state.
@@ -161,9 +176,11 @@ type round struct {
 // agents would then spend the same tokens. So each acknowledgement needs the standby or the federation.
 func (k *keeper) lead(ctx context.Context, confirm bool) (out round) {
 	r := k.record()
-	switch {
+	switch unstored := k.storeTakeover(); {
 	case !r.active():
 		return round{unconfirmed: errNotActive}
+	case unstored != nil:
+		return round{unconfirmed: errUnstored}
 	case r.single():
 		return round{proposal: k.proposal(false)}
 	case r.Peer != "" && r.Lease.Standby == r.Peer && !r.Lease.Forced:
@@ -275,6 +292,12 @@ func (k *keeper) promote(ctx context.Context, force bool) error {
 	next := r.next(r.Peer)
 	if next.Forced = held != r.Lease || !held.Current || held.Standby != r.Self; next.Forced && !force {
 		return errStale
+	}
+	if next.Forced {
+		// After a restart, the agent must not take itself for active before activate has seen this lease.
+		if err := k.update(func(*record) {}); err != nil {
+			return err
+		}
 	}
 	if _, err := k.propose(ctx, next); err != nil || k.record().active() {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -161,12 +162,13 @@ func (m *machine) lead(confirm bool) bool {
 	return r.unconfirmed == nil
 }
 
-// change creates a token, enrolls a workload with any token that looks unused, or revokes one.
+// change creates a token, enrolls a workload with a token that looks unused, or revokes one.
 func (m *machine) change() {
 	m.serial++
 	name, value := fmt.Sprint("token ", m.serial), "unused"
-	if old := fmt.Sprint("token ", m.serial-m.random.IntN(8)); m.files[old] == "unused" {
-		name, value = old, fmt.Sprint("workload ", m.serial)
+	unused := slices.DeleteFunc(slices.Sorted(maps.Keys(m.files)), func(name string) bool { return m.files[name] != "unused" })
+	if len(unused) > 0 && m.oneIn(2) {
+		name, value = unused[0], fmt.Sprint("workload ", m.serial)
 	} else if m.oneIn(3) {
 		name, value = fmt.Sprint("revoked ", m.serial), "yes"
 	}
@@ -264,7 +266,12 @@ func (s *simulation) heal() {
 // Under kills, partitions, full disks and delayed requests, whoever may serve has every acknowledged change, and no token admits two workloads.
 func TestNoAcknowledgedChangeIsLost(t *testing.T) {
 	var takeovers, forced, acknowledged int
+	// In these, a restart on a full disk once hid a forced promotion.
+	seeds := []uint64{13680, 17208}
 	for seed := range uint64(1000) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSimulation(t, seed)
 			for s.faulty = true; s.serial < 60 && !s.oneIn(500); {

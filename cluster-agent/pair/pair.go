@@ -258,7 +258,7 @@ func (p *Pair) lead(ctx context.Context) (proposal model.AgentLease) {
 	var refused bool
 	p.locked(func() { waiting, p.waiting, refused = p.waiting, nil, p.refusal != nil })
 	r := p.keeper.lead(ctx, refused || len(waiting) > 0)
-	if r.unconfirmed != nil && !errors.Is(r.unconfirmed, errNotActive) {
+	if r.unconfirmed != nil && !errors.Is(r.unconfirmed, errNotActive) && !errors.Is(r.unconfirmed, errUnstored) {
 		r.unconfirmed = fmt.Errorf("the agent reaches neither its standby nor a majority of nodes, so the standby may have taken over: %w", r.unconfirmed)
 	}
 	p.locked(func() { p.lag = r.unmirrored })
