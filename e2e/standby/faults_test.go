@@ -108,7 +108,7 @@ func (w *world) churn(earlier []*machine) func() []*machine {
 				if m == nil {
 					continue
 				}
-				if enrolled[i] = append(enrolled[i], m); len(enrolled[i])%3 == 0 {
+				if enrolled[i] = append(enrolled[i], m); len(enrolled[i])%3 == 1 {
 					_ = a.revoke(ctx, m) // It records the result.
 				}
 			}
