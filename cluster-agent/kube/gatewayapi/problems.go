@@ -74,7 +74,7 @@ func (g servedGateway) problems(now time.Time) (out []string) {
 	}
 	if add("", cmp.Or(g.Rejected, g.unresolved).Message); g.service != nil {
 		add("", g.service.report.Error)
-		if !g.service.Ready && now.Sub(g.Source.CreationTimestamp.Time) > startTime {
+		if !g.service.Ready && g.Source.DeletionTimestamp == nil && now.Sub(g.Source.CreationTimestamp.Time) > startTime {
 			add("", "it has no ready proxy: see its pods with the label "+LabelIngress)
 		}
 	}

@@ -33,7 +33,12 @@ func strip(object any) {
 		o.Status = corev1.NodeStatus{Addresses: o.Status.Addresses, Conditions: o.Status.Conditions}
 	case *unstructured.Unstructured:
 		o.SetManagedFields(nil)
-		o.SetAnnotations(pick(o.GetAnnotations()))
+		annotations := o.GetAnnotations()
+		// Those of an Ingress are part of its configuration, and include its guards.
+		if delete(annotations, corev1.LastAppliedConfigAnnotation); o.GetKind() != "Ingress" {
+			annotations = pick(annotations)
+		}
+		o.SetAnnotations(annotations)
 	case *corev1.Pod:
 		stripPod(o)
 	case *corev1.Namespace:

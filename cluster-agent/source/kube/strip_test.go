@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
@@ -53,5 +54,15 @@ func TestStripKeepsWhatCounts(t *testing.T) {
 		if strip(c.in); !reflect.DeepEqual(c.in, c.want) {
 			t.Errorf("%T: got %+v", c.in, c.in)
 		}
+	}
+}
+
+func TestAnIngressKeepsItsAnnotations(t *testing.T) {
+	const guard = "nginx.ingress.kubernetes.io/whitelist-source-range"
+	o := &unstructured.Unstructured{}
+	o.SetKind("Ingress")
+	o.SetAnnotations(map[string]string{guard: "10.0.0.0/8", corev1.LastAppliedConfigAnnotation: "{}"})
+	if strip(o); len(o.GetAnnotations()) != 1 || o.GetAnnotations()[guard] == "" {
+		t.Error(o.GetAnnotations())
 	}
 }
