@@ -9,6 +9,12 @@ import (
 // redialAfter is the time without an answer after which another socket is tried.
 const redialAfter = 2 * time.Second
 
+// attempt is the result of one dial.
+type attempt struct {
+	conn net.Conn
+	err  error
+}
+
 // dialDirect makes a TCP connection without a proxy.
 func dialDirect(ctx context.Context, address string) (net.Conn, error) {
 	return redial(ctx, func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) })
