@@ -967,10 +967,12 @@ type Gateway struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// address is an IP address or a host name.
-	Address       string    `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	Port          uint32    `protobuf:"varint,3,opt,name=port,proto3" json:"port,omitempty"`
-	Locality      *Locality `protobuf:"bytes,4,opt,name=locality,proto3" json:"locality,omitempty"`
-	Draining      bool      `protobuf:"varint,5,opt,name=draining,proto3" json:"draining,omitempty"`
+	Address  string    `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Port     uint32    `protobuf:"varint,3,opt,name=port,proto3" json:"port,omitempty"`
+	Locality *Locality `protobuf:"bytes,4,opt,name=locality,proto3" json:"locality,omitempty"`
+	Draining bool      `protobuf:"varint,5,opt,name=draining,proto3" json:"draining,omitempty"`
+	// relay is set if it accepts tunnels from gateways without an inbound address.
+	Relay         bool `protobuf:"varint,11,opt,name=relay,proto3" json:"relay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1040,17 +1042,80 @@ func (x *Gateway) GetDraining() bool {
 	return false
 }
 
+func (x *Gateway) GetRelay() bool {
+	if x != nil {
+		return x.Relay
+	}
+	return false
+}
+
+// RelayedGateway is the address of another cluster's gateway, which forwards connections to this cluster through a tunnel.
+type RelayedGateway struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Gateway *Gateway               `protobuf:"bytes,1,opt,name=gateway,proto3" json:"gateway,omitempty"`
+	// via is that cluster.
+	Via           string `protobuf:"bytes,2,opt,name=via,proto3" json:"via,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayedGateway) Reset() {
+	*x = RelayedGateway{}
+	mi := &file_hanse_v1_catalog_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayedGateway) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayedGateway) ProtoMessage() {}
+
+func (x *RelayedGateway) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_catalog_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayedGateway.ProtoReflect.Descriptor instead.
+func (*RelayedGateway) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RelayedGateway) GetGateway() *Gateway {
+	if x != nil {
+		return x.Gateway
+	}
+	return nil
+}
+
+func (x *RelayedGateway) GetVia() string {
+	if x != nil {
+		return x.Via
+	}
+	return ""
+}
+
 // GatewaySet is all east-west gateways of one cluster.
 type GatewaySet struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Gateways      []*Gateway             `protobuf:"bytes,1,rep,name=gateways,proto3" json:"gateways,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Gateways []*Gateway             `protobuf:"bytes,1,rep,name=gateways,proto3" json:"gateways,omitempty"`
+	// relayed is a list of its own, so that older agents do not take a relay for the cluster's gateway.
+	Relayed       []*RelayedGateway `protobuf:"bytes,7,rep,name=relayed,proto3" json:"relayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GatewaySet) Reset() {
 	*x = GatewaySet{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[12]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1127,7 @@ func (x *GatewaySet) String() string {
 func (*GatewaySet) ProtoMessage() {}
 
 func (x *GatewaySet) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[12]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,12 +1140,19 @@ func (x *GatewaySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewaySet.ProtoReflect.Descriptor instead.
 func (*GatewaySet) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{12}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GatewaySet) GetGateways() []*Gateway {
 	if x != nil {
 		return x.Gateways
+	}
+	return nil
+}
+
+func (x *GatewaySet) GetRelayed() []*RelayedGateway {
+	if x != nil {
+		return x.Relayed
 	}
 	return nil
 }
@@ -1123,7 +1195,7 @@ type SiteStatus struct {
 
 func (x *SiteStatus) Reset() {
 	*x = SiteStatus{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[13]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1135,7 +1207,7 @@ func (x *SiteStatus) String() string {
 func (*SiteStatus) ProtoMessage() {}
 
 func (x *SiteStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[13]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1148,7 +1220,7 @@ func (x *SiteStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteStatus.ProtoReflect.Descriptor instead.
 func (*SiteStatus) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{13}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SiteStatus) GetAgentVersion() string {
@@ -1276,7 +1348,7 @@ type ProxyTotals struct {
 
 func (x *ProxyTotals) Reset() {
 	*x = ProxyTotals{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[14]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1360,7 @@ func (x *ProxyTotals) String() string {
 func (*ProxyTotals) ProtoMessage() {}
 
 func (x *ProxyTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[14]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1373,7 @@ func (x *ProxyTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyTotals.ProtoReflect.Descriptor instead.
 func (*ProxyTotals) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{14}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProxyTotals) GetAll() uint32 {
@@ -1347,7 +1419,7 @@ type ProblemLabel struct {
 
 func (x *ProblemLabel) Reset() {
 	*x = ProblemLabel{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[15]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1431,7 @@ func (x *ProblemLabel) String() string {
 func (*ProblemLabel) ProtoMessage() {}
 
 func (x *ProblemLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[15]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1444,7 @@ func (x *ProblemLabel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProblemLabel.ProtoReflect.Descriptor instead.
 func (*ProblemLabel) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{15}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProblemLabel) GetCode() string {
@@ -1409,7 +1481,7 @@ type VerdictSet struct {
 
 func (x *VerdictSet) Reset() {
 	*x = VerdictSet{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[16]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1421,7 +1493,7 @@ func (x *VerdictSet) String() string {
 func (*VerdictSet) ProtoMessage() {}
 
 func (x *VerdictSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[16]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1434,7 +1506,7 @@ func (x *VerdictSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerdictSet.ProtoReflect.Descriptor instead.
 func (*VerdictSet) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{16}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *VerdictSet) GetCluster() string {
@@ -1474,7 +1546,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[17]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1486,7 +1558,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[17]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1499,7 +1571,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{17}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Verdict) GetGateway() string {
@@ -1557,7 +1629,7 @@ type RevocationPart struct {
 
 func (x *RevocationPart) Reset() {
 	*x = RevocationPart{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[18]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1641,7 @@ func (x *RevocationPart) String() string {
 func (*RevocationPart) ProtoMessage() {}
 
 func (x *RevocationPart) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[18]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1654,7 @@ func (x *RevocationPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevocationPart.ProtoReflect.Descriptor instead.
 func (*RevocationPart) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{18}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RevocationPart) GetNumber() uint64 {
@@ -1656,7 +1728,7 @@ type RevokedWorkload struct {
 
 func (x *RevokedWorkload) Reset() {
 	*x = RevokedWorkload{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[19]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1740,7 @@ func (x *RevokedWorkload) String() string {
 func (*RevokedWorkload) ProtoMessage() {}
 
 func (x *RevokedWorkload) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[19]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1753,7 @@ func (x *RevokedWorkload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedWorkload.ProtoReflect.Descriptor instead.
 func (*RevokedWorkload) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{19}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RevokedWorkload) GetWorkload() string {
@@ -1764,7 +1836,7 @@ type RevokedToken struct {
 
 func (x *RevokedToken) Reset() {
 	*x = RevokedToken{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[20]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1848,7 @@ func (x *RevokedToken) String() string {
 func (*RevokedToken) ProtoMessage() {}
 
 func (x *RevokedToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[20]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1861,7 @@ func (x *RevokedToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedToken.ProtoReflect.Descriptor instead.
 func (*RevokedToken) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{20}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RevokedToken) GetId() string {
@@ -1833,7 +1905,7 @@ type ProxyStatus struct {
 
 func (x *ProxyStatus) Reset() {
 	*x = ProxyStatus{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[21]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +1917,7 @@ func (x *ProxyStatus) String() string {
 func (*ProxyStatus) ProtoMessage() {}
 
 func (x *ProxyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[21]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +1930,7 @@ func (x *ProxyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyStatus.ProtoReflect.Descriptor instead.
 func (*ProxyStatus) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{21}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ProxyStatus) GetWorkload() string {
@@ -1957,7 +2029,7 @@ type Nack struct {
 
 func (x *Nack) Reset() {
 	*x = Nack{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2041,7 @@ func (x *Nack) String() string {
 func (*Nack) ProtoMessage() {}
 
 func (x *Nack) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[22]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2054,7 @@ func (x *Nack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Nack.ProtoReflect.Descriptor instead.
 func (*Nack) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{22}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Nack) GetTypeUrl() string {
@@ -2019,7 +2091,7 @@ type GlobalRecord struct {
 
 func (x *GlobalRecord) Reset() {
 	*x = GlobalRecord{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2103,7 @@ func (x *GlobalRecord) String() string {
 func (*GlobalRecord) ProtoMessage() {}
 
 func (x *GlobalRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[23]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2116,7 @@ func (x *GlobalRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GlobalRecord.ProtoReflect.Descriptor instead.
 func (*GlobalRecord) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{23}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GlobalRecord) GetIngresses() []*NamedIngress {
@@ -2085,7 +2157,7 @@ type NamedIngress struct {
 
 func (x *NamedIngress) Reset() {
 	*x = NamedIngress{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2169,7 @@ func (x *NamedIngress) String() string {
 func (*NamedIngress) ProtoMessage() {}
 
 func (x *NamedIngress) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[24]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2182,7 @@ func (x *NamedIngress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedIngress.ProtoReflect.Descriptor instead.
 func (*NamedIngress) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{24}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *NamedIngress) GetName() string {
@@ -2167,7 +2239,7 @@ type LocalDrain struct {
 
 func (x *LocalDrain) Reset() {
 	*x = LocalDrain{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[25]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2251,7 @@ func (x *LocalDrain) String() string {
 func (*LocalDrain) ProtoMessage() {}
 
 func (x *LocalDrain) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[25]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2264,7 @@ func (x *LocalDrain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocalDrain.ProtoReflect.Descriptor instead.
 func (*LocalDrain) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{25}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LocalDrain) GetSince() *timestamppb.Timestamp {
@@ -2227,7 +2299,7 @@ type NamedIngress_Address struct {
 
 func (x *NamedIngress_Address) Reset() {
 	*x = NamedIngress_Address{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[28]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2311,7 @@ func (x *NamedIngress_Address) String() string {
 func (*NamedIngress_Address) ProtoMessage() {}
 
 func (x *NamedIngress_Address) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[28]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2324,7 @@ func (x *NamedIngress_Address) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedIngress_Address.ProtoReflect.Descriptor instead.
 func (*NamedIngress_Address) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{24, 0}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{25, 0}
 }
 
 func (x *NamedIngress_Address) GetAddress() string {
@@ -2281,7 +2353,7 @@ type NamedIngress_Challenge struct {
 
 func (x *NamedIngress_Challenge) Reset() {
 	*x = NamedIngress_Challenge{}
-	mi := &file_hanse_v1_catalog_proto_msgTypes[29]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2293,7 +2365,7 @@ func (x *NamedIngress_Challenge) String() string {
 func (*NamedIngress_Challenge) ProtoMessage() {}
 
 func (x *NamedIngress_Challenge) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_catalog_proto_msgTypes[29]
+	mi := &file_hanse_v1_catalog_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2306,7 +2378,7 @@ func (x *NamedIngress_Challenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedIngress_Challenge.ProtoReflect.Descriptor instead.
 func (*NamedIngress_Challenge) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{24, 1}
+	return file_hanse_v1_catalog_proto_rawDescGZIP(), []int{25, 1}
 }
 
 func (x *NamedIngress_Challenge) GetHost() string {
@@ -2416,16 +2488,21 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\bhostname\x18\x01 \x01(\tR\bhostname\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\fR\aaddress\x12\x14\n" +
 	"\x05ready\x18\x03 \x01(\bR\x05ready\x12!\n" +
-	"\ftarget_ports\x18\x04 \x01(\rR\vtargetPorts\"\x97\x01\n" +
+	"\ftarget_ports\x18\x04 \x01(\rR\vtargetPorts\"\xad\x01\n" +
 	"\aGateway\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04port\x18\x03 \x01(\rR\x04port\x12.\n" +
 	"\blocality\x18\x04 \x01(\v2\x12.hanse.v1.LocalityR\blocality\x12\x1a\n" +
-	"\bdraining\x18\x05 \x01(\bR\bdraining\";\n" +
+	"\bdraining\x18\x05 \x01(\bR\bdraining\x12\x14\n" +
+	"\x05relay\x18\v \x01(\bR\x05relay\"O\n" +
+	"\x0eRelayedGateway\x12+\n" +
+	"\agateway\x18\x01 \x01(\v2\x11.hanse.v1.GatewayR\agateway\x12\x10\n" +
+	"\x03via\x18\x02 \x01(\tR\x03via\"o\n" +
 	"\n" +
 	"GatewaySet\x12-\n" +
-	"\bgateways\x18\x01 \x03(\v2\x11.hanse.v1.GatewayR\bgateways\"\x85\x05\n" +
+	"\bgateways\x18\x01 \x03(\v2\x11.hanse.v1.GatewayR\bgateways\x122\n" +
+	"\arelayed\x18\a \x03(\v2\x18.hanse.v1.RelayedGatewayR\arelayed\"\x85\x05\n" +
 	"\n" +
 	"SiteStatus\x12#\n" +
 	"\ragent_version\x18\x01 \x01(\tR\fagentVersion\x12/\n" +
@@ -2555,7 +2632,7 @@ func file_hanse_v1_catalog_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_catalog_proto_rawDescData
 }
 
-var file_hanse_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_hanse_v1_catalog_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_hanse_v1_catalog_proto_goTypes = []any{
 	(*Version)(nil),                // 0: hanse.v1.Version
 	(*Record)(nil),                 // 1: hanse.v1.Record
@@ -2569,75 +2646,78 @@ var file_hanse_v1_catalog_proto_goTypes = []any{
 	(*PortNumbers)(nil),            // 9: hanse.v1.PortNumbers
 	(*ExportEndpoint)(nil),         // 10: hanse.v1.ExportEndpoint
 	(*Gateway)(nil),                // 11: hanse.v1.Gateway
-	(*GatewaySet)(nil),             // 12: hanse.v1.GatewaySet
-	(*SiteStatus)(nil),             // 13: hanse.v1.SiteStatus
-	(*ProxyTotals)(nil),            // 14: hanse.v1.ProxyTotals
-	(*ProblemLabel)(nil),           // 15: hanse.v1.ProblemLabel
-	(*VerdictSet)(nil),             // 16: hanse.v1.VerdictSet
-	(*Verdict)(nil),                // 17: hanse.v1.Verdict
-	(*RevocationPart)(nil),         // 18: hanse.v1.RevocationPart
-	(*RevokedWorkload)(nil),        // 19: hanse.v1.RevokedWorkload
-	(*RevokedToken)(nil),           // 20: hanse.v1.RevokedToken
-	(*ProxyStatus)(nil),            // 21: hanse.v1.ProxyStatus
-	(*Nack)(nil),                   // 22: hanse.v1.Nack
-	(*GlobalRecord)(nil),           // 23: hanse.v1.GlobalRecord
-	(*NamedIngress)(nil),           // 24: hanse.v1.NamedIngress
-	(*LocalDrain)(nil),             // 25: hanse.v1.LocalDrain
-	nil,                            // 26: hanse.v1.ServiceExport.LabelsEntry
-	nil,                            // 27: hanse.v1.ServiceExport.AnnotationsEntry
-	(*NamedIngress_Address)(nil),   // 28: hanse.v1.NamedIngress.Address
-	(*NamedIngress_Challenge)(nil), // 29: hanse.v1.NamedIngress.Challenge
-	(*timestamppb.Timestamp)(nil),  // 30: google.protobuf.Timestamp
+	(*RelayedGateway)(nil),         // 12: hanse.v1.RelayedGateway
+	(*GatewaySet)(nil),             // 13: hanse.v1.GatewaySet
+	(*SiteStatus)(nil),             // 14: hanse.v1.SiteStatus
+	(*ProxyTotals)(nil),            // 15: hanse.v1.ProxyTotals
+	(*ProblemLabel)(nil),           // 16: hanse.v1.ProblemLabel
+	(*VerdictSet)(nil),             // 17: hanse.v1.VerdictSet
+	(*Verdict)(nil),                // 18: hanse.v1.Verdict
+	(*RevocationPart)(nil),         // 19: hanse.v1.RevocationPart
+	(*RevokedWorkload)(nil),        // 20: hanse.v1.RevokedWorkload
+	(*RevokedToken)(nil),           // 21: hanse.v1.RevokedToken
+	(*ProxyStatus)(nil),            // 22: hanse.v1.ProxyStatus
+	(*Nack)(nil),                   // 23: hanse.v1.Nack
+	(*GlobalRecord)(nil),           // 24: hanse.v1.GlobalRecord
+	(*NamedIngress)(nil),           // 25: hanse.v1.NamedIngress
+	(*LocalDrain)(nil),             // 26: hanse.v1.LocalDrain
+	nil,                            // 27: hanse.v1.ServiceExport.LabelsEntry
+	nil,                            // 28: hanse.v1.ServiceExport.AnnotationsEntry
+	(*NamedIngress_Address)(nil),   // 29: hanse.v1.NamedIngress.Address
+	(*NamedIngress_Challenge)(nil), // 30: hanse.v1.NamedIngress.Challenge
+	(*timestamppb.Timestamp)(nil),  // 31: google.protobuf.Timestamp
 }
 var file_hanse_v1_catalog_proto_depIdxs = []int32{
 	0,  // 0: hanse.v1.Record.version:type_name -> hanse.v1.Version
 	7,  // 1: hanse.v1.Record.service:type_name -> hanse.v1.ServiceRecord
-	12, // 2: hanse.v1.Record.gateways:type_name -> hanse.v1.GatewaySet
-	13, // 3: hanse.v1.Record.status:type_name -> hanse.v1.SiteStatus
-	16, // 4: hanse.v1.Record.verdicts:type_name -> hanse.v1.VerdictSet
-	18, // 5: hanse.v1.Record.revocations:type_name -> hanse.v1.RevocationPart
-	23, // 6: hanse.v1.Record.global:type_name -> hanse.v1.GlobalRecord
+	13, // 2: hanse.v1.Record.gateways:type_name -> hanse.v1.GatewaySet
+	14, // 3: hanse.v1.Record.status:type_name -> hanse.v1.SiteStatus
+	17, // 4: hanse.v1.Record.verdicts:type_name -> hanse.v1.VerdictSet
+	19, // 5: hanse.v1.Record.revocations:type_name -> hanse.v1.RevocationPart
+	24, // 6: hanse.v1.Record.global:type_name -> hanse.v1.GlobalRecord
 	0,  // 7: hanse.v1.Batch.from:type_name -> hanse.v1.Version
 	0,  // 8: hanse.v1.Batch.to:type_name -> hanse.v1.Version
 	2,  // 9: hanse.v1.Batch.upserts:type_name -> hanse.v1.SignedRecord
-	30, // 10: hanse.v1.Batch.produced_at:type_name -> google.protobuf.Timestamp
+	31, // 10: hanse.v1.Batch.produced_at:type_name -> google.protobuf.Timestamp
 	4,  // 11: hanse.v1.Capacity.locality:type_name -> hanse.v1.Locality
 	5,  // 12: hanse.v1.ServiceRecord.ports:type_name -> hanse.v1.Port
 	6,  // 13: hanse.v1.ServiceRecord.capacity:type_name -> hanse.v1.Capacity
 	6,  // 14: hanse.v1.ServiceRecord.terminated:type_name -> hanse.v1.Capacity
 	8,  // 15: hanse.v1.ServiceRecord.export:type_name -> hanse.v1.ServiceExport
-	26, // 16: hanse.v1.ServiceExport.labels:type_name -> hanse.v1.ServiceExport.LabelsEntry
-	27, // 17: hanse.v1.ServiceExport.annotations:type_name -> hanse.v1.ServiceExport.AnnotationsEntry
+	27, // 16: hanse.v1.ServiceExport.labels:type_name -> hanse.v1.ServiceExport.LabelsEntry
+	28, // 17: hanse.v1.ServiceExport.annotations:type_name -> hanse.v1.ServiceExport.AnnotationsEntry
 	10, // 18: hanse.v1.ServiceExport.endpoints:type_name -> hanse.v1.ExportEndpoint
 	9,  // 19: hanse.v1.ServiceExport.target_ports:type_name -> hanse.v1.PortNumbers
 	4,  // 20: hanse.v1.Gateway.locality:type_name -> hanse.v1.Locality
-	11, // 21: hanse.v1.GatewaySet.gateways:type_name -> hanse.v1.Gateway
-	21, // 22: hanse.v1.SiteStatus.proxies:type_name -> hanse.v1.ProxyStatus
-	30, // 23: hanse.v1.SiteStatus.earliest_expiry:type_name -> google.protobuf.Timestamp
-	15, // 24: hanse.v1.SiteStatus.labels:type_name -> hanse.v1.ProblemLabel
-	14, // 25: hanse.v1.SiteStatus.totals:type_name -> hanse.v1.ProxyTotals
-	17, // 26: hanse.v1.VerdictSet.verdicts:type_name -> hanse.v1.Verdict
-	30, // 27: hanse.v1.Verdict.since:type_name -> google.protobuf.Timestamp
-	19, // 28: hanse.v1.RevocationPart.workloads:type_name -> hanse.v1.RevokedWorkload
-	20, // 29: hanse.v1.RevocationPart.tokens:type_name -> hanse.v1.RevokedToken
-	2,  // 30: hanse.v1.RevocationPart.relayed:type_name -> hanse.v1.SignedRecord
-	30, // 31: hanse.v1.RevokedWorkload.at:type_name -> google.protobuf.Timestamp
-	30, // 32: hanse.v1.RevokedWorkload.until:type_name -> google.protobuf.Timestamp
-	30, // 33: hanse.v1.RevokedToken.at:type_name -> google.protobuf.Timestamp
-	22, // 34: hanse.v1.ProxyStatus.nacks:type_name -> hanse.v1.Nack
-	30, // 35: hanse.v1.Nack.at:type_name -> google.protobuf.Timestamp
-	24, // 36: hanse.v1.GlobalRecord.ingresses:type_name -> hanse.v1.NamedIngress
-	16, // 37: hanse.v1.GlobalRecord.verdicts:type_name -> hanse.v1.VerdictSet
-	25, // 38: hanse.v1.GlobalRecord.drain:type_name -> hanse.v1.LocalDrain
-	28, // 39: hanse.v1.NamedIngress.addresses:type_name -> hanse.v1.NamedIngress.Address
-	29, // 40: hanse.v1.NamedIngress.challenges:type_name -> hanse.v1.NamedIngress.Challenge
-	30, // 41: hanse.v1.LocalDrain.since:type_name -> google.protobuf.Timestamp
-	30, // 42: hanse.v1.LocalDrain.until:type_name -> google.protobuf.Timestamp
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	11, // 21: hanse.v1.RelayedGateway.gateway:type_name -> hanse.v1.Gateway
+	11, // 22: hanse.v1.GatewaySet.gateways:type_name -> hanse.v1.Gateway
+	12, // 23: hanse.v1.GatewaySet.relayed:type_name -> hanse.v1.RelayedGateway
+	22, // 24: hanse.v1.SiteStatus.proxies:type_name -> hanse.v1.ProxyStatus
+	31, // 25: hanse.v1.SiteStatus.earliest_expiry:type_name -> google.protobuf.Timestamp
+	16, // 26: hanse.v1.SiteStatus.labels:type_name -> hanse.v1.ProblemLabel
+	15, // 27: hanse.v1.SiteStatus.totals:type_name -> hanse.v1.ProxyTotals
+	18, // 28: hanse.v1.VerdictSet.verdicts:type_name -> hanse.v1.Verdict
+	31, // 29: hanse.v1.Verdict.since:type_name -> google.protobuf.Timestamp
+	20, // 30: hanse.v1.RevocationPart.workloads:type_name -> hanse.v1.RevokedWorkload
+	21, // 31: hanse.v1.RevocationPart.tokens:type_name -> hanse.v1.RevokedToken
+	2,  // 32: hanse.v1.RevocationPart.relayed:type_name -> hanse.v1.SignedRecord
+	31, // 33: hanse.v1.RevokedWorkload.at:type_name -> google.protobuf.Timestamp
+	31, // 34: hanse.v1.RevokedWorkload.until:type_name -> google.protobuf.Timestamp
+	31, // 35: hanse.v1.RevokedToken.at:type_name -> google.protobuf.Timestamp
+	23, // 36: hanse.v1.ProxyStatus.nacks:type_name -> hanse.v1.Nack
+	31, // 37: hanse.v1.Nack.at:type_name -> google.protobuf.Timestamp
+	25, // 38: hanse.v1.GlobalRecord.ingresses:type_name -> hanse.v1.NamedIngress
+	17, // 39: hanse.v1.GlobalRecord.verdicts:type_name -> hanse.v1.VerdictSet
+	26, // 40: hanse.v1.GlobalRecord.drain:type_name -> hanse.v1.LocalDrain
+	29, // 41: hanse.v1.NamedIngress.addresses:type_name -> hanse.v1.NamedIngress.Address
+	30, // 42: hanse.v1.NamedIngress.challenges:type_name -> hanse.v1.NamedIngress.Challenge
+	31, // 43: hanse.v1.LocalDrain.since:type_name -> google.protobuf.Timestamp
+	31, // 44: hanse.v1.LocalDrain.until:type_name -> google.protobuf.Timestamp
+	45, // [45:45] is the sub-list for method output_type
+	45, // [45:45] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_catalog_proto_init() }
@@ -2653,14 +2733,14 @@ func file_hanse_v1_catalog_proto_init() {
 		(*Record_Revocations)(nil),
 		(*Record_Global)(nil),
 	}
-	file_hanse_v1_catalog_proto_msgTypes[13].OneofWrappers = []any{}
+	file_hanse_v1_catalog_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_catalog_proto_rawDesc), len(file_hanse_v1_catalog_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

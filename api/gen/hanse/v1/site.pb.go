@@ -1107,8 +1107,11 @@ type GatewayRegistration struct {
 	Bind             string                 `protobuf:"bytes,1,opt,name=bind,proto3" json:"bind,omitempty"`
 	AdvertiseAddress string                 `protobuf:"bytes,2,opt,name=advertise_address,json=advertiseAddress,proto3" json:"advertise_address,omitempty"`
 	AdvertisePort    uint32                 `protobuf:"varint,3,opt,name=advertise_port,json=advertisePort,proto3" json:"advertise_port,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// relay and relay_via are as in WorkloadGateway of api/model. Older agents ignore them, which the proxy reports.
+	Relay         bool     `protobuf:"varint,9,opt,name=relay,proto3" json:"relay,omitempty"`
+	RelayVia      []string `protobuf:"bytes,10,rep,name=relay_via,json=relayVia,proto3" json:"relay_via,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GatewayRegistration) Reset() {
@@ -1160,6 +1163,20 @@ func (x *GatewayRegistration) GetAdvertisePort() uint32 {
 		return x.AdvertisePort
 	}
 	return 0
+}
+
+func (x *GatewayRegistration) GetRelay() bool {
+	if x != nil {
+		return x.Relay
+	}
+	return false
+}
+
+func (x *GatewayRegistration) GetRelayVia() []string {
+	if x != nil {
+		return x.RelayVia
+	}
+	return nil
 }
 
 // EgressRegistration is how an egress gateway listens.
@@ -2826,11 +2843,14 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x04bind\x18\x04 \x01(\tR\x04bind\"@\n" +
 	"\rOpenUpstreams\x12\x12\n" +
 	"\x04vips\x18\x01 \x01(\bR\x04vips\x12\x1b\n" +
-	"\thttp_bind\x18\x02 \x01(\tR\bhttpBind\"}\n" +
+	"\thttp_bind\x18\x02 \x01(\tR\bhttpBind\"\xb0\x01\n" +
 	"\x13GatewayRegistration\x12\x12\n" +
 	"\x04bind\x18\x01 \x01(\tR\x04bind\x12+\n" +
 	"\x11advertise_address\x18\x02 \x01(\tR\x10advertiseAddress\x12%\n" +
-	"\x0eadvertise_port\x18\x03 \x01(\rR\radvertisePort\"F\n" +
+	"\x0eadvertise_port\x18\x03 \x01(\rR\radvertisePort\x12\x14\n" +
+	"\x05relay\x18\t \x01(\bR\x05relay\x12\x1b\n" +
+	"\trelay_via\x18\n" +
+	" \x03(\tR\brelayVia\"F\n" +
 	"\x12EgressRegistration\x12\x12\n" +
 	"\x04bind\x18\x01 \x01(\tR\x04bind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\"Z\n" +
