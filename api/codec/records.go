@@ -171,20 +171,27 @@ func capacityFromProto(list []*hansev1.Capacity) ([]model.Capacity, error) {
 func gatewaysToProto(list []model.Gateway) *hansev1.GatewaySet {
 	out := &hansev1.GatewaySet{}
 	for _, g := range list {
-		out.Gateways = append(out.Gateways, &hansev1.Gateway{
-			Name: g.Name, Address: g.Address, Port: uint32(g.Port), Locality: LocalityToProto(g.Locality), Draining: g.Draining,
-		})
+		p := &hansev1.Gateway{Name: g.Name, Address: g.Address, Port: uint32(g.Port), Locality: LocalityToProto(g.Locality), Draining: g.Draining, Relay: g.Relay}
+		if g.Via == "" {
+			out.Gateways = append(out.Gateways, p)
+		} else {
+			out.Relayed = append(out.Relayed, &hansev1.RelayedGateway{Gateway: p, Via: string(g.Via)})
+		}
 	}
 	return out
 }
 
 func gatewaysFromProto(p *hansev1.GatewaySet) ([]model.Gateway, error) {
-	if len(p.GetGateways()) > MaxGateways {
+	all, via, err := withRelayed(p)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) > MaxGateways {
 		return nil, fmt.Errorf("more than %d gateways", MaxGateways)
 	}
 	var out []model.Gateway
 	seen := map[string]bool{}
-	for _, g := range p.GetGateways() {
+	for i, g := range all {
 		if err := model.ValidateLabel("gateway", g.GetName()); err != nil {
 			return nil, err
 		}
@@ -201,7 +208,9 @@ func gatewaysFromProto(p *hansev1.GatewaySet) ([]model.Gateway, error) {
 			return nil, fmt.Errorf("gateway %s: address %q is neither an IP address nor a host name", g.GetName(), clip(g.GetAddress()))
 		}
 		seen[g.GetName()] = true
-		out = append(out, model.Gateway{Name: g.GetName(), Address: g.GetAddress(), Port: uint16(g.GetPort()), Locality: l, Draining: g.GetDraining()})
+		out = append(out, model.Gateway{
+			Name: g.GetName(), Address: g.GetAddress(), Port: uint16(g.GetPort()), Locality: l, Draining: g.GetDraining(), Relay: g.GetRelay(), Via: via[i], //nolint:gosec // The port is checked above.
+		})
 	}
 	return out, nil
 }

@@ -93,6 +93,14 @@ func gatewaySets() *rapid.Generator[[]model.Gateway] {
 				Port: rapid.Uint16Min(1).Draw(t, "port"), Locality: localities().Draw(t, "locality"), Draining: rapid.Bool().Draw(t, "draining"),
 			})
 		}
+		direct := rapid.IntRange(0, len(out)).Draw(t, "direct")
+		for i := range out {
+			if i < direct {
+				out[i].Relay = rapid.Bool().Draw(t, "relay")
+			} else {
+				out[i].Via = "cloud"
+			}
+		}
 		return out
 	})
 }

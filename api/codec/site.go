@@ -57,7 +57,10 @@ func RegistrationToProto(w model.Workload) *hansev1.Registration {
 	}
 	if g := w.Gateway; g != nil {
 		r.Gateway = &hansev1.GatewayRegistration{
-			Bind: g.Bind, AdvertiseAddress: g.AdvertiseAddress, AdvertisePort: uint32(g.AdvertisePort),
+			Bind: g.Bind, AdvertiseAddress: g.AdvertiseAddress, AdvertisePort: uint32(g.AdvertisePort), Relay: g.Relay,
+		}
+		for _, name := range g.Relays() {
+			r.Gateway.RelayVia = append(r.Gateway.RelayVia, string(name))
 		}
 	}
 	return r
@@ -258,7 +261,7 @@ func readGateway(w *model.Workload, r *hansev1.Registration) error {
 			clip(g.GetAdvertiseAddress()))
 	}
 	w.Gateway = &model.WorkloadGateway{Bind: bind, AdvertiseAddress: g.GetAdvertiseAddress(), AdvertisePort: port}
-	return nil
+	return readRelays(w.Gateway, g)
 }
 
 func readEgress(w *model.Workload, r *hansev1.Registration) error {

@@ -23,7 +23,7 @@ func siteWorkload() model.Workload {
 		Address: "10.1.2.3", InboundPort: 15006, InboundBind: "0.0.0.0", Export: true,
 		Upstreams: []model.Upstream{{Service: model.ServiceKey{Namespace: "bank", Name: "ledger"}, Port: "grpc", Bind: "127.0.0.1:9001"}},
 		Open:      &model.OpenUpstreams{VIPs: true, HTTPBind: "127.0.0.1:9000"},
-		Gateway:   &model.WorkloadGateway{Bind: "0.0.0.0:15443", AdvertiseAddress: "gw.example.com", AdvertisePort: 443},
+		Gateway:   &model.WorkloadGateway{Bind: "0.0.0.0:15443", AdvertiseAddress: "gw.example.com", AdvertisePort: 443, RelayVia: "cloud,edge"},
 		Bootstrap: 2,
 		Health:    model.WorkloadHealth{Ready: true, Reason: "ok"},
 	}

@@ -177,8 +177,10 @@ type GatewayFinding struct {
 	Cluster ClusterName `json:"cluster"`
 	Gateway string      `json:"gateway"`
 	// Address is IP:PORT.
-	Address  string `json:"address"`
-	Draining bool   `json:"draining,omitempty"`
+	Address  string      `json:"address"`
+	Draining bool        `json:"draining,omitempty"`
+	Via      ClusterName `json:"via,omitempty" doc:"The cluster that the address belongs to, and that relays connections to the gateway"`
+	Proxied  bool        `json:"proxied,omitempty" doc:"The address is reached only through the agent's HTTPS_PROXY"`
 	// Reachable is the result that routing uses: "good", "bad" or "unknown", which counts as good.
 	Reachable string `json:"reachable"`
 	// Degraded is set when the path there has become much slower or loses packets: calls prefer other clusters.

@@ -136,10 +136,12 @@ func (r *ServiceRecord) NoneReady() bool {
 type Gateway struct {
 	Name string `json:"name"`
 	// Address is an IP address or a host name.
-	Address  string   `json:"address"`
-	Port     uint16   `json:"port"`
-	Locality Locality `json:"locality"`
-	Draining bool     `json:"draining"`
+	Address  string      `json:"address"`
+	Port     uint16      `json:"port"`
+	Locality Locality    `json:"locality"`
+	Draining bool        `json:"draining"`
+	Relay    bool        `json:"relay,omitempty" doc:"The gateway accepts tunnels from gateways without an inbound address"`
+	Via      ClusterName `json:"via,omitempty" doc:"The cluster that the address belongs to, and that relays connections to this one"`
 }
 
 // Nack is a configuration that an Envoy refused, with its reason.

@@ -104,6 +104,10 @@ type WorkloadGateway struct {
 	Bind             string `json:"bind"`
 	AdvertiseAddress string `json:"advertiseAddress"`
 	AdvertisePort    uint16 `json:"advertisePort"`
+	// Relay is set if it accepts tunnels from other clusters' gateways.
+	Relay bool `json:"relay,omitempty"`
+	// RelayVia lists, separated by commas, the clusters whose relays are published in place of the advertised address.
+	RelayVia string `json:"relayVia,omitempty"`
 }
 
 // WorkloadEgress holds the settings of an egress gateway, which listens for each callable service port on one port of the range that the agent

@@ -29,6 +29,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -124,7 +125,7 @@ func (a *agentParts) assemble(ctx context.Context) error {
 		Servers: a.witnesses, Member: a.core.IsMember, Shown: links.shownBy, Rest: links.close, Introduce: a.core.Introduce, Logger: a.logger,
 	})
 	a.assembleServing()
-	a.prober = probe.New(probe.Config{Dial: dialGateway, DialSmall: dialSmall, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
+	a.prober = probe.New(probe.Config{Dial: dialGateway, DialSmall: dialSmall, Proxies: connect.FromEnvironment, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
 	a.ingressProber = probe.NewForIngresses(a.clock, a.logger)
 	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, IngressProber: a.ingressProber, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Report: a.report, Authorities: a.followAuthorities, Member: a.followMember})
 	a.deriveProblems()

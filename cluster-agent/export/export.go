@@ -32,6 +32,7 @@ type Terms struct {
 	ByExport bool
 	// Gateways, when not nil, are published in place of the addresses that the gateways advertise.
 	Gateways []model.Gateway
+	Relays   Relays
 }
 
 // Output holds the records that a site publishes, and the reasons for those that it does not.

@@ -11,42 +11,45 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// gatewaySet lists the site's gateways, sorted by name, from workloads that are sorted by ID.
+// gatewayList lists the site's gateways, sorted by name, from workloads that are sorted by ID.
 //
 // A gateway that is not ready is listed as draining rather than left out: importers send it nothing while another one is good, and when all
 // of a site's gateways look unready at once, which is more often a fault of the checks, traffic has somewhere to go. Gateways behind one
 // shared address are listed once, draining when all of them are.
 //
 // Addresses that are published in place of the advertised ones lead to any of the gateways, and drain when all of those do.
-func gatewaySet(of model.ClusterName, workloads []model.Workload, published []model.Gateway) ([]model.Gateway, []model.SiteProblem) {
-	advertised, available := []model.Gateway{}, false
+func gatewayList(workloads []model.Workload, published []model.Gateway) []model.Gateway {
+	advertised, available, relay := []model.Gateway{}, false, false
 	for _, w := range workloads {
 		if w.Gateway == nil {
 			continue
 		}
-		available = available || w.Available()
+		available, relay = available || w.Available(), relay || w.Gateway.Relay
 		advertised = append(advertised, model.Gateway{
 			Name: w.ID, Address: w.Gateway.AdvertiseAddress, Port: w.Gateway.AdvertisePort,
-			Locality: w.Locality, Draining: !w.Available(),
+			Locality: w.Locality, Draining: !w.Available(), Relay: w.Gateway.Relay,
 		})
 	}
 	if published == nil {
-		return distinctGateways(of, advertised)
+		return advertised
 	}
 	published = slices.Clone(published)
 	for i := range published {
 		published[i].Draining = published[i].Draining || !available && len(advertised) > 0
+		published[i].Relay = relay
 	}
 	slices.SortFunc(published, func(a, b model.Gateway) int { return strings.Compare(a.Name, b.Name) })
-	return distinctGateways(of, published)
+	return published
+}
+
+func notPublished(of model.ClusterName, gateway, why string) model.SiteProblem {
+	return model.SiteProblem{
+		Code: model.ProblemGatewayNotPublished, Subject: model.GatewaySubject(of, gateway), Text: fmt.Sprintf("gateway %s is not published: %s", gateway, why),
+	}
 }
 
 func distinctGateways(of model.ClusterName, list []model.Gateway) (gateways []model.Gateway, problems []model.SiteProblem) {
-	leaveOut := func(g model.Gateway, why string) {
-		problems = append(problems, model.SiteProblem{
-			Code: model.ProblemGatewayNotPublished, Subject: model.GatewaySubject(of, g.Name), Text: fmt.Sprintf("gateway %s is not published: %s", g.Name, why),
-		})
-	}
+	leaveOut := func(g model.Gateway, why string) { problems = append(problems, notPublished(of, g.Name, why)) }
 	byAddress := map[string]int{}
 	for _, g := range list {
 		if why := unreachable(g); why != "" {
@@ -56,6 +59,7 @@ func distinctGateways(of model.ClusterName, list []model.Gateway) (gateways []mo
 		address := g.Address + " " + strconv.Itoa(int(g.Port))
 		if i, shared := byAddress[address]; shared {
 			gateways[i].Draining = gateways[i].Draining && g.Draining
+			gateways[i].Relay = gateways[i].Relay || g.Relay && gateways[i].Via == ""
 			continue
 		}
 		if len(gateways) == codec.MaxGateways {

@@ -129,7 +129,7 @@ func (l *Ledger) close(a *account) {
 // Records returns the site's output. Rules and gateways count as unchanged while they are the same slices.
 func (l *Ledger) Records(t Terms) Output {
 	all := !sameTerms(l.terms, t)
-	if l.out != nil && !all && immutable.Same(l.terms.Gateways, t.Gateways) && (l.terms.Gateways == nil) == (t.Gateways == nil) {
+	if l.out != nil && !all && immutable.Same(l.terms.Gateways, t.Gateways) && (l.terms.Gateways == nil) == (t.Gateways == nil) && l.terms.Relays.equal(t.Relays) {
 		return *l.out
 	}
 	l.terms = t
@@ -138,7 +138,7 @@ func (l *Ledger) Records(t Terms) Output {
 	}
 	out := Output{Records: make([]model.Record, 0, 1+len(l.order)), Refusals: map[model.ServiceKey]string{}}
 	byID := slices.SortedFunc(maps.Values(l.gateways), func(a, b model.Workload) int { return strings.Compare(a.ID, b.ID) })
-	gateways, problems := gatewaySet(t.Cluster.Name, byID, t.Gateways)
+	gateways, problems := gatewaysOf(t, byID)
 	if len(gateways) > 0 {
 		out.Records = append(out.Records, model.Record{Cluster: t.Cluster.Name, Gateways: gateways})
 	}

@@ -43,13 +43,13 @@ func (k *kept) release() {
 func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *kept, doubted bool) {
 	lost := false
 	if began := p.cfg.Clock.Now(); t.kept != nil && began.Before(t.kept.until) {
-		limit := min(t.own.FarFrom(), p.cfg.Patience.ForAnswer(t.own.Connect)/2)
+		limit := min(t.own.FarFrom(), p.cfg.Patience.ForAnswer(max(t.own.Connect, t.own.Distance))/2)
 		bound, cancel := context.WithTimeout(ctx, limit)
 		err := p.repeat(bound, t)
 		cancel()
 		took, info := p.cfg.Clock.Now().Sub(began), p.info(t.kept.Conn)
 		if err == nil && took < limit {
-			return verdict.Outcome{RoundTrip: took, Lost: info.Lost}, t.kept, false
+			return verdict.Outcome{RoundTrip: took, Lost: info.Lost, Proxied: t.own.Proxied}, t.kept, false
 		}
 		// The limit usually ends before TCP retransmits. A slow gateway's kernel would have acknowledged the request.
 		t.spent, doubted, lost = min(took, limit), true, info.Lost || took >= limit && info.Delivery.Pending
@@ -62,7 +62,7 @@ func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *
 
 // repeat sends a request on the task's kept connection, and tests a new one meanwhile if that is due.
 func (p *Prober) repeat(ctx context.Context, t task) error {
-	if t.kept.uses++; t.kept.uses%connectEvery != 0 {
+	if t.kept.uses++; t.kept.uses%connectEvery != 0 || t.own.Proxied {
 		return t.kept.repeat(ctx)
 	}
 	connected := make(chan error)

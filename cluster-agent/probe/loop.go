@@ -221,12 +221,15 @@ func (p *Prober) pause(g *gateway, pt *point) time.Duration {
 // record stores the verdict on an address, and logs and reports a change; p.mu is held.
 func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) (changed bool) {
 	before := pt.own
-	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded {
+	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded && own.Proxied == before.Proxied {
 		return false
 	}
 	log := p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
 	if own.Degraded != before.Degraded {
 		log.Info("the path to a gateway changed", "degraded", own.Degraded, "roundTrip", pt.handshake) //nolint:sloglint // The key is released.
+	}
+	if own.Proxied != before.Proxied {
+		log.Info("the way to a gateway changed", "proxied", own.Proxied)
 	}
 	if own.State != before.State && own.State == verdict.Bad {
 		log.Warn("a gateway is not reached", "before", before.State, "error", own.LastError)
@@ -264,23 +267,31 @@ func (p *Prober) attempt(ctx context.Context, t task, dial func(context.Context,
 	limit := p.cfg.Patience.ForConnect(t.own)
 	bound, cancel := context.WithTimeout(ctx, limit-t.spent)
 	defer cancel()
-	conn, err := dial(bound, netip.AddrPortFrom(t.address, t.target.Port))
+	conn, proxied, err := p.open(bound, t, dial)
 	if err != nil {
 		return verdict.Outcome{Err: "connecting failed: " + reason(bound, limit, err)}, nil
+	}
+	greeted, whole := conn, &timed{Conn: conn, clock: p.cfg.Clock}
+	o.Connect, o.Proxied = p.cfg.Clock.Now().Sub(began), proxied
+	distance := o.Connect
+	if proxied || t.target.Via != "" {
+		greeted, distance = whole, max(o.Connect, t.own.Distance)
 	}
 	// What the kernel has seen of the path counts also when nobody answers at its end.
 	defer func() {
 		info := p.info(conn)
+		if greeted == whole {
+			info.RoundTrip, o.Indirect = whole.shortest, true
+		}
 		if o.RoundTrip, o.Lost = info.RoundTrip, info.Lost; k == nil {
 			_ = conn.Close()
 		}
 	}()
-	o.Connect = p.cfg.Clock.Now().Sub(began)
 	p.connected(t, p.info(conn).RoundTrip)
-	limit = p.cfg.Patience.ForAnswer(o.Connect)
+	limit = p.cfg.Patience.ForAnswer(distance)
 	bound, cancel = context.WithTimeout(ctx, limit-t.spent)
 	defer cancel()
-	if repeat, err := p.cfg.Greet(bound, conn, t.target.SNI, t.target.Cluster); err != nil {
+	if repeat, err := p.cfg.Greet(bound, greeted, t.target.SNI, t.target.Cluster); err != nil {
 		o.Stalled = bound.Err() != nil
 		o.Err = "connected, but " + reason(bound, limit, err)
 	} else if repeat != nil {
@@ -291,7 +302,7 @@ func (p *Prober) attempt(ctx context.Context, t task, dial func(context.Context,
 
 // reason describes why a part of a probe failed. A library's text for a deadline would tell an operator nothing.
 func reason(bound context.Context, limit time.Duration, err error) string {
-	if errors.Is(bound.Err(), context.DeadlineExceeded) {
+	if errors.Is(bound.Err(), context.DeadlineExceeded) && !namesCause(err) {
 		return fmt.Sprintf("no response within %v", limit.Round(time.Millisecond))
 	}
 	return clip(err.Error())

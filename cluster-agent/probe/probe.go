@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
@@ -42,6 +43,8 @@ type Config struct {
 	Dial func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	// DialSmall, if set, is Dial with small segments in both directions.
 	DialSmall func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+	// Proxies, if set, are tried for the addresses that Dial does not reach.
+	Proxies connect.Proxies
 	// Greet performs the TLS handshake as the data plane would, checks the gateway's identity, and waits for an answer. It must return when ctx
 	// ends, and leaves closing the connection to the Prober. Its Repeat is nil if the connection cannot be used again.
 	Greet    func(ctx context.Context, conn net.Conn, sni string, cluster model.ClusterName) (Repeat, error)
@@ -153,7 +156,7 @@ func (p *Prober) SetTargets(targets []verdict.Target) {
 		key := gatewayKey{t.Cluster, t.Gateway}
 		g := p.gateways[key]
 		changed = changed || g == nil || g.target != t
-		if g == nil || g.target.Address != t.Address || g.target.Port != t.Port || g.target.SNI != t.SNI {
+		if g == nil || g.target.Address != t.Address || g.target.Port != t.Port || g.target.SNI != t.SNI || g.target.Via != t.Via {
 			g = p.newGateway(t, now)
 		}
 		if g.target.Attention == verdict.Unused && t.Attention != verdict.Unused {
@@ -221,7 +224,7 @@ func (p *Prober) Points(cluster model.ClusterName) []verdict.Point {
 	var points []verdict.Point
 	p.eachPoint(cluster, func(t verdict.Target, a netip.Addr, pt *point) {
 		points = append(points, verdict.Point{
-			Cluster: cluster, Gateway: t.Gateway, Address: a, Port: t.Port, Locality: t.Locality, Draining: t.Draining, Probed: pt.began, Own: pt.own,
+			Cluster: cluster, Gateway: t.Gateway, Address: a, Port: t.Port, Locality: t.Locality, Draining: t.Draining, Via: t.Via, Probed: pt.began, Own: pt.own,
 		})
 	})
 	slices.SortFunc(points, func(a, b verdict.Point) int {

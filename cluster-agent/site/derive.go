@@ -64,10 +64,11 @@ func (c *Core) Inputs() (snapshot.Inputs, bool) {
 			continue
 		}
 		offers = append(offers, offered{origin.Origin, c.stale[origin.Origin], origin.Records})
-		in.Gateways[origin.Origin] = c.routePoints(c.out.Prober.Points(origin.Origin))
+		points := c.out.Prober.Points(origin.Origin)
+		in.Gateways[origin.Origin], in.Proxied = c.routePoints(points), withProxied(in.Proxied, points)
 	}
 	c.offers = c.offers.of(offers)
-	in.Imports = c.offers.list
+	in.Imports, in.Relays = c.offers.list, c.relays()
 	in.Bundles = c.bundlesInForce()
 	in.Revoked = c.revokedIn(in.Bundles)
 	in.Bundles = append(in.Bundles, c.foreignBundles()...)
@@ -100,7 +101,7 @@ func (c *Core) targets() []verdict.Target {
 			for _, g := range r.Gateways {
 				out = append(out, verdict.Target{
 					Cluster: origin.Origin, Gateway: g.Name, Address: g.Address, Port: g.Port, Locality: g.Locality, Draining: g.Draining,
-					SNI: model.GatewaySNI(origin.Origin, c.cfg.Member.Federation), Attention: c.attention.levels[origin.Origin],
+					SNI: model.GatewaySNI(origin.Origin, c.cfg.Member.Federation), Attention: c.attention.levels[origin.Origin], Via: g.Via,
 				})
 			}
 		}
@@ -139,7 +140,7 @@ func (c *Core) records(to []model.Record, status model.SiteStatus) ([]model.Reco
 
 // terms are the membership and the rules that limit what this site may publish; c.mu is held.
 func (c *Core) terms() export.Terms {
-	return export.Terms{Cluster: c.own(), Rules: c.rules, ByExport: c.facts.kubernetes, Gateways: c.facts.gateways}
+	return export.Terms{Cluster: c.own(), Rules: c.rules, ByExport: c.facts.kubernetes, Gateways: c.facts.gateways, Relays: c.relays()}
 }
 
 func introducedText(trustDomain string, sole bool) string {

@@ -150,7 +150,9 @@ func (c *Core) GatewayAddresses() (out []string) {
 	}
 	for _, r := range c.facts.ledger.Records(c.terms()).Records {
 		for _, g := range r.Gateways {
-			out = append(out, net.JoinHostPort(g.Address, strconv.Itoa(int(g.Port))))
+			if g.Via == "" {
+				out = append(out, net.JoinHostPort(g.Address, strconv.Itoa(int(g.Port))))
+			}
 		}
 	}
 	return out

@@ -26,7 +26,7 @@ func (c *Core) Gateways() []model.GatewayFinding {
 		j := verdict.Judge(p.State, voices)
 		v := model.GatewayFinding{
 			Cluster: p.Cluster, Gateway: p.Gateway, Address: net.JoinHostPort(p.Address.String(), strconv.Itoa(int(p.Port))),
-			Draining: p.Draining, Reachable: j.State.String(), Own: p.State.String(), LastError: p.LastError,
+			Draining: p.Draining, Via: p.Via, Proxied: p.Proxied, Reachable: j.State.String(), Own: p.State.String(), LastError: p.LastError,
 			ConnectSeconds: p.Connect.Seconds(), ProbeSeconds: p.RTT.Seconds(),
 			GoodFor: voices.Good, BadFor: voices.Bad, Suspicious: j.Against > 0,
 			Degraded: p.Degraded, DistanceSeconds: c.distance(p).Seconds(), Unused: c.attention.levels[p.Cluster] == verdict.Unused,

@@ -13,6 +13,8 @@ type Own struct {
 	LastError string
 	// Stalled is that of the last probe.
 	Stalled bool
+	// Proxied is that of the last successful probe.
+	Proxied bool
 	// Connect is the time that the last TCP connection took: one round trip. A probe that failed later has one too.
 	Connect time.Duration
 	// RTT is the duration of the last successful probe: TCP, TLS and an answer.
@@ -36,6 +38,10 @@ type Outcome struct {
 	Lost bool
 	// Stalled is set if it connected and then timed out.
 	Stalled bool
+	// Indirect is set if RoundTrip includes processes on the way, whose load can lengthen it.
+	Indirect bool
+	// Proxied is set if it connected through an HTTP proxy.
+	Proxied bool
 }
 
 // Thresholds are the numbers of outcomes in a row that change the state; values below 1 count as 1.
@@ -53,7 +59,7 @@ func Step(v Own, o Outcome, th Thresholds, at time.Time) Own {
 	if o.Err != "" {
 		to, need = Bad, th.Bad
 	} else {
-		v.RTT = o.RTT
+		v.RTT, v.Proxied = o.RTT, o.Proxied
 	}
 	if o.Connect > 0 {
 		v.Connect, v.usual = o.Connect, smooth(v.usual, o.Connect)

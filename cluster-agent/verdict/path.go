@@ -30,6 +30,8 @@ type Path struct {
 	Distance time.Duration
 	// distance is the usual round trip; zero before the first.
 	distance time.Duration
+	// recent are the last round trips. An indirect path is only as long as the shortest of them.
+	recent [4]time.Duration
 	// lost has a bit for each of the last 16 probes, the last one lowest, that is set when something was lost.
 	lost uint16
 	// until is the time at which the last trouble will have been Rest ago.
@@ -50,6 +52,15 @@ func (p Path) Degrade(at time.Time) Path {
 
 // step returns the path after one more probe.
 func (p Path) step(o Outcome, at time.Time) Path {
+	if o.RoundTrip > 0 {
+		copy(p.recent[1:], p.recent[:])
+		p.recent[0] = o.RoundTrip
+		for _, earlier := range p.recent {
+			if o.Indirect && earlier > 0 {
+				o.RoundTrip = min(o.RoundTrip, earlier)
+			}
+		}
+	}
 	p.lost <<= 1
 	if o.Lost {
 		p.lost |= 1

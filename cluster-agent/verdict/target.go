@@ -18,6 +18,8 @@ type Target struct {
 	Locality  model.Locality
 	Draining  bool
 	Attention Attention
+	// Via is the cluster that relays connections to the gateway, if any.
+	Via model.ClusterName
 }
 
 // Point is one address of a gateway, with the results of its probes.
@@ -28,6 +30,7 @@ type Point struct {
 	Port     uint16
 	Locality model.Locality
 	Draining bool
+	Via      model.ClusterName
 	// Probed is the time at which the last probe began; zero before the first.
 	Probed time.Time
 	Own

@@ -165,7 +165,7 @@ func (i *Imports) amended(o *imported, b model.Batch) *Imported {
 	for _, r := range b.Upserts {
 		e := o.records[r.Key]
 		at, known := slices.BinarySearch(o.keys, r.Key)
-		if !known || e.inForce == nil || e.refused != nil || !i.opens(b.Origin, e.inForce.decoded) {
+		if !known || r.Key == model.GatewaysKey || e.inForce == nil || e.refused != nil || !i.opens(b.Origin, e.inForce.decoded) {
 			return nil
 		}
 		next.Records[at] = &e.inForce.decoded
@@ -219,6 +219,8 @@ type Imported struct {
 	Instance string
 	// Records are sorted by key. One that has not changed is the same in the next list.
 	Records []*model.Record
+	// Relays are the origin's gateways that accept tunnels, even if it offers no service.
+	Relays []model.Gateway
 	// Refused lists the refused records, with the reasons. An older state of the same record may stay in force.
 	Refused []model.SiteProblem
 	// Held says which of Records vanished in a mass and until when they stay; HeldRecords counts them.
@@ -267,6 +269,9 @@ func (i *Imports) export(name model.ClusterName, o *imported) Imported {
 		if r.refused != nil {
 			out.Refused = append(out.Refused, r.problem(name, key))
 		}
+	}
+	if r := o.records[model.GatewaysKey].inForce; r != nil {
+		out.Relays = model.RelayAddresses(r.decoded.Gateways)
 	}
 	for key, v := range o.gone {
 		if v.hold == nil {

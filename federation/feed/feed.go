@@ -10,6 +10,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/catalog"
 )
@@ -79,10 +80,12 @@ type toldOrigin struct {
 	// keys are the records that the agent holds, sorted. Without services or verdicts among them it does not know the origin at all. A GlobalRecord counts as verdicts.
 	keys               []string
 	services, verdicts int
+	// relay is set if its gateways have a relay. That makes the origin known too.
+	relay bool
 }
 
 // known reports whether the agent knows the origin.
-func (t *toldOrigin) known() bool { return t != nil && t.services+t.verdicts > 0 }
+func (t *toldOrigin) known() bool { return t != nil && (t.services+t.verdicts > 0 || t.relay) }
 
 // Update is the news of an origin for an importer: a batch, that it sees nothing of it any more, nothing, or first the one and then the
 // other. Both are sent when the origin itself withdraws the last record: the importer may hold what vanishes in a mass, and the batch says
@@ -180,7 +183,7 @@ func (d *Feed) Restate(f Filter, force bool) Update {
 	b.Upserts = nil
 	for _, r := range upserts {
 		if f.keep(r, gateways) {
-			next.add(r.Key)
+			next.add(r)
 			b.Upserts = append(b.Upserts, r)
 		}
 	}
@@ -259,10 +262,11 @@ func (t *toldOrigin) apply(b model.Batch) {
 		if at, has := slices.BinarySearch(t.keys, key); has {
 			t.keys = slices.Delete(t.keys, at, at+1)
 			t.count(key, -1)
+			t.relay = t.relay && key != model.GatewaysKey
 		}
 	}
 	for _, r := range b.Upserts {
-		t.add(r.Key)
+		t.add(r)
 	}
 	t.version, t.instance, t.producedAt = b.To, b.Instance, b.ProducedAt
 }
@@ -272,10 +276,13 @@ func (t *toldOrigin) has(key string) bool {
 	return has
 }
 
-func (t *toldOrigin) add(key string) {
-	if at, has := slices.BinarySearch(t.keys, key); !has {
-		t.keys = slices.Insert(t.keys, at, key)
-		t.count(key, 1)
+func (t *toldOrigin) add(r model.SignedRecord) {
+	if at, has := slices.BinarySearch(t.keys, r.Key); !has {
+		t.keys = slices.Insert(t.keys, at, r.Key)
+		t.count(r.Key, 1)
+	}
+	if r.Key == model.GatewaysKey {
+		t.relay = codec.OffersRelay(r.Record)
 	}
 }
 
@@ -288,4 +295,4 @@ func (t *toldOrigin) count(key string, by int) {
 }
 
 // drop records that the agent was told to forget the origin.
-func (t *toldOrigin) drop() { t.keys, t.services, t.verdicts = nil, 0, 0 }
+func (t *toldOrigin) drop() { t.keys, t.services, t.verdicts, t.relay = nil, 0, 0, false }

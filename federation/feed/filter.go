@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -72,12 +73,12 @@ func (f Filter) verdicts(r model.SignedRecord) bool {
 	return ok && !refused && judged != f.Origin.Name && f.Sees[judged]
 }
 
-// keep reports whether a record goes to the importer; gateways says whether those do, which is when there is a service behind them. The
+// keep reports whether a record goes to the importer; gateways says whether those do, which is when there is a service behind them, or a relay among them. The
 // status of a cluster goes to none.
 func (f Filter) keep(r model.SignedRecord, gateways bool) bool {
 	switch _, refused := f.Refused[r.Key]; r.Key {
 	case model.GatewaysKey:
-		return gateways && !refused
+		return !refused && (gateways || codec.OffersRelay(r.Record))
 	case model.GlobalKey:
 		return f.Global && !refused
 	}

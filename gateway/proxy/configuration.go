@@ -38,6 +38,7 @@ type Configuration struct {
 	zones         *xds.Zones
 	shards        *xds.Shards
 	roots         *xds.SharedRoots
+	proxied       *xds.Proxied
 	closures      xds.Closures
 	// maxConnections is Envoy's limit for all listeners together.
 	maxConnections uint64
@@ -50,6 +51,7 @@ func (c Configuration) complete() bool {
 // Resources returns the resources to serve to Envoy.
 func (c Configuration) Resources() xds.Resources {
 	out := maps.Clone(c.Relayed)
+	c.proxied.Apply(out)
 	if c.inClusterName {
 		xds.InClusterName(out)
 	}

@@ -93,16 +93,24 @@ func (p *placer) add(s *source, u use) span {
 			p.endpoints = append(p.endpoints, Endpoint{Address: e.Address, Port: e.Port, Weight: max(1, e.Weight), Healthy: healthy, Via: viaOf(e)})
 		}
 	}
-	for _, g := range s.points {
+	for i, g := range s.points {
 		if g.Draining && p.good > 0 || p.fenced && s.ready == 0 {
 			s.left = true
 			continue
 		}
-		if s.useOf(g) == u && !p.taken(address{g.Address, g.Port}) {
-			p.endpoints = append(p.endpoints, Endpoint{Address: g.Address, Port: g.Port, Weight: 1, Healthy: healthy, Gateway: true, Unreached: g.Reach == ReachBad, Via: s.via})
+		// A relay's address leads to many clusters. The points are sorted, so this cluster can have it twice only in a row.
+		if s.useOf(g) == u && (g.Relayed && !repeats(s.points, i) || !g.Relayed && !p.taken(address{g.Address, g.Port})) {
+			p.endpoints = append(p.endpoints, Endpoint{
+				Address: g.Address, Port: g.Port, Weight: 1, Healthy: healthy, Gateway: true, Unreached: g.Reach == ReachBad, Relayed: g.Relayed, Via: s.via,
+			})
 		}
 	}
 	return span{from, len(p.endpoints)}
+}
+
+// repeats reports whether a point has the address of the one before it.
+func repeats(points []GatewayPoint, i int) bool {
+	return i > 0 && points[i-1].Address == points[i].Address && points[i-1].Port == points[i].Port
 }
 
 func viaOf(e LocalEndpoint) Via {
@@ -120,7 +128,7 @@ func (p *placer) taken(a address) bool {
 		return seen
 	}
 	for i := range p.endpoints {
-		if p.endpoints[i].Port == a.port && p.endpoints[i].Address == a.host {
+		if p.endpoints[i].Port == a.port && p.endpoints[i].Address == a.host && !p.endpoints[i].Relayed {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // Assignment holds the endpoints of one service port for callers in one locality. It becomes one EDS resource. An address and port stand at most once
-// in it, priorities have no gaps, and every group has a weight of 1 or more.
+// in it, a relay's once for each cluster; priorities have no gaps, and every group has a weight of 1 or more.
 type Assignment struct {
 	Priorities []Priority `json:"priorities"`
 }
@@ -46,7 +46,9 @@ type Endpoint struct {
 	Gateway bool `json:"gateway,omitempty"`
 	// Unreached is set for a gateway that probes do not reach.
 	Unreached bool `json:"unreached,omitempty"`
-	Via       Via  `json:"via,omitempty"`
+	// Relayed is that of the GatewayPoint.
+	Relayed bool `json:"relayed,omitempty"`
+	Via     Via  `json:"via,omitempty"`
 }
 
 // Via is the kind of connection to an endpoint.
@@ -82,6 +84,8 @@ type GatewayPoint struct {
 	Reach    Reachability
 	// Degraded is set when the path there is much slower than usual, or loses packets.
 	Degraded bool
+	// Relayed is set if the address is that of a relay in another cluster.
+	Relayed bool
 	// Distance is the usual round trip; 0 if it is not known.
 	Distance time.Duration
 }

@@ -34,7 +34,7 @@ func (b *builder) build() *Snapshot {
 	if len(b.in.Withdrawn) > 0 {
 		s.Withdrawn = b.in.Withdrawn
 	}
-	s.Shared = b.in.Shared
+	s.Shared, s.Relays, s.Proxied = b.in.Shared, b.in.Relays, b.in.Proxied
 	reached := b.reaches()
 	b.policyProblems(reached)
 	b.bypassProblems(reached)

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"net/netip"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -23,12 +22,8 @@ func enforcersOf(in Inputs) []route.LocalEndpoint {
 		if w.Gateway == nil {
 			continue
 		}
-		if at, err := netip.ParseAddrPort(w.Gateway.Bind); err == nil {
-			e := route.LocalEndpoint{Address: at.Addr().String(), Port: at.Port(), Available: w.Available()}
-			if at.Addr().IsUnspecified() {
-				e.Address = w.Address
-			}
-			out = append(out, e)
+		if host, port, ok := GatewayAddress(w); ok {
+			out = append(out, route.LocalEndpoint{Address: host, Port: port, Available: w.Available()})
 		}
 	}
 	route.SortLocal(out)

@@ -42,6 +42,10 @@ type Inputs struct {
 	Imports []Import
 	// Gateways are the other clusters' gateways, with resolved addresses and the verdicts of the agent's probes.
 	Gateways map[model.ClusterName][]route.GatewayPoint
+	// Relays are the addresses of the relays that this cluster's gateways name.
+	Relays map[model.ClusterName][]model.Gateway
+	// Proxied are the addresses of Gateways that probes reach only through an HTTP proxy, sorted.
+	Proxied []netip.AddrPort
 	// Members are all member clusters by name, this one included.
 	Members  map[model.ClusterName]model.Cluster
 	Failover []policy.FailoverPolicy
@@ -96,6 +100,9 @@ type Snapshot struct {
 	TrustDomain string
 	// Shared is Inputs.Shared.
 	Shared map[model.ServiceKey]SharedIngress
+	// Relays and Proxied are those of Inputs.
+	Relays  map[model.ClusterName][]model.Gateway
+	Proxied []netip.AddrPort
 	// Services are the callable service ports, keyed and sorted by SNI.
 	Services []*ServicePort
 	// Workloads are the site's proxies, keyed and sorted by ID.

@@ -77,6 +77,8 @@ type Table struct {
 	Detect  []uint16         `json:"detect,omitempty"`
 	Entries []DirectoryEntry `json:"entries"`
 	Extent  *capture.Extent  `json:"extent,omitempty"`
+	Relays  *RelayTable      `json:"relays,omitempty"`
+	Proxied []netip.AddrPort `json:"proxied,omitempty"`
 }
 
 // addTable adds a table. It is compressed, because every proxy keeps the whole directory in memory.
@@ -260,6 +262,9 @@ func nearest(a route.Assignment) (out []route.Endpoint) {
 	}
 	for _, g := range a.Priorities[0].Groups {
 		for _, e := range g.Endpoints {
+			if e.Relayed {
+				continue // An entry cannot ask for CONNECT, and the relay's address alone leads to the relay's own cluster.
+			}
 			if len(out) == 0 || len(out) < directoryEndpoints && e.Via == out[0].Via && e.Gateway == out[0].Gateway {
 				out = append(out, e)
 			}

@@ -23,7 +23,7 @@ func assignmentResource(sni, clusterVersion string, a route.Assignment, name fun
 				Locality:            &corev3.Locality{Region: g.Locality.Region, Zone: meter.Zone(g.Cluster), SubZone: subZone(g)},
 				Priority:            uint32(i),
 				LoadBalancingWeight: u32(max(1, g.Weight)),
-				LbEndpoints:         slotEndpoints(withHostnames(lbEndpoints(g.Endpoints), g, name), g),
+				LbEndpoints:         slotEndpoints(throughRelays(withHostnames(lbEndpoints(g.Endpoints), g, name), g), g),
 			})
 		}
 	}

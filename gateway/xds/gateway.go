@@ -27,7 +27,7 @@ func eastWest(b *builder, w *snapshot.Workload, c client) {
 	if at, err := parseBind(w.Gateway.Bind); err != nil {
 		b.problem("gateway", "bind %v", err)
 	} else {
-		share(b, gatewayListener{at, c, w.Bootstrap})
+		share(b, gatewayListener{at, c, w.Bootstrap, w.Gateway.Relay})
 	}
 }
 
@@ -37,6 +37,7 @@ type gatewayListener struct {
 	at address
 	client
 	bootstrap uint32
+	relay     bool
 }
 
 func (l gatewayListener) build(b *builder) none {
@@ -46,6 +47,9 @@ func (l gatewayListener) build(b *builder) none {
 		chains = append(chains, probeChain(own, trust))
 	} else {
 		b.problem("gateway", "no trust bundle is available: probes of %s are rejected", own)
+	}
+	if l.relay {
+		chains = append(chains, relayChains(b.site())...)
 	}
 	exported := use(b, exportsInput{})
 	for _, sni := range exported.passthrough {

@@ -204,7 +204,7 @@ func changedCapture(prev, next *snapshot.Snapshot, out map[any]bool) {
 
 // changedInputs returns the input sections that may differ between two snapshots. A part that has not changed is the same pointer in both.
 func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
-	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true, neighbourhoodsInput{}: true}
+	out := map[any]bool{siteInput{}: true, trustInput{}: true, namespacesInput{}: true, neighbourhoodsInput{}: true, relaysInput{}: true, proxiedInput{}: true}
 	for _, s := range []*snapshot.Snapshot{prev, next} {
 		for n := range s.Consumers {
 			if prev.Consumers[n] != next.Consumers[n] {

@@ -13,11 +13,11 @@ type part func(*builder, *snapshot.Workload, client)
 
 // roles lists the parts of each role's configuration. Where two listeners have one address, the earlier part gets it.
 var roles = map[model.ProxyRole][]part{
-	model.RoleSidecar:         {declaredUpstreams, openUpstreams, learnedUpstreams, inbound, podInbound, observation},
-	model.RoleGateway:         {eastWest, observation},
-	model.RoleEgress:          {clusterEgress, observation},
-	model.RoleNamespaceEgress: {namespaceEgress, observation},
-	model.RoleIngress:         {ingress, observation},
+	model.RoleSidecar:         {declaredUpstreams, openUpstreams, learnedUpstreams, inbound, podInbound, proxiedGateways, observation},
+	model.RoleGateway:         {eastWest, relayEnds, observation},
+	model.RoleEgress:          {clusterEgress, proxiedGateways, observation},
+	model.RoleNamespaceEgress: {namespaceEgress, proxiedGateways, observation},
+	model.RoleIngress:         {ingress, proxiedGateways, observation},
 }
 
 // proxy is the root section of a workload's Envoy.

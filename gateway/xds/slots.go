@@ -84,7 +84,7 @@ func slotEndpoints(gateways []*endpointv3.LbEndpoint, g route.Group) []*endpoint
 			e := proto.CloneOf(gateways[len(out)%len(gateways)])
 			alias(e.GetEndpoint(), uint16(len(out)+1), g.Sidecars)
 			e.LoadBalancingWeight = u32((g.Sidecars-1-slot)/slots + 1)
-			e.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{
+			e.Metadata = &corev3.Metadata{TypedFilterMetadata: e.GetMetadata().GetTypedFilterMetadata(), FilterMetadata: map[string]*structpb.Struct{
 				"envoy.transport_socket_match": slotMark(slot % g.Slots),
 				// Sessions keep their slot when its gateway changes.
 				balancerMetadata: textField("hash_key", fmt.Sprint(g.Cluster, "/", len(out))),

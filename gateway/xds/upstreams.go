@@ -119,7 +119,7 @@ func (u upstream) build(b *builder) bool {
 	if u.kubeProxy && b.kubeProxyCanPick(sp) {
 		endpoints = byKubeProxy(c, sp, endpoints)
 	}
-	cluster := resource(sp.SNI, c)
+	cluster := resource(sp.SNI, withConnect(c, endpoints))
 	b.add(ClusterType, cluster)
 	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds)), cluster.Version))
 	return true
@@ -149,7 +149,8 @@ func (b *builder) offerAs(name, sni string, from model.Locality, change func(*cl
 		c.AltStatName += variant // The meter matches the counters of a cluster and of its endpoints by this name.
 	}
 	change(c)
-	cluster := resource(name, c)
+	endpoints := pick(kinds.of(local.Assignment))
+	cluster := resource(name, withConnect(c, endpoints))
 	b.add(ClusterType, cluster)
-	b.add(EndpointType, assignmentResource(name, cluster.Version, pick(kinds.of(local.Assignment)), b.checkedAs(sp, kinds)))
+	b.add(EndpointType, assignmentResource(name, cluster.Version, endpoints, b.checkedAs(sp, kinds)))
 }

@@ -203,6 +203,7 @@ func sizeStreams(c *clusterv3.Cluster, size uint32) (found bool) {
 }
 
 func askForNarrow(socket *corev3.TransportSocket) {
+	insideConnect(socket, askForNarrow)
 	rewrite(socket.GetTypedConfig(), &tlsv3.UpstreamTlsContext{}, func(c *tlsv3.UpstreamTlsContext) {
 		if common := c.GetCommonTlsContext(); slices.Contains(common.GetAlpnProtocols(), "h2") {
 			common.AlpnProtocols = append(common.AlpnProtocols, narrowProtocol)

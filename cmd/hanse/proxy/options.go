@@ -53,6 +53,7 @@ type proxyOptions struct {
 	gateway      bool
 	gatewayBind  string
 	gatewayAdv   string
+	relays       relayOptions
 	egress       bool
 	egressBind   string
 	envoy        string
@@ -73,6 +74,7 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	o.log.Bind(f)
 	o.svids.bind(f)
 	o.ingress.bind(f)
+	o.relays.bind(f)
 	f.StringVar(&o.dataDir, "data-dir", "/var/lib/hanse/proxy", "directory for the key, certificate, cache and Envoy's files")
 	f.StringVar(&o.token, "token", "", "workload token from 'hanse token create workload', needed only once (other local users can read command lines: prefer --token-file or HANSE_TOKEN)")
 	f.StringVar(&o.tokenFile, "token-file", "", "file containing the workload token; the proxy waits for it to appear, and does not need it once it has a certificate")
@@ -196,7 +198,7 @@ func (o *proxyOptions) gatewayRegistration() (*model.WorkloadGateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &model.WorkloadGateway{Bind: o.gatewayBind, AdvertiseAddress: host, AdvertisePort: port}, nil
+	return o.relays.register(&model.WorkloadGateway{Bind: o.gatewayBind, AdvertiseAddress: host, AdvertisePort: port}), nil
 }
 
 func (o *proxyOptions) servicePorts() ([]model.WorkloadPort, error) {
@@ -343,7 +345,7 @@ func (o *proxyOptions) validate() error {
 	if _, err := o.hostSettings(); err != nil {
 		return err
 	}
-	if err := cmp.Or(o.validateOutputs(), o.validateSVIDs()); err != nil {
+	if err := cmp.Or(o.validateOutputs(), o.validateSVIDs(), o.validateRelays()); err != nil {
 		return err
 	}
 	// The namespace is known only after the enrolment; everything else can be checked before a token is used.

@@ -100,7 +100,7 @@ func (o *proxyOptions) config(logger *slog.Logger) (supervisor.Config, error) {
 			Ingress: o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir), Proof: o.rule.Source, SitePin: o.rule.pin(),
 			Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, Clock: clock.Real{}, Logger: logger,
 		},
-		Registration: o.workload, Check: check, Probes: o.probes, SVIDs: svids, AccessLog: o.accessLog, Traces: o.traces, IngressController: o.ingress.controller,
+		Registration: o.workload, Check: check, Probes: o.probes, SVIDs: svids, Proxies: o.relays.proxies(), AccessLog: o.accessLog, Traces: o.traces, IngressController: o.ingress.controller,
 		Envoy: o.envoy, Concurrency: o.concurrency, Connections: o.connections, Memory: daemon.MemoryLimit(),
 		DrainTime: o.drainTime, HandoverTime: o.handoverTime, ShutdownDelay: o.ingress.shutdownDelay,
 		Host: vmcapture.Proxy{Settings: host, Dir: o.dataDir, Clock: clock.Real{}, Logger: logger}.Start,

@@ -34,6 +34,7 @@ func (p *Supervisor) chooseRole() role {
 		r.envoyArgs = []string{"--ignore-unknown-dynamic-fields"}
 	case w.Gateway != nil:
 		r.ready = p.needs(xds.GatewayListener)
+		r = p.withTunnels(r)
 	case w.Egress != nil:
 		r.run = p.followCallers
 	case w.CapturesPod():

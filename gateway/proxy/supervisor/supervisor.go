@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -38,6 +39,8 @@ type Config struct {
 	Check        health.Spec
 	Probes       Probes
 	SVIDs        SVIDConfig
+	// Proxies lead to the gateways that are not reached directly.
+	Proxies func(address string) *url.URL
 	// Host starts capture on a VM, or removes what an earlier run has left. stop is called after Envoy has ended.
 	Host func(context.Context, *proxy.Core) (stop func(), err error)
 
@@ -107,6 +110,8 @@ type Supervisor struct {
 	served atomic.Bool
 	// portsChanged has room for one signal that the Envoy has rejected a listener.
 	portsChanged chan struct{}
+	// ended is closed when Envoy has ended for good.
+	ended chan struct{}
 }
 
 // The files of a proxy's data folder.
@@ -121,7 +126,7 @@ const (
 func New(cfg Config) *Supervisor {
 	p := &Supervisor{
 		cfg: cfg, clock: cfg.Clock, logger: cfg.Logger, registry: process.NewRegistry(),
-		readings: make(chan chan struct{}), callersTold: make(chan struct{}, 1), portsChanged: make(chan struct{}, 1),
+		readings: make(chan chan struct{}), callersTold: make(chan struct{}, 1), portsChanged: make(chan struct{}, 1), ended: make(chan struct{}),
 		lead: countLead + rand.N(countJitter), //nolint:gosec // It only spreads the load.
 	}
 	p.fences.changed, p.taps.Ordered = make(chan struct{}, 1), p.pollEnvoy
@@ -156,6 +161,7 @@ func (p *Supervisor) Run(ctx context.Context, healthListener net.Listener) error
 		return err
 	}
 	defer stopHost()
+	defer p.forwardProxied()()
 	p.role.start(ctx)
 	if err := p.enrol(ctx); err != nil {
 		return err
@@ -256,7 +262,6 @@ func (p *Supervisor) live(ctx context.Context) error {
 	// The Envoy tells of calls until it has ended, which is later than the end of all else.
 	telling, told := context.WithCancel(context.WithoutCancel(ctx))
 	defer told()
-	ended := make(chan struct{})
 	withdrawn := false
 	p.logger.Info("proxy starts", "workload", p.cfg.Workload, "identity", p.core.Identity.ID().String())
 	err = run.Group(life,
@@ -267,12 +272,12 @@ func (p *Supervisor) live(ctx context.Context) error {
 		p.serveSVIDs,
 		p.relay.Run,
 		func(ctx context.Context) error {
-			defer close(ended)
+			defer close(p.ended)
 			return p.process.Run(ctx)
 		},
 		func(ctx context.Context) error {
 			<-ctx.Done()
-			<-ended
+			<-p.ended
 			told()
 			return nil
 		},

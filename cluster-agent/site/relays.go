@@ -1,0 +1,41 @@
+package site
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/export"
+	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
+)
+
+// relays returns the addresses of the relays that the site's gateways name; c.mu is held.
+func (c *Core) relays() export.Relays {
+	wanted := c.facts.ledger.RelayVia()
+	if len(wanted) == 0 || c.view == nil {
+		return nil
+	}
+	out := export.Relays{}
+	for _, name := range wanted {
+		if _, member := c.view.Clusters[name]; member {
+			out[name] = []model.Gateway{}
+		}
+	}
+	for origin := range c.imports.Each {
+		if out[origin.Origin] != nil && c.memberOf(origin.Origin).Incarnation == origin.Version.Incarnation {
+			out[origin.Origin] = origin.Relays
+		}
+	}
+	return out
+}
+
+// withProxied adds the addresses that probes reach only through an HTTP proxy to a sorted list.
+func withProxied(list []netip.AddrPort, points []verdict.Point) []netip.AddrPort {
+	for _, p := range points {
+		address := netip.AddrPortFrom(p.Address, p.Port)
+		if at, has := slices.BinarySearchFunc(list, address, netip.AddrPort.Compare); p.Proxied && !has {
+			list = slices.Insert(list, at, address)
+		}
+	}
+	return list
+}
