@@ -84,6 +84,7 @@ func Test(ctx context.Context, c Config, f Federation) (plan.Report, error) {
 	mesh := plan.NewMesh(newID(testPrefix), c.Namespace, clusters, facts)
 	r.Run, r.federation = &mesh.Run, f
 	report, err := r.execute(ctx, func() error { return r.testMesh(ctx, mesh) })
+	report.Relays = facts.Relays
 	for _, m := range facts.Members {
 		if !slices.ContainsFunc(clusters, func(c *plan.Cluster) bool { return c.Name == string(m.Name) }) {
 			report.Omitted = append(report.Omitted, string(m.Name))

@@ -94,12 +94,13 @@ type Node struct {
 
 // Edge is the traffic from one node to another, as counted by the clients' proxies.
 type Edge struct {
-	From       string     `json:"from" doc:"ID of the client's node"`
-	To         string     `json:"to" doc:"ID of the server's node"`
-	State      State      `json:"state" enum:"idle,ok,unknown,warning,error" doc:"warning: at least 1% of requests fail, 20% are rejected, or so many are cancelled that it is a finding; error: at least 5% fail"`
-	Traffic    Traffic    `json:"traffic"`
-	Encryption Encryption `json:"encryption,omitempty" enum:"mtls,partial,tls" doc:"mtls: from sidecar to sidecar; partial: mTLS between the clusters, but a pod at either end may have no sidecar; tls: originated by the client's proxy, to an external service. Absent if unknown"`
-	Detour     Detour     `json:"detour,omitempty" enum:"failover,spillover" doc:"failover: requests leave a cluster whose own workloads of the service are not all ready, or fail; spillover: they leave a region that runs the service for another reason, such as a route or outlier detection"`
+	From       string              `json:"from" doc:"ID of the client's node"`
+	To         string              `json:"to" doc:"ID of the server's node"`
+	State      State               `json:"state" enum:"idle,ok,unknown,warning,error" doc:"warning: at least 1% of requests fail, 20% are rejected, or so many are cancelled that it is a finding; error: at least 5% fail"`
+	Traffic    Traffic             `json:"traffic"`
+	Encryption Encryption          `json:"encryption,omitempty" enum:"mtls,partial,tls" doc:"mtls: from sidecar to sidecar; partial: mTLS between the clusters, but a pod at either end may have no sidecar; tls: originated by the client's proxy, to an external service. Absent if unknown"`
+	Detour     Detour              `json:"detour,omitempty" enum:"failover,spillover" doc:"failover: requests leave a cluster whose own workloads of the service are not all ready, or fail; spillover: they leave a region that runs the service for another reason, such as a route or outlier detection"`
+	Via        []model.ClusterName `json:"via,omitempty" doc:"The relays through which the server's cluster is reached. Absent from past graphs, and unless nodes are grouped by cluster"`
 }
 
 // Traffic holds rates per second, and latencies.

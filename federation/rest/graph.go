@@ -9,6 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/graph"
 	"github.com/hanse-mesh/hanse/federation/history"
 )
@@ -55,7 +56,11 @@ func (s *service) graph(ctx context.Context, in *graphInput) (graph.Graph, error
 	}
 	q.By, q.Limit, q.MaxEdges = cmp.Or(graph.Grouping(in.By), graph.ByCluster), in.Limit, in.MaxEdges
 	if in.At == "" {
-		return graph.Of(s.monitor.GraphFacts(ctx), q), nil
+		v := s.view()
+		return graph.Of(s.monitor.GraphFacts(ctx), q).WithRelays(func(c model.ClusterName) []model.ClusterName {
+			gateways, _ := v.Site(c)
+			return model.RelaysOf(gateways)
+		}), nil
 	}
 	at, err := pastTime(in.At, s.Clock.Now())
 	if err != nil {

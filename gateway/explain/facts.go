@@ -195,6 +195,12 @@ func (x *explainer) gatewayFacts(cluster model.ClusterName, at string) []string 
 			continue
 		}
 		out = append(out, fmt.Sprintf("gateway %s of %s", g.Gateway, g.Cluster), ownProbes(g))
+		if g.Via != "" {
+			out = append(out, fmt.Sprintf("through the relay %s, which cannot read the traffic", g.Via))
+		}
+		if g.Proxied {
+			out = append(out, "reached only through an HTTP proxy")
+		}
 		if len(g.GoodFor) > 0 {
 			out = append(out, "reachable from "+names(g.GoodFor))
 		}

@@ -139,8 +139,12 @@ func (f testedFederation) Facts(ctx context.Context) (facts plan.Federation, _ e
 	if err := f.client.Call(ctx, http.MethodGet, "/v1/status", nil, &status); err != nil {
 		return facts, err
 	}
+	facts.Relays = map[string][]model.ClusterName{}
 	for _, c := range status.Clusters {
 		facts.Members = append(facts.Members, c.Cluster)
+		if via := model.RelaysOf(c.Gateways); len(via) > 0 {
+			facts.Relays[string(c.Name)] = via
+		}
 	}
 	for _, n := range status.Nodes {
 		if n.Alive {

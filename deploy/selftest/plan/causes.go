@@ -93,12 +93,12 @@ var (
 			EKS:  "check the log of the AWS Load Balancer Controller, and that the subnets have the tag kubernetes.io/role/elb",
 		}}
 	gatewayUnreachable = &cause{code: "gateway-unreachable", outcome: Failed, atServer: true,
-		remedy: "open the load balancer's port to the other clusters, and allow their outbound connections. It needs an address that they reach directly, not " +
-			"through an HTTP proxy; a cluster behind NAT cannot export services",
+		remedy: "open the load balancer's port to the other clusters, and allow their outbound connections. For a cluster behind NAT or an HTTP proxy, " +
+			"see docs/guides/relays.md",
 		on: map[Platform]string{EKS: "AWS load balancers are internal by default: annotate gateway.service and server.loadBalancer in the chart values with " +
 			"service.beta.kubernetes.io/aws-load-balancer-scheme: internet-facing, and check the security groups and the other cluster's outbound rules"}}
 	nodeUnreachable = &cause{code: "node-unreachable", outcome: Failed,
-		remedy: "allow outbound connections to the federation nodes' advertised addresses; gateways need direct connections too, so an HTTP proxy is not enough"}
+		remedy: "allow outbound connections to the federation nodes' advertised addresses; this check does not use an HTTP proxy"}
 	bypassed      = &cause{code: "mesh-bypassed", outcome: Failed, remedy: "requests bypass a proxy, or it lacks its configuration: run 'hanse check'"}
 	wrongServer   = &cause{code: "wrong-server", outcome: Failed, remedy: "run 'hanse check', and look for clusters that are drained or lost"}
 	requestFailed = &cause{code: "request-failed", outcome: Failed, remedy: "run 'hanse check', and look for firewalls and network policies between the two pods"}

@@ -18,6 +18,8 @@ type Federation struct {
 	Failovers []policy.FailoverPolicy
 	// Nodes are the addresses to which agents connect.
 	Nodes []string
+	// Relays has the relays of the members that have some.
+	Relays map[string][]model.ClusterName
 }
 
 // Member returns a member by its name.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // Outcome is the end of a check.
@@ -38,7 +40,9 @@ type Report struct {
 	Clusters []*Cluster `json:"clusters"`
 	// Omitted are the federation's other members.
 	Omitted []string `json:"omitted,omitempty"`
-	Results []Result `json:"results"`
+	// Relays has, for each member without an inbound address, the clusters through which it is reached.
+	Relays  map[string][]model.ClusterName `json:"relays,omitempty"`
+	Results []Result                       `json:"results"`
 	// Leftovers is the reason why temporary objects remain, if any do.
 	Leftovers string `json:"leftovers,omitempty"`
 }
@@ -76,6 +80,9 @@ func (r Report) Lines() (lines []string) {
 	for _, c := range r.Clusters {
 		for _, p := range c.Pools {
 			lines = append(lines, fmt.Sprintf("%s/%s: %s", c.Name, p.Name, strings.TrimPrefix(fmt.Sprintf("%s, %s, nodes: %d", c.Platform, p.System, len(p.Nodes)), ", ")))
+		}
+		if via := r.Relays[c.Name]; len(via) > 0 {
+			lines = append(lines, c.Name+": other clusters reach it through relays: "+model.FewNames(via))
 		}
 	}
 	if len(r.Omitted) > 0 {

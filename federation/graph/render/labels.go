@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/graph"
 )
 
@@ -74,6 +75,7 @@ func figures(e graph.Edge) string {
 	add(t.Cancelled > 0, "%.1f%% cancelled", 100*t.Cancelled/t.Rate())
 	add(t.P99 > 0, "p99 %d ms", t.P99)
 	add(e.Encryption != "", "%s", map[graph.Encryption]string{graph.MTLS: "mTLS", graph.PartialMTLS: "mTLS between clusters", graph.TLS: "TLS"}[e.Encryption])
+	add(len(e.Via) > 0, "via %s", model.FewNames(e.Via))
 	add(e.Detour != "", "%s", e.Detour)
 	return strings.Join(out, ", ")
 }
