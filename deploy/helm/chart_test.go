@@ -158,6 +158,8 @@ func TestRefusals(t *testing.T) {
 		"another's token":      {"{cluster: eu, region: eu, agent: {joinToken: hanse-node-1.x}}", kubeVersion, "/agent/joinToken"},
 		"no port":              {"{cluster: eu, region: eu, agent: {servers: [n1]}}", kubeVersion, "/agent/servers/0"},
 		"gateway alone":        {"{agent: {enabled: false}}", kubeVersion, "gateway and egress are configured by the agent"},
+		"a private relay":      {"{cluster: eu, region: eu, gateway: {relay: true, relayVia: [us]}}", kubeVersion, "a relay needs an inbound address"},
+		"no name of a relay":   {"{cluster: eu, region: eu, gateway: {relayVia: ['us,ap']}}", kubeVersion, "/gateway/relayVia/0"},
 		"no zone":              {"{cluster: eu, region: eu, nameServer: {enabled: true, hostnames: [ns.a.org]}}", kubeVersion, "nameServer needs"},
 		"a server in its zone": {"{cluster: eu, region: eu, nameServer: {enabled: true, zone: a.org., hostnames: [ns.ba.org, ns.a.org]}}", kubeVersion, "ns.a.org must be outside"},
 		"old cluster":          {"{cluster: eu, region: eu}", "v1.28.9", "Kubernetes v1.28.9, but Hanse requires >=1.29.0"},

@@ -102,6 +102,10 @@ gateway:
   replicas: 2
   # How long in-flight requests may take to complete when a gateway stops.
   drainSeconds: 30
+  # Also forward connections to clusters that name this one in relayVia.
+  relay: false
+  # If other clusters cannot connect to this one: the clusters to whose relays the gateways open tunnels. The Service is then a ClusterIP.
+  relayVia: []
   service:
     type: LoadBalancer
     port: 443

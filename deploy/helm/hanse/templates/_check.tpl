@@ -28,6 +28,9 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- if and $v.gateway.relay $v.gateway.relayVia }}
+  {{- fail "gateway.relay cannot be combined with gateway.relayVia: a relay needs an inbound address" }}
+{{- end }}
 {{- if and (or $v.gateway.enabled $v.egress.enabled) (not $v.agent.enabled) }}
   {{- fail "gateway and egress are configured by the agent: set agent.enabled=true, or gateway.enabled=false and egress.enabled=false" }}
 {{- end }}

@@ -2,10 +2,18 @@
 {{- if .Values.gateway.enabled }}
 {{- $c := dict "root" $ "component" "gateway" -}}
 {{- $service := .Values.gateway.service -}}
+{{- $args := "- --gateway\n- --gateway-listen=[::]:7722" -}}
+{{- if .Values.gateway.relay }}
+  {{- $args = printf "%s\n- --relay" $args }}
+{{- end }}
+{{- with .Values.gateway.relayVia }}
+  {{- $args = printf "%s\n- --relay-via=%s" $args (join "," .) }}
+  {{- $service = merge (dict "type" "ClusterIP") $service }}
+{{- end -}}
 {{ include "hanse.account" $c }}
 ---
 {{ include "hanse.proxy" (merge (dict
-  "args" "- --gateway\n- --gateway-listen=[::]:7722"
+  "args" $args
   "ports" "- {name: gateway, containerPort: 7722, protocol: TCP}") $c) }}
 ---
 {{ include "hanse.disruption" $c }}
