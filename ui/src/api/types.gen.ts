@@ -730,6 +730,8 @@ export interface Gateway {
   "locality": Locality
   "name": string
   "port": number
+  "relay"?: boolean
+  "via"?: string
 }
 
 export interface GatewayClients {
@@ -751,10 +753,12 @@ export interface GatewayFinding {
   "own": string
   "probeSeconds"?: number
   "probed"?: string
+  "proxied"?: boolean
   "reachable": string
   "since"?: string
   "suspicious"?: boolean
   "unused"?: boolean
+  "via"?: string
 }
 
 export interface GatewayListener {
@@ -795,7 +799,9 @@ export interface GatewayView {
   "locality": Locality
   "name": string
   "port": number
+  "relay"?: boolean
   "stale": boolean
+  "via"?: string
 }
 
 export interface GlobalAddress {
@@ -872,6 +878,7 @@ export interface GraphEdge {
   "state": "idle" | "ok" | "unknown" | "warning" | "error"
   "to": string
   "traffic": GraphTraffic
+  "via"?: Array<string>
 }
 
 export interface GraphIncident {
