@@ -129,6 +129,9 @@ bench-policy: build #: Measure how soon an authorization policy is in force at 5
 bench-steering: build #: Measure what a slow service costs its callers' other calls, and how rollouts judge versions (BENCH="-good 20 -deaths 8"; 15 minutes. BENCH="-faulty 27" plants random faults)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/steering -hanse $(BIN) -envoy "$$envoy" $(BENCH)
 
+bench-relay: build #: Measure what a relay costs, and how soon its loss or a site's removal takes effect
+	@$(call E2E,) -run '^$$' -bench . -benchtime 1x ./e2e/relay
+
 bench-logs: #: Measure what access logs and traces cost a call
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BENCH_LOGS=1 $(GO) test ./gateway/xds -count=1 -run TestCostOfLogsAndTraces -v | grep -E 'per call|^---'
 	@$(GO) test ./gateway/accesslog -run '^$$' -bench Line -benchmem | grep Benchmark
@@ -160,7 +163,8 @@ e2e-nodes: build #: Kill, restore and replace nodes and agents under load, and t
 e2e-faults: #: Plant faults that check must name
 e2e-ingress: #: Take an ingress through changes and failures
 e2e-vm: #: Test traffic capture on a VM, as root
-e2e-faults e2e-ingress e2e-vm: build
+e2e-relay: #: Test sites without an inbound address: relays, and an HTTP proxy
+e2e-faults e2e-ingress e2e-vm e2e-relay: build
 	@$(call E2E,) ./$(subst -,/,$@)
 
 e2e-browser: build #: Use an application behind an ingress in Chromium: a login, a websocket, events, an upload and gRPC-Web (CHROMIUM=PATH)
@@ -170,8 +174,8 @@ e2e-matrix: build #: Run the fault matrix alone and write its table into docs/be
 	@$(call E2E,HANSE_MATRIX_WRITE="$(CURDIR)/docs/benchmarks/failover.md") -run 'TestMatrix/./$(ROW)' ./e2e/matrix
 	@$(if $(ROW),true,$(MAKE) --no-print-directory docs)
 
-e2e-ordinary: build #: Make ordinary applications' calls with and without Hanse, and compare (SHORT=1 for a minute or two, CASE=vm_far/upgrade for some)
-	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)" HANSE_ORDINARY_SHORT="$(SHORT)" HANSE_ORDINARY_WRITE="$(CURDIR)/.run/ordinary.md") -run 'TestOrdinary/calls/$(CASE)' ./e2e/ordinary
+e2e-ordinary: build #: Make ordinary applications' calls with and without Hanse, and compare (SHORT=1 for a minute or two, CASE=vm_far/upgrade for some, RELAY=1 through a relay)
+	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)" HANSE_ORDINARY_SHORT="$(SHORT)" HANSE_ORDINARY_RELAY="$(RELAY)" HANSE_ORDINARY_WRITE="$(CURDIR)/.run/ordinary.md") -run 'TestOrdinary/calls/$(CASE)' ./e2e/ordinary
 	@echo "the table is in .run/ordinary.md"
 
 e2e-postgres: build #: Switch a PostgreSQL primary and standby over, also in a partition; needs root and the package postgresql

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
+
+// relayVariable is set if other sites reach the VMs of home through a relay.
+const relayVariable = "HANSE_ORDINARY_RELAY"
 
 // policies let everybody call shop.
 const policies = "kind: ExportRule\nname: shop\nspec: {from: [\"*\"], namespaces: [shop], to: [\"*\"]}\n"
@@ -44,9 +48,7 @@ func (w *world) raiseVMs(ctx context.Context) error {
 		}
 	}
 	var proxies errgroup.Group
-	proxies.Go(func() error {
-		return w.proxy(ctx, home, home, "gw", []string{"--gateway"}, "--gateway", "--gateway-listen", w.host(home).At(7722))
-	})
+	proxies.Go(func() error { return w.gateways(ctx) })
 	proxies.Go(func() error {
 		return w.proxy(ctx, home, home, "cart", identity("cart"), append(w.served(), "--service", "cart", "--export")...)
 	})
@@ -56,6 +58,23 @@ func (w *world) raiseVMs(ctx context.Context) error {
 		proxies.Go(func() error { return w.proxy(ctx, far, l.region, "web-"+l.region, identity("web"), caller()...) })
 	}
 	return proxies.Wait()
+}
+
+// gateways starts the gateway of home: one that callers reach, or one that only a relay beside it does.
+func (w *world) gateways(ctx context.Context) error {
+	token := []string{"--gateway"}
+	if os.Getenv(relayVariable) == "" {
+		return w.proxy(ctx, home, home, "gw", token, "--gateway", "--gateway-listen", w.host(home).At(7722))
+	}
+	relay := w.host(home).Site("relay")
+	relay.Listen, relay.Health = w.host(home).At(7730), w.host(home).At(7731)
+	if err := w.Join(ctx, relay); err != nil {
+		return err
+	}
+	if err := w.proxy(ctx, relay.Name, home, "relay", token, "--gateway", "--gateway-listen", relay.Gateway, "--relay"); err != nil {
+		return err
+	}
+	return w.proxy(ctx, home, home, "gw", token, "--gateway", "--gateway-listen", "127.0.0.1:7723", "--relay-via", relay.Name)
 }
 
 func identity(name string) []string {
