@@ -20,6 +20,7 @@ var circumstantial = map[string]string{
 	"hanse_policy_refusals_total":         "no policy refuses a call",
 	"hanse_policy_dry_run_refusals_total": "no policy is in dry-run mode",
 	"hanse_policy_unanswered_total":       "no policy asks an external authorizer",
+	"hanse_relay_tunnels":                 "no gateway is a relay",
 	"hanse_pair_outcomes_total":           "no request fails",
 	"hanse_tls_not_after_seconds":         "no policy names a certificate",
 	"hanse_shifted_ratio":                 "no traffic is shifted",
