@@ -3560,6 +3560,12 @@ type Gateway struct {
 	Locality Locality `json:"locality"`
 	Name     string   `json:"name"`
 	Port     int32    `json:"port"`
+
+	// Relay The gateway accepts tunnels from gateways without an inbound address
+	Relay bool `json:"relay,omitempty"`
+
+	// Via The cluster that the address belongs to, and that relays connections to this one
+	Via string `json:"via,omitempty"`
 }
 
 // GatewayClients defines model for GatewayClients.
@@ -3588,10 +3594,16 @@ type GatewayFinding struct {
 	Own             string    `json:"own"`
 	ProbeSeconds    float64   `json:"probeSeconds,omitempty"`
 	Probed          time.Time `json:"probed,omitempty"`
-	Reachable       string    `json:"reachable"`
-	Since           time.Time `json:"since,omitempty"`
-	Suspicious      bool      `json:"suspicious,omitempty"`
-	Unused          bool      `json:"unused,omitempty"`
+
+	// Proxied The address is reached only through the agent's HTTPS_PROXY
+	Proxied    bool      `json:"proxied,omitempty"`
+	Reachable  string    `json:"reachable"`
+	Since      time.Time `json:"since,omitempty"`
+	Suspicious bool      `json:"suspicious,omitempty"`
+	Unused     bool      `json:"unused,omitempty"`
+
+	// Via The cluster that the address belongs to, and that relays connections to the gateway
+	Via string `json:"via,omitempty"`
 }
 
 // GatewayListener defines model for GatewayListener.
@@ -3684,8 +3696,14 @@ type GatewayView struct {
 	Name     string   `json:"name"`
 	Port     int32    `json:"port"`
 
+	// Relay The gateway accepts tunnels from gateways without an inbound address
+	Relay bool `json:"relay,omitempty"`
+
 	// Stale Whether the cluster has been silent long enough that other clusters are preferred
 	Stale bool `json:"stale"`
+
+	// Via The cluster that the address belongs to, and that relays connections to this one
+	Via string `json:"via,omitempty"`
 }
 
 // GlobalAddress defines model for GlobalAddress.
@@ -3858,6 +3876,9 @@ type GraphEdge struct {
 	// To ID of the server's node
 	To      string       `json:"to"`
 	Traffic GraphTraffic `json:"traffic"`
+
+	// Via The relays through which the server's cluster is reached. Absent from past graphs, and unless nodes are grouped by cluster
+	Via []string `json:"via,omitempty"`
 }
 
 // GraphEdgeDetour failover: requests leave a cluster whose own workloads of the service are not all ready, or fail; spillover: they leave a region that runs the service for another reason, such as a route or outlier detection
