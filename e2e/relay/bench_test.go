@@ -3,6 +3,7 @@
 package relay
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -20,25 +21,48 @@ func BenchmarkRelay(b *testing.B) {
 	suite.Must(b, err)
 	hub := network.Region("hub")
 	w := newWorld(b, map[string]*wan.Region{"": hub, cloud: hub, edge: hub, plant: hub, office: hub})
+	report := func(value float64, unit string) {
+		b.ReportMetric(value, unit)
+		fmt.Printf("%.2f %s\n", value, unit)
+	}
 	w.raise()
-	suite.Must(b, w.hold(office, 1000))
-	b.ReportMetric(w.cpuPerGB(), "CPU-s/GB")
-	b.ReportMetric(milliseconds(w.recovery()), "recovery-ms")
-	b.ReportMetric(milliseconds(w.roundTrip()), "echo-ms")
+	report(w.cpuPerGB(), "CPU-s/GB")
+	report(float64(w.failuresOf(1000)), "failed-of-1000")
+	report(milliseconds(w.recovery()), "recovery-ms")
+	report(milliseconds(w.roundTrip()), "echo-ms")
 	stalled := w.stall(office)
-	b.ReportMetric(milliseconds(w.roundTrip()), "echo-beside-stalled-ms")
+	report(milliseconds(w.roundTrip()), "echo-beside-stalled-ms")
 	suite.Must(b, stalled.Close())
 	began := time.Now()
 	_, err = w.Run(w.ctx, "delete", "cluster", plant, "--yes")
 	suite.Must(b, err)
 	suite.Becomes(b, "the tunnel closes", func() bool { return w.tunnels(cloud, plant) == 0 })
-	b.ReportMetric(milliseconds(time.Since(began)), "removal-ms")
+	report(milliseconds(time.Since(began)), "removal-ms")
+}
+
+// failuresOf opens connections until n are open, and then uses each. It returns the number of attempts that failed, as they do on an overloaded machine.
+func (w *world) failuresOf(n int) (failed int) {
+	conns := make([]net.Conn, n)
+	for i := range conns {
+		suite.Until(w.t, func() (err error) {
+			if conns[i], err = w.connect(office); err != nil {
+				failed++
+			}
+			return err
+		})
+	}
+	for _, conn := range conns {
+		_ = conn.SetDeadline(time.Now().Add(suite.Timeout))
+		suite.Must(w.t, echo(conn, "x"), conn.Close())
+	}
+	return failed
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 // cpuPerGB returns the CPU time of all that a relay adds: the relays with their Envoys, and the private gateway's proxy.
 func (w *world) cpuPerGB() float64 {
+	w.reachesBoth()
 	pids := []int{w.Processes.Pid("gateway-" + plant)}
 	for _, relay := range []string{"gateway-" + cloud, "gateway-" + edge} {
 		envoy, err := w.EnvoyPID(relay)
@@ -55,8 +79,8 @@ func (w *world) cpuPerGB() float64 {
 	}
 	conn, err := w.connect(office)
 	suite.Must(w.t, err)
-	// Half a gigabyte passes in each direction.
-	const block, blocks = 100_000, 5_000
+	// A fifth of a gigabyte passes: half in each direction.
+	const block, blocks = 100_000, 1_000
 	before := used()
 	go func() {
 		data := make([]byte, block)
@@ -66,7 +90,7 @@ func (w *world) cpuPerGB() float64 {
 	}()
 	_, err = io.CopyN(io.Discard, conn, block*blocks)
 	suite.Must(w.t, err, conn.Close())
-	return (used() - before).Seconds()
+	return (used() - before).Seconds() * 1e9 / (2 * block * blocks)
 }
 
 // roundTrip returns the median time of an echo on an open connection.

@@ -60,7 +60,7 @@ func newWorld(t testing.TB, regions map[string]*wan.Region) *world {
 	f, err := suite.NewFederation("relay.test", suite.Dir())
 	suite.Must(t, err)
 	t.Cleanup(func() {
-		if f.Processes.Close(); t.Failed() {
+		if f.Processes.KillLeft(); t.Failed() {
 			t.Log(f.LastOutput())
 		}
 	})
@@ -195,21 +195,16 @@ func (w *world) stall(from string) net.Conn {
 	return conn
 }
 
-// hold opens n connections, a few at a time, and uses each once all are open.
+// hold opens n connections, and uses each once all are open.
 func (w *world) hold(from string, n int) error {
-	conns := make([]net.Conn, n)
-	each := func(do func(i int) error) error {
-		var all errgroup.Group
-		all.SetLimit(10)
-		for i := range n {
-			all.Go(func() error { return do(i) })
-		}
-		return all.Wait()
+	if n == 0 {
+		return nil
 	}
-	if err := each(func(i int) (err error) { conns[i], err = w.connect(from); return err }); err != nil {
+	conn, err := w.connect(from)
+	if err != nil {
 		return err
 	}
-	return each(func(i int) error { return errors.Join(echo(conns[i], fmt.Sprint(i)), conns[i].Close()) })
+	return errors.Join(w.hold(from, n-1), echo(conn, "x"), conn.Close())
 }
 
 // finding waits until 'hanse check' prints a text.

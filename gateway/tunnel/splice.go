@@ -12,7 +12,7 @@ import (
 )
 
 // A connection waits with a small buffer, and borrows a large one while data flows.
-const smallBuffer, largeBuffer = 2 << 10, 4 * (maxFrame - frameHeader)
+const smallBuffer, largeBuffer = 2 << 10, maxFrame - frameHeader
 
 var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
 
@@ -75,7 +75,7 @@ func limitUnsent(conn net.Conn) {
 		return
 	}
 	if raw, err := tcp.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxFrame) }) //nolint:gosec // A descriptor is small.
+		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent) }) //nolint:gosec // A descriptor is small.
 	}
 }
 

@@ -36,9 +36,11 @@ const (
 	maxWindow = 8 << 20
 	// windowBudget bounds the growth of all windows of a process together.
 	windowBudget = 64 << 20
-	// frameHeader is the size of a yamux header, and maxFrame that of a frame: one TLS record.
+	// frameHeader is the size of a yamux header, and maxFrame that of a frame.
 	frameHeader = 12
-	maxFrame    = 16 << 10
+	maxFrame    = 64 << 10
+	// maxUnsent is what may wait in the multiplexer before a stream queues its next frame, and again in the kernel. It keeps a fast link busy.
+	maxUnsent = 32 << 10
 )
 
 // tunnel is either end of a tunnel.
@@ -193,12 +195,12 @@ func (w *wire) update(change func()) {
 	w.progress.Broadcast()
 }
 
-// await counts bytes that a stream has queued, and waits until at most a frame's worth of the queue up to them is left.
+// await counts bytes that a stream has queued, and waits until at most maxUnsent of the queue up to them is left.
 func (w *wire) await(n int) {
 	w.progress.L.Lock()
 	defer w.progress.L.Unlock()
 	w.queued += int64(n)
-	for turn := w.queued - maxFrame; w.sent < turn && !w.closed; {
+	for turn := w.queued - maxUnsent; w.sent < turn && !w.closed; {
 		w.progress.Wait()
 	}
 }
