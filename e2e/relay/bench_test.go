@@ -79,8 +79,8 @@ func (w *world) cpuPerGB() float64 {
 	}
 	conn, err := w.connect(office)
 	suite.Must(w.t, err)
-	// A fifth of a gigabyte passes: half in each direction.
-	const block, blocks = 100_000, 1_000
+	// Half a gigabyte passes in each direction.
+	const block, blocks = 100_000, 5_000
 	before := used()
 	go func() {
 		data := make([]byte, block)

@@ -206,7 +206,7 @@ func (p *Private) open(ctx context.Context, to xds.RelayAddress) (*link, error) 
 	limitUnsent(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	config.ServerName = to.ServerName
-	t, err := p.greet(ctx, tls.Client(raw, config))
+	t, err := p.greet(ctx, tls.Client(newBatched(raw, raw), config))
 	if !stop() {
 		return nil, errors.New("it accepts connections but does not respond: its gateway is frozen or overloaded")
 	}

@@ -60,21 +60,13 @@ func (r *Relay) Serve(ctx context.Context, l net.Listener) error {
 			return
 		}
 		if whole := io.MultiReader(bytes.NewReader(first), conn); first[0] == tlsHandshake {
-			r.accept(ctx, reading{conn, whole})
+			r.accept(ctx, newBatched(conn, whole))
 		} else {
 			r.forward(ctx, conn, whole)
 		}
 	})
 	return nil
 }
-
-// reading is a connection whose bytes come from a reader.
-type reading struct {
-	net.Conn
-	from io.Reader
-}
-
-func (c reading) Read(b []byte) (int, error) { return c.from.Read(b) }
 
 // Set replaces the table, and ends the tunnels of removed clusters and revoked gateways.
 func (r *Relay) Set(table xds.RelayTable) {
@@ -132,7 +124,7 @@ func (r *Relay) usable(t *tunnel) bool {
 }
 
 // accept keeps a tunnel until it ends.
-func (r *Relay) accept(ctx context.Context, raw net.Conn) {
+func (r *Relay) accept(ctx context.Context, raw *batched) {
 	config, err := r.tlsConfig("")
 	if err != nil {
 		return

@@ -33,6 +33,8 @@ func pump(to, from net.Conn) {
 		n, err := from.Read(buffer)
 		if n > 0 {
 			if _, err := to.Write(buffer[:n]); err != nil {
+				// The sender may read nothing until it has written, which would block the other direction for ever.
+				go func() { _, _ = io.Copy(io.Discard, from) }()
 				return
 			}
 		}

@@ -7,6 +7,7 @@
 package tunnel
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
@@ -59,7 +60,7 @@ type tunnel struct {
 	unwanted chan struct{}
 }
 
-// newTunnel starts the multiplexer on a connection whose handshake is complete. The relay opens all streams.
+// newTunnel starts the multiplexer on a TLS connection over a batched one, after its handshake. The relay opens all streams.
 func newTunnel(conn *tls.Conn, relay bool, windows *atomic.Int64, c clock.Clock) (*tunnel, error) {
 	config := yamux.DefaultConfig()
 	config.KeepAliveInterval, config.ConnectionWriteTimeout, config.LogOutput = pingAfter, stallLimit, io.Discard
@@ -100,10 +101,8 @@ func (t *tunnel) isUnwanted() bool {
 	}
 }
 
-// close ends the tunnel and its streams. It does not block, as closing TLS would on a dead path.
-func (t *tunnel) close() {
-	go func() { _ = t.session.Close() }()
-}
+// close ends the tunnel and its streams.
+func (t *tunnel) close() { _ = t.session.Close() }
 
 // carry copies between a stream and a connection until both directions have ended, and closes them.
 func (t *tunnel) carry(s *yamux.Stream, conn net.Conn) {
@@ -153,6 +152,7 @@ func (s stream) Close() error { return s.Reset() }
 // wire is the connection under a tunnel.
 type wire struct {
 	net.Conn
+	raw   *batched
 	clock clock.Clock
 	began time.Time
 	// heard is the time from began to the last read.
@@ -164,8 +164,9 @@ type wire struct {
 	closed       bool
 }
 
-func newWire(conn net.Conn, c clock.Clock) *wire {
-	return &wire{Conn: conn, clock: c, began: c.Now(), progress: sync.Cond{L: new(sync.Mutex)}}
+func newWire(conn *tls.Conn, c clock.Clock) *wire {
+	raw, _ := conn.NetConn().(*batched)
+	return &wire{Conn: conn, raw: raw, clock: c, began: c.Now(), progress: sync.Cond{L: new(sync.Mutex)}}
 }
 
 func (w *wire) Read(b []byte) (int, error) {
@@ -178,14 +179,17 @@ func (w *wire) Read(b []byte) (int, error) {
 
 // Write sends one frame.
 func (w *wire) Write(frame []byte) (int, error) {
+	w.raw.begin()
 	n, err := w.Conn.Write(frame)
+	err = cmp.Or(err, w.raw.flush())
 	w.update(func() { w.sent += int64(max(0, n-frameHeader)) })
 	return n, err
 }
 
+// Close sends no TLS alert, which would wait on a dead path. Each stream has its own end.
 func (w *wire) Close() error {
 	w.update(func() { w.closed = true })
-	return w.Conn.Close()
+	return w.raw.Close()
 }
 
 func (w *wire) update(change func()) {
@@ -211,8 +215,12 @@ func (w *wire) silent() bool {
 
 // window is the yamux.MemoryManager of one stream. It charges the growth of its window to windowBudget.
 type window struct {
-	all   *atomic.Int64
-	grown atomic.Int64
+	all *atomic.Int64
+
+	mu    sync.Mutex
+	grown int64
+	// done is set when yamux has forgotten the stream. Reading the rest of its data can still ask for growth.
+	done bool
 }
 
 // ReserveMemory always grants the initial window, which has the highest priority: a refusal would end the tunnel.
@@ -221,11 +229,13 @@ func (w *window) ReserveMemory(size int, priority uint8) error {
 	if priority == initial {
 		return nil
 	}
-	if w.all.Add(int64(size)) > windowBudget {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.all.Add(int64(size)) > windowBudget || w.done {
 		w.all.Add(-int64(size))
 		return io.ErrShortBuffer
 	}
-	w.grown.Add(int64(size))
+	w.grown += int64(size)
 	return nil
 }
 
@@ -233,4 +243,9 @@ func (w *window) ReserveMemory(size int, priority uint8) error {
 func (*window) ReleaseMemory(int) {}
 
 // Done returns the growth to the budget.
-func (w *window) Done() { w.all.Add(-w.grown.Swap(0)) }
+func (w *window) Done() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.all.Add(-w.grown)
+	w.grown, w.done = 0, true
+}

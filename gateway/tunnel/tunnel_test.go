@@ -178,7 +178,8 @@ func TestStreamsArriveWholeBesideAStalledOne(t *testing.T) {
 		t.Fatalf("%d of %d bytes came back: %v", len(got), len(sent), err)
 	}
 	_ = stalled.Close()
-	r.until("the streams and their windows are freed", func() bool { return relay.held()[0].streams.Load() == 0 && relay.windows.Load() == 0 })
+	r.until("the streams end", func() bool { return relay.held()[0].streams.Load() == 0 })
+	r.until("their windows are freed", func() bool { return relay.windows.Load() == 0 })
 }
 
 func TestManyStreams(t *testing.T) {
