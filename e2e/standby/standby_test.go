@@ -132,7 +132,9 @@ func TestForcedPromotion(t *testing.T) {
 	second.start()
 	second.says("this standby is stale")
 	second.fails("agent promote", "--force")
-	w.withoutFailures(func() { second.takeOver("'hanse agent promote --force'", func() { second.run("agent promote --force") }) })
+	w.withoutFailures(func() {
+		second.takeOver("'hanse agent promote --force'", func() { second.run("agent promote --force") })
+	})
 	second.verify(revoked, second.enrolled())
 	if err := second.admit(newMachine(spent.token)); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("a token that the lost agent has spent: %v", err)
