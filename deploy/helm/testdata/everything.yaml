@@ -386,6 +386,20 @@ rules:
   verbs:
   - patch
 - apiGroups:
+  - networking.k8s.io
+  resources:
+  - ingressclasses
+  - ingresses
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - ingresses/status
+  verbs:
+  - patch
+- apiGroups:
   - ""
   resources:
   - configmaps
@@ -562,6 +576,14 @@ rules:
   - gateways
   - listenersets
   - referencegrants
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - ingressclasses
+  - ingresses
   verbs:
   - list
   - watch
