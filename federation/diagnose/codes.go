@@ -161,7 +161,7 @@ var (
 	globalName         = kind{"global-name", Warning, Gateways, "fix the cluster's ingress, or remove the cluster from the GlobalName; 'hanse resolve' shows the present answer"}
 	ingressMissing     = kind{"ingress-missing", Warning, Gateways, "start a proxy with 'hanse proxy --ingress NAMESPACE/NAME', or correct the route's parentRefs"}
 	gatewaysOut        = kind{"no-gateway-in-rotation", Error, Gateways, "undrain a gateway ('hanse proxy undrain'), or start another"}
-	gatewayUnpublished = kind{"gateway-not-published", Error, Gateways, "fix the reported problem in the gateway's flags"}
+	gatewayUnpublished = kind{"gateway-not-published", Error, Gateways, "fix the reported problem in the gateway's flags, or at its relay"}
 	pathDegraded       = kind{"path-degraded", Warning, Gateways, "check the network between the two clusters; requests use other clusters where possible"}
 
 	nothingReady        = kind{"nothing-ready", Warning, Services, "check the service's workloads in the clusters that export it, or stop exporting it there"}

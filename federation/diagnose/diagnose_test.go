@@ -391,3 +391,11 @@ func TestALostServiceIsNotMisspelt(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+func TestAnUnpublishedGatewayExplainsAMissingOne(t *testing.T) {
+	eu := cluster("eu", dropped("gateway via-ue is not published: its relay ue is not a member of the federation"))
+	found := Diagnose(with(eu, cluster("us"), openShop, service("cart", offer("eu", "", "us"))))
+	if !slices.ContainsFunc(found, func(f Finding) bool { return f.Code == gatewayMissing.code && f.Cause == "gateway/eu/via-ue" }) {
+		t.Error(found)
+	}
+}

@@ -121,15 +121,9 @@ func (d *diagnosis) attribute() {
 	}
 }
 
-// attributeToGateways finds what else is seen of gateways that nobody reaches: they are not ready, and so out of rotation.
+// attributeToGateways finds what else is seen of gateways that nobody reaches: they are not ready, and so out of rotation. Unpublished ones seem missing.
 func (d *diagnosis) attributeToGateways() {
-	// first has the first such gateway of each cluster, by name.
-	first := map[model.ClusterName]string{}
-	for at, f := range d.found {
-		if c := clusterOf(at[1]); f.Code == gatewayUnreachable.code && f.Severity == Error && (first[c] == "" || at[1] < first[c]) {
-			first[c] = at[1]
-		}
-	}
+	unreachable, unpublished := d.firstErrors(gatewayUnreachable), d.firstErrors(gatewayUnpublished)
 	for at, f := range d.found {
 		_, name, _ := strings.Cut(at[1], "/")
 		switch f.Code {
@@ -138,9 +132,22 @@ func (d *diagnosis) attributeToGateways() {
 				f.Cause = dead.Subject
 			}
 		case gatewaysOut.code:
-			f.Cause = first[clusterOf(at[1])]
+			f.Cause = unreachable[clusterOf(at[1])]
+		case gatewayMissing.code:
+			f.Cause = unpublished[clusterOf(at[1])]
 		}
 	}
+}
+
+// firstErrors returns, for each cluster, the first subject by name that has an error of a kind.
+func (d *diagnosis) firstErrors(k kind) map[model.ClusterName]string {
+	first := map[model.ClusterName]string{}
+	for at, f := range d.found {
+		if c := clusterOf(at[1]); f.Code == k.code && f.Severity == Error && (first[c] == "" || at[1] < first[c]) {
+			first[c] = at[1]
+		}
+	}
+	return first
 }
 
 func (d *diagnosis) causeOf(f *Finding) string {

@@ -55,7 +55,7 @@ func (x *explainer) whyLeftOut(c route.RemoteCapacity) string {
 	points := x.port.Request.Gateways[c.Cluster]
 	switch {
 	case len(points) == 0:
-		return fmt.Sprintf("cluster %s has no known gateway: 'hanse check' shows if one was lost, and 'hanse proxy --gateway' starts one", c.Cluster)
+		return fmt.Sprintf("cluster %s has no known gateway: 'hanse check' shows if one was lost or has no relay, and 'hanse proxy --gateway' starts one", c.Cluster)
 	case x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever:
 		return x.tierText(c.Cluster, c.Locality)
 	case x.port.Request.Order.Fenced() && c.Ready == 0:

@@ -122,7 +122,7 @@ func (x *explainer) gatewayProblems() []string {
 	offers := offering(x.port.Request)
 	for _, cluster := range offers {
 		if len(x.port.Request.Gateways[cluster]) == 0 {
-			out = append(out, fmt.Sprintf("cluster %s exports the service, but has no known gateway: 'hanse check' shows if one was lost, and 'hanse proxy --gateway' starts one", cluster))
+			out = append(out, fmt.Sprintf("cluster %s exports the service, but has no known gateway: 'hanse check' shows if one was lost or has no relay, and 'hanse proxy --gateway' starts one", cluster))
 		}
 	}
 	for _, g := range x.in.Gateways {

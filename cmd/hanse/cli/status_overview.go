@@ -188,7 +188,7 @@ func clustersLine(clusters []overview.Cluster) string {
 		counts[c.State]++
 		regions[c.Region] = true
 	}
-	text := fmt.Sprintf("%d of %d responding, in %s", counts[overview.ClusterOK], len(clusters), count(len(regions), "region"))
+	text := fmt.Sprintf("%d of %d responding, in %s", counts[overview.ClusterOK]+counts[overview.ClusterUnreached], len(clusters), count(len(regions), "region"))
 	for _, s := range []struct {
 		state overview.ClusterState
 		words string
