@@ -52,7 +52,7 @@ func (g guard) with(k clause, one condition, values []string) (clause, error) {
 		if !g.admits(one) {
 			one.note(Differs, "also covers other spellings of these paths, such as in upper case")
 		}
-		err = one.restrict(&k.to.Paths, &k.to.NotPaths, mapped(values, pathPattern))
+		err = one.restrict(&k.to.Paths, &k.to.NotPaths, distinct(mapped(values, one.pathPattern)))
 	case "request.headers":
 		h := policy.HeaderMatch{Name: key, Values: values}
 		if h.Wildcards, err = wildcards(values); one.negated {
@@ -89,7 +89,11 @@ func (one condition) restrict(field, negation *[]string, values []string) error 
 	return nil
 }
 
-func pathPattern(path string) string {
+func (one condition) pathPattern(path string) string {
+	// In Istio, /a/** matches paths that start with a literal /a/*, so it adds nothing to the prefix /a/*.
+	if stem, doubled := strings.CutSuffix(path, "**"); doubled && slices.Contains(one.texts(), stem+"*") {
+		return stem + "*"
+	}
 	if stem, open := strings.CutSuffix(path, "/{**}"); open {
 		return stem + "/*"
 	} else if path == policy.Any {

@@ -50,7 +50,9 @@ func (c *converter) serviceEntry(o *object) {
 		} else {
 			nameAddresses(&e.Spec, host)
 		}
-		if len(e.Spec.Ports) == 0 {
+		if len(e.Spec.Ports) == 0 && e.Spec.Match != nil {
+			host.used = true
+		} else if len(e.Spec.Ports) == 0 {
 			host.drop(Omitted, "has no port that can be converted")
 		} else if c.emit(host, Omitted, policy.Document{Kind: policy.KindExternalService, Policy: e}) {
 			c.external[host.text()] = e
@@ -81,7 +83,8 @@ func addPort(spec *policy.ExternalServiceSpec, p *node) {
 	}
 }
 
-// matchConnections fills in a service whose connections go to the address that the application chose.
+// matchConnections fills in a service whose connections go to the address that the application chose. For plain requests to a host name, and
+// link-local addresses, such a ServiceEntry only admits connections, which Hanse does anyway.
 func matchConnections(spec *policy.ExternalServiceSpec, host *node) {
 	spec.Match = &policy.ExternalMatch{CIDRs: mapped(host.of.spec.get("addresses").texts(), func(text string) string {
 		if ip, err := netip.ParseAddr(text); err == nil {
@@ -94,11 +97,16 @@ func matchConnections(spec *policy.ExternalServiceSpec, host *node) {
 	if len(spec.Match.CIDRs) == 0 {
 		spec.Match.Hosts = []string{host.text()}
 	}
+	spec.Match.CIDRs = filter(spec.Match.CIDRs, func(text string) bool {
+		prefix, err := netip.ParsePrefix(text)
+		return err != nil || !prefix.Addr().IsLinkLocalUnicast()
+	})
 	for _, p := range host.of.spec.get("ports").items() {
-		if len(spec.Match.CIDRs) > 0 || protocolOf(p) == "TLS" || protocolOf(p) == "HTTPS" {
+		if len(spec.Match.CIDRs) > 0 || len(spec.Match.Hosts) > 0 && (protocolOf(p) == "TLS" || protocolOf(p) == "HTTPS") {
 			addPort(spec, p)
 		} else {
-			p.drop(Omitted, "without addresses or resolution DNS, only TLS connections can be matched")
+			addPort(&policy.ExternalServiceSpec{}, p) // Fields that this does not read, such as targetPort, are listed.
+			p.note(Differs, "needs no ExternalService: connections pass through unchanged, without retries or metrics of their own")
 		}
 	}
 }

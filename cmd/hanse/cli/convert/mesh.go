@@ -24,6 +24,9 @@ func (c *converter) readMesh(o *object) {
 		}
 		c.mesh = &node{of: o, path: text.path, value: document.Content}
 	}
+	if n := c.meshSetting("outboundTrafficPolicy", "mode"); n.text() == "REGISTRY_ONLY" {
+		n.note(Looser, "sidecars do not restrict egress: use NetworkPolicies")
+	}
 }
 
 // meshSetting returns a value of the mesh configuration, which is absent if the input lacks that.

@@ -57,6 +57,9 @@ func (c *converter) meshRoutes(o *object) bool {
 			if converted++; converted > 1 {
 				r.part = key.Namespace + "-" + key.Name
 			}
+			if e := c.external[host.text()]; e != nil && o.spec.get("http").given() && !slices.ContainsFunc(e.Spec.Ports, func(p policy.ExternalPort) bool { return p.Protocol != "tcp" }) {
+				o.spec.get("http").note(lost, "the ExternalService of %s has no HTTP port, so these routes apply to no request", host.text())
+			}
 			r.httpRoutes(o.spec.get("http"))
 			r.tcpRoutes(o.spec.get("tcp"))
 		}

@@ -30,6 +30,13 @@ spec:
   ports: [{name: tls, number: 443, protocol: TLS}, {name: http, number: 80, protocol: HTTP}]
 ---
 apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: storage}
+spec:
+  hosts: ["*.storage.example"]
+  http: [{timeout: 3s, route: [{destination: {host: "*.storage.example"}}]}]
+---
+apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata: {name: range}
 spec:
@@ -45,3 +52,11 @@ spec:
   resolution: STATIC
   endpoints: [{address: 192.0.2.1, weight: 2}, {address: "2001:db8::1", ports: {amqp: 5673}}]
   ports: [{name: amqp, number: 5672, protocol: TCP}]
+---
+apiVersion: networking.istio.io/v1
+kind: ServiceEntry
+metadata: {name: link}
+spec:
+  hosts: [link.example]
+  addresses: [169.254.7.7]
+  ports: [{name: tls, number: 443, protocol: TLS}]

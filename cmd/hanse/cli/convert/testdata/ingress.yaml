@@ -86,6 +86,7 @@ metadata: {name: istio, namespace: istio-system}
 data:
   mesh: |
     pathNormalization: {normalization: MERGE_SLASHES}
+    outboundTrafficPolicy: {mode: REGISTRY_ONLY}
     extensionProviders:
     - name: login
       envoyExtAuthzHttp:
