@@ -57,6 +57,10 @@ func (p processSite) Deploy(t *testing.T) (string, []scenario.Entry) {
 	}
 }
 
+func (processSite) KeySources(string) []string {
+	return []string{"near.shop.svc.clusterset.local:8080", "far.shop.svc.cluster.local:8080"}
+}
+
 func (p processSite) Send(_ string, requests []caller.Call) ([]caller.Outcome, error) {
 	return p.caller.Make(context.Background(), requests), nil
 }

@@ -4561,7 +4561,7 @@ type JWTProviderSpec struct {
 	// JwksRoots PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine
 	JwksRoots string `json:"jwksRoots,omitempty"`
 
-	// JwksUrl URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. Set either jwksUrl or jwks
+	// JwksUrl URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. It is an https URL, or http://SERVICE.NAMESPACE.svc.clusterset.local:PORT/PATH (or cluster.local) for a service of the mesh, which agents call as hanse-system/agent. Set either jwksUrl or jwks
 	//
 	// Example: https://login.example.org/jwks
 	JwksUrl string `json:"jwksUrl,omitempty"`

@@ -32,6 +32,15 @@ func (k ServiceKey) String() string { return k.Name + "." + k.Namespace }
 // Host returns the federated DNS name, "name.namespace.svc.clusterset.local".
 func (k ServiceKey) Host() string { return k.Name + "." + k.Namespace + ".svc." + ClusterSetDomain }
 
+// ServiceOfHost returns the service of a name in clusterset.local, or of an ordinary name in cluster.local, for which local is set.
+func ServiceOfHost(host string) (k ServiceKey, local, ok bool) {
+	parts := strings.SplitN(host, ".", 3)
+	if len(parts) < 3 || parts[0] == "" || parts[1] == "" || parts[2] != "svc.cluster.local" && parts[2] != "svc."+ClusterSetDomain {
+		return ServiceKey{}, false, false
+	}
+	return ServiceKey{Namespace: parts[1], Name: parts[0]}, parts[2] == "svc.cluster.local", true
+}
+
 // IsZero reports whether k names no service.
 func (k ServiceKey) IsZero() bool { return k == ServiceKey{} }
 

@@ -9,6 +9,7 @@ import (
 // The entries in SiteStatus.Enforces for fields that are newer than their kind. An agent without the entry cannot read a document that uses them.
 const (
 	featureTokens   = "JWTProvider/cookie-claims"
+	featureKeys     = "JWTProvider/discovery-mesh"
 	featureLimits   = "RateLimit/match-key"
 	featureExternal = "ExternalService/match-certificate"
 	featureRoutes   = "HTTPRoute/cors-sessions-faults"
@@ -20,7 +21,7 @@ const (
 
 // Features returns the entries that agents of this release announce for such fields.
 func Features() []string {
-	return []string{featureTokens, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched, featureWriter, featureIngress}
+	return []string{featureTokens, featureKeys, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched, featureWriter, featureIngress}
 }
 
 // Requires returns the entry in SiteStatus.Enforces of the agents that enforce the document: its kind, or one of Features.
@@ -38,6 +39,9 @@ func (d Document) Requires() string {
 			return featureIngress
 		}
 	case *JWTProvider:
+		if InMesh(p.Spec.JWKSURL) || strings.HasSuffix(p.Spec.JWKSURL, DiscoveryPath) {
+			return featureKeys
+		}
 		if p.Spec.Cookie != "" || len(p.Spec.ClaimHeaders) > 0 {
 			return featureTokens
 		}

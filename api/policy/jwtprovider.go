@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // JWTProvider is an issuer of tokens (JWT, RFC 7519) that applications' users send with their requests. AuthorizationPolicies demand what the tokens
@@ -23,8 +25,8 @@ type JWTProviderSpec struct {
 	Issuer string `json:"issuer" minLength:"1" maxLength:"256" example:"https://login.example.org" doc:"Required value of the iss claim, compared exactly"`
 	// Audiences are the values of which the claim "aud" must have one; none is any, because some issuers leave the claim out.
 	Audiences []string `json:"audiences,omitempty" maxItems:"100" minLength:"1" maxLength:"256" omitted:"to also accept tokens issued for other applications" doc:"Accepted audiences. The aud claim must contain one of them. If omitted, tokens issued for other applications are also accepted"`
-	// JWKSURL is the https URL at which the issuer publishes its keys (RFC 7517). JWKS are the keys themselves, as JSON text. One of the two is given.
-	JWKSURL string `json:"jwksUrl,omitempty" maxLength:"1024" pattern:"^(https://.+)?$" example:"https://login.example.org/jwks" doc:"URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. Set either jwksUrl or jwks"`
+	// JWKSURL is the https URL, or one that is InMesh, at which the issuer publishes its keys (RFC 7517). JWKS are the keys themselves, as JSON text. One of the two is given.
+	JWKSURL string `json:"jwksUrl,omitempty" maxLength:"1024" pattern:"^(https?://.+)?$" example:"https://login.example.org/jwks" doc:"URL of the issuer's JSON Web Key Set (RFC 7517) or of its /.well-known/openid-configuration, which each cluster's agent fetches every minute. It is an https URL, or http://SERVICE.NAMESPACE.svc.clusterset.local:PORT/PATH (or cluster.local) for a service of the mesh, which agents call as hanse-system/agent. Set either jwksUrl or jwks"`
 	JWKS    string `json:"jwks,omitempty" maxLength:"131072" doc:"Inline JSON Web Key Set, for issuers that the agents cannot reach"`
 	// JWKSRoots is empty for the authorities that the agent's machine trusts.
 	JWKSRoots string `json:"jwksRoots,omitempty" maxLength:"262144" doc:"PEM-encoded CA certificates used to verify the jwksUrl server. Defaults to the system roots of the agent's machine"`
@@ -73,7 +75,23 @@ func (s JWTProviderSpec) check(c *checker) {
 	c.failIf(s.Cookie != "" && s.RemoveToken, ".removeToken cannot be combined with spec.cookie: cookies are forwarded unchanged")
 	s.checkClaimHeaders(c)
 	c.roots(".jwksRoots", s.JWKSRoots)
-	c.add(validateKeys(s.JWKSURL, s.JWKS, s.JWKSRoots))
+	if !InMesh(s.JWKSURL) {
+		c.failIf(strings.HasPrefix(s.JWKSURL, "http://"), ".jwksUrl: %.80q is neither an https URL nor that of a service of the mesh, http://SERVICE.NAMESPACE.svc.clusterset.local:PORT/PATH", s.JWKSURL)
+		c.add(validateKeys(s.JWKSURL, s.JWKS, s.JWKSRoots))
+		return
+	}
+	c.failIf(s.JWKS != "", ".jwksUrl and spec.jwks: specify exactly one of them")
+	c.failIf(s.JWKSRoots != "", ".jwksRoots: has no effect for a service of the mesh, which is verified by its SPIFFE ID: remove it")
+}
+
+// InMesh reports whether a URL is a plain HTTP one of a service of the mesh, whose connections Hanse secures.
+func InMesh(from string) bool {
+	u, err := url.Parse(from)
+	if err != nil || !strings.HasPrefix(from, "http://") {
+		return false
+	}
+	_, _, ok := model.ServiceOfHost(u.Hostname())
+	return ok
 }
 
 // printable reports whether a text that is compared letter by letter has only what can be seen: YAML's block texts end with a line break.

@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
+	"github.com/hanse-mesh/hanse/cluster-agent/meshclient"
 	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/probe"
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
@@ -203,8 +204,18 @@ func (a *agentParts) runSource(ctx context.Context) error {
 func (a *agentParts) followKeys(ctx context.Context) error {
 	return oidc.NewFollower(oidc.FollowerConfig{
 		Clock: a.clock, Logger: a.logger, Sources: a.core.KeySources, Changed: a.core.KeysWanted(), Take: a.core.TakeKeys,
-		Doubted: a.invalidToken,
+		Doubted: a.invalidToken, Mesh: a.dialService,
 	}).Run(ctx)
+}
+
+// dialService connects to a service of the mesh as this agent.
+func (a *agentParts) dialService(ctx context.Context, address string) (net.Conn, error) {
+	known := a.publisher.Current()
+	own, err := a.siteCertificate()
+	if known == nil || err != nil {
+		return nil, oidc.ErrStarting
+	}
+	return meshclient.Dial(ctx, known, own, address)
 }
 
 // feed passes a source's updates to the core.

@@ -66,19 +66,28 @@ func (a *agentParts) greetGateway(ctx context.Context, raw net.Conn, sni string,
 	return request, request(ctx)
 }
 
+// siteCertificate returns the certificate that the agent presents to Envoys.
+func (a *agentParts) siteCertificate() (tls.Certificate, error) {
+	own, ok := a.siteIdentity.Get()
+	if !ok {
+		return tls.Certificate{}, errors.New("the agent has no site certificate")
+	}
+	return tls.Certificate{Certificate: slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now())), PrivateKey: own.Key}, nil
+}
+
 // probeTLS returns a TLS configuration that accepts only the identity of the cluster's gateways, verified by the bundle that this site accepts.
 func (a *agentParts) probeTLS(sni string, cluster model.ClusterName) (*tls.Config, error) {
 	bundle, want, err := a.core.GatewayIdentity(cluster)
 	if err != nil {
 		return nil, err
 	}
-	own, ok := a.siteIdentity.Get()
-	if !ok {
-		return nil, errors.New("the agent has no site certificate")
+	own, err := a.siteCertificate()
+	if err != nil {
+		return nil, err
 	}
 	return &tls.Config{
 		ServerName: sni, MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
-		Certificates:       []tls.Certificate{{Certificate: slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now())), PrivateKey: own.Key}},
+		Certificates:       []tls.Certificate{own},
 		InsecureSkipVerify: true, // VerifyPeerCertificate does it by SPIFFE ID.
 		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
 			id, _, err := x509svid.ParseAndVerify(raw, bundle)

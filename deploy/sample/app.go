@@ -143,6 +143,10 @@ func (a *app) handler() http.Handler {
 		a.delay.Store(int64(delay))
 	})
 	mux.HandleFunc("POST /capacity/{rate}", a.queue.setCapacity)
+	mux.HandleFunc("GET /echo", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		_, _ = fmt.Fprint(w, r.URL.Query().Get("text"))
+	})
 	mux.HandleFunc("GET /stream", func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()

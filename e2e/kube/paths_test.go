@@ -58,6 +58,13 @@ func (s podSite) Deploy(t *testing.T) (string, []scenario.Entry) {
 	}
 }
 
+func (podSite) KeySources(namespace string) (out []string) {
+	for _, service := range []string{"injected", "plain"} {
+		out = append(out, service+"."+namespace+".svc.cluster.local", service+"."+namespace+".svc.clusterset.local")
+	}
+	return out
+}
+
 func (s podSite) Send(client string, requests []caller.Call) ([]caller.Outcome, error) {
 	if err := context.Cause(s.ctx); err != nil {
 		return nil, errors.Join(suite.ErrFinal, err)

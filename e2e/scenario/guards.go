@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/e2e/kube/caller"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/trust/proof/prooftest"
 )
 
 const (
@@ -44,6 +46,7 @@ func Guards(t *testing.T, site Site) {
 	g := guards{Site: site}
 	g.namespace, g.entries = site.Deploy(t)
 	g.provide(t)
+	t.Run("keys-from-the-mesh", g.fetchesKeys)
 	for _, s := range []struct {
 		name, kind, spec string
 		try              func(*testing.T)
@@ -78,6 +81,35 @@ func (g guards) provide(t *testing.T) {
 	suite.Must(t, err, os.WriteFile(file, fmt.Appendf(nil, providers, g.namespace, base64.RawURLEncoding.EncodeToString(key)), 0o600))
 	g.run(t, "apply", "-f", file)
 	t.Cleanup(func() { g.run(t, "delete", "--yes", "jwtprovider/"+g.namespace, "externalauthorizer/"+g.namespace) })
+}
+
+// fetchesKeys makes each service the source of a provider's keys. Its tokens then pass wherever a policy demands them.
+func (g guards) fetchesKeys(t *testing.T) {
+	var names, tokens, documents []string
+	for i, source := range g.KeySources(g.namespace) {
+		name, issuer := fmt.Sprint(g.namespace, "-", i), prooftest.Issuer(i)
+		names, tokens = append(names, name), append(tokens, issuer.JWT("user", time.Now(), map[string]any{"iss": source}))
+		documents = append(documents, fmt.Sprintf("{kind: JWTProvider, name: %s, spec: {issuer: %q, jwksUrl: 'http://%[2]s/echo?text=%s'}}", name, source, url.QueryEscape(issuer.JWTRule().JWKS)))
+		t.Cleanup(func() { g.run(t, "delete", "--yes", "jwtprovider/"+name) })
+	}
+	file := filepath.Join(t.TempDir(), "providers.yaml")
+	suite.Must(t, os.WriteFile(file, []byte(strings.Join(documents, "\n---\n")), 0o600))
+	g.run(t, "apply", "-f", file)
+	g.enforce(t, authorization, "keys", "action: Allow, rules: [{to: [{paths: [/echo]}]}, {tokens: [{provider: "+strings.Join(names, "}, {provider: ")+"}]}]")
+	for i, token := range tokens {
+		suite.Eventually(t, "tokens of "+names[i]+" pass", func() error {
+			return g.each(func(e Entry) error {
+				r := e.request("POST", "/admin")
+				r.Headers["Authorization"] = "Bearer " + token
+				return g.send(e, caller.Answered, 0, r)
+			})
+		})
+	}
+	suite.Must(t, g.expect("POST", "/admin", caller.Refused, 1))
+	suite.Eventually(t, "all clusters have the keys", func() error {
+		out, _ := g.Hanse("check")
+		return suite.Expect(!strings.Contains(out, "JWTProvider"), "%s", out)
+	})
 }
 
 // enforce guards all entries until the test ends. It returns when "hanse wait" does, and from then on no request may get past.

@@ -11,6 +11,8 @@ import (
 type Site interface {
 	// Deploy starts the sample application behind each entry, and as the service judge, all in one namespace. An ingress is the Gateway public.
 	Deploy(t *testing.T) (namespace string, entries []Entry)
+	// KeySources returns the hosts and ports of services from which agents can fetch keys, one for each kind of path.
+	KeySources(namespace string) []string
 	// Send makes requests from a client, all at once.
 	Send(client string, requests []caller.Call) ([]caller.Outcome, error)
 	// Enforce writes a policy as a team there would, and returns the output that the team sees. target and spec are fields in YAML's flow style.

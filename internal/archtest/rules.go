@@ -113,6 +113,7 @@ var rules = []rule{
 	{path: "cluster-agent/kube/inject/webhook", ours: []string{"api/model", "api/policy", "cluster-agent/kube/inject", "cluster-agent/kube/standby", "internal/..."}},
 	{path: "cluster-agent/kube/netpol", pure: true, ours: []string{"api/model", "gateway/capture"}},
 	{path: "cluster-agent/kube/netpol/survey", ours: []string{"api/model", "gateway/capture", "cluster-agent/kube/inject", "cluster-agent/kube/netpol", "internal/..."}},
+	{path: "cluster-agent/meshclient", ours: []string{"api/model", "gateway/capture", "gateway/route", "gateway/snapshot", "internal/..."}},
 	{path: "cluster-agent/taps", ours: []string{"api/model", "gateway/capture", "gateway/snapshot", "gateway/tap"}},
 	{path: "cluster-agent/calls", ours: []string{"api/model", "gateway/ledger"}},
 	{path: "cluster-agent/source/proxies", ours: []string{"api/...", "trust/jwt", "trust/oidc", "trust/proof/...", "trust/svid", "trust/rpc", "gateway/capture", "gateway/meter", "cluster-agent/outlier", "cluster-agent/source", "internal/..."}},

@@ -1,4 +1,4 @@
-// Package fetch owns the HTTPS requests for keys and trust bundles. They are bounded in time, size and redirects, and never leave HTTPS.
+// Package fetch owns the requests for keys and trust bundles. They are bounded in time, size and redirects, and never leave the channel that secures them.
 package fetch
 
 import (
@@ -36,18 +36,32 @@ func Trusting(roots string) *tls.Config {
 
 // Get returns the JSON document at a URL. The error has no times or local ports, because agents publish every change of its text.
 func Get(ctx context.Context, from string, config *tls.Config, timeout time.Duration) ([]byte, error) {
+	transport := &http.Transport{
+		TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true,
+		DialContext: (&net.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
+	}
+	return get(ctx, from, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect})
+}
+
+// Dial returns an authenticated connection to the host and port of a URL.
+type Dial func(ctx context.Context, address string) (net.Conn, error)
+
+// Get is like the function Get, for an http URL. It follows no redirects.
+func (dial Dial) Get(ctx context.Context, from string, timeout time.Duration) ([]byte, error) {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }}
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return get(ctx, from, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: stay})
+}
+
+func get(ctx context.Context, from string, client *http.Client) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Accept", "application/jwk-set+json, application/json, */*;q=0.1")
-	transport := &http.Transport{
-		TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true,
-		DialContext: (&net.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
-	}
-	response, err := (&http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect}).Do(request)
+	response, err := client.Do(request)
 	if err != nil {
-		return nil, stable(err, timeout)
+		return nil, stable(err, client.Timeout)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
@@ -57,7 +71,7 @@ func Get(ctx context.Context, from string, config *tls.Config, timeout time.Dura
 	if len(data) > MaxBytes {
 		return nil, fmt.Errorf("its response has more than %d bytes", MaxBytes)
 	}
-	return data, stable(err, timeout)
+	return data, stable(err, client.Timeout)
 }
 
 func checkRedirect(r *http.Request, via []*http.Request) error {

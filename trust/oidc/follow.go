@@ -2,6 +2,7 @@ package oidc
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 
 // RefreshEvery is the time between two requests of a Follower for a set of keys. After a failure, or when a token was rejected, it is FetchEvery.
 const RefreshEvery = time.Minute
+
+// ErrStarting is the error of FollowerConfig.Mesh before the services are known. It says nothing about the issuer, so it is not reported.
+var ErrStarting = errors.New("the agent is starting")
 
 // Follower keeps sets of keys up to date for Envoys, which cannot fetch them when a token arrives.
 type Follower = fetch.Poller[jwt.Source]
@@ -25,6 +29,8 @@ type FollowerConfig struct {
 	Changed <-chan struct{}
 	// Doubted is sent to when a token was rejected, as it may be signed with a new key (OpenID Connect Core 10.1.1). It may be nil.
 	Doubted <-chan struct{}
+	// Mesh connects to a service of the mesh.
+	Mesh fetch.Dial
 	// Take gets the result of each request.
 	Take func(from jwt.Source, keys jwt.Keys, err error)
 }
@@ -35,8 +41,8 @@ func NewFollower(cfg FollowerConfig) Follower {
 }
 
 func (cfg FollowerConfig) refresh(ctx context.Context, from jwt.Source) time.Duration {
-	keys, err := fetchKeys(ctx, from)
-	if ctx.Err() == nil {
+	keys, err := fetchKeys(ctx, from, cfg.Mesh)
+	if ctx.Err() == nil && !errors.Is(err, ErrStarting) {
 		cfg.Take(from, keys, err)
 	}
 	if err != nil {

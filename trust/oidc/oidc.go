@@ -178,7 +178,7 @@ func (c *Checker) ask(ctx context.Context, from jwt.Source, s *set) {
 
 // load fetches a source's keys once. If that fails, the last good keys stay.
 func (c *Checker) load(ctx context.Context, from jwt.Source, s *set) {
-	keys, err := fetchKeys(ctx, from)
+	keys, err := fetchKeys(ctx, from, nil)
 	if err != nil {
 		c.cfg.Logger.Warn("an identity provider's keys cannot be fetched", "url", from.URL, "error", err)
 	}

@@ -206,16 +206,14 @@ func (c *converter) exportLike(parent, subset *service) {
 	}
 }
 
-var clusterHost = regexp.MustCompile(`^([^.]+)[.]([^.]+)[.]svc[.]cluster(set)?[.]local$`)
-
 // resolve returns the service that a host names; false for wildcards and unknown hosts.
 func (c *converter) resolve(host *node) (model.ServiceKey, bool) {
 	key := model.ServiceKey{Namespace: host.of.namespace, Name: host.text()}
 	if e := c.external[key.Name]; e != nil {
 		return e.Spec.Key(), true
 	}
-	if m := clusterHost.FindStringSubmatch(key.Name); m != nil {
-		key = model.ServiceKey{Namespace: m[2], Name: m[1]}
+	if named, _, ok := model.ServiceOfHost(key.Name); ok {
+		key = named
 	}
 	return key, key.Name != "" && !strings.ContainsAny(key.Name, ".*")
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -31,6 +33,9 @@ func (c *converter) requestAuthentication(o *object) {
 		if spec.JWKS+spec.JWKSURL == "" {
 			spec.JWKSURL = strings.TrimSuffix(spec.Issuer, "/") + policy.DiscoveryPath
 		}
+		if spec.JWKSURL = c.withFullHost(spec.JWKSURL); policy.InMesh(spec.JWKSURL) {
+			rule.note(Differs, "every cluster's agent fetches the keys as hanse-system/agent: export their service, and allow that client")
+		}
 		for _, h := range rule.get("outputClaimToHeaders").items() {
 			path := strings.Split(h.get("claim").text(), ".")
 			spec.ClaimHeaders = append(spec.ClaimHeaders, policy.ClaimHeader{Header: h.get("header").text(), Claim: path[len(path)-1], Within: path[:len(path)-1]})
@@ -45,6 +50,20 @@ func (c *converter) requestAuthentication(o *object) {
 			}
 		}
 	}
+}
+
+// withFullHost completes the name of a Service in an http URL, as istiod's resolver does.
+func (c *converter) withFullHost(from string) string {
+	u, err := url.Parse(from)
+	if err != nil || u.Scheme != "http" {
+		return from
+	}
+	short, inZone := strings.CutSuffix(u.Hostname(), ".svc")
+	full := short + ".svc.cluster.local"
+	if key, _, ok := model.ServiceOfHost(full); ok && (inZone || c.service(key) != nil) {
+		return strings.Replace(from, u.Hostname(), full, 1)
+	}
+	return from
 }
 
 // tokenLocations returns a provider for each place where a rule looks for tokens.

@@ -111,9 +111,11 @@ spec:
               jwksUrl:
                 description: URL of the issuer's JSON Web Key Set (RFC 7517) or of
                   its /.well-known/openid-configuration, which each cluster's agent
-                  fetches every minute. Set either jwksUrl or jwks
+                  fetches every minute. It is an https URL, or http://SERVICE.NAMESPACE.svc.clusterset.local:PORT/PATH
+                  (or cluster.local) for a service of the mesh, which agents call
+                  as hanse-system/agent. Set either jwksUrl or jwks
                 maxLength: 1024
-                pattern: ^(https://.+)?$
+                pattern: ^(https?://.+)?$
                 type: string
               removeToken:
                 description: Remove the header, whatever its value, before forwarding

@@ -36,7 +36,7 @@ kind: RequestAuthentication
 metadata: {name: robots}
 spec:
   selector: {matchLabels: {app: db}}
-  jwtRules: [{issuer: robots, jwksUri: "https://robots.example/keys", forwardOriginalToken: true}]
+  jwtRules: [{issuer: robots, jwksUri: "http://dex.auth.svc:5556/keys", forwardOriginalToken: true}]
 ---
 apiVersion: security.istio.io/v1
 kind: AuthorizationPolicy
@@ -45,7 +45,7 @@ spec:
   selector: {matchLabels: {app: cart, version: v1}}
   rules:
   - from: [{source: {principals: [cluster.local/ns/web/sa/front, "*-admin"]}}, {source: {namespaces: [ops]}}, {source: {ipBlocks: [192.0.2.0/24]}}]
-    to: [{operation: {methods: [GET]}}, {operation: {paths: ["/items/{*}/{**}"]}}]
+    to: [{operation: {methods: [GET]}}, {operation: {paths: ["/items/{*}/{**}", "/dex/*", "/dex/**"]}}]
   - from: [{source: {requestPrincipals: ["*"]}}]
     to: [{operation: {ports: ["9090"]}}]
     when: [{key: "request.auth.claims[org][team]", values: [ops]}]
