@@ -130,12 +130,7 @@ func (c *Core) Introduce(b model.SignedBundle, introduced, sole bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	parsed, _ := bundle.Parse(b)
-	e := bundle.Entry{Signed: b, Introduced: introduced, Sole: sole}
-	if held, known := c.bundles.Get(parsed.TrustDomain); known && held.SameCA(b) {
-		// The site's own bundle comes again at each start, and restored nodes may no longer show its CA.
-		e.Membership, e.Confirmed = held.Membership, held.Confirmed
-	}
-	next, err := c.bundles.Add(e)
+	next, err := c.bundles.Introduce(b, introduced, sole)
 	if err != nil {
 		return err
 	}

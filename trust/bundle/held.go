@@ -118,7 +118,13 @@ func (h Held) Offer(next model.SignedBundle) (Held, Verdict, error) {
 // Introduce adds the first bundle of a trust domain. With introduced false the bundle is pinned: it is the cluster's own, or an operator has
 // confirmed it.
 func (h Held) Introduce(signed model.SignedBundle, introduced, sole bool) (Held, error) {
-	return h.Add(Entry{Signed: signed, Introduced: introduced, Sole: sole})
+	parsed, _ := Parse(signed)
+	e := Entry{Signed: signed, Introduced: introduced, Sole: sole}
+	if held, known := h.Get(parsed.TrustDomain); known && held.SameCA(signed) {
+		// The site's own bundle comes again at each start, and restored nodes may no longer show its CA.
+		e.Membership, e.Confirmed = held.Membership, held.Confirmed
+	}
+	return h.Add(e)
 }
 
 // Add verifies an entry's signed bundle, fills in its content, and holds it.
