@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -215,7 +216,13 @@ func (a *agentParts) dialService(ctx context.Context, address string) (net.Conn,
 	if known == nil || err != nil {
 		return nil, oidc.ErrStarting
 	}
-	return meshclient.Dial(ctx, known, own, address)
+	conn, err := meshclient.Dial(ctx, known, own, address)
+	host, port, _ := net.SplitHostPort(address)
+	if _, local, _ := model.ServiceOfHost(host); local && a.kube != nil && errors.Is(err, meshclient.ErrUnknown) {
+		// A Service outside the mesh is called at its cluster IP, as by a sidecar.
+		return new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(host+".", port))
+	}
+	return conn, err
 }
 
 // feed passes a source's updates to the core.

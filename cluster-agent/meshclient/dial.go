@@ -30,6 +30,9 @@ import (
 // attemptTimeout covers a connection and its handshake to a distant region, and leaves a caller time for the next cluster.
 const attemptTimeout = 2 * time.Second
 
+// ErrUnknown is the error for a service port that the site does not know.
+var ErrUnknown = errors.New("this cluster knows no such service port: export the service to this cluster, or fix the URL")
+
 // Dial connects to an address of the form SERVICE.NAMESPACE.svc.cluster[set].local:PORT. own is the client's certificate.
 func Dial(ctx context.Context, s *snapshot.Snapshot, own tls.Certificate, address string) (net.Conn, error) {
 	sp, err := portAt(s, address)
@@ -59,7 +62,7 @@ func portAt(s *snapshot.Snapshot, address string) (*snapshot.ServicePort, error)
 		return sp.Service != key || strconv.Itoa(int(sp.Port.Number)) != port || sp.Port.Protocol == model.ProtocolUDP || sp.Local && !local
 	}), local)
 	if len(found) == 0 || found[0].External != nil {
-		return nil, fmt.Errorf("this cluster knows no service %s/%s with port %s: export it to this cluster, or fix the URL", key.Namespace, key.Name, port)
+		return nil, ErrUnknown
 	}
 	return found[0], nil
 }

@@ -42,7 +42,9 @@ func TestIngressObjects(t *testing.T) {
 		ingressManifest("secure", "kubernetes.io/ingress.class: hanse", "tls: [{hosts: [secure.test], secretName: secure}]", "secure.test Prefix / b")+
 		ingressManifest("snippet", "nginx.ingress.kubernetes.io/server-snippet: 'deny all;'", own, "prefix.test Prefix /aaa/closed a")+
 		ingressManifest("other", "", "ingressClassName: other", "other.test Prefix / a")+ingressManifest("none", "", "", "none.test Prefix / a"))
-	t.Cleanup(func() { must(t, s.first.Kube.NetworkingV1().IngressClasses().Delete(world.ctx, "hanse", metav1.DeleteOptions{})) })
+	t.Cleanup(func() {
+		must(t, s.first.Kube.NetworkingV1().IngressClasses().Delete(world.ctx, "hanse", metav1.DeleteOptions{}))
+	})
 	address, visitor := s.publicAddress(t), (&stage{ctx: s.ctx, namespace: s.namespace, first: s.second}).pod("visitor")
 	const a, b, none = `"instance":"a"`, `"instance":"b"`, "404 Not Found"
 	for _, c := range [][3]string{

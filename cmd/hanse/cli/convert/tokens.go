@@ -34,7 +34,7 @@ func (c *converter) requestAuthentication(o *object) {
 			spec.JWKSURL = strings.TrimSuffix(spec.Issuer, "/") + policy.DiscoveryPath
 		}
 		if spec.JWKSURL = c.withFullHost(spec.JWKSURL); policy.InMesh(spec.JWKSURL) {
-			rule.note(Differs, "every cluster's agent fetches the keys as hanse-system/agent: export their service, and allow that client")
+			rule.note(Differs, "every cluster's agent fetches the keys, as hanse-system/agent: allow that client, and export the service to clusters that lack it")
 		}
 		for _, h := range rule.get("outputClaimToHeaders").items() {
 			path := strings.Split(h.get("claim").text(), ".")
