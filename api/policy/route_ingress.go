@@ -1,6 +1,10 @@
 package policy
 
-import "net/netip"
+import (
+	"net/netip"
+	"reflect"
+	"slices"
+)
 
 // IngressSettings are the parts of a Kubernetes Ingress for which a route has no fields. They apply to all rules of the RouteObject that is made of it.
 type IngressSettings struct {
@@ -14,6 +18,16 @@ type IngressSettings struct {
 	// Allowed are the only addresses that clients may have, unless it is empty. They may have none of Denied.
 	Allowed, Denied []netip.Prefix
 	Login           *Login
+	// Reserved describes the paths of an Ingress that keeps clients out in any way. No other route of the host may get another spelling of them.
+	Reserved []RequestMatch
+}
+
+// SameGuards reports whether two settings, which may be nil, admit the same clients.
+func (s *IngressSettings) SameGuards(o *IngressSettings) bool {
+	if !s.Guards() || !o.Guards() {
+		return s == o
+	}
+	return slices.Equal(s.Allowed, o.Allowed) && slices.Equal(s.Denied, o.Denied) && reflect.DeepEqual(s.Login, o.Login)
 }
 
 // Guards reports whether the settings, which may be nil, keep some clients out.

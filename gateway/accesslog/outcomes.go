@@ -135,7 +135,7 @@ var beforeCluster = []string{
 	"request_payload_too_large", scripted,
 }
 
-// scripted is the detail of a response by a Lua filter. At a client, 503 is that of the limit on repeats.
+// scripted is the detail of a response by a Lua filter. At a client, 503 is that of the limit on repeats, and 500 that of an Ingress's login.
 const scripted = "lua_response"
 
 // idleTimeout is the detail of a request on which nothing has moved for too long.

@@ -151,6 +151,8 @@ func byStatus(s Said) (model.OutcomeReason, string) {
 	switch {
 	case code == 503 && s.text(details) == scripted && s.text(caller) == "":
 		return model.OutcomeReset, "the connection was reset before the response, and the request was already repeated once"
+	case code == 500 && s.text(details) == scripted:
+		return model.OutcomeAuthorizerSilent, "the login proxy of the Ingress (auth-url) fails or cannot be reached"
 	case self && (code == 503 || s.text(grpc) == "14"):
 		return model.OutcomeNotReady, "the workload is not ready"
 	case self && (code == 404 || s.text(grpc) == "12"):

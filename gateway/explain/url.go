@@ -94,8 +94,12 @@ func URL(s *snapshot.Snapshot, q URLQuestion, now time.Time, reported []model.Si
 
 // follow fills in the path behind a listener, and returns its summary.
 func (p *IngressPath) follow(s *snapshot.Snapshot, in *snapshot.Ingress, l *snapshot.IngressListener, v visit) string {
-	rule := p.match(l.HostFor(v.host), v)
-	switch denial := p.judge(in.Access[slices.Index(in.Listeners, l)], v); {
+	host := l.HostFor(v.host)
+	rule := p.match(host, v)
+	if l.ClientCA != "" && !l.ClientOptional {
+		p.Policies = append(p.Policies, "the TLS handshake fails without a client certificate of the listener's CA")
+	}
+	switch denial := cmp.Or(p.judge(in.Access[slices.Index(in.Listeners, l)], v), p.judgeAnnotations(host, rule, v)); {
 	case l.Invalid != "":
 		return "the listener rejects it: " + l.Invalid
 	case l.Protocol != policy.ListenerTCP && v.url.Scheme != "tcp" && l.Encrypted() != (v.url.Scheme == "https"):
@@ -130,14 +134,28 @@ func (p *IngressPath) match(host *snapshot.IngressHost, v visit) *snapshot.CallR
 	x := explainer{in: Input{Now: v.now}}
 	x.q.Service.Namespace, _, _ = strings.Cut(p.Gateway, "/")
 	for _, r := range host.Rules {
-		if !matchesURL(r.Match, v.url) {
+		possible, certain := v.hasHeaders(r.Match.Headers)
+		if !possible || !matchesURL(r.Match, v.url) {
 			continue
 		}
-		if p.Routes = append(p.Routes, x.routeRule(r)); len(r.Match.Headers) == 0 && cmp.Or(r.Match.Method, "GET") == "GET" {
+		if p.Routes = append(p.Routes, x.routeRule(r)); certain && cmp.Or(r.Match.Method, "GET") == "GET" {
 			return &r
 		}
 	}
 	return nil
+}
+
+// hasHeaders compares matches with the headers that follow from the URL. The result is not certain if they need another one.
+func (v visit) hasHeaders(matches []policy.HTTPValueMatch) (possible, certain bool) {
+	known, certain := map[string]string{"host": v.url.Host, "x-forwarded-proto": v.url.Scheme}, true
+	for _, m := range matches {
+		if value, ok := known[strings.ToLower(m.Name)]; !ok {
+			certain = false
+		} else if !matchesText(m.Type, m.Value, value) {
+			return false, false
+		}
+	}
+	return true, certain
 }
 
 func matchesURL(m policy.HTTPRouteMatch, u *url.URL) bool {
@@ -165,6 +183,36 @@ func matchesText(kind, pattern, text string) bool {
 	return pattern == text
 }
 
+// judgeAnnotations is judge for the guards of Kubernetes Ingresses. rule may be nil.
+func (p *IngressPath) judgeAnnotations(host *snapshot.IngressHost, rule *snapshot.CallRule, v visit) (denial string) {
+	if rule == nil {
+		return ""
+	}
+	if reserved := host.Reserved(); len(reserved) > 0 {
+		guard := authz.Guard{Deny: []authz.Rule{{Requests: reserved}}}
+		if !guard.JudgeAddress(v.client, &authz.Request{Method: "GET", Path: v.url.RequestURI()}).Allowed {
+			return "it is denied, because an application may read its path as that of a guarded Ingress"
+		}
+	}
+	if s := rule.Ingress; s.Guards() {
+		guard := authz.Guard{Closed: true, Allow: []authz.Rule{{Sources: []authz.Source{{In: s.Allowed, NotIn: s.Denied}}}}}
+		if !guard.JudgeAddress(v.client, nil).Allowed {
+			return "the source ranges of " + rule.Route + " deny " + v.request()
+		} else if s.Login != nil && len(rule.Backends) > 0 {
+			p.Policies = append(p.Policies, "the login proxy "+s.Login.Backend.Namespace+"/"+s.Login.Backend.Name+" must allow it")
+		}
+	}
+	return ""
+}
+
+// request describes the request for a sentence.
+func (v visit) request() string {
+	if v.client.Bits() == 0 {
+		return "a GET request without a token from an address that no policy names"
+	}
+	return "a GET request without a token from " + v.client.Addr().String()
+}
+
 // judge lists the effects of the Gateway's policies, and returns why they deny the request; empty if they do not.
 func (p *IngressPath) judge(a snapshot.Access, v visit) (denial string) {
 	headers := map[string]string{"host": v.url.Host}
@@ -172,11 +220,7 @@ func (p *IngressPath) judge(a snapshot.Access, v visit) (denial string) {
 		headers["x-forwarded-for"], headers["x-real-ip"] = v.client.Addr().String(), v.client.Addr().String()
 	}
 	verdict := a.JudgeAddress(v.client, &authz.Request{Method: "GET", Path: v.url.RequestURI(), Headers: headers})
-	request := "a GET request without a token from " + v.client.Addr().String()
-	if v.client.Bits() == 0 {
-		request = "a GET request without a token from an address that no policy names"
-	}
-	switch {
+	switch request := v.request(); {
 	case !verdict.Allowed && verdict.Policy == "":
 		return "no AuthorizationPolicy allows " + request + ", so it is denied"
 	case !verdict.Allowed:

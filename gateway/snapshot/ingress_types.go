@@ -36,6 +36,24 @@ type IngressHost struct {
 	Rules []CallRule
 }
 
+// Reserved returns the requests that must be denied, because they miss the route of a guarded Ingress although an application may read them as one of its
+// paths. nginx decodes a path and merges its slashes before it routes. There are none if all requests for the host meet the same guards.
+func (h *IngressHost) Reserved() (out []policy.RequestMatch) {
+	mixed, seen := false, map[*policy.IngressSettings]bool{nil: true}
+	for _, r := range h.Rules {
+		if mixed = mixed || !r.Ingress.SameGuards(h.Rules[0].Ingress); !seen[r.Ingress] {
+			out, seen[r.Ingress] = append(out, r.Ingress.Reserved...), true
+		}
+		if kind, path := r.Match.PathMatch(); kind == policy.MatchPathPrefix && path == "/" && len(r.Match.Headers)+len(r.Match.QueryParams) == 0 && r.Match.Method == "" {
+			break
+		}
+	}
+	if !mixed {
+		return nil
+	}
+	return out
+}
+
 // Ingress returns the ingress of a Gateway; nil if the snapshot, which may be nil itself, has none.
 func (s *Snapshot) Ingress(gateway model.ServiceKey) *Ingress {
 	if s == nil {

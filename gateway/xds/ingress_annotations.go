@@ -20,7 +20,7 @@ import (
 )
 
 // The guards of a Kubernetes Ingress belong to its routes, and those of policies to a whole port. They have filters of their own, so that neither replaces the other.
-const sourcesFilter, loginFilter = "hanse.route_sources", "hanse.route_login"
+const spellingsFilter, sourcesFilter, loginFilter = "hanse.host_spellings", "hanse.route_sources", "hanse.route_login"
 
 // loginScript asks a login proxy as nginx does. Envoy's external authorization takes only 200 for an allowed request, but oauth2-proxy sends 202, and it
 // cannot turn a 401 into a redirect. All settings come as data, in the filter's context.
@@ -50,7 +50,7 @@ function envoy_on_request(request)
   elseif status == 401 or status == 403 then
     request:respond({[":status"] = answer[":status"], ["www-authenticate"] = answer["www-authenticate"]}, "hanse: the login proxy denies this request\n")
   elseif status < 200 or status > 299 then
-    request:respond({[":status"] = "503"}, "hanse: the login proxy fails with status " .. status .. "\n")
+    request:respond({[":status"] = "500"}, "hanse: the login proxy fails with status " .. status .. "\n")
   end
   local function list(value) return type(value) == "table" and value or {value} end
   headers = request:headers() -- Envoy's objects do not outlast a call.
@@ -68,13 +68,14 @@ end`
 // loginPassed follows loginFilter, because Envoy lets a request go on when its script fails.
 const loginPassed = "hanse.route_login_passed"
 
-// routeGuardFilters returns the filters that withRouteGuards turns on.
+// routeGuardFilters returns the filters that withRouteGuards and reservePaths turn on.
 func routeGuardFilters() []*hcmv3.HttpFilter {
 	script := func(name, text string) *hcmv3.HttpFilter {
 		return httpFilter(name, &luav3.Lua{DefaultSourceCode: inlineString(text), ClearRouteCache: wrapperspb.Bool(false)})
 	}
-	return []*hcmv3.HttpFilter{httpFilter(sourcesFilter, &rbacfilterv3.RBAC{}), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
-  if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "503"}, "hanse: the login proxy could not be asked\n") end
+	denying := func(name string) *hcmv3.HttpFilter { return httpFilter(name, &rbacfilterv3.RBAC{}) }
+	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
+  if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
 end`)}
 }
 
@@ -98,6 +99,15 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 	maps.Copy(filters, r.GetTypedPerFilterConfig())
 	r.TypedPerFilterConfig = filters
 	return r
+}
+
+// reservePaths makes a virtual host deny the result of snapshot.IngressHost.Reserved.
+func reservePaths(host *routev3.VirtualHost, reserved []policy.RequestMatch) {
+	if len(reserved) > 0 {
+		denied := decision(holds(authz.Possibly.Matches(reserved)), "ambiguous-path", rbacv3.RBAC_DENY)
+		matcher := firstOf([]*fieldRule{denied}, rbacAction(admitted, rbacv3.RBAC_ALLOW))
+		host.TypedPerFilterConfig = map[string]*anypb.Any{spellingsFilter: pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Matcher: matcher}})}
+	}
 }
 
 func loginSettings(l *policy.Login, at snapshot.Backend) *structpb.Struct {

@@ -136,7 +136,10 @@ func TestAnnotationsGuardOnlyTheirOwnIngress(t *testing.T) {
 		ingressObject("shop.example", login+", auth-signin: 'https://$host/oauth2/start'", "", "Prefix /headers cart"),
 		ingressObject("shop.example", "configuration-snippet: 'deny all;'", "", "Prefix /snippet cart"),
 		ingressObject("shop.example", "auth-url: 'http://gone.shop.svc/auth'", "", "Prefix /gone cart"),
-		ingressObject("mtls.example", "auth-tls-secret: shop/clients", "tls: [{secretName: site}]", "Prefix / cart"),
+		ingressObject("shop.example", "whitelist-source-range: 192.0.2.1", "", "ImplementationSpecific /admin cart"),
+		ingressObject("mtls.example", "auth-tls-secret: shop/clients", "tls: [{secretName: site}]", "Prefix /staff cart"),
+		ingressObject("whole.example", "whitelist-source-range: 127.0.0.0/8", "", "Prefix / cart"),
+		ingressObject("", "", "", "Prefix / next"),
 	}
 	e.serveIngresses(append(guards, ingressObject("shop.example", "", "", "Prefix /oauth2 login"))...)
 	user := visit{path: "/headers?a=b", headers: []string{"Cookie: session=ada", "X-User: forged", "X_Groups: forged"}}
@@ -148,10 +151,13 @@ func TestAnnotationsGuardOnlyTheirOwnIngress(t *testing.T) {
 		want string
 	}{
 		{visit{path: "/office", from: "127.0.0.2"}, "200 cart"}, {visit{path: "/office", from: "127.0.0.3"}, "403"}, {visit{path: "/office/public/../x"}, "403"},
-		{visit{path: "/office/public"}, "200 next"}, {visit{path: "/snippet"}, "500"}, {visit{path: "/gone"}, "503"},
+		{visit{path: "/office/public"}, "200 next"}, {visit{path: "/snippet"}, "500"}, {visit{path: "/gone"}, "500"},
 		{visit{path: "/headers?a=b"}, "302 https://shop.example/oauth2/start?rd=http://shop.example%2Fheaders%3Fa%3Db"},
-		{visit{path: "/headers", headers: []string{"Cookie: session=crash"}}, "503"},
-		{visit{sni: "mtls.example"}, "closed"}, {visit{host: "mtls.example"}, "404"},
+		{visit{path: "/headers", headers: []string{"Cookie: session=crash"}}, "500"},
+		{visit{sni: "mtls.example"}, "closed"}, {visit{host: "mtls.example", path: "/staff"}, "308 https://mtls.example/staff"},
+		{visit{host: "mtls.example", path: "//staff"}, "403"}, {visit{path: "//office"}, "403"}, {visit{path: "/office%2Fx"}, "403"}, {visit{path: "/headers;x"}, "403"},
+		{visit{path: "/office/public/..%2Fx"}, "403"}, {visit{path: "/snippet%2F"}, "403"}, {visit{path: "/admin.php"}, "403"}, {visit{path: "/%61dmin.php"}, "403"},
+		{visit{path: "/group%2Fproject//x"}, "200 next"}, {visit{host: "whole.example", path: "//x"}, "200 cart"},
 	} {
 		e.want(e.get, c.visit, c.want)
 	}

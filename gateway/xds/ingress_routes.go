@@ -122,6 +122,9 @@ func (h ingressHost) build(b *builder) *Resource {
 			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
 		}
 	}
+	if h.routeFilters {
+		reservePaths(host, use(b, h.host).Reserved())
+	}
 	if h.rerouted {
 		host.Routes = forReroute(host.Routes)
 	}

@@ -46,6 +46,7 @@ func (o Objects) addIngresses(g *Gateway) {
 		})
 	})
 	t := ingressv1.Translation{Gateway: g.Object.Key, Roots: o.bundle}
+	t.DefaultTLS = slices.ContainsFunc(g.Object.Listeners, func(l policy.ListenerObject) bool { return l.Protocol == policy.ListenerHTTPS })
 	t.Translate(oldestFirst(own))
 	g.ingresses, g.Object.Listeners, g.faults = t.Served, append(g.Object.Listeners, t.Listeners...), append(g.faults, make([]listenerFaults, len(t.Listeners))...)
 }

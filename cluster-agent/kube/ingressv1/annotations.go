@@ -39,6 +39,10 @@ type annotations struct {
 // protective matches the annotations without which an application could be exposed. One that is not understood closes its Ingress.
 var protective = regexp.MustCompile(`^(auth-|limit-|global-rate-limit|modsecurity-|enable-modsecurity|enable-owasp|proxy-ssl-|ssl-passthrough|satisfy|backend-protocol)|(-snippet|-source-range)$`)
 
+// foreignGuard matches such annotations of other controllers, and captures the name.
+var foreignGuard = regexp.MustCompile(`^(?:(?:[a-z.]+\.)?ingress\.kubernetes\.io|haproxy\.org|haproxy-ingress\.github\.io|nginx\.(?:org|com)|konghq\.com)/` +
+	`(auth-.*|.*(?:source-range|(?:allow|white|deny|black)-?list|inbound-cidrs|middlewares|plugins|snippets?|basic-auth-secret|jwt-key))$`)
+
 // readAnnotations reports whether the Ingress is served.
 func (s *Served) readAnnotations() bool {
 	own := map[string]string{}
@@ -47,15 +51,21 @@ func (s *Served) readAnnotations() bool {
 			own[name] = strings.TrimSpace(value)
 		}
 	}
-	if s.ignored = own["canary"] == "true"; s.ignored {
+	if s.ignored = isTrue(own["canary"]); s.ignored {
 		s.warn("A canary Ingress gets no requests: use a Rollout, or an HTTPRoute with weights")
 		return false
 	}
 	s.readCORS(own)
+	for _, key := range slices.Sorted(maps.Keys(s.Annotations)) {
+		// Charts write the same guard for several controllers.
+		if m := foreignGuard.FindStringSubmatch(key); m != nil && !strings.HasPrefix(key, nginxPrefix) && own[m[1]] == "" && !isOff(s.Annotations[key]) {
+			s.close("annotation %s is for another controller, and may protect something: replace or remove it", key)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		switch err := s.read(name, own[name]); {
 		case err == nil:
-		case protective.MatchString(name) && (own[name] != "false" || !errors.Is(err, errUnsupported)):
+		case protective.MatchString(name) && (!isOff(own[name]) || !errors.Is(err, errUnsupported)):
 			s.close("annotation %s%s %v", nginxPrefix, name, err)
 		default:
 			s.warn("Annotation %s%s has no effect: it %v", nginxPrefix, name, err)
@@ -64,16 +74,27 @@ func (s *Served) readAnnotations() bool {
 	return true
 }
 
+// isTrue and isOff accept the spellings that ingress-nginx does.
+func isTrue(value string) bool {
+	on, _ := strconv.ParseBool(value)
+	return on
+}
+
+func isOff(value string) bool {
+	return slices.Contains([]string{"", "false", "f", "off", "none"}, strings.ToLower(strings.TrimSpace(value)))
+}
+
 var errUnsupported = errors.New("is not supported")
 
 func (s *Served) read(name, value string) (err error) {
 	switch name {
 	case "ssl-redirect":
-		s.sslRedirect = new(value != "false")
+		on, invalid := strconv.ParseBool(value)
+		s.sslRedirect = new(on || invalid != nil)
 	case "force-ssl-redirect":
-		s.forceRedirect = value == "true"
+		s.forceRedirect = isTrue(value)
 	case "use-regex":
-		s.expressions = s.expressions || value == "true"
+		s.expressions = s.expressions || isTrue(value)
 	case "rewrite-target":
 		s.rewrite, s.expressions = value, true
 	case "upstream-vhost":
@@ -118,6 +139,8 @@ func (s *Served) readGuard(name, value string) (err error) {
 		err = oneOf(value, "on")
 	case "auth-tls-pass-certificate-to-upstream":
 		s.warn("Annotation %s%s has no effect: set the Gateway's parameter forwardClientCertificate", nginxPrefix, name)
+	case "auth-tls-verify-depth":
+		s.warn("Annotation %s%s has no effect: every chain to the CA is accepted", nginxPrefix, name)
 	case "auth-method":
 		err = oneOf(value, "GET")
 	default:
@@ -196,8 +219,8 @@ func (s *Served) readCORS(own map[string]string) {
 		ExposeHeaders: list(take("cors-expose-headers", "")), MaxAge: int32(age),
 	}
 	// nginx sends * literally, with which browsers send no credentials. The filter repeats the origin, and would let every site use them.
-	f.AllowCredentials = take("cors-allow-credentials", "true") == "true" && !slices.Contains(f.AllowOrigins, policy.Any)
-	if take("enable-cors", "") == "true" {
+	f.AllowCredentials = isTrue(take("cors-allow-credentials", "true")) && !slices.Contains(f.AllowOrigins, policy.Any)
+	if isTrue(take("enable-cors", "")) {
 		s.cors = f
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -38,6 +37,8 @@ type Served struct {
 // Translation is the Ingresses of one Gateway.
 type Translation struct {
 	Gateway model.ServiceKey
+	// DefaultTLS is set if the Gateway has an HTTPS listener of its own.
+	DefaultTLS bool
 	// Roots returns the PEM certificates in a ConfigMap. The error continues a sentence about it.
 	Roots func(model.ServiceKey) (string, error)
 
@@ -63,7 +64,7 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 		}
 		t.addListeners(s)
 		for _, rule := range in.Spec.Rules {
-			t.byExpression[rule.Host] = t.byExpression[rule.Host] || s.expressions
+			t.byExpression[rule.Host] = t.byExpression[rule.Host] || s.expressions || rule.HTTP != nil && slices.ContainsFunc(rule.HTTP.Paths, isTextPrefix)
 		}
 	}
 	for _, s := range t.Served {
@@ -100,6 +101,9 @@ func (t *Translation) addListeners(s *Served) {
 		}
 	}
 	for _, tls := range s.Spec.TLS {
+		if tls.SecretName == "" && !t.DefaultTLS {
+			s.warn("An entry of spec.tls has no secretName, and the Gateway has no HTTPS listener with a default certificate")
+		}
 		hosts := slices.Clone(tls.Hosts)
 		// A host below a wildcard gets a listener of its own if it needs client certificates, and so do all hosts of an entry without any.
 		for _, host := range s.hosts() {
@@ -137,9 +141,14 @@ func (t *Translation) addListener(s *Served, host string, certificate policy.Cer
 	}})
 }
 
+// ownListeners returns the parent for the listeners that the Gateway itself declares.
+func (t *Translation) ownListeners() policy.RouteParent {
+	return policy.RouteParent{ParentReference: policy.ParentReference{Kind: policy.RefGateway, Namespace: t.Gateway.Namespace, Name: t.Gateway.Name}}
+}
+
 // parents returns the listeners for a host. With client certificates, that is only the one that verifies them.
 func (t *Translation) parents(s *Served, host string) []policy.RouteParent {
-	own := policy.RouteParent{ParentReference: policy.ParentReference{Kind: policy.RefGateway, Namespace: t.Gateway.Namespace, Name: t.Gateway.Name}}
+	own := t.ownListeners()
 	set := policy.RouteParent{ParentReference: policy.ParentReference{Kind: policy.RefListenerSet, Namespace: t.Set().Namespace, Name: t.Set().Name}}
 	if !s.clientCA.IsZero() {
 		if l := t.listener(host); l != nil && l.ClientCA == s.clientRoots && s.Closed == "" {
@@ -178,7 +187,28 @@ func (t *Translation) addRoutes(s *Served) {
 		for _, p := range paths[host] {
 			t.addRules(s, s.Routes[i], host, p)
 		}
+		if s.Closed != "" || s.Routes[i].Ingress.Guards() {
+			s.Routes[i].Ingress.Reserved = s.spellings(paths[host])
+		}
+		if s.Routes[i].Parents[0].SectionName != "" {
+			s.Routes = append(s.Routes, t.unverified(s, *s.Routes[i], host, paths[host]))
+		}
 	}
+}
+
+// unverified returns the twin of a route with client certificates for all other listeners, where another route would otherwise get its requests.
+func (t *Translation) unverified(s *Served, o policy.RouteObject, host string, paths []networkingv1.HTTPIngressPath) *policy.RouteObject {
+	o.Name, o.Parents, o.Rules, o.Granted = o.Name+":redirect", []policy.RouteParent{t.ownListeners()}, nil, nil
+	o.Ingress = &policy.IngressSettings{Reserved: s.spellings(paths)}
+	for _, p := range paths {
+		addRule(s, &o, toHTTPS(t.match(s, host, p)), "", "")
+	}
+	return &o
+}
+
+func toHTTPS(m policy.HTTPRouteMatch) policy.HTTPRouteRule {
+	redirect := policy.HTTPRouteFilter{Type: policy.FilterRedirect, RequestRedirect: &policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 308}}
+	return policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{m}, Filters: []policy.HTTPRouteFilter{redirect}}
 }
 
 // route returns the route for a host, without rules.
@@ -205,8 +235,7 @@ func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string, p 
 		// The header also tells the scheme at a trusted load balancer.
 		plain := match
 		plain.Headers = append(slices.Clone(match.Headers), policy.HTTPValueMatch{Name: "x-forwarded-proto", Value: "http"})
-		redirect := policy.HTTPRouteFilter{Type: policy.FilterRedirect, RequestRedirect: &policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 308}}
-		addRule(s, o, policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{plain}, Filters: []policy.HTTPRouteFilter{redirect}}, "", "")
+		addRule(s, o, toHTTPS(plain), "", "")
 	}
 	rule, service := policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{match}, Filters: s.filters(match)}, p.Backend.Service
 	if service == nil {
@@ -236,28 +265,4 @@ func addRule(s *Served, o *policy.RouteObject, rule policy.HTTPRouteRule, portNa
 	if added.Invalid != "" && s.Closed == "" {
 		s.warn("Requests for %s fail: %s", added.MatchText(), added.Invalid)
 	}
-}
-
-// match returns the match for a path. As in ingress-nginx, one regular expression makes all prefixes of its host expressions, of which the longest wins.
-func (t *Translation) match(s *Served, host string, p networkingv1.HTTPIngressPath) (m policy.HTTPRouteMatch) {
-	path, kind := cmp.Or(p.Path, "/"), ptr.Deref(p.PathType, networkingv1.PathTypeImplementationSpecific)
-	switch {
-	case kind == networkingv1.PathTypeExact:
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchExact, Value: path}
-	case s.expressions && p.Path != "":
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: "(?i)(?:" + path + ").*"}
-		if _, err := regexp.Compile(path); err != nil {
-			m.Path.Value = path // An invalid rule keeps the requests with its literal beginning, and without one would take all.
-		}
-	case t.byExpression[host] && path != "/":
-		// This is as long as the expression for the same path.
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: "(?:" + regexp.QuoteMeta(strings.TrimSuffix(path, "/")) + ")(/.*)?"}
-	default:
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchPathPrefix, Value: path}
-	}
-	// Unlike in Gateway API, a wildcard stands for one label.
-	if suffix, wildcard := strings.CutPrefix(host, policy.Any); wildcard {
-		m.Headers = []policy.HTTPValueMatch{{Name: "host", Type: policy.MatchRegularExpression, Value: "(?i)[^.]+" + regexp.QuoteMeta(suffix) + "(:[0-9]+)?"}}
-	}
-	return m
 }

@@ -49,7 +49,8 @@ func TestAGuardThatIsNotUnderstoodClosesOnlyItsIngress(t *testing.T) {
 		"auth-url=https://login.example/auth": "closed", "auth-url=http://a.b.svc/$cookie_x": "closed", "auth-url=false": "closed", "auth-response-headers=Host": "closed",
 		"auth-tls-secret=other/clients": "closed", "auth-tls-secret=missing": "closed", "auth-tls-verify-client=optional": "closed",
 		"enable-modsecurity=false": "warned", "proxy-buffering=off": "warned", "proxy-body-size=9999999999g": "warned", "proxy-read-timeout=soon": "warned",
-		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=$host": "failing", "canary=true": "failing",
+		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=$host": "failing", "canary=True": "failing",
+		"proxy-ssl-verify=off": "warned", "auth-tls-verify-depth=1": "warned",
 		"auth-tls-secret=a/clients": "served", "auth-url=http://login.auth.svc.cluster.local:4180/auth": "served", "proxy-body-size=0": "served", "server-snippet= ": "served",
 	} {
 		name, value, _ := strings.Cut(annotation, "=")
@@ -58,6 +59,19 @@ func TestAGuardThatIsNotUnderstoodClosesOnlyItsIngress(t *testing.T) {
 		got := map[[3]bool]string{{true, false, false}: "closed", {false, true, true}: "warned", {false, true, false}: "failing", {false, false, true}: "served"}[[3]bool{s.Closed != "", len(s.Warnings) > 0, forwards(s)}]
 		if got != want || !forwards(all[1]) {
 			t.Errorf("%s is %s, want %s: %q, %q", annotation, got, want, s.Closed, s.Warnings)
+		}
+	}
+}
+
+func TestGuardsOfOtherControllersClose(t *testing.T) {
+	for key, closed := range map[string]bool{
+		"ingress.kubernetes.io/auth-url": true, "haproxy.org/allow-list": true, "traefik.ingress.kubernetes.io/router.middlewares": true,
+		"ingress.kubernetes.io/whitelist-source-range": false, "ingress.kubernetes.io/ssl-redirect": false, "example.org/auth-team": false,
+	} {
+		in := annotated("a", "whitelist-source-range", "192.0.2.1")
+		in.Annotations[key] = "x"
+		if s := translated(in).Served[0]; forwards(s) == closed {
+			t.Errorf("%s: %q", key, s.Closed)
 		}
 	}
 }
