@@ -196,7 +196,7 @@ var (
 	ruleOpensNothing = kind{"rule-opens-nothing", Warning, Policies, "fix the namespace name, or rejoin the cluster with a token that allows the namespace (see 'namespace-closed')"}
 	unknownService   = kind{"unknown-service", Warning, Policies, "fix the service name in the policy; 'hanse service list' shows the exported services"}
 
-	providerUnreachable = kind{"provider-unreachable", Error, Policies, "check that the listed nodes or clusters can reach the provider's jwksUrl, and that its certificate is signed by a public CA, a CA that the host trusts, or one in jwksRoots"}
+	providerUnreachable = kind{"provider-unreachable", Error, Policies, "check that the listed nodes or clusters can reach the provider's jwksUrl. An https server needs a certificate from a CA that the host trusts or that jwksRoots has; a service of the mesh must be exported to them, and allow hanse-system/agent"}
 	authorizerSilent    = kind{"authorizer-silent", Error, Policies, "check that the authorizer's workloads are running and that the target workloads may connect to them; 'hanse get externalauthorizers' shows its service"}
 
 	socketLB       = kind{"socket-lb", Warning, Proxies, "exempt pods from socket load balancing (Cilium: socketLB.hostNamespaceOnly=true; Calico: bpfConnectTimeLoadBalancing: Disabled), then restart the reported pods"}
