@@ -40,7 +40,7 @@ func Get(ctx context.Context, from string, config *tls.Config, timeout time.Dura
 		TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true,
 		DialContext: (&net.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
 	}
-	return get(ctx, from, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect})
+	return get(ctx, from, http.Header{}, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect})
 }
 
 // Dial returns an authenticated connection to the host and port of a URL.
@@ -50,14 +50,16 @@ type Dial func(ctx context.Context, address string) (net.Conn, error)
 func (dial Dial) Get(ctx context.Context, from string, timeout time.Duration) ([]byte, error) {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }}
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return get(ctx, from, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: stay})
+	// The server's sidecar would otherwise report https, and an issuer would name https URLs that it does not serve.
+	return get(ctx, from, http.Header{"X-Forwarded-Proto": {"http"}}, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: stay})
 }
 
-func get(ctx context.Context, from string, client *http.Client) ([]byte, error) {
+func get(ctx context.Context, from string, header http.Header, client *http.Client) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
 		return nil, err
 	}
+	request.Header = header
 	request.Header.Set("Accept", "application/jwk-set+json, application/json, */*;q=0.1")
 	response, err := client.Do(request)
 	if err != nil {

@@ -38,7 +38,11 @@ func TestKeysComeFromTheMesh(t *testing.T) {
 	routes.Handle("/moved", http.RedirectHandler(dex+"/keys", http.StatusFound))
 	routes.HandleFunc(policy.DiscoveryPath, func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintf(w, `{"jwks_uri": %q}`, dex+"/keys") })
 	i.answer = routes.ServeHTTP
-	service := httptest.NewServer(routes)
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Forwarded-Proto") == "http" {
+			routes.ServeHTTP(w, r)
+		}
+	}))
 	defer service.Close()
 	mesh := func(_ context.Context, address string) (net.Conn, error) {
 		if address != "dex.auth.svc.cluster.local:80" {
