@@ -3651,7 +3651,7 @@ type GatewayListenerTLSMode string
 
 // GatewayRequests defines model for GatewayRequests.
 type GatewayRequests struct {
-	// ForwardClientCertificate Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn and ssl-client-verify, and removes the client's own ssl-client-* headers
+	// ForwardClientCertificate Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn, ssl-client-issuer-dn and ssl-client-verify, and removes the client's own ssl-client-* headers
 	ForwardClientCertificate bool `json:"forwardClientCertificate,omitempty"`
 
 	// MergeSlashes Replaces adjacent slashes in the path with one, for policies, routes and backends

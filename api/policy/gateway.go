@@ -30,7 +30,7 @@ type GatewaySpec struct {
 // GatewayRequests holds the settings for all HTTP and HTTPS listeners of a Gateway.
 type GatewayRequests struct {
 	MergeSlashes             bool `json:"mergeSlashes,omitempty" doc:"Replaces adjacent slashes in the path with one, for policies, routes and backends"`
-	ForwardClientCertificate bool `json:"forwardClientCertificate,omitempty" doc:"Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn and ssl-client-verify, and removes the client's own ssl-client-* headers"`
+	ForwardClientCertificate bool `json:"forwardClientCertificate,omitempty" doc:"Passes a required client certificate on in the headers ssl-client-cert, ssl-client-subject-dn, ssl-client-issuer-dn and ssl-client-verify, and removes the client's own ssl-client-* headers"`
 }
 
 // GatewayClients describes the load balancers in front of an ingress.

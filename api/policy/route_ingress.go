@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -8,8 +9,8 @@ import (
 
 // IngressSettings are the parts of a Kubernetes Ingress for which a route has no fields. They apply to all rules of the RouteObject that is made of it.
 type IngressSettings struct {
-	// PortNames has, for each rule, the name of its backend's port, or is empty if that has a number.
-	PortNames []string
+	// Rules has an entry for each rule of the route.
+	Rules []IngressRule
 	// TLS makes the ingress connect to backends with TLS. Without a BackendTLSPolicy it does not verify them.
 	TLS bool
 	// Idle and MaxBody replace the settings of the backend's TrafficPolicy, unless they are zero.
@@ -21,6 +22,17 @@ type IngressSettings struct {
 	// Reserved describes the paths of an Ingress that keeps clients out in any way. No other route of the host may get another spelling of them.
 	Reserved []RequestMatch
 }
+
+// IngressRule is what a rule of an Ingress's route has no fields for.
+type IngressRule struct {
+	// PortName is the name of the backend's port; empty if that has a number.
+	PortName string
+	// Rank is the path as the Ingress has it. It stands for a regular expression that is made of it in the order of rules.
+	Rank string
+}
+
+// CompareRanks orders paths as ingress-nginx does: the longer one first, then the later one in the alphabet.
+func CompareRanks(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(b, a)) }
 
 // SameGuards reports whether two settings, which may be nil, admit the same clients.
 func (s *IngressSettings) SameGuards(o *IngressSettings) bool {

@@ -20,7 +20,7 @@ var edgeAndCart = []model.Workload{
 func TestURLOfAnIngressObject(t *testing.T) {
 	office := []string{"/office", "/office/*"}
 	route := func(name string, s policy.IngressSettings, m policy.HTTPRouteMatch) *policy.RouteObject {
-		s.PortNames = []string{""}
+		s.Rules = []policy.IngressRule{{}}
 		rule := policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{m}, BackendRefs: []policy.HTTPBackendRef{{Kind: policy.RefServiceImport, Name: "cart", Port: 8080}}}
 		return &policy.RouteObject{
 			Kind: policy.KindHTTPRoute, Namespace: "shop", Name: name, Ingress: &s, Rules: []policy.RouteObjectRule{{HTTPRouteRule: rule}},

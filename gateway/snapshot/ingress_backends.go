@@ -34,7 +34,7 @@ func (r *router) resolveAtIngress(at int, rule policy.HTTPRouteRule, parent *Ser
 		return r.resolve(at, rule, parent)
 	}
 	s := a.object.Ingress
-	a.portName = s.PortNames[at]
+	a.portName = s.Rules[at].PortName
 	one := r.resolve(at, rule, parent)
 	if one.Ingress = s; s.Login != nil && len(rule.BackendRefs) > 0 {
 		kind := r.kind

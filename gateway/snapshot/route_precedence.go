@@ -56,11 +56,12 @@ func (r *router) shadowed(ranked []rankedRule) {
 // compare orders rules as Gateway API says: the more specific match first, then the older route, then its name, then the place in the route. Gateway
 // API leaves regular expressions open; they come after exact paths. For equal matches, an object comes before a document of any age.
 func (r rankedRule) compare(o rankedRule) int {
-	kind, length := rank(r.Match)
-	otherKind, otherLength := rank(o.Match)
+	kind, length := r.rank()
+	otherKind, otherLength := o.rank()
 	return cmp.Or(
 		cmp.Compare(kind, otherKind),
 		cmp.Compare(otherLength, length),
+		policy.CompareRanks(r.ingressRank(), o.ingressRank()),
 		cmp.Compare(min(1, len(o.Match.Method)), min(1, len(r.Match.Method))),
 		cmp.Compare(len(o.Match.Headers), len(r.Match.Headers)),
 		cmp.Compare(len(o.Match.QueryParams), len(r.Match.QueryParams)),
@@ -73,14 +74,24 @@ func (r rankedRule) compare(o rankedRule) int {
 	)
 }
 
+// ingressRank returns the path of an Ingress that the rule's regular expression is made of; empty for any other rule.
+func (r rankedRule) ingressRank() string {
+	if r.Ingress == nil {
+		return ""
+	} else if kind, _ := r.Match.PathMatch(); kind != policy.MatchRegularExpression {
+		return ""
+	}
+	return r.Ingress.Rules[r.Number-1].Rank
+}
+
 // rank returns the place of a match by its kind, and how long it is among those of one kind.
-func rank(m policy.HTTPRouteMatch) (kind, length int) {
-	name, path := m.PathMatch()
+func (r rankedRule) rank() (kind, length int) {
+	name, path := r.Match.PathMatch()
 	switch name {
 	case policy.MatchExact:
 		return 0, len(path)
 	case policy.MatchRegularExpression:
-		return 1, len(path)
+		return 1, len(cmp.Or(r.ingressRank(), path))
 	case policy.MatchPathPrefix:
 		if path != "/" {
 			return 2, len(path)

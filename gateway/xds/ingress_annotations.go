@@ -33,14 +33,15 @@ function envoy_on_request(request)
   local function expanded(name) return (settings:get(name):gsub("%$([%a_]+)", values)) end
   local vouched, check, forged = settings:get("headers"), {}, {}
   for name, value in pairs(headers) do
-    if vouched[name:gsub("_", "-")] then forged[#forged + 1] = name end
-    if name:sub(1, 1) ~= ":" and not unsent[name] then
+    if vouched[name:gsub("[_.]", "-")] then forged[#forged + 1] = name end
+    if name:match("^[%w-]+$") and not unsent[name] then
       check[name] = check[name] and check[name] .. (name == "cookie" and "; " or ", ") .. value or value
     end
   end
   local address = request:streamInfo():downstreamRemoteAddress():gsub(":%d+$", ""):gsub("[%[%]]", "")
   check[":method"], check[":authority"], check[":path"] = "GET", expanded("host"), expanded("path")
   check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
+  check["x-original-uri"], check["x-scheme"] = uri, scheme
   check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
   local signIn = expanded("signIn")
   local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
@@ -99,6 +100,17 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 	maps.Copy(filters, r.GetTypedPerFilterConfig())
 	r.TypedPerFilterConfig = filters
 	return r
+}
+
+// guardHeaders keeps clients from setting the headers that applications behind ingress-nginx trust. verified is set if they have certificates.
+func guardHeaders(host *routev3.VirtualHost, verified bool) {
+	host.RequestHeadersToRemove = []string{"proxy"}
+	for i, h := range clientCertificateHeaders() {
+		host.RequestHeadersToRemove = append(host.RequestHeadersToRemove, policy.HeaderSpellings(h.GetHeader().GetKey())...)
+		if verified && i > 0 { // The first one is the whole certificate.
+			host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, h)
+		}
+	}
 }
 
 // reservePaths makes a virtual host deny the result of snapshot.IngressHost.Reserved.

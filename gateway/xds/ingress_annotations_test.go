@@ -96,6 +96,7 @@ func TestIngressObjectsRouteAsInNginx(t *testing.T) {
 		ingressObject("api.example", "", "", "Prefix /api/v2/long/enough next", "Prefix / cart"),
 		ingressObject("api.example", "use-regex: 'true'", "", "ImplementationSpecific /broken(?!x) echo"),
 		ingressObject("tls.example", "backend-protocol: HTTPS", "defaultBackend: {service: {name: gone, port: {number: 80}}}", "Prefix /own own"),
+		ingressObject("spa.example", "rewrite-target: /", "", "Prefix / echo"),
 		ingressObject("old.example", "permanent-redirect: 'https://new.example$request_uri'", "", "Prefix / cart"),
 	)
 	for _, c := range []struct {
@@ -109,6 +110,7 @@ func TestIngressObjectsRouteAsInNginx(t *testing.T) {
 		{visit{host: "api.example", path: "/broken"}, "500"}, {visit{host: "api.example", path: "/other"}, "200 cart"},
 		{visit{host: "api.example", path: "/api", headers: []string{"Content-Length: 2000", "", strings.Repeat("a", 1996)}}, "413"},
 		{visit{host: "tls.example", path: "/own"}, "200 tls.example /own true"}, {visit{host: "tls.example"}, "503"},
+		{visit{host: "spa.example", path: "/main.js"}, "200 spa.example /main.js false"},
 		{visit{host: "old.example", path: "/x?y"}, "301 https://new.example/x?y"},
 	} {
 		e.want(e.get, c.visit, c.want)
@@ -167,6 +169,41 @@ func TestAnnotationsGuardOnlyTheirOwnIngress(t *testing.T) {
 	// Without the login proxy's Ingress, the application at / must not be asked.
 	e.serveIngresses(guards...)
 	e.want(e.get, user, "500")
+}
+
+// In each case, ingress-nginx gives the request to the guarded Ingress, which is the younger one.
+func TestNoRouteOutranksAGuard(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	const guard, regex, fallback = "whitelist-source-range: 192.0.2.1, ", "use-regex: 'true'", "defaultBackend: {service: {name: next, port: {number: 80}}}"
+	var ingresses []string
+	wanted := map[*visit]string{}
+	for i, c := range []struct{ open, spec, openPath, guarded, guardedPath, path, want string }{
+		{regex, "", "/api/(.*)", guard, "Prefix /api/ops/", "/api/ops/x", "403"},
+		{regex, "", "/(.*)", guard, "ImplementationSpecific /api/v[0-9]+/internal", "/api/v1/internal", "403"},
+		{regex, "", "/(.*)", guard, "Prefix /admin", "/ADMIN/x", "403"},
+		{regex, "", "/(.*)", guard, "Exact /metrics", "/metrics/", "403"},
+		{regex, "", "/admin(.*)", regex, "ImplementationSpecific /admin/(?!health).*", "/admin/x", "500"},
+		{"", fallback, "/other", guard, "Prefix /", "/secret", "403"},
+		// The login proxy's path is rewritten, and the application at / must not be asked instead.
+		{"rewrite-target: /$1", "", "/oauth2/(.*)", "auth-url: 'https://$host/oauth2/auth'", "Prefix /secret", "/secret", "500"},
+	} {
+		host := fmt.Sprint("h", i, ".example")
+		ingresses = append(ingresses, ingressObject(host, c.open, c.spec, "ImplementationSpecific "+c.openPath+" next"), ingressObject(host, c.guarded, "", c.guardedPath+" cart"))
+		wanted[&visit{host: host, path: c.path}] = c.want
+	}
+	e.serveIngresses(append(ingresses, ingressObject("h6.example", "", "", "Prefix /oauth2 next"))...)
+	for v, want := range wanted {
+		e.want(e.get, *v, want)
+	}
+}
+
+func TestAnIngressReportsTheVerifiedCertificate(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	e.serveIngresses(ingressObject("shop.example", "auth-tls-secret: clients", "tls: [{secretName: site}]", "Prefix / cart"))
+	got := e.want(e.getAs(e.ca), visit{path: "/headers", headers: []string{"Ssl-Client-Subject-Dn: forged", "Ssl_Client_Verify: forged", "Proxy: forged"}}, "Ssl-Client-Verify: SUCCESS")
+	if strings.Contains(got, "forged") {
+		t.Errorf("the application got:\n%s", got)
+	}
 }
 
 func TestAnOlderEnvoyClosesGuardedIngresses(t *testing.T) {

@@ -43,7 +43,8 @@ func originHeaders(clients policy.GatewayClients, port int32, encrypted bool) []
 // clientCertificateHeaders returns the headers with a verified client certificate, which is URL-encoded PEM. A backend's sidecar replaces identityHeader.
 func clientCertificateHeaders() []*corev3.HeaderValueOption {
 	return []*corev3.HeaderValueOption{
-		setHeader("ssl-client-cert", "%DOWNSTREAM_PEER_CERT%"), setHeader("ssl-client-subject-dn", "%DOWNSTREAM_PEER_SUBJECT%"), setHeader("ssl-client-verify", "SUCCESS"),
+		setHeader("ssl-client-cert", "%DOWNSTREAM_PEER_CERT%"), setHeader("ssl-client-subject-dn", "%DOWNSTREAM_PEER_SUBJECT%"),
+		setHeader("ssl-client-issuer-dn", "%DOWNSTREAM_PEER_ISSUER%"), setHeader("ssl-client-verify", "SUCCESS"),
 	}
 }
 

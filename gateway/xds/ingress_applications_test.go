@@ -42,26 +42,28 @@ func TestMergedSlashesHoldForPoliciesAndRoutes(t *testing.T) {
 	e.want(e.get, visit{path: "/api/v1//admin"}, "403")
 }
 
+// getAs returns a client for shop.example with a certificate of a CA.
+func (e *edge) getAs(a *authority) func(visit) string {
+	return func(v visit) string {
+		conn, err := tls.Dial("tcp", loopback(e.secure), a.dialer(e.T, "shop.example", webID))
+		if err != nil {
+			return err.Error()
+		}
+		defer func() { _ = conn.Close() }()
+		return answerOn(conn, v)
+	}
+}
+
 func TestADocumentRequiresAndForwardsClientCertificates(t *testing.T) {
 	clients := newAuthority(t, "clients.example")
 	secure := "{name: https, protocol: HTTPS, port: $SECURE, tls: {certificateRefs: [{name: site}], clientCA: " + strconv.Quote(string(pemtext.Encode(clients.bundle().Roots...))) + "}}"
 	e := startEdge(t, gatewayWith("requests: {forwardClientCertificate: true}", plainListener, secure), toCart)
 	forged := visit{path: "/headers", headers: []string{"Ssl-Client-Verify: forged", "Ssl_Client_Cert: forged"}}
-	as := func(a *authority) func(visit) string {
-		return func(v visit) string {
-			conn, err := tls.Dial("tcp", loopback(e.secure), a.dialer(t, "shop.example", webID))
-			if err != nil {
-				return err.Error()
-			}
-			defer func() { _ = conn.Close() }()
-			return answerOn(conn, v)
-		}
-	}
-	got := e.want(as(clients), forged, "Ssl-Client-Verify: SUCCESS", "Ssl-Client-Cert: -----BEGIN%20CERTIFICATE") + e.want(e.get, forged, "200")
+	got := e.want(e.getAs(clients), forged, "Ssl-Client-Verify: SUCCESS", "Ssl-Client-Cert: -----BEGIN%20CERTIFICATE") + e.want(e.get, forged, "200")
 	if strings.Contains(got, "forged") || strings.Count(got, "SUCCESS") != 1 {
 		t.Errorf("the application got:\n%s", got)
 	}
-	e.want(as(e.ca), forged, "closed")
+	e.want(e.getAs(e.ca), forged, "closed")
 	e.want(e.get, visit{sni: "shop.example"}, "closed")
 }
 

@@ -56,7 +56,7 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 		default:
 			access, verified = in.Access[i], l.ClientCA != "" && !l.ClientOptional
 			for _, name := range use(b, hostNamesInput{key}) {
-				host := ingressHost{hostInput{key, name}, r.port, in.Gateway.BackendCertificate, routesByVouched(use(b, hostInput{key, name}), access), large, r.client}
+				host := ingressHost{hostInput{key, name}, r.port, in.Gateway.BackendCertificate, routesByVouched(use(b, hostInput{key, name}), access), large, verified, in.Gateway.Requests.ForwardClientCertificate, r.client}
 				hosts, rerouted = append(hosts, use(b, host)), rerouted || host.rerouted
 			}
 		}
@@ -103,6 +103,8 @@ type ingressHost struct {
 	rerouted bool
 	// large is the result of manyRules.
 	large bool
+	// verified is set if clients need a certificate, and forwarded if the Gateway passes that on.
+	verified, forwarded bool
 	client
 }
 
@@ -121,6 +123,9 @@ func (h ingressHost) build(b *builder) *Resource {
 			}
 			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
 		}
+	}
+	if !h.forwarded && slices.ContainsFunc(use(b, h.host).Rules, func(r snapshot.CallRule) bool { return r.Ingress != nil }) {
+		guardHeaders(host, h.verified)
 	}
 	if h.routeFilters {
 		reservePaths(host, use(b, h.host).Reserved())

@@ -21,9 +21,7 @@ const nginxPrefix = "nginx.ingress.kubernetes.io/"
 
 // annotations are those of an Ingress that have an effect.
 type annotations struct {
-	settings policy.IngressSettings
-	// ignored is set for an Ingress that gets no routes.
-	ignored                          bool
+	settings                         policy.IngressSettings
 	expressions, forceRedirect, grpc bool
 	sslRedirect                      *bool
 	rewrite, upstreamHost            string
@@ -37,7 +35,7 @@ type annotations struct {
 }
 
 // protective matches the annotations without which an application could be exposed. One that is not understood closes its Ingress.
-var protective = regexp.MustCompile(`^(auth-|limit-|global-rate-limit|modsecurity-|enable-modsecurity|enable-owasp|proxy-ssl-|ssl-passthrough|satisfy|backend-protocol)|(-snippet|-source-range)$`)
+var protective = regexp.MustCompile(`^(auth-|limit-|global-rate-limit|modsecurity-|enable-modsecurity|enable-owasp|proxy-ssl-|ssl-passthrough|satisfy|backend-protocol|rewrite-target|(permanent|temporal)-redirect$)|(-snippet|-source-range)$`)
 
 // foreignGuard matches such annotations of other controllers, and captures the name.
 var foreignGuard = regexp.MustCompile(`^(?:(?:[a-z.]+\.)?ingress\.kubernetes\.io|haproxy\.org|haproxy-ingress\.github\.io|nginx\.(?:org|com)|konghq\.com)/` +
@@ -47,11 +45,12 @@ var foreignGuard = regexp.MustCompile(`^(?:(?:[a-z.]+\.)?ingress\.kubernetes\.io
 func (s *Served) readAnnotations() bool {
 	own := map[string]string{}
 	for key, value := range s.Annotations {
-		if name, ok := strings.CutPrefix(key, nginxPrefix); ok && strings.TrimSpace(value) != "" {
+		// An empty list of allowed clients, as from an unset Helm value, allows none in ingress-nginx either.
+		if name, ok := strings.CutPrefix(key, nginxPrefix); ok && (strings.TrimSpace(value) != "" || strings.HasSuffix(name, "list-source-range") && name != "denylist-source-range") {
 			own[name] = strings.TrimSpace(value)
 		}
 	}
-	if s.ignored = isTrue(own["canary"]); s.ignored {
+	if isTrue(own["canary"]) {
 		s.warn("A canary Ingress gets no requests: use a Rollout, or an HTTPRoute with weights")
 		return false
 	}
@@ -94,9 +93,11 @@ func (s *Served) read(name, value string) (err error) {
 	case "force-ssl-redirect":
 		s.forceRedirect = isTrue(value)
 	case "use-regex":
-		s.expressions = s.expressions || isTrue(value)
+		s.expressions = isTrue(value)
 	case "rewrite-target":
-		s.rewrite, s.expressions = value, true
+		if s.rewrite = value; nginxVariable.MatchString(value) {
+			err = errors.New("must have no variables but $1 to $9")
+		}
 	case "upstream-vhost":
 		s.upstreamHost = value
 	case "permanent-redirect", "temporal-redirect":
@@ -194,13 +195,14 @@ func size(text string) (int32, error) {
 }
 
 func redirectTo(text string, status int32) (*policy.HTTPRequestRedirectFilter, error) {
+	text, samePath := strings.CutSuffix(text, "$request_uri")
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.RawQuery != "" || strings.Contains(strings.TrimSuffix(text, "$request_uri"), "$") {
-		return nil, errors.New("must be a URL without a query, and with no variable but $request_uri at its end")
+	if err != nil || u.Host == "" && !strings.HasPrefix(text, "/") || u.RawQuery != "" || strings.Contains(text, "$") || samePath && u.Path != "" {
+		return nil, errors.New("must be a URL or a path without a query, and with no variable but $request_uri as its whole path")
 	}
 	port, _ := strconv.ParseUint(u.Port(), 10, 16)
-	f := &policy.HTTPRequestRedirectFilter{Scheme: u.Scheme, Hostname: strings.TrimSuffix(u.Hostname(), "$request_uri"), Port: int32(port), StatusCode: status}
-	if !strings.HasSuffix(text, "$request_uri") {
+	f := &policy.HTTPRequestRedirectFilter{Scheme: u.Scheme, Hostname: u.Hostname(), Port: int32(port), StatusCode: status}
+	if !samePath {
 		f.Path = &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: cmp.Or(u.EscapedPath(), "/")}
 	}
 	return f, nil
@@ -225,14 +227,15 @@ func (s *Served) readCORS(own map[string]string) {
 	}
 }
 
-var groupReference = regexp.MustCompile(`\$[1-9]`)
+var groupReference, nginxVariable = regexp.MustCompile(`\$[1-9]`), regexp.MustCompile(`\$[{a-z]`)
 
 // filters returns those of the rule for a match.
-func (s *Served) filters(m policy.HTTPRouteMatch) (out []policy.HTTPRouteFilter) {
+func (l *location) filters(m policy.HTTPRouteMatch) (out []policy.HTTPRouteFilter) {
+	s := l.of
 	if s.redirect != nil {
 		return []policy.HTTPRouteFilter{{Type: policy.FilterRedirect, RequestRedirect: s.redirect}}
 	}
-	if s.rewrite != "" {
+	if l.rewrites() {
 		path := &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: s.rewrite}
 		// In nginx, a group that the path lacks is empty.
 		path.ReplaceFullPath = cmp.Or(groupReference.ReplaceAllString(path.Substitution(m), ""), "/")

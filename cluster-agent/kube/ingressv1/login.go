@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	networkingv1 "k8s.io/api/networking/v1"
-
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -53,39 +51,21 @@ func (t *Translation) login(s *Served, host string) *policy.Login {
 	}
 	// The check goes straight to the backend to which the URL would lead. The root of the application's own host does not count: while the login proxy's
 	// Ingress is missing, an application there might allow every request with a 200.
-	least := 0
-	if slices.Contains(s.hosts(), host) {
-		least = 1
-	}
-	for _, other := range t.Served {
-		if b, length := other.backendFor(host, l.Path); b != nil && length >= least {
-			l.Backend.Name, l.Backend.Namespace, l.Backend.Port, l.PortName, least = b.Name, other.Namespace, b.Port.Number, b.Port.Name, length+1
-		}
-	}
-	if l.Backend.Name == "" {
+	path, _, _ := strings.Cut(l.Path, "?")
+	to := t.servers[host].winner(path)
+	if to == nil || !to.passesOn() || to.stem() == "/" && slices.Contains(s.hosts(), host) {
 		s.close("annotation %sauth-url must lead to http://SERVICE.NAMESPACE.svc, or to an Ingress of this class without a login, a rewrite or TLS to its backend", nginxPrefix)
 		return nil
 	}
+	b := to.backend.Service
+	l.Backend.Name, l.Backend.Namespace, l.Backend.Port, l.PortName = b.Name, to.of.Namespace, b.Port.Number, b.Port.Name
 	return l
 }
 
-// backendFor returns the Service for the longest prefix of a path, and its length, if the Ingress passes requests on as they are.
-func (s *Served) backendFor(host, path string) (out *networkingv1.IngressServiceBackend, longest int) {
-	if s.ignored || s.authURL != "" || s.expressions || s.settings.TLS {
-		return nil, 0
-	}
-	longest = -1
-	for _, rule := range s.Spec.Rules {
-		if rule.Host != host || rule.HTTP == nil {
-			continue
-		}
-		for _, p := range rule.HTTP.Paths {
-			if prefix := strings.TrimSuffix(p.Path, "/"); len(prefix) > longest && strings.HasPrefix(strings.Replace(path, "?", "/", 1)+"/", prefix+"/") {
-				out, longest = p.Backend.Service, len(prefix)
-			}
-		}
-	}
-	return out, longest
+// passesOn reports whether the location sends requests to a Service as they are.
+func (l *location) passesOn() bool {
+	_, invalid := l.pattern()
+	return invalid == nil && l.backend.Service != nil && !l.rewrites() && l.of.authURL == "" && l.of.redirect == nil && !l.of.settings.TLS && !l.of.grpc
 }
 
 // withReturn adds the address of the request to that of a sign-in page, as ingress-nginx does.

@@ -11,64 +11,174 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-func typeOf(p networkingv1.HTTPIngressPath) networkingv1.PathType {
-	return ptr.Deref(p.PathType, networkingv1.PathTypeImplementationSpecific)
+const acmePath = "/.well-known/acme-challenge"
+
+// pathKind is a way to compare a request's path.
+type pathKind int
+
+const (
+	exact pathKind = iota
+	// prefix matches whole segments, as Kubernetes specifies.
+	prefix
+	// textPrefix also matches within a segment, as ImplementationSpecific does in ingress-nginx: /admin matches /admin.php.
+	textPrefix
+	// expression is a regular expression for the beginning of the path, in any case.
+	expression
+)
+
+// location is a path of an Ingress at one of its hosts.
+type location struct {
+	of      *Served
+	host    string
+	path    string
+	kind    pathKind
+	backend networkingv1.IngressBackend
+	// fallback is set for a default backend.
+	fallback bool
 }
 
-// isTextPrefix reports whether a path also matches within a segment, as in nginx: /admin matches /admin.php.
-func isTextPrefix(p networkingv1.HTTPIngressPath) bool {
-	return typeOf(p) == networkingv1.PathTypeImplementationSpecific && p.Path != "" && !strings.HasSuffix(p.Path, "/") && !strings.HasPrefix(p.Path, acmePath)
-}
-
-// match returns the match for a path. As in ingress-nginx, one regular expression makes all prefixes of its host expressions, of which the longest wins.
-func (t *Translation) match(s *Served, host string, p networkingv1.HTTPIngressPath) (m policy.HTTPRouteMatch) {
-	path, kind := cmp.Or(p.Path, "/"), typeOf(p)
-	switch {
-	case kind == networkingv1.PathTypeExact:
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchExact, Value: path}
-	case s.expressions && p.Path != "":
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: "(?i)(?:" + path + ").*"}
-		if _, err := regexp.Compile(path); err != nil {
-			m.Path.Value = path // An invalid rule keeps the requests with its literal beginning, and without one would take all.
+// locations returns those of an Ingress. As in ingress-nginx, a default backend serves the hosts of its own Ingress, and only without rules all others.
+func (s *Served) locations() (out []*location) {
+	for _, rule := range s.Spec.Rules {
+		for _, p := range ptr.Deref(rule.HTTP, networkingv1.HTTPIngressRuleValue{}).Paths {
+			l := &location{of: s, host: rule.Host, path: cmp.Or(p.Path, "/"), kind: prefix, backend: p.Backend}
+			switch declared := ptr.Deref(p.PathType, networkingv1.PathTypeImplementationSpecific); {
+			case declared == networkingv1.PathTypeExact:
+				l.kind = exact
+			case s.expressions || l.rewrites():
+				l.kind = expression
+			// A challenge comes and goes, and must not change how its host is routed.
+			case declared == networkingv1.PathTypeImplementationSpecific && !strings.HasSuffix(l.path, "/") && !l.isChallenge():
+				l.kind = textPrefix
+			}
+			out = append(out, l)
 		}
-	// The next two are as long as the expression for the same path.
-	case isTextPrefix(p):
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: "(?:)(?:" + regexp.QuoteMeta(path) + ").*"}
-	case t.byExpression[host] && path != "/":
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: "(?:" + regexp.QuoteMeta(strings.TrimSuffix(path, "/")) + ")(/.*)?"}
-	default:
-		m.Path = &policy.HTTPPathMatch{Type: policy.MatchPathPrefix, Value: path}
 	}
-	if !s.expressions && strings.ContainsAny(path, "*(") {
-		s.warn("Path %s is taken literally: remove a final *, or set %suse-regex", path, nginxPrefix)
-	}
-	// Unlike in Gateway API, a wildcard stands for one label.
-	if suffix, wildcard := strings.CutPrefix(host, policy.Any); wildcard {
-		m.Headers = []policy.HTTPValueMatch{{Name: "host", Type: policy.MatchRegularExpression, Value: "(?i)[^.]+" + regexp.QuoteMeta(suffix) + "(:[0-9]+)?"}}
-	}
-	return m
-}
-
-// spellings returns the requests that some application reads as one of the paths, although they are spelled differently. Of a regular expression, only the
-// literal beginning counts.
-func (s *Served) spellings(paths []networkingv1.HTTPIngressPath) (out []policy.RequestMatch) {
-	add := func(patterns ...string) { out = append(out, policy.RequestMatch{Paths: patterns, NotPaths: patterns}) }
-	for _, p := range paths {
-		path, exact := p.Path, typeOf(p) == networkingv1.PathTypeExact
-		if s.expressions && !exact {
-			path = literalStart.FindString(strings.TrimPrefix(path, "^"))
-		}
-		switch stem := strings.TrimSuffix(path, "/"); {
-		case exact || stem == "":
-			add(cmp.Or(path, "/"))
-		case stem == path && (s.expressions || isTextPrefix(p)):
-			add(stem + "*")
-			fallthrough
-		default:
-			add(stem, stem+"/*")
+	if b := s.Spec.DefaultBackend; b != nil {
+		for _, host := range s.hosts() {
+			out = append(out, &location{of: s, host: host, path: "/", kind: prefix, backend: *b, fallback: true})
 		}
 	}
 	return out
 }
 
+// rewrites reports whether rewrite-target applies. ingress-nginx ignores one that equals the path, and many charts have / for both.
+func (l *location) rewrites() bool { return l.of.rewrite != "" && l.of.rewrite != l.path }
+
+func (l *location) isChallenge() bool { return strings.HasPrefix(l.path, acmePath) }
+
+func (l *location) looksLikeExpression() bool { return strings.ContainsAny(l.path, `*+?([|\^$`) }
+
+// server is the locations of all Ingresses for one host.
+type server []*location
+
+func (all server) has(kind pathKind) bool {
+	for _, l := range all {
+		if l.kind == kind {
+			return true
+		}
+	}
+	return false
+}
+
+// settle applies what the locations mean for each other, as in ingress-nginx: one expression makes others expressions too, and a path / replaces the
+// default backend.
+func (all server) settle() (out server) {
+	expressions, root := all.has(expression), false
+	for _, l := range all {
+		root = root || !l.fallback && l.kind != exact && l.path == "/"
+	}
+	for _, l := range all {
+		if l.kind != exact && l.kind != expression && l.looksLikeExpression() {
+			if expressions {
+				l.kind = expression
+			} else {
+				l.of.warn("Path %s is taken literally: remove a final *, or set %suse-regex", l.path, nginxPrefix)
+			}
+		}
+		if !l.fallback || !root {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
+// rank returns the text by which ingress-nginx orders the location: see policy.IngressRule.
+func (l *location) rank() string {
+	if l.kind == prefix {
+		return strings.TrimSuffix(l.path, "/") + "/"
+	}
+	return l.path
+}
+
 var literalStart = regexp.MustCompile(`^/[-\w/]*`)
+
+// stem returns the text with which all the location's paths begin.
+func (l *location) stem() string {
+	if l.kind == expression {
+		return cmp.Or(literalStart.FindString(strings.TrimPrefix(l.path, "^")), "/")
+	}
+	return l.path
+}
+
+// pattern returns a regular expression for the location's paths. If its own is invalid, that covers all which begin like them.
+func (l *location) pattern() (_ string, invalid error) {
+	switch l.kind {
+	case exact:
+		return regexp.QuoteMeta(l.path), nil
+	case prefix:
+		return regexp.QuoteMeta(strings.TrimSuffix(l.path, "/")) + "(?:/.*)?", nil
+	case textPrefix:
+		return regexp.QuoteMeta(l.path) + ".*", nil
+	}
+	if _, invalid = regexp.Compile(l.path); invalid != nil {
+		return "(?i)" + l.stem() + ".*", invalid
+	}
+	return "(?i)(?:" + l.path + ").*", nil
+}
+
+// match returns the match for a location. A route's expressions precede its prefixes, so one expression makes all prefixes of the host expressions.
+func (all server) match(l *location) (m policy.HTTPRouteMatch) {
+	switch pattern, _ := l.pattern(); {
+	case l.kind == exact:
+		m.Path = &policy.HTTPPathMatch{Type: policy.MatchExact, Value: l.path}
+	case l.kind == prefix && (l.path == "/" || !all.has(expression) && !all.has(textPrefix)):
+		m.Path = &policy.HTTPPathMatch{Type: policy.MatchPathPrefix, Value: l.path}
+	default:
+		m.Path = &policy.HTTPPathMatch{Type: policy.MatchRegularExpression, Value: pattern}
+	}
+	// Unlike in Gateway API, a wildcard stands for one label.
+	if suffix, wildcard := strings.CutPrefix(l.host, policy.Any); wildcard {
+		m.Headers = []policy.HTTPValueMatch{{Name: "host", Type: policy.MatchRegularExpression, Value: "(?i)[^.]+" + regexp.QuoteMeta(suffix) + "(:[0-9]+)?"}}
+	}
+	return m
+}
+
+// winner returns the location that gets a path; nil if none does.
+func (all server) winner(path string) (best *location) {
+	for _, l := range all {
+		pattern, _ := l.pattern()
+		if matched, _ := regexp.MatchString("^(?:"+pattern+")$", path); !matched {
+			continue
+		} else if l.kind == exact {
+			return l
+		} else if best == nil || policy.CompareRanks(l.rank(), best.rank()) < 0 {
+			best = l
+		}
+	}
+	return best
+}
+
+// spellings returns the requests that some application reads as one of the location's, although they are spelled differently.
+func (l *location) spellings() (out []policy.RequestMatch) {
+	add := func(patterns ...string) { out = append(out, policy.RequestMatch{Paths: patterns, NotPaths: patterns}) }
+	stem := strings.TrimSuffix(l.stem(), "/")
+	if l.kind == exact || stem == "" {
+		add(l.stem())
+		return out
+	}
+	if add(stem, stem+"/*"); l.kind != prefix && stem == l.stem() {
+		add(stem + "*")
+	}
+	return out
+}

@@ -45,8 +45,9 @@ type Translation struct {
 	// Listeners has one for each host with a certificate.
 	Listeners []policy.ListenerObject
 	Served    []*Served
-	// secure has the hosts that have TLS, and byExpression those with a regular expression among their paths.
-	secure, byExpression map[string]bool
+	// secure has the hosts that have TLS.
+	secure  map[string]bool
+	servers map[string]server
 }
 
 // Set returns the ListenerSet that stands for the Ingresses of the Gateway. No object can have its name.
@@ -56,20 +57,34 @@ func (t *Translation) Set() model.ServiceKey {
 
 // Translate takes the Ingresses in their order of precedence, the oldest first.
 func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
-	t.secure, t.byExpression = map[string]bool{}, map[string]bool{}
+	t.secure, t.servers = map[string]bool{}, map[string]server{}
+	var active []*Served
 	for _, in := range ingresses {
 		s := &Served{Ingress: in}
 		if t.Served = append(t.Served, s); !s.readAnnotations() {
 			continue
 		}
+		active = append(active, s)
 		t.addListeners(s)
-		for _, rule := range in.Spec.Rules {
-			t.byExpression[rule.Host] = t.byExpression[rule.Host] || s.expressions || rule.HTTP != nil && slices.ContainsFunc(rule.HTTP.Paths, isTextPrefix)
+		for _, l := range s.locations() {
+			t.servers[l.host] = append(t.servers[l.host], l)
 		}
 	}
-	for _, s := range t.Served {
-		if !s.ignored {
-			t.addRoutes(s)
+	for host, all := range t.servers {
+		t.servers[host] = all.settle()
+	}
+	for _, s := range active {
+		for _, host := range s.hosts() {
+			s.Routes = append(s.Routes, t.route(s, host))
+		}
+		if s.Closed != "" {
+			t.closeHosts(s)
+		}
+	}
+	// The rules come last, because all steps before can close an Ingress.
+	for _, s := range active {
+		for i, host := range s.hosts() {
+			t.addRules(s, s.Routes[i], host)
 		}
 	}
 }
@@ -89,6 +104,9 @@ func (s *Served) hosts() (out []string) {
 		if !slices.Contains(out, rule.Host) {
 			out = append(out, rule.Host)
 		}
+	}
+	if len(out) == 0 && s.Spec.DefaultBackend != nil {
+		return []string{""}
 	}
 	return out
 }
@@ -134,6 +152,9 @@ func (t *Translation) addListener(s *Served, host string, certificate policy.Cer
 		if ref := older.TLS.CertificateRefs[0]; ref != certificate {
 			s.warn("Host %s has the certificate of an older Ingress", host)
 		}
+		if older.TLS.CertificateRefs[0].Namespace == s.Namespace {
+			older.ClientCA = cmp.Or(older.ClientCA, s.clientRoots)
+		}
 		return
 	}
 	t.Listeners = append(t.Listeners, policy.ListenerObject{Set: t.Set(), Namespaces: []string{policy.Any}, ClientCA: s.clientRoots, GatewayListener: policy.GatewayListener{
@@ -155,7 +176,7 @@ func (t *Translation) parents(s *Served, host string) []policy.RouteParent {
 			set.SectionName = host
 			return []policy.RouteParent{set}
 		}
-		s.close("host %q needs an entry in spec.tls with a Secret, and the same auth-tls-secret in its oldest Ingress", host)
+		s.close("host %q needs an entry in spec.tls with a Secret, and no older Ingress with another auth-tls-secret or of another namespace", host)
 	}
 	if slices.ContainsFunc(t.Listeners, func(l policy.ListenerObject) bool {
 		return host == "" || len(model.CommonHosts(l.Hostname, []string{host})) > 0
@@ -163,52 +184,6 @@ func (t *Translation) parents(s *Served, host string) []policy.RouteParent {
 		return []policy.RouteParent{own, set}
 	}
 	return []policy.RouteParent{own}
-}
-
-func (t *Translation) addRoutes(s *Served) {
-	hosts, paths := s.hosts(), map[string][]networkingv1.HTTPIngressPath{}
-	for _, rule := range s.Spec.Rules {
-		paths[rule.Host] = append(paths[rule.Host], ptr.Deref(rule.HTTP, networkingv1.HTTPIngressRuleValue{}).Paths...)
-	}
-	// As in ingress-nginx, a default backend serves the hosts of its own Ingress, and only without rules all others.
-	if b := s.Spec.DefaultBackend; b != nil {
-		if len(hosts) == 0 {
-			hosts = []string{""}
-		}
-		for _, host := range hosts {
-			paths[host] = append(paths[host], networkingv1.HTTPIngressPath{Backend: *b})
-		}
-	}
-	for _, host := range hosts {
-		s.Routes = append(s.Routes, t.route(s, host))
-	}
-	// The rules come last, because any host can close all.
-	for i, host := range hosts {
-		for _, p := range paths[host] {
-			t.addRules(s, s.Routes[i], host, p)
-		}
-		if s.Closed != "" || s.Routes[i].Ingress.Guards() {
-			s.Routes[i].Ingress.Reserved = s.spellings(paths[host])
-		}
-		if s.Routes[i].Parents[0].SectionName != "" {
-			s.Routes = append(s.Routes, t.unverified(s, *s.Routes[i], host, paths[host]))
-		}
-	}
-}
-
-// unverified returns the twin of a route with client certificates for all other listeners, where another route would otherwise get its requests.
-func (t *Translation) unverified(s *Served, o policy.RouteObject, host string, paths []networkingv1.HTTPIngressPath) *policy.RouteObject {
-	o.Name, o.Parents, o.Rules, o.Granted = o.Name+":redirect", []policy.RouteParent{t.ownListeners()}, nil, nil
-	o.Ingress = &policy.IngressSettings{Reserved: s.spellings(paths)}
-	for _, p := range paths {
-		addRule(s, &o, toHTTPS(t.match(s, host, p)), "", "")
-	}
-	return &o
-}
-
-func toHTTPS(m policy.HTTPRouteMatch) policy.HTTPRouteRule {
-	redirect := policy.HTTPRouteFilter{Type: policy.FilterRedirect, RequestRedirect: &policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 308}}
-	return policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{m}, Filters: []policy.HTTPRouteFilter{redirect}}
 }
 
 // route returns the route for a host, without rules.
@@ -226,36 +201,81 @@ func (t *Translation) route(s *Served, host string) *policy.RouteObject {
 	return o
 }
 
-const acmePath = "/.well-known/acme-challenge"
+// closeHosts handles the guards that ingress-nginx applies to a whole host, if their Ingress is closed. Another namespace's mistake closes no Ingress.
+func (t *Translation) closeHosts(s *Served) {
+	for _, host := range s.hosts() {
+		for _, l := range t.servers[host] {
+			switch other := l.of; {
+			case other == s:
+			case !s.clientCA.IsZero() && other.Namespace == s.Namespace:
+				other.close("Ingress %s demands client certificates for host %q, and is closed", s.Name, host)
+			case !s.clientCA.IsZero() || s.Annotations[nginxPrefix+"server-snippet"] != "":
+				other.warn("Ingress %s/%s is closed, so its server-snippet or auth-tls-secret does not protect this Ingress at host %q", s.Namespace, s.Name, host)
+			}
+		}
+	}
+}
 
-// addRules adds the rule for a path, and before it the one that redirects to HTTPS.
-func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string, p networkingv1.HTTPIngressPath) {
-	match := t.match(s, host, p)
-	if ptr.Deref(s.sslRedirect, true) && t.secure[host] && !strings.HasPrefix(p.Path, acmePath) || s.forceRedirect {
-		// The header also tells the scheme at a trusted load balancer.
-		plain := match
-		plain.Headers = append(slices.Clone(match.Headers), policy.HTTPValueMatch{Name: "x-forwarded-proto", Value: "http"})
-		addRule(s, o, toHTTPS(plain), "", "")
+// addRules fills the route for a host. One with client certificates gets a twin for all other listeners, where another route would get its requests.
+func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string) {
+	twin := *o
+	twin.Name, twin.Parents, twin.Granted, twin.Ingress = o.Name+":redirect", []policy.RouteParent{t.ownListeners()}, nil, &policy.IngressSettings{}
+	verified := o.Parents[0].SectionName != ""
+	for _, l := range t.servers[host] {
+		if l.of != s {
+			continue
+		}
+		match := t.servers[host].match(l)
+		if !l.isChallenge() && (s.forceRedirect || ptr.Deref(s.sslRedirect, true) && t.secure[host]) {
+			// The header also tells the scheme at a trusted load balancer.
+			plain := match
+			plain.Headers = append(slices.Clone(match.Headers), policy.HTTPValueMatch{Name: "x-forwarded-proto", Value: "http"})
+			l.addRule(o, toHTTPS(plain), "")
+		}
+		rule, closed := l.rule(match)
+		if l.addRule(o, rule, closed); s.Closed != "" || o.Ingress.Guards() {
+			o.Ingress.Reserved = append(o.Ingress.Reserved, l.spellings()...)
+		}
+		if verified {
+			l.addRule(&twin, toHTTPS(match), "")
+			twin.Ingress.Reserved = append(twin.Ingress.Reserved, l.spellings()...)
+		}
 	}
-	rule, service := policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{match}, Filters: s.filters(match)}, p.Backend.Service
-	if service == nil {
-		addRule(s, o, rule, "", cmp.Or(s.Closed, "only a Service can be a backend"))
-		return
+	if verified {
+		s.Routes = append(s.Routes, &twin)
 	}
-	if rule.Filter(policy.FilterRedirect) == nil {
+}
+
+func toHTTPS(m policy.HTTPRouteMatch) policy.HTTPRouteRule {
+	redirect := policy.HTTPRouteFilter{Type: policy.FilterRedirect, RequestRedirect: &policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 308}}
+	return policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{m}, Filters: []policy.HTTPRouteFilter{redirect}}
+}
+
+// rule returns the rule that serves the location, and the reason if its requests must fail.
+func (l *location) rule(match policy.HTTPRouteMatch) (rule policy.HTTPRouteRule, closed string) {
+	rule = policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{match}, Filters: l.filters(match)}
+	if _, invalid := l.pattern(); invalid != nil {
+		closed = "the path is no RE2 expression: " + invalid.Error()
+	} else if service := l.backend.Service; service == nil {
+		closed = "only a Service can be a backend"
+	} else if rule.Filter(policy.FilterRedirect) == nil {
 		rule.BackendRefs = []policy.HTTPBackendRef{{Name: service.Name, Port: service.Port.Number}}
 	}
-	addRule(s, o, rule, service.Port.Name, s.Closed)
+	return rule, cmp.Or(l.of.Closed, closed)
 }
 
 // addRule validates a rule as that of an HTTPRoute object. If it is closed, it keeps its requests, and they fail.
-func addRule(s *Served, o *policy.RouteObject, rule policy.HTTPRouteRule, portName, closed string) {
+func (l *location) addRule(o *policy.RouteObject, rule policy.HTTPRouteRule, closed string) {
+	s, own := l.of, policy.IngressRule{Rank: l.rank()}
+	if l.backend.Service != nil {
+		own.PortName = l.backend.Service.Port.Name
+	}
 	var content any
 	text, _ := json.Marshal(rule)
 	_ = json.Unmarshal(text, &content)
 	o.Kind = policy.KindHTTPRoute
 	o.AddRule(content)
-	if o.Ingress.PortNames = append(o.Ingress.PortNames, portName); s.grpc {
+	if o.Ingress.Rules = append(o.Ingress.Rules, own); s.grpc {
 		o.Kind = policy.KindGRPCRoute
 	}
 	added := &o.Rules[len(o.Rules)-1]
@@ -263,6 +283,6 @@ func addRule(s *Served, o *policy.RouteObject, rule policy.HTTPRouteRule, portNa
 		*added = policy.RouteObjectRule{HTTPRouteRule: policy.HTTPRouteRule{Matches: added.Matches}, Invalid: closed}
 	}
 	if added.Invalid != "" && s.Closed == "" {
-		s.warn("Requests for %s fail: %s", added.MatchText(), added.Invalid)
+		s.warn("Requests for %s fail: %s", l.path, added.Invalid)
 	}
 }

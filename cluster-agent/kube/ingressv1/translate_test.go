@@ -45,11 +45,12 @@ func forwards(s *Served) bool {
 func TestAGuardThatIsNotUnderstoodClosesOnlyItsIngress(t *testing.T) {
 	for annotation, want := range map[string]string{
 		"server-snippet=deny all;": "closed", "auth-type=basic": "closed", "limit-rps=5": "closed", "enable-modsecurity=true": "closed", "satisfy=any": "closed",
-		"whitelist-source-range=10.0.0.0/8;}": "closed", "whitelist-source-range=,": "closed", "backend-protocol=FCGI": "closed", "proxy-ssl-verify=on": "closed",
+		"whitelist-source-range=10.0.0.0/8;}": "closed", "whitelist-source-range=": "closed", "backend-protocol=FCGI": "closed", "proxy-ssl-verify=on": "closed",
 		"auth-url=https://login.example/auth": "closed", "auth-url=http://a.b.svc/$cookie_x": "closed", "auth-url=false": "closed", "auth-response-headers=Host": "closed",
 		"auth-tls-secret=other/clients": "closed", "auth-tls-secret=missing": "closed", "auth-tls-verify-client=optional": "closed",
 		"enable-modsecurity=false": "warned", "proxy-buffering=off": "warned", "proxy-body-size=9999999999g": "warned", "proxy-read-timeout=soon": "warned",
 		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=$host": "failing", "canary=True": "failing",
+		"rewrite-target=$uri": "closed", "permanent-redirect=https://a.example/base$request_uri": "closed",
 		"proxy-ssl-verify=off": "warned", "auth-tls-verify-depth=1": "warned",
 		"auth-tls-secret=a/clients": "served", "auth-url=http://login.auth.svc.cluster.local:4180/auth": "served", "proxy-body-size=0": "served", "server-snippet= ": "served",
 	} {
@@ -83,6 +84,17 @@ func TestTheOldestIngressDecidesAboutAHostsTLS(t *testing.T) {
 	}
 }
 
+func TestClientCertificatesConcernAWholeHost(t *testing.T) {
+	sibling := annotated("a", "ssl-redirect", "true")
+	if all := translated(sibling, annotated("a", "auth-tls-secret", "clients")); all.Listeners[0].ClientCA == "" || !forwards(all.Served[1]) {
+		t.Errorf("a younger Ingress of the namespace: %+v", all.Served[1])
+	}
+	all := translated(sibling, annotated("b", "ssl-redirect", "true"), annotated("a", "auth-tls-secret", "missing")).Served
+	if forwards(all[0]) || !forwards(all[1]) || !strings.Contains(fmt.Sprint(all[1].Warnings), "does not protect") {
+		t.Errorf("without the CA: %+v, %+v", all[0], all[1])
+	}
+}
+
 func FuzzAnnotations(f *testing.F) {
 	for _, name := range []string{"auth-url", "auth-signin", "rewrite-target", "proxy-body-size", "permanent-redirect", "whitelist-source-range"} {
 		f.Add(name, "https://$host/a?b=$request_uri")
@@ -90,7 +102,7 @@ func FuzzAnnotations(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name, value string) {
 		s := translated(annotated("a", name, value)).Served[0]
 		for _, o := range s.Routes {
-			if len(o.Rules) != len(o.Ingress.PortNames) || s.Closed != "" && forwards(s) {
+			if len(o.Rules) != len(o.Ingress.Rules) || s.Closed != "" && forwards(s) {
 				t.Errorf("%+v", o)
 			}
 		}
