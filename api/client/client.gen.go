@@ -3354,7 +3354,7 @@ type FailoverStep struct {
 	// Example: ["us"]
 	Regions []string `json:"regions,omitempty"`
 
-	// Weights Each cluster's weight within the step, 1 to 1000. By default, traffic is distributed by ready capacity
+	// Weights Each cluster's weight within the step, 1 to 1000. By default, a FailoverPolicy distributes traffic by ready capacity
 	Weights map[string]int64 `json:"weights,omitempty"`
 }
 
@@ -5453,12 +5453,12 @@ type ParentReference struct {
 	// Example: shop
 	Namespace string `json:"namespace"`
 
-	// Port Port number. If neither port nor sectionName is set, all HTTP and gRPC ports
+	// Port Port number. If neither port nor sectionName is set, all ports that the kind of route supports
 	//
 	// Example: 80
 	Port int32 `json:"port,omitempty"`
 
-	// SectionName Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports
+	// SectionName Port or listener name. If neither sectionName nor port is set, all ports that the kind of route supports
 	SectionName string `json:"sectionName,omitempty"`
 }
 

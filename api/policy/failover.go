@@ -14,7 +14,7 @@ type FailoverStep struct {
 	Clusters []string `json:"clusters,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"eu-1" unit:"names" refers:"cluster" doc:"Clusters that share this step's traffic. Listing a cluster takes precedence over listing its region"`
 	Regions  []string `json:"regions,omitempty" maxItems:"100" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"us" refers:"region" unit:"names" doc:"Regions that share this step's traffic, excluding clusters that any step lists by name"`
 	// Weights are keyed by cluster.
-	Weights map[string]int `json:"weights,omitempty" maxProperties:"100" doc:"Each cluster's weight within the step, 1 to 1000. By default, traffic is distributed by ready capacity"`
+	Weights map[string]int `json:"weights,omitempty" maxProperties:"100" doc:"Each cluster's weight within the step, 1 to 1000. By default, a FailoverPolicy distributes traffic by ready capacity"`
 }
 
 // Failback sets how calls return to capacity that was dead. A field that is not given has its default.

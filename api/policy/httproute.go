@@ -42,8 +42,8 @@ type ParentReference struct {
 	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" empty:" is missing: policies are not namespaced, so specify the service's namespace" doc:"The parent's namespace"`
 	Name      string `json:"name" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"payments" doc:"The parent's name"`
 	// SectionName and Port are empty for all HTTP and gRPC ports of the service.
-	SectionName string `json:"sectionName,omitempty" maxLength:"253" pattern:"^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$" doc:"Port or listener name. If neither sectionName nor port is set, all HTTP and gRPC ports"`
-	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. If neither port nor sectionName is set, all HTTP and gRPC ports"`
+	SectionName string `json:"sectionName,omitempty" maxLength:"253" pattern:"^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$" doc:"Port or listener name. If neither sectionName nor port is set, all ports that the kind of route supports"`
+	Port        int32  `json:"port,omitempty" minimum:"1" maximum:"65535" example:"80" invalid:": {value} is not a port: specify {min} to {max}" doc:"Port number. If neither port nor sectionName is set, all ports that the kind of route supports"`
 }
 
 // HTTPRouteRule tells what becomes of the calls that one of its matches covers.

@@ -227,7 +227,7 @@ a script, --others-are-gone confirms that unresponsive nodes are lost and not me
 	f.BoolVarP(&r.yes, "yes", "y", false, "skip the confirmation prompt")
 	f.BoolVar(&r.exact, "exact", false, "also remove clusters that joined since, restore members' former keys, and undo revocations of operator tokens")
 	f.BoolVar(&r.policiesOnly, "policies-only", false, "restore only policies; do not change members, tokens, role bindings, identity providers, enrolment rules or foreign trust domains")
-	f.StringSliceVar(&r.revoke, "revoke", nil, "member, token, role binding or identity provider to exclude, as KIND/NAME, or KIND for all of a kind")
+	f.StringSliceVar(&r.revoke, "revoke", nil, "cluster, token or access-granting policy to exclude, as KIND/NAME, or KIND for all of a kind")
 	r.out.Bind(cmd)
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	shared.AddFlagSet(f)

@@ -34,7 +34,7 @@ shows totals since the agents started.
 
   CALLER     The client's service or Deployment, NAMESPACE/ingress/GATEWAY, or else NAMESPACE/sa/SERVICE-ACCOUNT.
   SERVED BY  The serving cluster. "-" means none, or unknown because an older release started the Envoy.
-  ERRORS     5xx responses and refused TCP connections.
+  ERRORS     5xx responses, gRPC server errors and refused TCP connections.
   CANCELLED  Requests that the client cancelled before the response started (client timeout or disconnect).
              A high value means that the service responds too slowly or not at all.
   P50, P99   Median and 99th percentile latency.

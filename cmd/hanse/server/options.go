@@ -48,7 +48,7 @@ func (o *serverOptions) bind(cmd *cobra.Command) {
 		"retained for lagging nodes, which otherwise receive the snapshot")
 	f.StringVar(&o.traces, "traces", "", "http://HOST:PORT of an OpenTelemetry collector for traces of each change's propagation to the Envoys (OTLP over gRPC; https for TLS); empty disables tracing")
 	f.StringVar(&o.auditLog, "audit-log", "", "destination for audit log entries as JSON lines: - for standard output, a file (safe to rotate), or syslog+udp://HOST:PORT, "+
-		"syslog+tcp://HOST:PORT or syslog+unix:///PATH (RFC 5424); empty disables the export")
+		"syslog+tcp://HOST:PORT (RFC 5424) or syslog+unix:///PATH; empty disables the export")
 	o.bindLimits(f)
 	o.backups.bind(f)
 	o.bundles.bind(f)

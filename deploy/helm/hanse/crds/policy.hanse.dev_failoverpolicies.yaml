@@ -140,8 +140,8 @@ spec:
                               format: int64
                               type: integer
                             description: Each cluster's weight within the step, 1
-                              to 1000. By default, traffic is distributed by ready
-                              capacity
+                              to 1000. By default, a FailoverPolicy distributes traffic
+                              by ready capacity
                             maxProperties: 100
                             type: object
                         type: object
