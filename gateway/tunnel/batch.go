@@ -44,6 +44,9 @@ func (c *batched) begin() {
 func (c *batched) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.pending) < maxUnsent {
+		awaitRoom(c.Conn)
+	}
 	_, err := c.Conn.Write(c.pending)
 	c.batching, c.pending = false, c.pending[:0]
 	return err

@@ -2,10 +2,12 @@ package tunnel
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -70,14 +72,32 @@ func abort(conn net.Conn) {
 	_ = conn.Close()
 }
 
+// socketOf returns the socket under a connection, which has TLS if it leads to an https:// proxy.
+func socketOf(conn net.Conn) (syscall.RawConn, error) {
+	switch c := conn.(type) {
+	case *tls.Conn:
+		return socketOf(c.NetConn())
+	case syscall.Conn:
+		return c.SyscallConn()
+	}
+	return nil, errors.ErrUnsupported
+}
+
 // limitUnsent keeps the kernel from queueing data, behind which handshakes and pings would wait.
 func limitUnsent(conn net.Conn) {
-	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
-		return
-	}
-	if raw, err := tcp.SyscallConn(); err == nil {
+	if raw, err := socketOf(conn); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent) }) //nolint:gosec // A descriptor is small.
+	}
+}
+
+// awaitRoom waits until the kernel reports a socket as writable. Small writes alone would not block at that point: TCP appends 64 KiB to its last segment
+// whatever the limit, and a Unix socket takes four times as much as it asks for.
+func awaitRoom(conn net.Conn) {
+	if raw, err := socketOf(conn); err == nil {
+		_ = raw.Write(func(fd uintptr) bool {
+			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, 0) //nolint:gosec // As above.
+			return n > 0 || err != nil
+		})
 	}
 }
 

@@ -40,7 +40,10 @@ const (
 	// frameHeader is the size of a yamux header, and maxFrame that of a frame.
 	frameHeader = 12
 	maxFrame    = 64 << 10
-	// maxUnsent is what may wait in the multiplexer before a stream queues its next frame, and again in the kernel. It keeps a fast link busy.
+	// minTurn is the least that a stream may queue at a time, and maxRound the time in which all busy streams should have had a turn.
+	minTurn  = 1 << 10
+	maxRound = 20 * time.Millisecond
+	// maxUnsent is what may wait in the kernel. It keeps a fast link busy.
 	maxUnsent = 32 << 10
 )
 
@@ -116,29 +119,42 @@ func (t *tunnel) carry(s *yamux.Stream, conn net.Conn) {
 			_ = conn.SetDeadline(time.Now().Add(stallLimit))
 		}
 	}()
-	splice(stream{s, t.wire}, conn)
+	splice(&stream{Stream: s, wire: t.wire, turn: smallBuffer}, conn)
 }
 
 // stream is a yamux stream that takes turns with the others.
 type stream struct {
 	*yamux.Stream
 	wire *wire
+	// turn is the size of its next frame.
+	turn int
 }
 
-// Write returns when the data has nearly left. yamux queues 64 frames, which takes seconds on a slow link; a new connection's handshake would time out
-// behind them.
-func (s stream) Write(b []byte) (total int, err error) {
+// Write queues a frame only when the stream's previous one is leaving. yamux sends frames in order and would queue 64 large ones, which takes seconds on a
+// slow link: a new connection's handshake would time out behind them.
+func (s *stream) Write(b []byte) (total int, err error) {
 	for total < len(b) && err == nil {
 		var n int
-		n, err = s.Stream.Write(b[total:min(len(b), total+maxFrame-frameHeader)])
+		n, err = s.Stream.Write(b[total:min(len(b), total+s.turn)])
 		total += n
-		s.wire.await(n)
+		s.turn = nextTurn(s.turn, n, s.wire.await(n))
 	}
 	return total, err
 }
 
+// nextTurn adapts a stream's frames to the time that its last one, of a size, has waited. Large frames cost less CPU time, and small ones delay others less.
+func nextTurn(turn, size int, waited time.Duration) int {
+	switch {
+	case waited > maxRound:
+		return max(minTurn, turn/2)
+	case size == turn:
+		return min(maxFrame-frameHeader, turn+turn/4)
+	}
+	return turn
+}
+
 // Read holds back the error of a window update, so that the rest of a complete stream is read after its tunnel has ended.
-func (s stream) Read(b []byte) (int, error) {
+func (s *stream) Read(b []byte) (int, error) {
 	n, err := s.Stream.Read(b)
 	if n > 0 {
 		return n, nil
@@ -147,7 +163,7 @@ func (s stream) Read(b []byte) (int, error) {
 }
 
 // Close resets what has not ended. The other end still reads all that precedes a CloseWrite.
-func (s stream) Close() error { return s.Reset() }
+func (s *stream) Close() error { return s.Reset() }
 
 // wire is the connection under a tunnel.
 type wire struct {
@@ -199,14 +215,15 @@ func (w *wire) update(change func()) {
 	w.progress.Broadcast()
 }
 
-// await counts bytes that a stream has queued, and waits until at most maxUnsent of the queue up to them is left.
-func (w *wire) await(n int) {
+// await counts bytes that a stream has queued, and returns the time that it took to send all before them.
+func (w *wire) await(n int) time.Duration {
 	w.progress.L.Lock()
 	defer w.progress.L.Unlock()
-	w.queued += int64(n)
-	for turn := w.queued - maxUnsent; w.sent < turn && !w.closed; {
+	before, began := w.queued, w.clock.Now()
+	for w.queued += int64(n); w.sent < before && !w.closed; {
 		w.progress.Wait()
 	}
+	return w.clock.Now().Sub(began)
 }
 
 func (w *wire) silent() bool {
