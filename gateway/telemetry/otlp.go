@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"math"
+	"net"
 	"net/url"
 	"os"
 	"strconv"
@@ -25,6 +26,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/hanse-mesh/hanse/internal/connect"
 )
 
 // The services of OTLP (opentelemetry-proto, collector). Their requests have the same fields as LogsData and TracesData, and their answers may be empty.
@@ -75,6 +78,10 @@ var again = grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second, M
 
 // NewCollector returns the collector at http://HOST:PORT, or https:// for TLS, where it takes OTLP over gRPC.
 func NewCollector(address string) (*Collector, error) {
+	return newCollector(address, connect.FromEnvironment)
+}
+
+func newCollector(address string, proxies connect.Proxies) (*Collector, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !isPort(u.Port()) || u.Path != "" && u.Path != "/" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return nil, fmt.Errorf("%q is not the address of a collector: write http://HOST:PORT, or https://HOST:PORT for TLS (OTLP over gRPC; the usual port is 4317)", address)
@@ -87,8 +94,15 @@ func NewCollector(address string) (*Collector, error) {
 	if u.Scheme == "https" {
 		credential = credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12})
 	}
+	scheme, options := "dns:///", []grpc.DialOption{grpc.WithTransportCredentials(credential), grpc.WithKeepaliveParams(silence), grpc.WithConnectParams(again), grpc.WithNoProxy()}
+	if proxies(u.Host) != nil {
+		// Only the proxy may be able to resolve the name.
+		scheme, options = "passthrough:///", append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) {
+			return proxies.ProxyFirst(ctx, to, connect.ProxyHeadStart, func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", to) })
+		}))
+	}
 	// With its scheme, no name of a host is taken for one, and the zone of an IPv6 address may stand in it.
-	conn, err := grpc.NewClient("dns:///"+url.PathEscape(u.Host), grpc.WithTransportCredentials(credential), grpc.WithKeepaliveParams(silence), grpc.WithConnectParams(again))
+	conn, err := grpc.NewClient(scheme+url.PathEscape(u.Host), options...)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +156,8 @@ func (c *Collector) troubleOf(said *status.Status) error {
 
 func troubleText(said *status.Status) string {
 	for _, m := range mistakes {
-		if strings.Contains(said.Message(), m.complaint) {
+		// If an HTTP proxy was tried too, the whole message says which attempt failed how.
+		if strings.Contains(said.Message(), m.complaint) && !strings.Contains(said.Message(), "HTTPS_PROXY") {
 			return m.text
 		}
 	}

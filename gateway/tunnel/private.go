@@ -197,7 +197,7 @@ func (p *Private) open(ctx context.Context, to xds.RelayAddress) (*link, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	raw, _, err := p.Proxies.DirectFirst(ctx, to.Address, func(ctx context.Context) (net.Conn, error) {
+	raw, proxied, err := p.Proxies.DirectFirst(ctx, to.Address, func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{Timeout: directTimeout}).DialContext(ctx, "tcp", to.Address)
 	})
 	if err != nil {
@@ -208,7 +208,10 @@ func (p *Private) open(ctx context.Context, to xds.RelayAddress) (*link, error) 
 	config.ServerName = to.ServerName
 	t, err := p.greet(ctx, tls.Client(newBatched(raw, raw), config))
 	if !stop() {
-		return nil, errors.New("it accepts connections but does not respond: its gateway is frozen or overloaded")
+		err = errors.New("it accepts connections but does not respond: its gateway is frozen or overloaded")
+	}
+	if err != nil && proxied {
+		err = fmt.Errorf("%w; or the HTTP proxy %s (HTTPS_PROXY) accepts CONNECT but blocks the connection", err, p.Proxies(to.Address).Host)
 	}
 	if err != nil {
 		_ = raw.Close()

@@ -1,6 +1,7 @@
 package tunnel
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -9,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -236,6 +238,20 @@ func TestOnlyGatewaysOfMembersGetTunnels(t *testing.T) {
 	}
 	if len(relay.held())+len(impostor.held()) > 0 {
 		t.Error("a tunnel is open")
+	}
+}
+
+func TestAnHTTPProxyThatBlocksATunnelIsNamed(t *testing.T) {
+	r := newRig(t)
+	proxy := &url.URL{Scheme: "http", Host: fixture.Serve(fixture.Listen(t), func(conn net.Conn) {
+		_, _ = http.ReadRequest(bufio.NewReader(conn))
+		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n")
+	})}
+	own, _ := r.plant.issue(model.GatewayServiceAccount)
+	p := &Private{Proxies: func(string) *url.URL { return proxy }}
+	p.Credentials = func() (identity.Credentials, bool) { return own, true }
+	if _, err := p.open(t.Context(), xds.RelayAddress{Cluster: "cloud", Address: "127.0.0.1:0"}); err == nil || !strings.Contains(err.Error(), proxy.Host+" (HTTPS_PROXY)") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"time"
 )
@@ -14,12 +13,6 @@ const directHeadStart = 300 * time.Millisecond
 
 // Proxies returns the HTTP proxy for an address, or nil.
 type Proxies func(address string) *url.URL
-
-// FromEnvironment is the Proxies of HTTPS_PROXY and NO_PROXY. A value that is no URL counts as none.
-func FromEnvironment(address string) *url.URL {
-	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
-	return proxy
-}
 
 // DirectFirst connects to a gateway directly, and through its proxy, if it has one, when that does not work. Many sites set HTTPS_PROXY for the
 // federation's nodes only. p may be nil.

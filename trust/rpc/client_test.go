@@ -194,7 +194,7 @@ func TestTheEnvironmentsProxyIsNoDeadEnd(t *testing.T) {
 	for name, status := range map[string]int{"lets through": http.StatusOK, "refuses": http.StatusForbidden, "says nothing": 0} {
 		t.Run(name, func(t *testing.T) {
 			proxy, asked := companyProxy(t, status)
-			way := proxyDialer{func(*http.Request) (*url.URL, error) { return proxy, nil }, time.Minute}
+			way := proxyDialer{func(string) *url.URL { return proxy }, time.Minute}
 			if status == 0 {
 				way.headStart = 3 * time.Second
 			}
@@ -214,16 +214,12 @@ func TestTheEnvironmentsProxyIsNoDeadEnd(t *testing.T) {
 		})
 	}
 	proxy, _ := companyProxy(t, http.StatusForbidden)
-	way := proxyDialer{func(*http.Request) (*url.URL, error) { return proxy, nil }, time.Minute}
+	way := proxyDialer{func(string) *url.URL { return proxy }, time.Minute}
 	_, err := way.dial(t.Context(), freeport.Address())
 	for _, part := range []string{"refused", "HTTPS_PROXY", "403", "NO_PROXY", proxy.Host} {
-		if err == nil || !strings.Contains(err.Error(), part) || strings.Contains(err.Error(), "secret") {
+		if err == nil || !strings.Contains(err.Error(), part) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "ann:") {
 			t.Fatalf("%v does not name %q, or names the password", err, part)
 		}
-	}
-	broken := errors.New("no URL")
-	if _, err := (proxyDialer{func(*http.Request) (*url.URL, error) { return nil, broken }, 0}).dial(t.Context(), "a:1"); !errors.Is(err, broken) {
-		t.Errorf("got %v", err)
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -34,7 +32,7 @@ type Mark struct {
 // DialAgent connects to the agent of the same site, with the mark.
 func (m Mark) DialAgent(address string, config *tls.Config) (*grpc.ClientConn, error) {
 	// An HTTP proxy makes a connection of its own, which says nothing about the network.
-	if proxy, _ := environmentDialer.proxyFor(&http.Request{URL: &url.URL{Scheme: "https", Host: address}}); proxy != nil || m.TTL == 0 {
+	if environmentDialer.proxies(address) != nil || m.TTL == 0 {
 		return DialAgent(address, config)
 	}
 	d := &markedDialer{mark: m}

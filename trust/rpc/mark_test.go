@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +30,7 @@ func (markEcho) Enroll(ctx context.Context, _ *hansev1.EnrollRequest) (*hansev1.
 
 func TestServerSeesTheMark(t *testing.T) {
 	defer func(d proxyDialer) { environmentDialer = d }(environmentDialer)
-	environmentDialer.proxyFor = http.ProxyURL(nil)
+	environmentDialer.proxies = func(string) *url.URL { return nil }
 	authority, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)

@@ -11,12 +11,18 @@ import (
 	"runtime/metrics"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hanse-mesh/hanse/internal/connect"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // Run checks a role's flags and runs the role until it fails or the command's context is cancelled.
 func Run(cmd *cobra.Command, validate func() error, log LogOptions, role func(context.Context, *slog.Logger) error) error {
 	if err := validate(); err != nil {
 		return err
+	}
+	if err := connect.CheckEnvironment(); err != nil {
+		return process.UsageError("%w", err)
 	}
 	logger, err := log.logger()
 	if err != nil {

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -21,5 +25,16 @@ func TestARoleThatIsToldToStopHasNotFailed(t *testing.T) {
 	}
 	if err := runUntilCancelled(ctx, waiting); err != nil {
 		t.Errorf("told to stop while it waited: %v", err)
+	}
+}
+
+func TestARoleDoesNotStartWithAnInvalidHTTPProxy(t *testing.T) {
+	t.Setenv("HTTPS_PROXY", "http://bob:Sesame#1@proxy:3128")
+	cmd := new(cobra.Command)
+	cmd.SetContext(t.Context())
+	err := Run(cmd, func() error { return nil }, LogOptions{"info", "text"}, func(context.Context, *slog.Logger) error { return nil })
+	var coded process.CodedError
+	if !errors.As(err, &coded) || coded.Code != process.ExitUsage || !strings.Contains(err.Error(), "percent-encode") {
+		t.Errorf("got %v", err)
 	}
 }

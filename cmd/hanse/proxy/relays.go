@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"net/url"
 	"strings"
 
@@ -16,6 +17,8 @@ type relayOptions struct {
 	relay      bool
 	via        []string
 	httpsProxy string
+	// proxy is httpsProxy after validation.
+	proxy *url.URL
 }
 
 func (o *relayOptions) bind(f *pflag.FlagSet) {
@@ -33,9 +36,8 @@ func (o *proxyOptions) validateRelays() error {
 	case len(r.via) > 0 && o.gatewayAdv != "":
 		return process.UsageError("--gateway-advertise cannot be combined with --relay-via: the relays' addresses are published instead")
 	}
-	if o.relays.proxies() == nil {
-		// The value may hold a password.
-		return process.UsageError("--https-proxy is not a URL such as http://proxy.example.org:3128")
+	if err := o.relays.parseProxy(); err != nil {
+		return process.UsageError("%w", err)
 	}
 	for _, name := range o.relays.via {
 		if err := model.ValidateLabel("--relay-via", name); err != nil {
@@ -50,14 +52,19 @@ func (o *relayOptions) register(g *model.WorkloadGateway) *model.WorkloadGateway
 	return g
 }
 
-// proxies returns nil for an invalid --https-proxy.
-func (o *relayOptions) proxies() connect.Proxies {
+func (o *relayOptions) parseProxy() (err error) {
 	if o.httpsProxy == "" {
-		return connect.FromEnvironment
-	}
-	proxy, err := url.Parse(o.httpsProxy)
-	if err != nil || proxy.Hostname() == "" || proxy.Scheme != "http" && proxy.Scheme != "https" {
 		return nil
 	}
-	return func(string) *url.URL { return proxy }
+	if o.proxy, err = connect.ParseProxy("--https-proxy", o.httpsProxy); err == nil && o.proxy.Scheme != "http" && o.proxy.Scheme != "https" {
+		return errors.New("--https-proxy must start with http:// or https://")
+	}
+	return err
+}
+
+func (o *relayOptions) proxies() connect.Proxies {
+	if o.proxy == nil {
+		return connect.FromEnvironment
+	}
+	return func(string) *url.URL { return o.proxy }
 }
