@@ -146,7 +146,8 @@ func (s *stream) Write(b []byte) (total int, err error) {
 func nextTurn(turn, size int, waited time.Duration) int {
 	switch {
 	case waited > maxRound:
-		return max(minTurn, turn/2)
+		// A relay's Envoy takes data in bursts, between which one long wait is the only sign of a slow link.
+		return max(minTurn, int(time.Duration(turn)*maxRound/waited/2))
 	case size == turn:
 		return min(maxFrame-frameHeader, turn+turn/4)
 	}

@@ -61,8 +61,17 @@ func (l gatewayListener) build(b *builder) none {
 			chains = append(chains, t.chain(sni))
 		}
 	}
-	b.add(ListenerType, l.bootstrap1.listener(resource(GatewayListener, tlsListener(GatewayListener, l.at, chains))))
+	b.add(ListenerType, l.bootstrap1.listener(resource(GatewayListener, l.envoy(chains))))
 	return none{}
+}
+
+// envoy returns the listener with its chains. A relay's holds little data, because new connections' handshakes wait behind that in a tunnel.
+func (l gatewayListener) envoy(chains []*listenerv3.FilterChain) *listenerv3.Listener {
+	out := tlsListener(GatewayListener, l.at, chains)
+	if l.relay {
+		out.PerConnectionBufferLimitBytes, out.SocketOptions = u32(sendBuffer), append(out.SocketOptions, unsentLimit(sendBuffer/4))
+	}
+	return out
 }
 
 // passthroughUpstream is the cluster, with its endpoints, of one SNI whose connections a gateway forwards. It returns the number of their slots.

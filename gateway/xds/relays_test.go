@@ -2,6 +2,7 @@ package xds
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -66,4 +67,15 @@ func dialedAddress(t *testing.T, e *endpointv3.LbEndpoint) netip.AddrPort {
 		at = further[0].GetAddress()
 	}
 	return netip.AddrPortFrom(netip.MustParseAddr(at.GetSocketAddress().GetAddress()), uint16(at.GetSocketAddress().GetPortValue())) //nolint:gosec // It is a port.
+}
+
+// Without these limits, megabytes wait in front of a slow tunnel, and its new connections time out.
+func TestARelayQueuesLittleForATunnel(t *testing.T) {
+	l := gatewayListener{at: address{host: "192.0.2.1", port: 443}, relay: true}.envoy(nil)
+	limited := func(o *corev3.SocketOption) bool {
+		return o.GetDescription() == "TCP_NOTSENT_LOWAT" && o.GetIntValue() <= sendBuffer
+	}
+	if l.GetPerConnectionBufferLimitBytes().GetValue() > sendBuffer || !slices.ContainsFunc(l.GetSocketOptions(), limited) {
+		t.Errorf("the listener is %v", l)
+	}
 }
