@@ -79,7 +79,8 @@ func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) (err err
 	if err != nil {
 		return err
 	}
-	if w, _ := cfg.Registration("unknown"); w.Role() == model.RoleSidecar {
+	// A tunnel passes each frame between goroutines, which costs a sixth more CPU time across threads.
+	if w, _ := cfg.Registration("unknown"); w.Role() == model.RoleSidecar || o.relays.relay || len(o.relays.via) > 0 {
 		daemon.UseOneCore()
 	}
 	health, err := process.Listen("health-listen", o.healthListen)
