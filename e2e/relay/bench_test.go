@@ -7,8 +7,11 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/wan"
@@ -40,22 +43,30 @@ func BenchmarkRelay(b *testing.B) {
 	report(milliseconds(time.Since(began)), "removal-ms")
 }
 
-// failuresOf opens connections until n are open, and then uses each. It returns the number of attempts that failed, as they do on an overloaded machine.
-func (w *world) failuresOf(n int) (failed int) {
+// failuresOf opens connections, ten at a time, until n are open, and then uses each. It returns the number of attempts that failed, as they do with or
+// without a relay when a machine is so overloaded that a handshake exceeds the connect timeout.
+func (w *world) failuresOf(n int) int {
 	conns := make([]net.Conn, n)
+	var failed atomic.Int32
+	var all errgroup.Group
+	all.SetLimit(10)
 	for i := range conns {
-		suite.Until(w.t, func() (err error) {
-			if conns[i], err = w.connect(office); err != nil {
-				failed++
+		all.Go(func() (err error) {
+			for began := time.Now(); time.Since(began) < suite.Timeout; suite.Sleep(w.ctx, 100*time.Millisecond) {
+				if conns[i], err = w.connect(office); err == nil {
+					break
+				}
+				failed.Add(1)
 			}
 			return err
 		})
 	}
+	suite.Must(w.t, all.Wait())
 	for _, conn := range conns {
 		_ = conn.SetDeadline(time.Now().Add(suite.Timeout))
 		suite.Must(w.t, echo(conn, "x"), conn.Close())
 	}
-	return failed
+	return int(failed.Load())
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
