@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -145,7 +146,8 @@ func (a *agentParts) pairProblems() []model.SiteProblem {
 		return nil
 	}
 	if err := a.pair.Refusal(); err != nil {
-		s.Problem += "; nothing is enrolled or acknowledged: " + err.Error()
+		// The two can have the same cause.
+		s.Problem = strings.TrimSuffix(s.Problem, ": "+err.Error()) + "; nothing is enrolled or acknowledged: " + err.Error()
 	}
 	return []model.SiteProblem{{Code: model.ProblemStandbyStale, Subject: model.ClusterSubject(a.member.Cluster), Text: s.Problem}}
 }

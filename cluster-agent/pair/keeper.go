@@ -3,6 +3,7 @@ package pair
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -13,6 +14,9 @@ var (
 	errStale     = errors.New("this agent is stale")
 	errUnstored  = errors.New("this agent has taken over, but cannot write the lease to its data directory")
 	errContended = errors.New("the lease has just changed: try again")
+	errOlder     = errors.New("this agent's data directory is older than its standby's, as after the restore of a disk snapshot")
+	errDiverged  = fmt.Errorf("%w, and has changes that the standby lacks: stop this agent and run 'hanse agent promote --force' on the standby to keep "+
+		"that copy, or run 'hanse agent remove-standby' here to keep this one", errOlder)
 )
 
 // record is the part of an agent's knowledge that outlasts its process.
@@ -26,6 +30,12 @@ type record struct {
 	// Servers are the nodes that the active agent knows.
 	Servers    []string   `json:"servers,omitempty"`
 	Invitation invitation `json:"invitation,omitzero"`
+	// Pushes that may carry changes are numbered. Offered is stored before such a push is sent, and Shared once both agents have it. So one agent's Shared
+	// exceeds the other's Offered only if the other's disk has returned to an earlier state.
+	Offered uint64 `json:"offered,omitempty"`
+	Shared  uint64 `json:"shared,omitempty"`
+	// Alone is true if this agent has acknowledged a change since the last successful push.
+	Alone bool `json:"alone,omitempty"`
 }
 
 func (r record) active() bool { return r.Lease.Revision == 0 || r.Lease.Active == r.Self }
@@ -45,6 +55,9 @@ type reply struct {
 	Lease model.AgentLease `json:"lease"`
 	// Turn is what the next push must carry.
 	Turn uint64 `json:"turn"`
+	// Offered and Shared are those of its record.
+	Offered uint64 `json:"offered,omitempty"`
+	Shared  uint64 `json:"shared,omitempty"`
 	// Refusal is empty if the files are on disk.
 	Refusal string `json:"refusal,omitempty"`
 }
@@ -73,8 +86,10 @@ type keeper struct {
 	// moved is true from a change of the active agent until that is known to be on disk.
 	moved bool
 
-	// peerTurn is the turn of the last reply.
-	peerTurn uint64
+	// last is the reply to the last push, if that has shown that this agent's copy is not the older one.
+	last reply
+	// older is true from a reply that has shown the opposite until a push succeeds, or the role or the standby changes.
+	older bool
 
 	// applying is held while files are written. Only a push with the present turn is applied, so that a delayed one cannot undo a later one.
 	applying  sync.Mutex
@@ -82,7 +97,7 @@ type keeper struct {
 	turn      uint64
 }
 
-// newKeeper continues from a stored record. turn must differ from those of earlier processes.
+// newKeeper continues from a stored record. turn must differ from those of earlier processes, and never reach zero.
 func newKeeper(w world, stored record, turn uint64) *keeper {
 	return &keeper{world: w, rec: stored, promised: stored.Lease.Revision, turn: turn}
 }
@@ -104,6 +119,14 @@ func (k *keeper) update(change func(*record)) error {
 		k.rec = next
 	}
 	return err
+}
+
+// note changes the record, even on a full disk.
+func (k *keeper) note(change func(*record)) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	change(&k.rec)
+	_ = k.world.save(k.rec)
 }
 
 // learn adopts a newer lease, even on a full disk.
@@ -154,6 +177,7 @@ func (k *keeper) setMirroring(on bool) {
 
 // activate must precede the work of an active agent. A stale standby cannot know which tokens were spent since it became stale.
 func (k *keeper) activate() error {
+	k.last, k.older = reply{}, false
 	if k.record().Lease.Forced {
 		return k.world.expireTokens()
 	}
@@ -170,11 +194,23 @@ type round struct {
 	proposal model.AgentLease
 }
 
-// lead mirrors the active agent's files, or else has the standby recorded as stale. Without confirm, it does not ask the federation for what it knows already.
+// purpose is the reason for a round.
+type purpose int
+
+const (
+	// beat does not ask the federation for what is known already.
+	beat purpose = iota
+	// probe finds out whether changes could be acknowledged.
+	probe
+	// commit precedes an acknowledgement.
+	commit
+)
+
+// lead mirrors the active agent's files, or else has the standby recorded as stale.
 //
 // The design would let an agent acknowledge alone once its standby is recorded as stale. But an operator may have promoted that standby since, and two
 // agents would then spend the same tokens. So each acknowledgement needs the standby or the federation.
-func (k *keeper) lead(ctx context.Context, confirm bool) (out round) {
+func (k *keeper) lead(ctx context.Context, why purpose) (out round) {
 	r := k.record()
 	switch unstored := k.storeTakeover(); {
 	case !r.active():
@@ -184,25 +220,60 @@ func (k *keeper) lead(ctx context.Context, confirm bool) (out round) {
 	case r.single():
 		return round{proposal: k.proposal(false)}
 	case r.Peer != "" && r.Lease.Standby == r.Peer && !r.Lease.Forced:
-		if out.unmirrored = k.mirror(ctx); out.unmirrored == nil {
+		if out.unmirrored = k.mirror(ctx, why == commit || !r.Lease.Current); out.unmirrored == nil {
 			return round{proposal: k.proposal(true)}
 		}
 	}
-	if confirm || !k.settled(k.record().Lease, r.Peer) {
+	if k.older {
+		err := k.yield(ctx)
+		return round{unconfirmed: err, unmirrored: err}
+	}
+	if why != beat || !k.settled(k.record().Lease, r.Peer) {
 		out.unconfirmed = k.recordStale(ctx, r.Peer)
+	}
+	if why == commit && out.unconfirmed == nil && !r.Alone {
+		k.note(func(r *record) { r.Alone = true })
 	}
 	return out
 }
 
+// yield gives the lease to a standby that has the newer copy, unless acknowledged changes would be lost with this one. It returns the reason why nothing is
+// acknowledged.
+func (k *keeper) yield(ctx context.Context) error {
+	r := k.record()
+	switch {
+	case !r.active():
+		return errNotActive
+	case r.Alone && !r.Lease.Current:
+		return errDiverged
+	}
+	// A stale standby may lack spent tokens that this agent's disk has lost too. After an error, the next round tries again.
+	_, _ = k.propose(ctx, model.AgentLease{Revision: r.Lease.Revision + 1, Active: r.Peer, Standby: r.Self, Forced: !r.Lease.Current})
+	return errOlder
+}
+
 // mirror returns nil when the standby has the files. A first push may only learn the turn, and which files the standby lacks.
-func (k *keeper) mirror(ctx context.Context) (err error) {
+func (k *keeper) mirror(ctx context.Context, numbered bool) (err error) {
 	for range 2 {
+		// An older copy must not count its way up to the standby's number.
+		if numbered && k.last.Turn != 0 {
+			_ = k.update(func(r *record) { r.Offered = max(r.Offered, k.last.Offered) + 1 }) // A full disk must not end the heartbeat.
+		}
 		var got reply
-		if got, err = k.world.push(ctx, k.record(), k.peerTurn); err != nil {
+		sent := k.record()
+		if got, err = k.world.push(ctx, sent, k.last.Turn); err != nil {
+			k.last = reply{}
 			return err
 		}
 		k.learn(got.Lease)
-		if k.peerTurn = got.Turn; got.Refusal == "" {
+		if k.last = got; got.Shared > k.record().Offered {
+			k.last, k.older = reply{}, true
+			return errOlder
+		}
+		if got.Refusal == "" {
+			if k.older = false; sent.Shared != sent.Offered || sent.Alone {
+				k.note(func(r *record) { r.Shared, r.Alone = max(r.Shared, sent.Offered), false })
+			}
 			return nil
 		}
 		err = errors.New(got.Refusal)
@@ -255,11 +326,12 @@ func (k *keeper) setPeer(ctx context.Context, id, address string) error {
 	if err := k.recordStale(ctx, id); err != nil {
 		return err
 	}
+	k.last, k.older = reply{}, false
 	return k.update(func(r *record) { r.Peer, r.PeerAddress, r.Invitation = id, address, invitation{} })
 }
 
 // receive applies a push of the other agent.
-func (k *keeper) receive(l model.AgentLease, turn uint64, apply func() error) reply {
+func (k *keeper) receive(l model.AgentLease, offered, turn uint64, apply func() error) reply {
 	k.learn(l)
 	k.applying.Lock()
 	defer k.applying.Unlock()
@@ -267,6 +339,8 @@ func (k *keeper) receive(l model.AgentLease, turn uint64, apply func() error) re
 	switch {
 	case r.Lease.Active != r.Peer:
 		refusal = "it believes that it is active"
+	case offered < r.Shared:
+		refusal = "it has a newer copy"
 	case !k.mirroring:
 		refusal = "it is returning to standby"
 	case turn != k.turn:
@@ -275,9 +349,13 @@ func (k *keeper) receive(l model.AgentLease, turn uint64, apply func() error) re
 		k.turn++
 		if err := apply(); err != nil {
 			refusal = err.Error()
+		} else if r.Shared == offered && !r.Alone {
+			break
+		} else if err := k.update(func(r *record) { r.Offered, r.Shared, r.Alone = max(r.Offered, offered), offered, false }); err != nil {
+			refusal = writeError(err).Error()
 		}
 	}
-	return reply{Lease: r.Lease, Turn: k.turn, Refusal: refusal}
+	return reply{Lease: r.Lease, Turn: k.turn, Offered: r.Offered, Shared: r.Shared, Refusal: refusal}
 }
 
 // promote takes the lease if the federation has this agent as the current standby, or with force.

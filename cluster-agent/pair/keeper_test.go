@@ -44,6 +44,8 @@ type machine struct {
 	files  facts
 	// working is true while its process has the active role, and busy while one of its keeper's decisions is in progress.
 	working, busy, full bool
+	// restored is true once its disk has returned to a snapshot.
+	restored bool
 }
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
@@ -115,7 +117,7 @@ func (m *machine) push(_ context.Context, r record, turn uint64) (reply, error) 
 	var got reply
 	files, to := maps.Clone(m.files), m.machines[1-m.index]
 	err := m.send(2, func() {
-		got = to.keeper.receive(r.Lease, turn, func() error {
+		got = to.keeper.receive(r.Lease, r.Offered, turn, func() error {
 			if to.full {
 				return errLost
 			}
@@ -139,8 +141,16 @@ func (m *machine) has(name, value string) bool {
 	return m.files[name] == value || value == "unused" && m.files[name] != ""
 }
 
+// killed is the world of a former process, whose requests may still arrive.
+type killed struct{ *machine }
+
+func (killed) save(record) error { return errLost }
+
 // restart replaces the process, as after SIGKILL.
 func (m *machine) restart() {
+	if m.keeper != nil {
+		m.keeper.world = killed{m}
+	}
 	m.keeper, m.working = newKeeper(m, m.stored, m.random.Uint64()), false
 	m.takeRole()
 }
@@ -154,8 +164,11 @@ func (m *machine) takeRole() {
 }
 
 // lead runs a round, and reports whether it has confirmed the machine's files.
-func (m *machine) lead(confirm bool) bool {
-	r := m.keeper.lead(m.t.Context(), confirm)
+func (m *machine) lead(why purpose) bool {
+	r := m.keeper.lead(m.t.Context(), why)
+	if errors.Is(r.unconfirmed, errOlder) && !m.restored {
+		m.t.Fatalf("machine %d takes its copy for the older one: %+v", m.index, m.stored)
+	}
 	if k := m.keeper; r.proposal.Revision > 0 {
 		m.delayed = append(m.delayed, func() { _, _ = k.propose(m.t.Context(), r.proposal) })
 	}
@@ -174,7 +187,7 @@ func (m *machine) change() {
 	}
 	m.files[name] = value
 	forced := m.forced
-	if !m.lead(true) {
+	if !m.lead(commit) {
 		return
 	}
 	if m.forced == forced {
@@ -205,7 +218,7 @@ func (m *machine) act() {
 	case m.working && n < 9 && !m.full:
 		m.change()
 	case m.working:
-		m.lead(false)
+		m.lead(beat)
 	}
 }
 
@@ -254,7 +267,7 @@ func (s *simulation) heal() {
 			}
 			m.keeper.observe(s.lease)
 			if m.takeRole(); m.working {
-				m.lead(false)
+				m.lead(beat)
 			}
 		}
 	}
@@ -300,5 +313,102 @@ func TestARestoredFederationGetsTheLeaseAgain(t *testing.T) {
 	}
 	if s.heal(); s.lease.Active != "1" {
 		t.Errorf("the lease is %+v", s.lease)
+	}
+}
+
+// snapshot returns the function that restarts the machine with its disk as it is now.
+func (m *machine) snapshot() (restore func()) {
+	stored, files := m.stored, maps.Clone(m.files)
+	return func() {
+		m.stored, m.files, m.restored = stored, files, true
+		m.restart()
+	}
+}
+
+// acknowledge makes a change, and reports whether it is acknowledged.
+func (m *machine) acknowledge(name, value string) bool {
+	m.files[name] = value
+	return m.lead(commit)
+}
+
+// unreachable runs a step in which the machine's pushes are lost.
+func (m *machine) unreachable(step func()) {
+	m.keeper.world = unreachableStandby{m}
+	step()
+	m.keeper.world = m
+}
+
+type unreachableStandby struct{ *machine }
+
+func (unreachableStandby) push(context.Context, record, uint64) (reply, error) {
+	return reply{}, errLost
+}
+
+func TestTheNewerCopyWins(t *testing.T) {
+	// Each history spends the token after a snapshot, and restores that.
+	for name, history := range map[string]func(first, second *machine){
+		"the active agent is restored": func(first, second *machine) {
+			restore := first.snapshot()
+			first.acknowledge("token", "workload")
+			second.restart()
+			restore()
+		},
+		"it starts long before the standby": func(first, _ *machine) {
+			restore := first.snapshot()
+			first.acknowledge("token", "workload")
+			restore()
+			first.unreachable(func() {
+				for range 10 {
+					first.lead(probe)
+				}
+			})
+		},
+		"the standby has got the change late": func(first, _ *machine) {
+			first.unreachable(func() { first.lead(beat) })
+			restore := first.snapshot()
+			first.unreachable(func() { first.acknowledge("token", "workload") })
+			first.lead(beat)
+			restore()
+		},
+		"the standby is restored, and takes over": func(first, second *machine) {
+			restore := second.snapshot()
+			first.acknowledge("token", "workload")
+			first.restart()
+			restore()
+			must(first.t, second.keeper.promote(first.t.Context(), false))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSimulation(t, 1)
+			s.machines[0].files["token"] = "unused"
+			s.heal()
+			history(s.machines[0], s.machines[1])
+			if s.heal(); s.machines[0].files["token"] != "workload" {
+				t.Errorf("both agents have %v", s.machines[0].files)
+			}
+		})
+	}
+}
+
+func TestDivergedCopiesWaitForTheOperator(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.heal()
+	first, second := s.machines[0], s.machines[1]
+	restore := first.snapshot()
+	first.acknowledge("before", "yes")
+	restore()
+	first.unreachable(func() { first.acknowledge("after", "yes") })
+	first.restart()
+	if err := first.keeper.lead(t.Context(), commit).unconfirmed; !errors.Is(err, errDiverged) || first.files["after"] == "" || second.files["before"] == "" {
+		t.Fatalf("got %v, with the files %v and %v", err, first.files, second.files)
+	}
+	first.unreachable(func() {
+		if first.acknowledge("later", "yes") {
+			t.Error("the standby's silence has ended the conflict")
+		}
+	})
+	must(t, second.keeper.promote(t.Context(), true))
+	if s.heal(); first.files["before"] == "" {
+		t.Errorf("after the promotion, both agents have %v", first.files)
 	}
 }

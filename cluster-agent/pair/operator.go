@@ -100,6 +100,8 @@ func (p *Pair) Status() *site.PairStatus {
 	defer p.mu.Unlock()
 	const promote = "; if the active agent is lost, run 'hanse agent promote --force'"
 	switch {
+	case s.Active && errors.Is(p.lag, errOlder):
+		s.Problem = fmt.Sprintf("its standby agent at %s keeps its own copy: %v", s.Other, p.lag)
 	case s.Active && p.lag != nil && p.displaced:
 		s.Problem = fmt.Sprintf("its former agent at %s cannot take over: %v; if it still believes that it is active, it acknowledges nothing", s.Other, p.lag)
 	case s.Active && p.lag != nil:

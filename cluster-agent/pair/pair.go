@@ -127,7 +127,7 @@ func Open(cfg Config) (*Pair, error) {
 	} else if id != stored.Self {
 		stored = record{Self: id, Lease: stored.Lease, Servers: stored.Servers}
 	}
-	p.keeper = newKeeper(p, stored, rand.Uint64()) //nolint:gosec // It is no secret.
+	p.keeper = newKeeper(p, stored, rand.Uint64()>>1+1) //nolint:gosec // It is no secret.
 	return p, nil
 }
 
@@ -255,10 +255,20 @@ func (p *Pair) lead(ctx context.Context) (proposal model.AgentLease) {
 	p.deciding.Lock()
 	defer p.deciding.Unlock()
 	var waiting []chan error
-	var refused bool
-	p.locked(func() { waiting, p.waiting, refused = p.waiting, nil, p.refusal != nil })
-	r := p.keeper.lead(ctx, refused || len(waiting) > 0)
-	if r.unconfirmed != nil && !errors.Is(r.unconfirmed, errNotActive) && !errors.Is(r.unconfirmed, errUnstored) {
+	why := beat
+	p.locked(func() {
+		if waiting, p.waiting = p.waiting, nil; len(waiting) > 0 {
+			why = commit
+		} else if p.refusal != nil {
+			why = probe
+		}
+	})
+	r := p.keeper.lead(ctx, why)
+	switch err := r.unconfirmed; {
+	case errors.Is(err, errOlder) && p.Deposed() != nil:
+		p.cfg.Logger.Warn("the standby takes over", "reason", err)
+		p.greet(ctx)
+	case err != nil && !errors.Is(err, errNotActive) && !errors.Is(err, errUnstored) && !errors.Is(err, errOlder):
 		r.unconfirmed = fmt.Errorf("the agent reaches neither its standby nor a majority of nodes, so the standby may have taken over: %w", r.unconfirmed)
 	}
 	p.locked(func() { p.lag = r.unmirrored })

@@ -43,6 +43,7 @@ type message struct {
 	Lease   model.AgentLease `json:"lease"`
 	Servers []string         `json:"servers,omitempty"`
 	Turn    uint64           `json:"turn,omitempty"`
+	Offered uint64           `json:"offered,omitempty"`
 	// Contents has those of Files that the receiver lacks.
 	Files    manifest          `json:"files,omitempty"`
 	Contents map[string][]byte `json:"contents,omitempty"`
@@ -165,7 +166,8 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 	if err != nil {
 		return reply{}, fmt.Errorf("the active agent cannot read its files: %w", err)
 	}
-	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", message{Lease: r.Lease, Servers: r.Servers, Turn: turn, Files: files, Contents: contents}, pushTimeout)
+	m := message{Lease: r.Lease, Servers: r.Servers, Turn: turn, Offered: r.Offered, Files: files, Contents: contents}
+	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", m, pushTimeout)
 	// After a failure, no contents are sent until the standby responds again.
 	if p.peerHas = got.Files; err == nil {
 		p.locked(func() { p.displaced = false })
@@ -278,7 +280,7 @@ func (p *Pair) serveMirror(w http.ResponseWriter, req *http.Request) {
 
 // take applies a push.
 func (p *Pair) take(m message) (got response) {
-	got.reply = p.keeper.receive(m.Lease, m.Turn, func() error {
+	got.reply = p.keeper.receive(m.Lease, m.Offered, m.Turn, func() error {
 		p.SetServers(m.Servers)
 		err := p.cfg.Room()
 		if err == nil {
@@ -287,7 +289,8 @@ func (p *Pair) take(m message) (got response) {
 		p.locked(func() { p.lag, p.absent = err, p.absent && err != nil })
 		return err
 	})
-	if got.Lease.Active == m.Lease.Active {
+	// An agent with an older copy may be unable to give up the lease, and must not keep this one from taking it.
+	if got.Lease.Active == m.Lease.Active && got.Shared <= m.Offered {
 		p.hear()
 	}
 	files, _, err := p.dir.scan(nil)

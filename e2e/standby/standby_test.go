@@ -4,6 +4,7 @@ package standby
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -143,6 +144,22 @@ func TestForcedPromotion(t *testing.T) {
 	w.finds("standby-stale", "")
 	first.start()
 	first.says("this one is not its standby")
+}
+
+// Both agents stop, and the active one returns from a disk snapshot.
+func TestDiskSnapshot(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	m, dir, snapshot := newMachine(fixture.Must(first.mint(t.Context()))), w.Data(first.name), filepath.Join(t.TempDir(), "snapshot")
+	w.Processes.Freeze(first.name)
+	must(t, exec.CommandContext(t.Context(), "cp", "-a", dir, snapshot).Run())
+	w.Processes.Thaw(first.name)
+	must(t, first.admit(m))
+	start := killed(second, first)
+	must(t, os.RemoveAll(dir), exec.CommandContext(t.Context(), "cp", "-a", snapshot, dir).Run())
+	start()
+	active, _ := w.settled()
+	active.verify(m)
 }
 
 func TestFullDisks(t *testing.T) {
