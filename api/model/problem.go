@@ -126,6 +126,8 @@ const (
 	ProblemBackupOutdated ProblemCode = "agent-backup-outdated"
 	// ProblemBackupUnusable: the last backup of a VM site's agent could no longer restore the site.
 	ProblemBackupUnusable ProblemCode = "agent-backup-unusable"
+	// ProblemFilesDamaged: files of the active one of a VM site's two agents are missing or damaged.
+	ProblemFilesDamaged ProblemCode = "files-damaged"
 	// ProblemStandbyStale: the standby agent of a VM site could not take over.
 	ProblemStandbyStale ProblemCode = "standby-stale"
 	// ProblemAgentIsolated: proxies cannot reach the agent, which keeps their workloads registered.

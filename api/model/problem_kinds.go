@@ -54,6 +54,7 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemUpstreamWrong:       {"upstream-wrong", SeverityError, 0},
 	ProblemWorkloadNotExported: {"workload-not-exported", SeverityError, 0},
 	ProblemMemoryLow:           {"agent-memory-low", SeverityWarning, 0},
+	ProblemFilesDamaged:        {"agent-files-damaged", SeverityError, 5 * time.Second},
 	ProblemStandbyStale:        {"standby-stale", SeverityWarning, 5 * time.Second},
 	ProblemAgentIsolated:       {"agent-isolated", SeverityWarning, 0},
 	ProblemCARotation:          {"ca-rotation", SeverityWarning, 0},

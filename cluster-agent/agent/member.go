@@ -29,6 +29,8 @@ import (
 	"github.com/hanse-mesh/hanse/trust/witness"
 )
 
+var errCorruptMember = errors.New(site.MemberFile + " in --data-dir is corrupt")
+
 func loadMember(dir, cluster string) (model.Membership, error) {
 	data, err := os.ReadFile(filepath.Join(dir, site.MemberFile))
 	if err != nil {
@@ -36,7 +38,7 @@ func loadMember(dir, cluster string) (model.Membership, error) {
 	}
 	var m model.Membership
 	if err := json.Unmarshal(data, &m); err != nil {
-		return model.Membership{}, fmt.Errorf("%s in --data-dir is corrupt: %w", site.MemberFile, err)
+		return model.Membership{}, fmt.Errorf("%w: %w", errCorruptMember, err)
 	}
 	if string(m.Cluster) != cluster {
 		return model.Membership{}, fmt.Errorf("--data-dir %s belongs to cluster %q, but --cluster is %q: use a separate directory for each agent", dir, m.Cluster, cluster)
@@ -134,8 +136,12 @@ func (a *agentParts) renewOnce(ctx context.Context) error {
 	return a.loadCredentials()
 }
 
-// certify has the first node that answers certify a key of the data folder, which is made if it is missing.
+// certify has the first node that answers certify a key of the data folder.
 func (a *agentParts) certify(ctx context.Context, keyFile, chainFile string) error {
+	// CSRFor would replace a lost key by one that the federation does not know, and a standby would get that.
+	if _, err := os.Stat(filepath.Join(a.opts.DataDir, keyFile)); err != nil {
+		return err
+	}
 	csr, err := rpc.CSRFor(filepath.Join(a.opts.DataDir, keyFile), a.opts.Cluster)
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ func (a *agentParts) deriveProblems() {
 	}
 	if a.pair != nil {
 		a.known.Derive("standby", a.pairProblems)
+		a.known.Derive("files", a.damageProblems)
 	}
 }
 

@@ -110,7 +110,7 @@ func (a *agentParts) enrollAsStandby(ctx context.Context) error {
 
 // serveStandby serves the admin socket of an agent that only mirrors.
 func (a *agentParts) serveStandby(ctx context.Context) error {
-	if _, err := loadMember(a.opts.DataDir, a.opts.Cluster); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if _, err := loadMember(a.opts.DataDir, a.opts.Cluster); err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, errCorruptMember) {
 		return err
 	}
 	socket, err := process.ListenSocket(filepath.Join(a.opts.DataDir, process.AdminSocketName))
@@ -150,6 +150,14 @@ func (a *agentParts) pairProblems() []model.SiteProblem {
 		s.Problem = strings.TrimSuffix(s.Problem, ": "+err.Error()) + "; nothing is enrolled or acknowledged: " + err.Error()
 	}
 	return []model.SiteProblem{{Code: model.ProblemStandbyStale, Subject: model.ClusterSubject(a.member.Cluster), Text: s.Problem}}
+}
+
+func (a *agentParts) damageProblems() []model.SiteProblem {
+	damage := a.pair.Damage()
+	if damage == "" {
+		return nil
+	}
+	return []model.SiteProblem{{Code: model.ProblemFilesDamaged, Subject: model.ClusterSubject(a.member.Cluster), Text: "in its active agent's data directory, " + damage}}
 }
 
 // standbyOfSite returns the pair as the registry's dependency, which is nil in Kubernetes.

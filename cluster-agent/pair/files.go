@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
@@ -44,10 +46,14 @@ const coarsestTime = 2 * time.Second
 // directory is an agent's data directory. It is safe for concurrent use.
 type directory struct {
 	path string
+	// damage describes what the guard found in the last scan.
+	damage atomic.Pointer[string]
 
 	mu sync.Mutex
 	// hashed saves reading the files that have not changed since the last scan.
 	hashed map[string]hashedFile
+	// guard is nil unless the agent is active.
+	guard *guard
 }
 
 type hashedFile struct {
@@ -61,6 +67,21 @@ func (d *directory) at(name string) string { return filepath.Join(d.path, filepa
 func (d *directory) scan(other manifest) (manifest, map[string][]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.guard == nil {
+		return d.readAll(other)
+	}
+	d.guard.damaged = map[string]string{}
+	all, contents, err := d.readAll(other)
+	if err == nil {
+		err = d.guard.complete(all, other)
+		text := describe(d.guard.damaged)
+		d.damage.Store(&text)
+	}
+	return all, contents, err
+}
+
+// readAll is scan without the files that the guard rejects.
+func (d *directory) readAll(other manifest) (manifest, map[string][]byte, error) {
 	all, contents, hashed := manifest{}, map[string][]byte{}, map[string]hashedFile{}
 	for _, dir := range directories {
 		entries, err := os.ReadDir(d.at(dir))
@@ -73,7 +94,7 @@ func (d *directory) scan(other manifest) (manifest, map[string][]byte, error) {
 				continue
 			}
 			f, data, err := d.read(name, other)
-			if errors.Is(err, fs.ErrNotExist) && dir != "." {
+			if errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) && dir != "." {
 				continue
 			} else if err != nil {
 				return nil, nil, err
@@ -90,6 +111,8 @@ func (d *directory) scan(other manifest) (manifest, map[string][]byte, error) {
 	return all, contents, nil
 }
 
+var errDamaged = errors.New("the file is damaged")
+
 // read hashes a file. It returns no content if the hash is known, and the other manifest does not lack it.
 func (d *directory) read(name string, other manifest) (hashedFile, []byte, error) {
 	info, err := os.Stat(d.at(name))
@@ -99,8 +122,21 @@ func (d *directory) read(name string, other manifest) (hashedFile, []byte, error
 	if f, ok := d.hashed[name]; ok && os.SameFile(f.info, info) && f.info.ModTime().Equal(info.ModTime()) && (other == nil || other[name] == f.hash) {
 		return f, nil, nil
 	}
-	data, err := os.ReadFile(d.at(name))
-	return hashedFile{info, fmt.Sprintf("%x", sha256.Sum256(data))}, data, err
+	open, err := os.Open(d.at(name))
+	if err != nil {
+		return hashedFile{}, nil, err
+	}
+	content := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
+	if info, err = open.Stat(); err == nil {
+		_, err = content.ReadFrom(open)
+	}
+	f := hashedFile{info, fmt.Sprintf("%x", sha256.Sum256(content.Bytes()))}
+	if err != nil || d.guard == nil {
+		_ = open.Close()
+	} else if !d.guard.admit(name, f, content.Bytes(), open) {
+		err = errDamaged
+	}
+	return f, content.Bytes(), err
 }
 
 // apply makes the directory equal to a manifest. It changes nothing if a content is missing, and removes files only after all others are written.

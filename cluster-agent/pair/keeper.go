@@ -36,6 +36,8 @@ type record struct {
 	Shared  uint64 `json:"shared,omitempty"`
 	// Alone is true if this agent has acknowledged a change since the last successful push.
 	Alone bool `json:"alone,omitempty"`
+	// Essential are the names of the files that the data directory must have.
+	Essential []string `json:"essential,omitempty"`
 }
 
 func (r record) active() bool { return r.Lease.Revision == 0 || r.Lease.Active == r.Self }

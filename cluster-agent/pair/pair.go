@@ -92,6 +92,8 @@ type Pair struct {
 
 	mu          sync.Mutex
 	certificate *tls.Certificate
+	// keyText is the content of KeyFile.
+	keyText []byte
 	// waiting are the calls of Commit for the next round.
 	waiting []chan error
 	// refusal is the reason why nothing can be acknowledged now, and lag the reason why the standby is not current.
@@ -170,6 +172,8 @@ func (p *Pair) Run(ctx context.Context, l net.Listener, work func(context.Contex
 	defer func() { _ = l.Close() }()
 	defer p.client.CloseIdleConnections()
 	role := p.role()
+	p.dir.setGuarded(role == Active)
+	defer p.dir.setGuarded(false)
 	if err := p.begin(ctx, role); err != nil {
 		return err
 	}
@@ -193,6 +197,9 @@ func (p *Pair) begin(ctx context.Context, role Role) error {
 		p.finish(errInterim)
 	case Active:
 		p.locked(func() { p.interim, p.absent, p.pushed, p.lag = false, false, time.Time{}, nil })
+		if err := p.requireEssential(ctx); err != nil {
+			return err
+		}
 		if err := p.keeper.activate(); err != nil {
 			return fmt.Errorf("expire the workload tokens of a stale standby: %w", err)
 		}
@@ -212,6 +219,7 @@ func (p *Pair) loop(ctx context.Context, role Role, changed func()) error {
 	proposals := make(chan model.AgentLease)
 	return run.Group(ctx, func(ctx context.Context) error { return p.propose(ctx, proposals) }, func(ctx context.Context) error {
 		for p.role() == role {
+			p.restoreOwnFiles()
 			pause := heartbeat
 			if role != Active {
 				pause = p.watch(ctx)

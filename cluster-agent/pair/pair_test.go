@@ -43,6 +43,7 @@ type agent struct {
 	*Pair
 	t        *testing.T
 	listener net.Listener
+	stop     func()
 }
 
 func (f *federation) agent(t *testing.T, dir string) *agent {
@@ -53,14 +54,14 @@ func (f *federation) agent(t *testing.T, dir string) *agent {
 }
 
 func (a *agent) start() *agent {
-	a.t.Cleanup(fixture.Start(context.Background(), a.t, func(ctx context.Context) error {
+	a.stop = fixture.Start(context.Background(), a.t, func(ctx context.Context) error {
 		for {
 			if err := a.Run(ctx, a.listener, a.work, func() {}); !errors.Is(err, ErrRoleChanged) {
 				return err
 			}
 			a.listener = fixture.Must(new(net.ListenConfig).Listen(ctx, "tcp", a.cfg.Address))
 		}
-	}))
+	})
 	return a
 }
 
@@ -128,10 +129,10 @@ func (f *federation) pair(t *testing.T) (first, second *agent) {
 func TestCommitMirrorsFilesAndAStandbyForwards(t *testing.T) {
 	first, second := new(federation).pair(t)
 	second.write("notes", "the operator's")
-	for _, text := range []string{"one", "two"} {
+	for _, text := range []string{"1", "2"} {
 		first.write("site/recent/a.json", text)
-		first.write("ca.pem", text)
-		if must(t, first.Commit()); second.read("site/recent/a.json") != text || second.read("ca.pem") != text {
+		first.write("epoch", text)
+		if must(t, first.Commit()); second.read("site/recent/a.json") != text || second.read("epoch") != text {
 			t.Errorf("the standby lacks %q", text)
 		}
 	}
@@ -163,8 +164,8 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 	}
 	fails(t, f.agent(t, t.TempDir()).Enroll(t.Context(), invitation), "used up")
 	third.start().awaitCurrent()
-	first.write("ca.pem", "new")
-	if must(t, first.Commit()); second.read("ca.pem") != "" || third.read("ca.pem") != "new" {
+	first.write("epoch", "1")
+	if must(t, first.Commit()); second.read("epoch") != "" || third.read("epoch") != "1" {
 		t.Error("the file must reach the new standby only")
 	}
 	fails(t, second.Promote(t.Context(), false), "stale")

@@ -15,6 +15,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -71,8 +72,26 @@ func (p *Pair) loadKey() (id string, err error) {
 	if err != nil {
 		return "", err
 	}
-	p.locked(func() { p.certificate = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key} })
+	text, err := os.ReadFile(p.dir.at(KeyFile))
+	if err != nil {
+		return "", err
+	}
+	p.locked(func() { p.certificate, p.keyText = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, text })
 	return idOf(leaf), nil
+}
+
+// restoreOwnFiles writes the two files that are not mirrored again if they are lost or damaged. After an error, the next call tries again.
+func (p *Pair) restoreOwnFiles() {
+	var text []byte
+	if p.locked(func() { text = p.keyText }); text == nil {
+		return
+	}
+	if held, _ := os.ReadFile(p.dir.at(KeyFile)); !bytes.Equal(held, text) {
+		_ = atomicfile.Write(p.dir.at(KeyFile), text, 0o600)
+	}
+	if held, _ := os.ReadFile(p.dir.at(recordFile)); !json.Valid(held) {
+		_ = p.keeper.update(func(*record) {})
+	}
 }
 
 func idOf(c *x509.Certificate) string {
@@ -166,6 +185,7 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 	if err != nil {
 		return reply{}, fmt.Errorf("the active agent cannot read its files: %w", err)
 	}
+	p.expect(files)
 	m := message{Lease: r.Lease, Servers: r.Servers, Turn: turn, Offered: r.Offered, Files: files, Contents: contents}
 	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", m, pushTimeout)
 	// After a failure, no contents are sent until the standby responds again.
@@ -285,6 +305,9 @@ func (p *Pair) take(m message) (got response) {
 		err := p.cfg.Room()
 		if err == nil {
 			err = p.dir.apply(m.Files, m.Contents)
+		}
+		if err == nil {
+			p.expect(m.Files)
 		}
 		p.locked(func() { p.lag, p.absent = err, p.absent && err != nil })
 		return err

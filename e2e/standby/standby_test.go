@@ -146,6 +146,27 @@ func TestForcedPromotion(t *testing.T) {
 	first.says("this one is not its standby")
 }
 
+func TestDamagedFiles(t *testing.T) {
+	w := newWorld(t)
+	first, second := w.raise()
+	kept, revoked := first.enrolled(), first.enrolled()
+	must(t, first.revoke(t.Context(), revoked))
+	at := func(a *agent, name string) string { return filepath.Join(w.Data(a.name), name) }
+	must(t, os.Remove(at(first, "ca.pem")), os.Truncate(at(first, "member.json"), 10), os.Truncate(at(first, "site/revoked.json"), 0))
+	w.finds("agent-files-damaged", "ca.pem is missing, member.json is corrupt")
+	w.withoutFailures(func() {
+		second.takeOver("'hanse agent promote'", func() { second.run("agent promote") })
+		w.settled()
+		w.finds("agent-files-damaged", "")
+		// The agent restarts before its standby misses it.
+		second.kill()
+		must(t, os.Remove(at(second, "site/enrolments.json")))
+		first.takeOver("a restart without enrolments.json", func() { second.start() })
+		w.settled()
+	})
+	first.verify(kept, revoked)
+}
+
 // Both agents stop, and the active one returns from a disk snapshot.
 func TestDiskSnapshot(t *testing.T) {
 	w := newWorld(t)

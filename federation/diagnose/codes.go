@@ -62,7 +62,7 @@ var kinds = []kind{
 	noLeader, leaderDisputed, nodeDead, nodeCutOff, gossipBlocked, nodeBehind, nodeTrouble, quorumAtRisk, clockSkew, ownClockSkew, versionDiffers, upgradeOpen, protocolGap,
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, foreignMissing, foreignOld, caInvalid, caRotation, revocationNotEnforced,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
-	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, agentIsolated, revocationKept,
+	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName, ingressMissing,
@@ -108,6 +108,7 @@ var (
 	credentialRefused     = kind{"credential-refused", Info, Certificates, "identify the client at that address: it may be a script with an expired credential, or an attempt to guess one; 'hanse events --server HOST:PORT' shows details"}
 	backupOutdated        = kind{"agent-backup-outdated", Info, Certificates, "run 'hanse agent backup' on the agent's machine"}
 	backupUnusable        = kind{"agent-backup-unusable", Warning, Certificates, "run 'hanse agent backup' on the agent's machine, and repeat that daily"}
+	filesDamaged          = kind{"agent-files-damaged", Error, Certificates, "run 'hanse agent promote' on the standby's machine: it has kept its copy, and then repairs the other agent's; if it is stale, restore the files from a backup, or stop the active agent and add --force"}
 	standbyStale          = kind{"standby-stale", Warning, Certificates, "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if the active agent is lost, run 'hanse agent promote --force' on the standby's machine"}
 	agentIsolated         = kind{"agent-isolated", Warning, Proxies, "check the network to the agent, and each proxy's --agent if it has moved; remove workloads that are gone with 'hanse workload deregister'"}
 	revocationKept        = kind{"revocation-kept", Warning, Certificates, "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME --force' again"}

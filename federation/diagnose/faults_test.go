@@ -245,6 +245,10 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStandbyStale, Text: "text"}))),
 		Warning, "standby-stale", "cluster/eu", []string{"hanse agent promote --force"}, 0,
 	},
+	"an agent with damaged files": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemFilesDamaged, Text: "text"}))),
+		Error, "agent-files-damaged", "cluster/eu", []string{"hanse agent promote"}, 0,
+	},
 	"an agent that no proxy reaches": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemAgentIsolated, Text: "text"}))),
 		Warning, "agent-isolated", "cluster/eu", []string{"--agent"}, 0,
