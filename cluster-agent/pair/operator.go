@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
@@ -65,6 +66,8 @@ func (p *Pair) RemoveStandby(ctx context.Context) error {
 	return p.keeper.setPeer(ctx, "", "")
 }
 
+const enrollAgain = "; to make it a standby again, empty its data directory and pass a new token"
+
 // Promote makes this agent the active one. A stale one needs force.
 func (p *Pair) Promote(ctx context.Context, force bool) error {
 	p.deciding.Lock()
@@ -77,15 +80,23 @@ func (p *Pair) Promote(ctx context.Context, force bool) error {
 		return err
 	}
 	// While the other agent is alive, force would lose changes needlessly.
-	alive := p.greet(ctx)
-	err := p.keeper.promote(ctx, force && !alive)
+	alive, rejects := p.greet(ctx)
+	err := p.keeper.promote(ctx, force && !alive && !rejects)
 	switch {
 	case !errors.Is(err, errStale):
 		return err
+	case rejects:
+		return fmt.Errorf("%w: the agent at %s is running, and has removed or replaced it%s", err, p.keeper.record().PeerAddress, enrollAgain)
 	case alive:
 		return fmt.Errorf("%w, and the active one at %s is running: wait until this one has caught up, or stop that one", err, p.keeper.record().PeerAddress)
 	}
 	return fmt.Errorf("%w: it may lack enrollments and revocations. Start the active agent, or pass --force if that is lost", err)
+}
+
+// isEmpty reports whether no push has completed yet.
+func (p *Pair) isEmpty() bool {
+	_, err := os.Stat(p.dir.at(site.MemberFile))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // Status describes the two agents; it is nil unless there are two, or this one is not active.
@@ -110,7 +121,9 @@ func (p *Pair) Status() *site.PairStatus {
 		s.Problem = fmt.Sprintf("its standby agent at %s cannot take over: the federation has not recorded it as current yet", s.Other)
 	case s.Active:
 	case r.Peer == "" || r.Lease.Standby != r.Self:
-		s.Problem = "another agent holds the lease, and this one is not its standby: it was removed, or restored from a backup" + promote
+		s.Problem = "another agent holds the lease, and this one is not its standby: it was removed, or restored from a backup" + enrollAgain + promote
+	case !s.Current && silent && p.isEmpty():
+		s.Problem = fmt.Sprintf("this standby has got no files: the active agent at %s must reach it at %s, which is its --advertise", s.Other, p.cfg.Address)
 	case !s.Current && silent:
 		s.Problem = "this standby is stale, and the active agent at " + s.Other + " is silent" + promote
 	case silent:

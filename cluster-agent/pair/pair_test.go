@@ -168,10 +168,10 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 	if must(t, first.Commit()); second.read("epoch") != "" || third.read("epoch") != "1" {
 		t.Error("the file must reach the new standby only")
 	}
-	fails(t, second.Promote(t.Context(), false), "stale")
+	fails(t, second.Promote(t.Context(), true), "has removed or replaced it")
 
 	must(t, first.RemoveStandby(t.Context()))
-	fails(t, third.Promote(t.Context(), false), "stale")
+	fails(t, third.Promote(t.Context(), true), "has removed or replaced it")
 	if first.Status() != nil || len(first.Addresses()) != 1 {
 		t.Errorf("after the removal: %+v, %v", first.Status(), first.Addresses())
 	}

@@ -195,15 +195,15 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 	return got.reply, err
 }
 
-// greet tells the other agent this one's address and lease, and reports whether it is the active one.
-func (p *Pair) greet(ctx context.Context) bool {
+// greet tells the other agent this one's address and lease, and reports whether it is the active one, or runs but rejects this one.
+func (p *Pair) greet(ctx context.Context) (active, rejects bool) {
 	r := p.keeper.record()
 	if r.Peer == "" {
-		return false
+		return false, false
 	}
 	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", message{Lease: r.Lease}, connectTimeout)
 	p.keeper.learn(got.Lease)
-	return err == nil && got.Lease.Active == r.Peer
+	return err == nil && got.Lease.Active == r.Peer, err != nil && process.CodeOf(err) != process.ExitUnavailable
 }
 
 // Enrolled reports whether the data directory belongs to a site that has had a standby.
@@ -263,6 +263,7 @@ func (p *Pair) serveEnroll(w http.ResponseWriter, req *http.Request) {
 	} else if err := p.keeper.setPeer(req.Context(), id, m.Address); err != nil {
 		http.Error(w, "the federation has not recorded the standby: "+err.Error(), http.StatusServiceUnavailable)
 	} else {
+		p.locked(func() { p.displaced = false })
 		p.cfg.Logger.Warn("a standby agent has enrolled, and gets the keys of the site's CA", "address", m.Address)
 		process.WriteJSON(w, response{reply: reply{Lease: p.keeper.record().Lease}})
 	}
