@@ -39,9 +39,14 @@ func CheckEnvironment() error {
 
 // FromEnvironment is the Proxies of HTTPS_PROXY and NO_PROXY. A value that CheckEnvironment rejects counts as none.
 func FromEnvironment(address string) *url.URL {
-	if CheckEnvironment() != nil {
-		return nil
-	}
-	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
+	proxy, _ := ForRequest(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
 	return proxy
+}
+
+// ForRequest is FromEnvironment for an http.Transport.
+func ForRequest(r *http.Request) (*url.URL, error) {
+	if r.URL.Scheme == "https" && CheckEnvironment() != nil {
+		return nil, nil //nolint:nilnil // It stands for a direct connection.
+	}
+	return http.ProxyFromEnvironment(r)
 }

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
 
@@ -37,7 +38,7 @@ func Trusting(roots string) *tls.Config {
 // Get returns the JSON document at a URL. The error has no times or local ports, because agents publish every change of its text.
 func Get(ctx context.Context, from string, config *tls.Config, timeout time.Duration) ([]byte, error) {
 	transport := &http.Transport{
-		TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true,
+		TLSClientConfig: config, Proxy: connect.ForRequest, DisableKeepAlives: true, ForceAttemptHTTP2: true,
 		DialContext: (&net.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
 	}
 	return get(ctx, from, http.Header{}, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/internal/userfile"
 )
@@ -108,7 +109,7 @@ func (v Vault) client() (*http.Client, error) {
 	}
 	return &http.Client{
 		Timeout:   20 * time.Second,
-		Transport: &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		Transport: &http.Transport{TLSClientConfig: config, Proxy: connect.ForRequest, DisableKeepAlives: true},
 		// A standby server may redirect to the active one, once. The token must not travel in plain text.
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if len(via) > 1 || next.URL.Scheme != "https" {

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hanse-mesh/hanse/internal/connect"
-	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // Run checks a role's flags and runs the role until it fails or the command's context is cancelled.
@@ -21,12 +20,13 @@ func Run(cmd *cobra.Command, validate func() error, log LogOptions, role func(co
 	if err := validate(); err != nil {
 		return err
 	}
-	if err := connect.CheckEnvironment(); err != nil {
-		return process.UsageError("%w", err)
-	}
 	logger, err := log.logger()
 	if err != nil {
 		return err
+	}
+	// The variable may be meant for other programs, so it must not keep a role from starting.
+	if err := connect.CheckEnvironment(); err != nil {
+		logger.Error("no HTTP proxy is used", "error", err)
 	}
 	abortOnCrash()
 	return runUntilCancelled(cmd.Context(), func(ctx context.Context) error { return role(ctx, logger) })

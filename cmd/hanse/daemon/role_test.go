@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -28,13 +27,11 @@ func TestARoleThatIsToldToStopHasNotFailed(t *testing.T) {
 	}
 }
 
-func TestARoleDoesNotStartWithAnInvalidHTTPProxy(t *testing.T) {
+func TestARoleStartsDespiteAnInvalidHTTPProxy(t *testing.T) {
 	t.Setenv("HTTPS_PROXY", "http://bob:Sesame#1@proxy:3128")
-	cmd := new(cobra.Command)
+	cmd, ran := new(cobra.Command), false
 	cmd.SetContext(t.Context())
-	err := Run(cmd, func() error { return nil }, LogOptions{"info", "text"}, func(context.Context, *slog.Logger) error { return nil })
-	var coded process.CodedError
-	if !errors.As(err, &coded) || coded.Code != process.ExitUsage || !strings.Contains(err.Error(), "percent-encode") {
+	if err := Run(cmd, func() error { return nil }, LogOptions{"info", "text"}, func(context.Context, *slog.Logger) error { ran = true; return nil }); err != nil || !ran {
 		t.Errorf("got %v", err)
 	}
 }
