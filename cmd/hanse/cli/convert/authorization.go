@@ -70,13 +70,18 @@ func (g guard) convert() {
 	g.write("", general)
 	for _, name := range slices.Sorted(maps.Keys(byPort)) {
 		service, port, _ := strings.Cut(name, ":")
-		g.spec.Target.Services, g.spec.Target.Ports = []string{service}, []string{port}
+		if g.spec.Target.Ports = []string{port}; service != "" {
+			g.spec.Target.Services = []string{service}
+		}
 		g.write(service+"-"+port, byPort[name])
 	}
 }
 
 // podPorts returns the pods' port, which Istio's rules name, for each SERVICE:PORT of the target; nil unless all are known.
 func (g guard) podPorts() map[string]string {
+	if in := g.ingressAt(g.spec.Target); in != nil {
+		return in.podPorts()
+	}
 	out := map[string]string{}
 	for _, name := range g.spec.Target.Services {
 		s := g.service(model.ServiceKey{Namespace: g.spec.Target.Namespaces[0], Name: name})
@@ -99,7 +104,7 @@ func (g guard) write(part string, rules []policy.AuthorizationRule) {
 		namespace = asName(g.spec.Target.Namespaces[0])
 	}
 	if g.spec.Target.AtIngress() {
-		part = g.spec.Target.Gateways[0]
+		part = g.spec.Target.Gateways[0] + part
 		g.of.spec.note(Differs, "a denied request that matches no route gets 404 instead of 403")
 	}
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.RequestMatch { return &r.To })

@@ -125,7 +125,11 @@ func (g guard) withPorts(k *clause, one condition, values []string) error {
 		if g.admits(one) {
 			effect = Omitted
 		}
-		one.note(effect, "no Service leads to port %s, so the policy does not apply to it", v)
+		if in := g.ingressAt(g.spec.Target); in != nil {
+			one.note(Differs, "no listener of the Gateway %s replaces port %s of the pods", in.Path(), v)
+		} else {
+			one.note(effect, "no Service leads to port %s, so the policy does not apply to it", v)
+		}
 	}
 	return one.restrict(&k.ports, &k.notPorts, values)
 }

@@ -74,7 +74,8 @@ type converter struct {
 	objects []*object
 	inventory
 	istioGateways []workload
-	ingresses     []*ingress
+	// located are the ingresses that Gateways select, and ingresses those of them that have servers.
+	located, ingresses []*ingress
 	// mesh is Istio's mesh configuration; nil if the input lacks it.
 	mesh *node
 	// bound are the VirtualServices that were converted for HTTP listeners, and applied their routes and matches that apply anywhere.

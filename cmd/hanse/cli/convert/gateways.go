@@ -19,6 +19,8 @@ var gatewayName = regexp.MustCompile(`(ingress|egress|eastwest)-?gateway|^istio-
 
 const retarget = "add its Istio Gateway to the input, or write an AuthorizationPolicy with target.gateways for the Gateway that replaces it"
 
+const unlocated = "the input does not tell whether the pods of a Gateway run in its namespace %s, and the ingress does not: add their Service or workload"
+
 // gatewayLabels reports whether a selector, or the labels of a pod, are a gateway's.
 func (c *converter) gatewayLabels(l labels) bool {
 	return l["istio"] != "" && l["istio"] != "pilot" || l["gateway.networking.k8s.io/gateway-name"]+l["istio.io/gateway-name"] != "" ||
@@ -45,6 +47,18 @@ func (c *converter) gatewayPods() []workload {
 func (c *converter) isIngress(w workload) bool {
 	return slices.ContainsFunc(c.ingresses, func(in *ingress) bool {
 		return in.Namespace == w.namespace && len(w.podLabels) > 0 && (in.selector.selects(w.podLabels) || w.podLabels.selects(in.pods))
+	})
+}
+
+// ingressAt returns nil for a target of services.
+func (c *converter) ingressAt(t policy.Target) *ingress {
+	return cmp.Or(filter(c.ingresses, func(in *ingress) bool { return in.target().Overlaps(t) })...)
+}
+
+// mayRunIn reports whether a namespace has a Gateway whose pods are only assumed to be in another one.
+func (c *converter) mayRunIn(namespace string) bool {
+	return slices.ContainsFunc(c.ingresses, func(in *ingress) bool {
+		return in.guessed && in.Namespace != namespace && slices.ContainsFunc(in.sources, func(g *object) bool { return g.namespace == namespace })
 	})
 }
 
@@ -85,6 +99,8 @@ func (g guard) noteGatewayClients(one condition, values []string) {
 	}
 	for _, v := range values {
 		switch namespace, account := g.clientOf(one, v); {
+		case account == "" && lost == Looser && g.mayRunIn(namespace):
+			one.note(Looser, unlocated, namespace)
 		case len(g.ingressesAs(namespace, account)) > 0:
 		case g.isGateway(namespace, account):
 			one.note(lost, "%q may be an Istio gateway, and Hanse's has another identity: an ingress is cluster.local/ns/NAMESPACE/sa/GATEWAY-hanse", v)
@@ -127,7 +143,7 @@ func (g guard) withIngresses(one condition, values []string) (out []string) {
 
 // withAddresses adds a condition about the address of an ingress's client.
 func (g guard) withAddresses(from *policy.CallerMatch, one condition, values []string) error {
-	in := cmp.Or(filter(g.ingresses, func(in *ingress) bool { return in.target().Overlaps(g.spec.Target) })...)
+	in := g.ingressAt(g.spec.Target)
 	if in == nil {
 		return errors.New("only a Gateway can match addresses")
 	}

@@ -5,13 +5,14 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// ingress is the Gateway that replaces one set of Istio's gateway pods. It has the servers of all Istio Gateways that select them, and so keeps their one
-// address. It is in the pods' namespace, where their certificates and policies are, and by which other policies know them.
+// ingress is the Gateway that replaces one Service of Istio's gateway pods. It has the servers of all Istio Gateways that select them, as far as that Service
+// exposes them. It is in the pods' namespace, where their certificates and policies are, and by which other policies know them.
 type ingress struct {
 	model.ServiceKey
 	// selector is that of the Istio Gateways, and pods has all that is known of the pods' labels.
@@ -20,11 +21,15 @@ type ingress struct {
 	accounts []string
 	// isDefault is set for one of defaultGateways.
 	isDefault bool
+	// guessed is set if the input does not show the pods' namespace.
+	guessed bool
 	// service is the pods' Service; nil if the input lacks it.
 	service   *service
 	sources   []*object
 	servers   []server
 	listeners []policy.GatewayListener
+	// lost are the servers with TLS settings that are not converted. Their hosts must not fall to a wildcard server.
+	lost []server
 	// clientCAs has the ConfigMap for each port that requires client certificates.
 	clientCAs map[int32]*node
 }
@@ -51,43 +56,114 @@ func (c *converter) gateway(o *object) {
 		o.spec.drop(Omitted, "becomes a Kubernetes object: specify --manifests FILE")
 		return
 	}
-	in := c.ingressFor(o, selector)
-	before := len(in.servers)
+	ingresses := c.ingressesFor(o, selector)
 	for _, n := range o.spec.get("servers").items() {
-		in.addServer(n)
+		c.addServer(n, ingresses)
 	}
-	if len(in.servers) == before {
+	ingresses = filter(ingresses, func(in *ingress) bool {
+		return slices.ContainsFunc(in.servers, func(s server) bool { return s.of == o })
+	})
+	if len(ingresses) == 0 {
 		o.spec.note(Omitted, "has no server that can be converted")
-		return
 	}
-	if in.sources = append(in.sources, o); before == 0 {
-		c.ingresses = append(c.ingresses, in)
+	for _, in := range ingresses {
+		if len(in.sources) == 0 {
+			in.Name = c.ingressName(o, in)
+			c.ingresses = append(c.ingresses, in)
+		}
+		in.sources = append(in.sources, o)
+		where := ", at a new address"
+		if in.address() != nil {
+			where = ""
+		}
+		o.spec.note(Differs, "is served by the Gateway %s%s: convert it together with all Gateways, VirtualServices and policies of its pods", in.Path(), where)
 	}
-	o.spec.note(Differs, "is served by the Gateway %s, at a new address: convert it together with all Gateways, VirtualServices and policies of its pods", in.Path())
 }
 
-// ingressFor returns the ingress for the pods that a Gateway selects; a new one if no earlier Gateway has selected them.
-func (c *converter) ingressFor(o *object, selector labels) *ingress {
-	in := &ingress{ServiceKey: model.ServiceKey{Namespace: c.RootNamespace}, selector: selector, pods: selector, clientCAs: map[int32]*node{}}
-	for _, d := range defaultGateways {
-		if len(selector) > 0 && selector.selects(d.pods) {
-			in.Namespace, in.pods, in.accounts, in.isDefault = cmp.Or(d.namespace, in.Namespace), d.pods, d.accounts, true
+// ingressName returns a free name for an ingress: that of its first Gateway or, if that has several, of its Service.
+func (c *converter) ingressName(o *object, in *ingress) string {
+	names := []string{asName(o.name), asName(o.namespace + "-" + o.name)}
+	if in.service != nil && c.isConverted(o) {
+		names[1] = in.service.Name
+	}
+	for i := 0; ; i++ {
+		name := strings.TrimSuffix(names[min(i, 1)]+"-"+ordinal(max(i-1, 0)), "-")
+		if !slices.ContainsFunc(c.ingresses, func(other *ingress) bool { return other.Namespace == in.Namespace && other.Name == name }) {
+			return name
 		}
 	}
-	pods := filter(c.workloads, func(w workload) bool { return len(selector) > 0 && selector.selects(w.podLabels) })
-	if len(pods) > 0 {
-		in.Namespace, in.pods, in.accounts = pods[0].namespace, pods[0].podLabels, mapped(pods, func(w workload) string { return w.account })
+}
+
+// ingressesFor returns the ingresses that serve a Gateway. Those of earlier Gateways are reused.
+func (c *converter) ingressesFor(o *object, selector labels) []*ingress {
+	found := c.locate(selector)
+	// The input does not tell whether istiod limits a selector to its namespace, so the narrower reading applies.
+	if own := filter(found, func(in *ingress) bool { return in.Namespace == o.namespace }); len(own) > 0 {
+		for _, in := range filter(found, func(in *ingress) bool { return in.Namespace != o.namespace }) {
+			o.spec.get("selector").note(Omitted, "the pods in namespace %s are left out, although Istio selects them too without PILOT_SCOPE_GATEWAY_TO_NAMESPACE", in.Namespace)
+		}
+		found = own
 	}
-	in.service = cmp.Or(filter(c.services, func(s *service) bool {
-		return s.parent == nil && len(s.Selector) > 0 && (s.Selector.selects(in.pods) || len(selector) > 0 && selector.selects(s.Selector)) && (len(pods) == 0 || s.Namespace == in.Namespace)
-	})...)
-	if in.service != nil {
-		in.Namespace = in.service.Namespace
+	return mapped(found, func(in *ingress) *ingress {
+		same := func(other *ingress) bool {
+			return other.Namespace == in.Namespace && other.service == in.service && maps.Equal(other.pods, in.pods)
+		}
+		if i := slices.IndexFunc(c.located, same); i >= 0 {
+			return c.located[i]
+		}
+		in.clientCAs, c.located = map[int32]*node{}, append(c.located, in)
+		return in
+	})
+}
+
+// locate returns an empty ingress for each Service of the pods with some labels, and for each namespace that has such pods but no Service. If the input has
+// neither, it guesses one.
+func (c *converter) locate(selector labels) (found []*ingress) {
+	selects := func(l labels) bool { return len(selector) > 0 && selector.selects(l) }
+	guess := ingress{ServiceKey: model.ServiceKey{Namespace: c.RootNamespace}, selector: selector, pods: selector, guessed: true}
+	for _, d := range defaultGateways {
+		if selects(d.pods) {
+			guess.Namespace, guess.pods, guess.accounts, guess.isDefault = cmp.Or(d.namespace, guess.Namespace), d.pods, d.accounts, true
+		}
 	}
-	if in.Name = asName(o.name); slices.ContainsFunc(c.ingresses, func(other *ingress) bool { return other.ServiceKey == in.ServiceKey }) {
-		in.Name = asName(o.namespace + "-" + o.name)
+	add := func(namespace string, s *service, pods []workload) {
+		in := guess
+		in.Namespace, in.service, in.guessed, in.isDefault = namespace, s, false, guess.isDefault && namespace == guess.Namespace
+		if len(pods) > 0 {
+			in.pods, in.accounts = pods[0].podLabels, mapped(pods, func(w workload) string { return w.account })
+		} else {
+			in.pods = maps.Clone(in.pods)
+			maps.Copy(in.pods, s.Selector)
+		}
+		found = append(found, &in)
 	}
-	return cmp.Or(append(filter(c.ingresses, func(other *ingress) bool { return other.Namespace == in.Namespace && maps.Equal(other.pods, in.pods) }), in)...)
+	pods := filter(c.workloads, func(w workload) bool { return selects(w.podLabels) })
+	for _, s := range filter(c.services, func(s *service) bool { return s.parent == nil && len(s.Selector) > 0 }) {
+		if own := filter(pods, s.serves); len(own) > 0 || selects(s.Selector) || len(pods) == 0 && s.Selector.selects(guess.pods) {
+			add(s.Namespace, s, own)
+		}
+	}
+	for _, w := range pods {
+		if !slices.ContainsFunc(found, func(in *ingress) bool { return in.Namespace == w.namespace }) {
+			add(w.namespace, nil, filter(pods, func(other workload) bool { return other.namespace == w.namespace }))
+		}
+	}
+	if len(found) == 0 {
+		return []*ingress{&guess}
+	}
+	return found
+}
+
+// address returns the loadBalancerIP of the pods' Service; nil if it has none.
+func (in *ingress) address() *node {
+	if in.service == nil {
+		return nil
+	}
+	spec := in.service.of.spec
+	if ip := spec.get("loadBalancerIP"); ip.text() != "" && spec.get("type").text() == "LoadBalancer" {
+		return ip
+	}
+	return nil
 }
 
 func (in *ingress) target() policy.Target {
@@ -110,6 +186,10 @@ func (c *converter) writeIngress(in *ingress) {
 	if infrastructure := c.infrastructure(in); len(infrastructure) > 0 {
 		spec["infrastructure"] = infrastructure
 	}
+	if ip := in.address(); ip != nil {
+		spec["addresses"] = []fields{{"type": "IPAddress", "value": ip.text()}}
+		ip.note(Differs, "the Gateway %s gets this address only once the Service releases it: to run both, put another one in its addresses", in.Path())
+	}
 	if perPort := in.clientValidation(); len(perPort) > 0 {
 		spec["tls"] = fields{"frontend": fields{"default": fields{}, "perPort": perPort}}
 	}
@@ -117,11 +197,19 @@ func (c *converter) writeIngress(in *ingress) {
 		APIVersion: "gateway.networking.k8s.io/v1", Kind: policy.RefGateway, Spec: spec,
 		Metadata: metadata{Name: in.Name, Namespace: in.Namespace, Annotations: labels{policy.AnnotationRouteDocuments: "true"}},
 	})
+	c.writeRedirects(in)
+}
+
+func (c *converter) writeRedirects(in *ingress) {
+	source, part := in.sources[0], ""
+	if filter(c.ingresses, func(other *ingress) bool { return other.sources[0] == source })[0] != in {
+		part = in.Namespace + "-" + in.Name
+	}
 	for _, l := range in.listeners {
 		hosts := mapped(filter(in.servers, func(s server) bool { return s.redirects && s.listener == l.Name }), func(s server) string { return s.host })
 		toHTTPS := policy.HTTPRouteFilter{Type: policy.FilterRedirect, RequestRedirect: &policy.HTTPRequestRedirectFilter{Scheme: "https", StatusCode: 301}}
 		for i, names := range hostnameLists(hosts) {
-			c.emit(from, Looser, policy.DocumentOf(policy.HTTPRoute{Name: in.sources[0].policyName("redirect", l.Name, ordinal(i)), Spec: policy.HTTPRouteSpec{
+			c.emit(source.spec, Looser, policy.DocumentOf(policy.HTTPRoute{Name: source.policyName("redirect", part, l.Name, ordinal(i)), Spec: policy.HTTPRouteSpec{
 				ParentRefs: []policy.ParentReference{in.parent(l.Name)}, Hostnames: names, Rules: []policy.HTTPRouteRule{{Filters: []policy.HTTPRouteFilter{toHTTPS}}},
 			}}))
 		}
@@ -163,6 +251,10 @@ func (in *ingress) exposure() (annotations, parameters labels) {
 	maps.DeleteFunc(annotations, func(key, _ string) bool { return policy.AboutItsObject(key) })
 	if ranges := o.spec.get("loadBalancerSourceRanges"); ranges.given() {
 		ranges.note(Looser, "is not carried over: write an AuthorizationPolicy with from.addresses for the Gateway %s", in.Path())
+	}
+	fixed := append(mapped(o.spec.get("ports").items(), func(p *node) *node { return p.get("nodePort") }), o.spec.get("externalIPs"))
+	for _, n := range filter(fixed, (*node).given) {
+		n.note(Differs, "is not carried over: update the load balancers and firewall rules that name it")
 	}
 	parameters = labels{"serviceType": cmp.Or(o.spec.get("type").text(), "ClusterIP")}
 	for _, name := range []string{"externalTrafficPolicy", "loadBalancerClass"} {

@@ -20,6 +20,8 @@ type binding struct {
 	// hosts are the names that both have, and gateways the Istio Gateways of the servers.
 	hosts    []string
 	gateways []model.ServiceKey
+	// numbers are the servers' ports, as matches name them.
+	numbers []int32
 	// entries are set once its HTTP routes are converted.
 	entries []entry
 }
@@ -68,34 +70,47 @@ func allMatches(o *object) []*node {
 
 // bind adds the bindings for an entry of a VirtualService's gateways.
 func (c *converter) bind(bindings []*binding, ref *node) []*binding {
-	o, key, bound := ref.of, gatewayKey(ref), false
-	in := cmp.Or(filter(c.ingresses, func(in *ingress) bool {
+	key := gatewayKey(ref)
+	ingresses := filter(c.ingresses, func(in *ingress) bool {
 		return slices.ContainsFunc(in.sources, func(g *object) bool { return g.key() == key })
-	})...)
-	if in == nil {
+	})
+	if len(ingresses) == 0 {
 		ref.drop(Omitted, "Gateway %s is not converted: if it is an ingress, add it to the input", key.Path())
-		return bindings
 	}
-	if to := o.spec.get("exportTo").texts(); !o.forAllClients() && !slices.Contains(to, in.Namespace) && (o.namespace != in.Namespace || !slices.Contains(to, ".")) {
-		ref.drop(Omitted, "exportTo hides the VirtualService from the gateway's pods in namespace %s", in.Namespace)
-		return bindings
-	}
-	for _, s := range filter(in.servers, func(s server) bool {
-		return s.of.key() == key && (s.namespace == policy.Any || s.namespace == o.namespace)
-	}) {
-		hosts := model.CommonHosts(s.host, hostsOf(o))
-		bound = bound || len(hosts) > 0
-		if hosts = filter(hosts, func(host string) bool { return !in.redirects(o, s.port, host) }); len(hosts) == 0 {
+	bound, hidden := false, 0
+	for _, in := range ingresses {
+		if !ref.of.exportedTo(in.Namespace) {
+			ref.drop(Omitted, "exportTo hides the VirtualService from the gateway's pods in namespace %s", in.Namespace)
+			hidden++
 			continue
 		}
-		i := slices.IndexFunc(bindings, func(b *binding) bool { return b.in == in && b.listener == s.listener })
-		if i < 0 {
-			i, bindings = len(bindings), append(bindings, &binding{in: in, server: s})
+		for _, s := range filter(in.servers, func(s server) bool {
+			return s.of.key() == key && (s.namespace == policy.Any || s.namespace == ref.of.namespace)
+		}) {
+			hosts := model.CommonHosts(s.host, hostsOf(ref.of))
+			bound = bound || len(hosts) > 0
+			bindings = in.bind(bindings, s, in.withoutLost(ref, s, filter(hosts, func(host string) bool { return !in.redirects(ref.of, s.port, host) })))
 		}
-		bindings[i].hosts, bindings[i].gateways = distinct(append(bindings[i].hosts, hosts...)), append(bindings[i].gateways, key)
 	}
-	if !bound {
+	if !bound && hidden < len(ingresses) {
 		ref.drop(Omitted, "no converted server of Gateway %s has one of the hosts for this namespace", key.Path())
+	}
+	return bindings
+}
+
+// bind adds some hosts to the binding for a server's listener.
+func (in *ingress) bind(bindings []*binding, s server, hosts []string) []*binding {
+	if len(hosts) == 0 {
+		return bindings
+	}
+	i := slices.IndexFunc(bindings, func(b *binding) bool { return b.in == in && b.listener == s.listener })
+	if i < 0 {
+		i, bindings = len(bindings), append(bindings, &binding{in: in, server: s})
+	}
+	b := bindings[i]
+	// Where a Gateway's servers share a listener, Istio builds the routes for the first one's number.
+	if b.hosts = distinct(append(b.hosts, hosts...)); !slices.Contains(b.gateways, s.of.key()) {
+		b.gateways, b.numbers = append(b.gateways, s.of.key()), append(b.numbers, s.number)
 	}
 	return bindings
 }
@@ -114,7 +129,7 @@ func (in *ingress) redirects(o *object, port int32, host string) bool {
 func (b *binding) takes(match *node) bool {
 	gateways := match.get("gateways").items()
 	named := func(n *node) bool { return n.text() != "mesh" && slices.Contains(b.gateways, gatewayKey(n)) }
-	return cmp.Or(match.get("port").integer(), b.port) == b.port && (len(gateways) == 0 || len(filter(gateways, named)) > 0)
+	return slices.Contains(b.numbers, cmp.Or(match.get("port").integer(), b.number)) && (len(gateways) == 0 || len(filter(gateways, named)) > 0)
 }
 
 // hostnameLists returns the host names of the routes that together have some hosts.

@@ -6,8 +6,10 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -16,7 +18,9 @@ type server struct {
 	*node
 	// namespace is that of the VirtualServices that may bind to it, or *.
 	namespace, host string
-	port            int32
+	// port is that of its listener, number the one that VirtualServices match, and podPort the one that policies match.
+	port, number int32
+	podPort      string
 	// listener is the name of its listener. HTTP servers share one for each port, and their routes have the host names.
 	listener  string
 	protocol  string
@@ -28,32 +32,114 @@ var listenerProtocols = map[string]string{
 	"HTTPS": policy.ListenerHTTPS, "TLS": policy.ListenerTLS, "TCP": policy.ListenerTCP, "MONGO": policy.ListenerTCP,
 }
 
-func (in *ingress) addServer(n *node) {
-	l := policy.GatewayListener{Port: n.get("port", "number").port(), Protocol: listenerProtocols[strings.ToUpper(n.get("port", "protocol").text())]}
+// addServer adds a server to those of some ingresses whose Services expose it.
+func (c *converter) addServer(n *node, ingresses []*ingress) {
 	n.get("name").text()
 	n.get("port", "name").text()
-	// The pods' own port is not part of the Gateway's address.
+	// Istio ignores this field.
 	n.get("port", "targetPort").text()
-	redirects := n.get("tls", "httpsRedirect").truth() && l.Protocol == policy.ListenerHTTP
-	if l.Protocol == "" || l.Encrypted() && !in.secure(&l, n.get("tls")) || !l.Encrypted() && n.get("tls", "mode").given() {
-		n.drop(Omitted, "its protocol or TLS mode has no equivalent")
+	number, exposed := n.get("port", "number").port(), false
+	if bind := n.get("bind").text(); !slices.Contains([]string{"", "0.0.0.0", "::"}, bind) {
+		n.drop(Omitted, "is bound to %s, but a listener would accept connections at every address", bind)
 		return
 	}
-	for _, host := range n.get("hosts").items() {
-		s := server{node: n, namespace: policy.Any, host: strings.ToLower(host.text()), port: l.Port, protocol: l.Protocol, redirects: redirects}
+	for _, in := range ingresses {
+		podPort, ports := c.exposedAt(in, n.get("port", "number"))
+		for _, port := range ports {
+			in.addServer(server{node: n, port: port, number: number, podPort: podPort})
+			exposed = true
+		}
+	}
+	if !exposed {
+		n.drop(Omitted, "no Service of the gateway's pods exposes port %d: if one does, add it and the pods' workload to the input", number)
+	}
+}
+
+// exposedAt returns the pods' port for a server's number, and the ports of an ingress's Service that lead to it. Istio takes the number as a port of any
+// Service of the pods, or else as their own. The pods' port is a name if the input lacks its number, and empty if it lacks the Service.
+func (c *converter) exposedAt(in *ingress, number *node) (podPort string, ports []int32) {
+	if in.service == nil {
+		return "", []int32{number.port()}
+	}
+	target := func(s *service, p servicePort) string { return cmp.Or(c.podPort(s, p), fmt.Sprint(p.TargetPort)) }
+	var targets []string
+	for _, s := range filter(c.services, func(s *service) bool {
+		ofPods := s == in.service || s.Namespace == in.Namespace && len(s.Selector) > 0 && s.Selector.selects(in.pods)
+		return ofPods && !s.of.root.get("metadata", "labels", "experimental.istio.io/disable-gateway-port-translation").given()
+	}) {
+		for _, p := range filter(s.Ports, func(p servicePort) bool { return p.isTCP() && p.Port == number.port() }) {
+			targets = append(targets, target(s, p))
+		}
+	}
+	if podPort = cmp.Or(append(targets, fmt.Sprint(number.port()))...); len(distinct(targets)) > 1 {
+		number.note(Looser, "the pods' Services forward it to different ports, and Istio may have chosen another than %s: specify the pods' port", podPort)
+	}
+	leading := filter(in.service.Ports, func(p servicePort) bool { return p.isTCP() && target(in.service, p) == podPort })
+	return podPort, mapped(leading, func(p servicePort) int32 { return p.Port })
+}
+
+// addServer adds each host of a server that has only its ports so far.
+func (in *ingress) addServer(s server) {
+	tls := s.get("tls")
+	l := policy.GatewayListener{Port: s.port, Protocol: listenerProtocols[strings.ToUpper(s.get("port", "protocol").text())]}
+	s.redirects = tls.get("httpsRedirect").truth() && l.Protocol == policy.ListenerHTTP
+	unsupported := l.Protocol == "" || l.Encrypted() && !in.secure(&l, tls) || !l.Encrypted() && tls.get("mode").given()
+	if s.protocol = l.Protocol; unsupported {
+		s.drop(Omitted, "its protocol or TLS mode has no equivalent")
+	}
+	for _, host := range s.get("hosts").items() {
+		s.namespace, s.host = policy.Any, strings.ToLower(host.text())
 		if namespace, name, limited := strings.Cut(s.host, "/"); limited {
-			s.namespace, s.host = strings.Replace(namespace, ".", n.of.namespace, 1), name
+			s.namespace, s.host = strings.Replace(namespace, ".", s.of.namespace, 1), name
 		}
 		if l.Name, l.Hostname = fmt.Sprint(strings.ToLower(l.Protocol), "-", l.Port), ""; l.Encrypted() && s.host != policy.Any {
 			l.Name, l.Hostname = l.Name+"-"+asName(strings.Replace(s.host, policy.Any, "any", 1)), s.host
 		}
-		if err := in.addListener(l); err != nil {
+		if s.listener = l.Name; unsupported {
+			in.lose(s)
+		} else if err := in.addListener(l); err != nil {
 			host.drop(Omitted, "%v", err)
-			continue
+			in.lose(s)
+		} else {
+			in.servers = append(in.servers, s)
 		}
-		s.listener = l.Name
-		in.servers = append(in.servers, s)
 	}
+}
+
+// lose records a host that is not converted, unless it has no TLS settings, or Istio ignores it in favor of an earlier TLS server.
+func (in *ingress) lose(s server) {
+	twin := func(o server) bool { return o.port == s.port && o.host == s.host && o.protocol != policy.ListenerHTTP }
+	if s.get("tls").given() && !slices.ContainsFunc(in.servers, twin) {
+		in.lost = append(in.lost, s)
+	}
+}
+
+// withoutLost returns those hosts of a VirtualService at a server that Istio does not give to a more specific server that is lost.
+func (in *ingress) withoutLost(ref *node, s server, hosts []string) []string {
+	for _, lost := range filter(in.lost, func(lost server) bool { return lost.port == s.port && model.CoversHost(s.host, lost.host) }) {
+		hosts = filter(hosts, func(host string) bool {
+			taken := model.CoversHost(lost.host, host)
+			if taken {
+				ref.note(Omitted, "%s gets no routes on port %d, because its server in %s is not converted", host, s.port, lost.of)
+			} else if model.CoversHost(host, lost.host) {
+				ref.note(Looser, "the routes for %s also serve %s on port %d, without the TLS settings of its server in %s: list the other hosts instead", host, lost.host, s.port, lost.of)
+			}
+			return !taken
+		})
+	}
+	return hosts
+}
+
+// podPorts returns the pods' port for each listener's, as :PORT; nil unless all are known.
+func (in *ingress) podPorts() map[string]string {
+	out := map[string]string{}
+	for _, s := range in.servers {
+		if _, err := strconv.Atoi(s.podPort); err != nil {
+			return nil
+		}
+		out[fmt.Sprint(":", s.port)] = s.podPort
+	}
+	return out
 }
 
 // addListener adds a listener unless the ingress has it. Like Istio, it keeps the first of two that conflict.

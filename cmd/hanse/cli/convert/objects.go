@@ -48,6 +48,11 @@ func (o *object) forAllClients() bool {
 	return len(to) == 0 || slices.Contains(to, policy.Any)
 }
 
+func (o *object) exportedTo(namespace string) bool {
+	to := o.spec.get("exportTo").texts()
+	return o.forAllClients() || slices.Contains(to, namespace) || o.namespace == namespace && slices.Contains(to, ".")
+}
+
 func (c *converter) read(f File) error {
 	for _, part := range textfile.Split(f.Text) {
 		document, err := part.Parse()

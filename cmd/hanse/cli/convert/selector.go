@@ -23,6 +23,9 @@ func (c *converter) targets(o *object) []policy.Target {
 		if !c.allConverted(o, wanted, ingresses) {
 			c.noteGatewayTarget(o.spec, wanted)
 		}
+		if o.namespace != c.RootNamespace && (len(wanted) == 0 || c.gatewayLabels(wanted)) && c.mayRunIn(o.namespace) {
+			o.spec.note(Looser, unlocated, o.namespace)
+		}
 	}
 	others := func(w workload) bool { return wanted.selects(w.podLabels) && !c.isIngress(w) }
 	if len(ingresses) > 0 && len(wanted) > 0 && c.gatewayLabels(wanted) && !slices.ContainsFunc(c.workloads, others) && len(o.spec.get("selector").unread()) == 0 {

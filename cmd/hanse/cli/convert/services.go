@@ -49,6 +49,8 @@ var (
 	declaresOther = regexp.MustCompile(`(?i)^(tcp|tls|https|mongo|mysql|redis|udp)(-|$)`)
 )
 
+func (p servicePort) isTCP() bool { return cmp.Or(p.Protocol, "TCP") == "TCP" }
+
 func (p servicePort) isHTTP1() bool { return declaresHTTP1.MatchString(cmp.Or(p.AppProtocol, p.Name)) }
 
 func (p servicePort) isHTTP() bool {
@@ -130,6 +132,9 @@ func readWorkload(pod *node) workload {
 	containers := pod.get("spec", "containers").items()
 	own := filter(containers, func(n *node) bool { return n.get("name").text() != "istio-proxy" })
 	w.account, w.proxyOnly = cmp.Or(pod.get("spec", "serviceAccountName").text(), "default"), len(containers) > 0 && len(own) == 0
+	if w.proxyOnly {
+		own = containers
+	}
 	for _, container := range own {
 		for _, p := range container.get("ports").items() {
 			w.ports = append(w.ports, servicePort{Name: p.get("name").text(), Port: p.get("containerPort").integer()})

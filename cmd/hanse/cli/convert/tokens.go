@@ -122,7 +122,7 @@ func (c *converter) verifyAtService(p *provider, s *service) {
 }
 
 func (c *converter) verifyAtIngress(p *provider, t policy.Target) {
-	in := filter(c.ingresses, func(in *ingress) bool { return in.target().Overlaps(t) })[0]
+	in := c.ingressAt(t)
 	c.verifyAt(p, t, "gateway-"+in.Name, mapped(filter(in.listeners, policy.GatewayListener.IsHTTP), func(l policy.GatewayListener) int32 { return l.Port }))
 }
 

@@ -85,7 +85,7 @@ func forSidecars(gateways *node) bool {
 // noteUndeclared lists a Service's ports whose protocol Istio would detect.
 func (v *inventory) noteUndeclared(n *node, effect Effect, key model.ServiceKey) {
 	for _, p := range v.portsOf(key) {
-		if !p.isHTTP() && !declaresOther.MatchString(cmp.Or(p.AppProtocol, p.Name)) && cmp.Or(p.Protocol, "TCP") == "TCP" {
+		if !p.isHTTP() && !declaresOther.MatchString(cmp.Or(p.AppProtocol, p.Name)) && p.isTCP() {
 			n.note(effect, "port %d of Service %s declares no protocol, so it is TCP: set its appProtocol", p.Port, key)
 		}
 	}
@@ -197,8 +197,8 @@ func (r router) backend(n *node) policy.BackendReference {
 	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && (key != r.parent || len(r.bindings) > 0) {
 		out.Port = ports[0].Port
 	} else if out.Port == 0 && len(r.bindings) > 0 {
-		// Istio falls back on the listener's port too.
-		out.Port = r.bindings[0].port
+		// Istio falls back on the server's port too.
+		out.Port = r.bindings[0].number
 		n.note(Differs, "names no port, so requests go to port %d: specify one, or add Service %s to the input", out.Port, key)
 	}
 	if subset.text() != "" {

@@ -4,7 +4,7 @@ metadata:
   name: istio-ingressgateway
   namespace: istio-system
   annotations: {networking.gke.io/load-balancer-type: Internal, meta.helm.sh/release-name: ingress}
-spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {istio: ingressgateway}, ports: [{name: http2, port: 80}, {name: https, port: 443}]}
+spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {istio: ingressgateway}, ports: [{name: http2, port: 80}, {name: https, port: 443}, {port: 8443}, {port: 5432}]}
 ---
 apiVersion: networking.istio.io/v1
 kind: Gateway
