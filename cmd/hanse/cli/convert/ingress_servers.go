@@ -59,7 +59,7 @@ func (c *converter) addServer(n *node, ingresses []*ingress) {
 // Service of the pods, or else as their own. The pods' port is a name if the input lacks its number, and empty if it lacks the Service.
 func (c *converter) exposedAt(in *ingress, number *node) (podPort string, ports []int32) {
 	if in.service == nil {
-		return "", []int32{number.port()}
+		return "", []int32{in.assumedPort(number)}
 	}
 	target := func(s *service, p servicePort) string { return cmp.Or(c.podPort(s, p), fmt.Sprint(p.TargetPort)) }
 	var targets []string
@@ -76,6 +76,19 @@ func (c *converter) exposedAt(in *ingress, number *node) (podPort string, ports 
 	}
 	leading := filter(in.service.Ports, func(p servicePort) bool { return p.isTCP() && target(in.service, p) == podPort })
 	return podPort, mapped(leading, func(p servicePort) int32 { return p.Port })
+}
+
+// assumedPort returns the public port for a server's number if the input lacks the Service.
+func (in *ingress) assumedPort(number *node) int32 {
+	switch port := number.port(); {
+	case !in.isDefault: // It is marked looser as a whole.
+	case in.pods["istio"] == "ingressgateway" && (port == 8080 || port == 8443):
+		number.note(Differs, "becomes port %d, as with istioctl's default Service: add the Service of Istio's gateway to the input if it has other ports", port-8000)
+		return port - 8000
+	case port != 80 && port != 443:
+		number.note(Looser, "becomes a public port, although Istio's default Service serves only 80 and 443: add the Service of Istio's gateway to the input")
+	}
+	return number.port()
 }
 
 // addServer adds each host of a server that has only its ports so far.

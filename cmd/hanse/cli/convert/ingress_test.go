@@ -117,6 +117,8 @@ func TestIngressExposesNoMoreThanIstio(t *testing.T) {
 			looser: true,
 		},
 		"guessed namespace":      {text: usual(web), want: "istio-system/g [80]"},
+		"unknown Service":        {text: usual(plain(9090, "")), want: "istio-system/g [9090]", looser: true},
+		"default Service":        {text: usual(plain(8080, "")), want: "istio-system/g [80]"},
 		"policy beside Gateway":  {text: usual(web) + closed, want: "istio-system/g [80]", looser: true},
 		"clients beside Gateway": {text: usual(web) + istio("AuthorizationPolicy", "p, namespace: db", "action: DENY, rules: [{from: [{source: {namespaces: [shop]}}]}]"), want: "istio-system/g [80]", looser: true},
 		"known namespace":        {text: usual(web) + closed + pod("istio-system", "istio: ingressgateway"), want: "istio-system/g [80]"},
