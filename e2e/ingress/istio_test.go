@@ -26,6 +26,8 @@ import (
 var (
 	changesAccess = regexp.MustCompile(`: (looser|stricter): `)
 	changesRoutes = regexp.MustCompile(`: (looser|stricter): |competes with`)
+	// unknownService is about the test's ports, and excuses nothing.
+	unknownService = regexp.MustCompile(`.*: becomes a public port.*\n`)
 )
 
 // TestConvertedIstioGateway compares an Envoy that has the result of 'hanse convert' with an evaluator of Istio's rules. ROUNDS sets the number of configurations.
@@ -90,7 +92,7 @@ func (s *site) convertAndApply(t *testing.T, c istio, dir string) string {
 	must(t, err, os.WriteFile(filepath.Join(dir, "policies"), policies, 0o600), s.Apply(t.Context(), string(objects)+string(policies)))
 	_, err = s.Run(t.Context(), "wait")
 	must(t, err)
-	return notes.String()
+	return unknownService.ReplaceAllString(notes.String(), "")
 }
 
 // compare returns the first request for which the ingress and the evaluator differ without an excuse.
