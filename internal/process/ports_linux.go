@@ -129,8 +129,13 @@ func socketsOf(pid int) []uint64 {
 // maxCommand is the maximum length of a command line in a message, in bytes.
 const maxCommand = 200
 
+// commandOf returns a process's command line up to its first flag, setting or URL. Those can hold secrets, and messages reach logs and the federation.
 func commandOf(pid int) string {
 	args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	text := strings.Join(strings.Fields(strings.ReplaceAll(string(args), "\x00", " ")), " ")
+	words := strings.Fields(strings.ReplaceAll(string(args), "\x00", " "))
+	if i := slices.IndexFunc(words, func(w string) bool { return w[0] == '-' || strings.ContainsAny(w, "=@") }); i >= 0 {
+		words = words[:i]
+	}
+	text := strings.Join(words, " ")
 	return strings.ToValidUTF8(text[:min(len(text), maxCommand)], "")
 }

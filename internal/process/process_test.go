@@ -45,7 +45,7 @@ func TestListenNamesTheFlag(t *testing.T) {
 	}
 	defer func() { _ = l.Close() }()
 	if _, err := Listen("rest-listen", l.Addr().String()); err == nil || !strings.Contains(err.Error(), "--rest-listen") ||
-		!strings.Contains(err.Error(), "in use by process "+strconv.Itoa(os.Getpid())) {
+		!strings.Contains(err.Error(), "in use by process "+strconv.Itoa(os.Getpid())) || strings.Contains(err.Error(), "-test.") {
 		t.Errorf("a port that is taken: %v", err)
 	}
 	if _, err := Listen("listen", "192.0.2.1:0"); err == nil || !strings.Contains(err.Error(), "--listen 192.0.2.1:0: this machine does not have that address") {
