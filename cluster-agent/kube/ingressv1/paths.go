@@ -130,11 +130,12 @@ func (l *location) pattern() (_ string, invalid error) {
 		return regexp.QuoteMeta(strings.TrimSuffix(l.path, "/")) + "(?:/.*)?", nil
 	case textPrefix:
 		return regexp.QuoteMeta(l.path) + ".*", nil
+	default:
+		if _, invalid = regexp.Compile(l.path); invalid != nil {
+			return "(?i)" + l.stem() + ".*", invalid
+		}
+		return "(?i)(?:" + l.path + ").*", nil
 	}
-	if _, invalid = regexp.Compile(l.path); invalid != nil {
-		return "(?i)" + l.stem() + ".*", invalid
-	}
-	return "(?i)(?:" + l.path + ").*", nil
 }
 
 // match returns the match for a location. A route's expressions precede its prefixes, so one expression makes all prefixes of the host expressions.
