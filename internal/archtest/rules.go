@@ -29,7 +29,7 @@ var rules = []rule{
 	{path: "trust/jwt", pure: true, ours: []string{"api/model", "api/policy"}},
 	{path: "trust/jwt/jwttest", ours: []string{"internal/fixture"}},
 	{path: "trust/upstream/certmanager", ours: []string{"trust/upstream", "internal/clock"}},
-	{path: "trust/upstream", ours: []string{"api/model", "internal/pki", "internal/textfile", "internal/userfile", "internal/pemtext"}},
+	{path: "trust/upstream", ours: []string{"api/model", "internal/connect", "internal/pki", "internal/textfile", "internal/userfile", "internal/pemtext"}},
 	{path: "trust/proof/...", ours: []string{"api/...", "trust/jwt", "trust/proof/...", "internal/fixture", "internal/userfile", "internal/pemtext"}},
 	{path: "trust/oidc", ours: []string{"api/model", "api/policy", "trust/jwt", "internal/..."}},
 	{path: "trust/foreign", ours: []string{"api/model", "api/policy", "internal/..."}},
