@@ -148,8 +148,8 @@ func acceptAll(ctx context.Context, l net.Listener, take func(net.Conn)) error {
 func divide(conn net.Conn, members, strangers *handOver, last *issuers) {
 	to, from := strangers, sourceOf(conn.RemoteAddr())
 	if t, ok := conn.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
-		// Workloads are told apart by common name: several share a SPIFFE ID.
-		to, from = members, t.ConnectionState().PeerCertificates[0].Subject.CommonName
+		// Workloads are told apart by their names: replicas share a SPIFFE ID and a common name.
+		to, from = members, identity.DescribeWorkload(t.ConnectionState().PeerCertificates[0]).Workload
 		last.share(t.ConnectionState().PeerCertificates[1:])
 	}
 	to.put(conn, from)

@@ -34,30 +34,61 @@ func (echo) Enroll(ctx context.Context, _ *hansev1.EnrollRequest) (*hansev1.Enro
 	return &hansev1.EnrollResponse{SpiffeId: id.String()}, nil
 }
 
+// serveEcho serves until the test ends, and returns the address.
+func serveEcho(t *testing.T, authority *ca.Authority, limits Limits) string {
+	l, own := fixture.Listen(t), sitetest.CredentialsOf(t, authority, "spiffe://acme/server/n1")
+	calls := NewServer(own.ServerTLS(identity.ServerOptions{}), limits, func(r grpc.ServiceRegistrar) { hansev1.RegisterSiteServiceServer(r, echo{}) })
+	done := make(chan error, 1)
+	go func() { done <- calls.Serve(t.Context(), l) }()
+	t.Cleanup(func() { <-done })
+	return l.Addr().String()
+}
+
+func TestReplicasHaveConnectionLimitsOfTheirOwn(t *testing.T) {
+	for _, naming := range []ca.Naming{ca.InSubject, ca.InExtension, ca.InSecondName} {
+		authority := fixture.Must(ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()}))
+		address := serveEcho(t, authority, Workloads)
+		connect := func(workload string) error {
+			key, replica := fixture.Key(), identity.NewSource(clock.Real{})
+			chain := fixture.Must(authority.Issue(ca.LeafRequest{
+				PublicKey: key.Public(), SPIFFEID: "spiffe://acme/ns/shop/sa/cart", CommonName: workload, Naming: naming, TTL: time.Hour, Now: time.Now(),
+			}))
+			if err := SetCredentials(replica, key, chain); err != nil {
+				t.Fatal(err)
+			}
+			conn := fixture.Must(Dial(address, replica.ClientTLS(nil)))
+			t.Cleanup(func() { _ = conn.Close() })
+			_, err := hansev1.NewSiteServiceClient(conn).Enroll(t.Context(), &hansev1.EnrollRequest{})
+			return err
+		}
+		for i := range Workloads.connections + 1 {
+			if err := connect("cart-1"); (err == nil) != (i < Workloads.connections) {
+				t.Errorf("naming %d, connection %d of one replica: %v", naming, i+1, err)
+			}
+		}
+		if err := connect("cart-2"); err != nil {
+			t.Errorf("naming %d, another replica: %v", naming, err)
+		}
+	}
+}
+
 func TestStrangersMaySendLittle(t *testing.T) {
 	authority, err := ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, member := sitetest.CredentialsOf(t, authority, "spiffe://acme/server/n1"), sitetest.CredentialsOf(t, authority, "spiffe://acme/ns/shop/sa/cart")
+	address, member := serveEcho(t, authority, Members), sitetest.CredentialsOf(t, authority, "spiffe://acme/ns/shop/sa/cart")
 	stranger := identity.NewSource(clock.Real{})
 	if err := stranger.Set(identity.Credentials{Roots: [][]byte{authority.Root()}}); err != nil {
 		t.Fatal(err)
 	}
-	l := fixture.Listen(t)
-	calls := NewServer(server.ServerTLS(identity.ServerOptions{}), Members, func(r grpc.ServiceRegistrar) { hansev1.RegisterSiteServiceServer(r, echo{}) })
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	done := make(chan error, 1)
-	go func() { done <- calls.Serve(ctx, l) }()
-	defer func() { cancel(); <-done }()
-
 	enrol := func(config *tls.Config, bytes int) (string, error) {
-		conn, err := Dial(l.Addr().String(), config)
+		conn, err := Dial(address, config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = conn.Close() }()
-		answer, err := hansev1.NewSiteServiceClient(conn).Enroll(ctx, &hansev1.EnrollRequest{Csr: make([]byte, bytes)})
+		answer, err := hansev1.NewSiteServiceClient(conn).Enroll(t.Context(), &hansev1.EnrollRequest{Csr: make([]byte, bytes)})
 		return answer.GetSpiffeId(), err
 	}
 	if who, err := enrol(stranger.ClientTLS(nil), 20<<10); err != nil || who != "a stranger" {
