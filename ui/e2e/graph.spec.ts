@@ -27,6 +27,8 @@ test('graph: the first view shows it, and the keyboard reaches the details of no
   await press(page, details(page).getByRole('link', { name: 'pay/payments in eu-2' }))
   await expect(details(page)).toContainText('p50 3 ms, p99 1.2 s')
   await expect(details(page)).toBeFocused()
+  await picture(page).getByText('failover').click()
+  await expect(details(page)).toContainText(/Relays\s*eu-1, eu-2/)
   await picture(page).getByText('TCP 42 KiB/s').click()
   await expect(details(page)).toContainText(/Encryption\s*unknown/)
   await press(page, details(page).getByRole('link', { name: 'Close details' }))

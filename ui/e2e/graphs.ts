@@ -31,7 +31,7 @@ export const shop: Graph = {
   edges: [
     edge('eu-1/shop/web', 'eu-1/shop/cart'), edge('eu-1/shop/web', 'eu-1/shop/cart-v2'), edge('eu-1/shop/web', 'ap-1/shop/search', { encryption: 'partial' }),
     edge('eu-1/shop/web', 'eu-2/pay/payments', failing), edge('eu-2/pay/payments', 'us-1/pay/ledger', failing), edge('eu-2/pay/payments', '/pay/bank', { encryption: 'tls' }),
-    edge('eu-1/shop/cart', 'eu-1/shop/redis', { ...tcp, encryption: undefined }), edge('eu-1/shop/cart', 'us-1/shop/stock', { detour: 'failover' }),
+    edge('eu-1/shop/cart', 'eu-1/shop/redis', { ...tcp, encryption: undefined }), edge('eu-1/shop/cart', 'us-1/shop/stock', { detour: 'failover', via: ['eu-1', 'eu-2'] }),
     edge('us-1/shop/stock', 'eu-1/shop/cart'), edge('us-1/shop/stock', 'us-1/shop/stock'),
   ],
 }

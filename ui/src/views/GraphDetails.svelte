@@ -91,6 +91,7 @@
       <dt>Encryption</dt>
       <dd>{encryptions[edge.encryption ?? 'unknown']}{edge.encryption === 'partial' ? '; plaintext to or from a pod without a sidecar' : ''}</dd>
       {#if edge.detour}<dt>Routing</dt><dd>{detours[edge.detour]}</dd>{/if}
+      {#if edge.via}<dt>Relays</dt><dd>{edge.via.join(', ')}</dd>{/if}
     </dl>
   {:else if selected && !to}
     {@render ofNode(selected)}
