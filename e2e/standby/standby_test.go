@@ -51,17 +51,23 @@ func TestSilentFailures(t *testing.T) {
 	first, second := w.raise()
 	unused := fixture.Must(first.mint(t.Context()))
 	w.withoutFailures(func() {
+		// The news of the takeover must not wait in the sockets of the frozen agent.
+		reconnect := cut(first.uplink, first.inbound)
 		second.takeOver("SIGSTOP", func() { w.Processes.Freeze(first.name) })
-		repair := cut(first.uplink, first.inbound, second.inbound)
+		repair := cut(second.inbound)
 		w.Processes.Thaw(first.name)
 		m := newMachine(unused)
 		must(t, second.admit(m))
-		if !first.status().Pair.Active || first.enroll(t.Context(), newMachine(unused)) == nil {
-			t.Error("the first agent must believe that it is active, and enroll nobody")
+		if s := first.status().Pair; !s.Active {
+			t.Errorf("the first agent must believe that it is active: %+v", s)
+		}
+		if first.enroll(t.Context(), newMachine(unused)) == nil {
+			t.Error("both agents have accepted one token")
 		}
 		first.fails("token create workload --namespace shop", "the standby may have taken over")
 		w.finds("standby-stale", "believes that it is active")
 		repair()
+		reconnect()
 		w.settled()
 		first.takeOver("'hanse agent promote'", func() { first.run("agent promote") })
 		first.verify(m)
