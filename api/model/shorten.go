@@ -80,10 +80,11 @@ func (s *SiteStatus) CountProxies() ProxyTotals {
 	return t
 }
 
-// urgency ranks a proxy by its worst finding; the worst is the lowest.
+// urgency ranks a proxy by its worst finding; the worst is the lowest. Ingresses precede the other healthy ones, because the list tells which Gateways are served.
 func (p ProxyStatus) urgency() int {
 	lasting := !p.Passing
 	return slices.Index([]bool{
-		len(p.Nacks) > 0, lasting && !p.Connected && !p.Declared, lasting && !p.Ready && !p.Draining, lasting && p.Draining, p.Passing, p.RestartPending, true,
+		len(p.Nacks) > 0, lasting && !p.Connected && !p.Declared, lasting && !p.Ready && !p.Draining, lasting && p.Draining, p.Passing, p.RestartPending,
+		p.Ingress != "", true,
 	}, true)
 }

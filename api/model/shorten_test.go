@@ -42,3 +42,14 @@ func TestARolloutHidesNoFaultyProxy(t *testing.T) {
 		t.Errorf("%+v, %+v", got, s.Proxies[:3])
 	}
 }
+
+func TestHealthySidecarsHideNoIngress(t *testing.T) {
+	sidecar := model.ProxyStatus{Connected: true, Ready: true}
+	ingress := sidecar
+	ingress.Ingress = "shop/edge"
+	var s model.SiteStatus
+	s.SetProxies(append(slices.Repeat([]model.ProxyStatus{sidecar}, 2000), ingress, ingress))
+	if listed := (&model.SiteStatus{Proxies: s.Proxies}).CountProxies().Ingresses; listed != 2 {
+		t.Errorf("%d of 2 ingresses are listed", listed)
+	}
+}
