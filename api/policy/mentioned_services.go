@@ -178,10 +178,13 @@ func (r *resolver) target(t Target) {
 
 func (r *resolver) route(s HTTPRouteSpec) {
 	var namespaces []string
+	// A Gateway that is no document is in Kubernetes, where backends need no export. Its agent reports those that are missing.
+	local := true
 	for i, parent := range s.ParentRefs {
 		if parent.IsGateway() {
-			r.gateway(fmt.Sprintf("spec.parentRefs[%d]", i), []string{parent.Namespace}, parent.Name, parent.target().Ports)
+			local = !r.gateway(fmt.Sprintf("spec.parentRefs[%d]", i), []string{parent.Namespace}, parent.Name, parent.target().Ports) && local
 		} else {
+			local = false
 			r.routed(fmt.Sprintf("spec.parentRefs[%d]", i), parent.Service(), true, "the route has no effect, unless the service is local to a cluster")
 		}
 		namespaces = append(namespaces, parent.Namespace)
@@ -192,19 +195,19 @@ func (r *resolver) route(s HTTPRouteSpec) {
 				// A backend that is a parent is as local as the parent.
 				service := b.Ref().in(namespace).Service()
 				parent := slices.ContainsFunc(s.ServiceParents(), func(p ParentReference) bool { return p.Service() == service })
-				r.backend(fmt.Sprintf("spec.rules[%d].backendRefs[%d]", i, j), service, parent || b.Share() == 0)
+				r.backend(fmt.Sprintf("spec.rules[%d].backendRefs[%d]", i, j), service, local || parent || b.Share() == 0)
 			}
 			for j, f := range rule.Filters {
 				if m := f.RequestMirror; m != nil {
-					r.backend(fmt.Sprintf("spec.rules[%d].filters[%d].requestMirror.backendRef", i, j), m.BackendRef.in(namespace).Service(), false)
+					r.backend(fmt.Sprintf("spec.rules[%d].filters[%d].requestMirror.backendRef", i, j), m.BackendRef.in(namespace).Service(), local)
 				}
 			}
 		}
 	}
 }
 
-// gateway resolves a Gateway, and the names or port numbers of some of its listeners. Only documents are known here.
-func (r *resolver) gateway(field string, namespaces []string, name string, listeners []string) {
+// gateway resolves a Gateway, and the names or port numbers of some of its listeners. It reports whether the Gateway is a document: only those are known here.
+func (r *resolver) gateway(field string, namespaces []string, name string, listeners []string) bool {
 	var others, known []string
 	for _, g := range Of[Gateway](r.Policies) {
 		if k := g.Key(); !matches(namespaces, k.Namespace) || name != Any && name != k.Name {
@@ -219,13 +222,14 @@ func (r *resolver) gateway(field string, namespaces []string, name string, liste
 		path := strings.Join(namespaces, ",") + "/" + name
 		meant := suggest(path, distinct(others))
 		r.add(RefTarget, meant == "", "%s: Gateway %q is not known%s", field, path, cmp.Or(meant, ". Ignore this if it is a Kubernetes object or will be created later"))
-		return
+		return false
 	}
 	for _, l := range listeners {
 		if l != Any && !slices.Contains(known, l) {
 			r.add(RefPort, false, "%s: the Gateway has no listener %q: its names and ports are %s", field, l, model.Few(distinct(known), 10))
 		}
 	}
+	return true
 }
 
 func (r *resolver) backend(field string, service model.ServiceKey, plausible bool) {

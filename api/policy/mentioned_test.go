@@ -16,6 +16,11 @@ func TestMisspeltNamesAreNoticed(t *testing.T) {
 			Rules:      []HTTPRouteRule{{BackendRefs: []HTTPBackendRef{{Name: backend}}}},
 		}}
 	}
+	atGateway := func(backend string) Policy {
+		r := route("edge", backend).(*HTTPRoute)
+		r.Spec.ParentRefs[0].Kind = RefGateway
+		return r
+	}
 	rollout := func(service, canary string) Policy {
 		return &Rollout{Name: "r", Spec: RolloutSpec{Service: RolloutService{Namespace: "shop", Name: service}, Canary: BackendReference{Name: canary}}}
 	}
@@ -39,6 +44,8 @@ func TestMisspeltNamesAreNoticed(t *testing.T) {
 		{"a misspelt service of a route", route("crat", "cart"), []string{"spec.parentRefs[0]" + crat}},
 		{"a misspelt backend", route("cart", "crat"), []string{"spec.rules[0].backendRefs[0]" + crat}},
 		{"a backend that is to come", route("cart", "next"), []string{"spec.rules[0].backendRefs[0]" + next}},
+		{"a local backend of a Gateway in Kubernetes", atGateway("next"), nil},
+		{"a misspelt backend of such a Gateway", atGateway("crat"), []string{"spec.rules[0].backendRefs[0]" + crat}},
 		{"a misspelt canary", rollout("cart", "crat"), []string{"spec.canary" + crat}},
 		{"a canary that is not exported", rollout("cart", "next"), []string{"spec.canary" + next}},
 		{"a member's identity", &AuthorizationPolicy{Spec: AuthorizationPolicySpec{Target: target("cart"), Rules: from("spiffe://eu.acme/ns/a/sa/b")}}, nil},
