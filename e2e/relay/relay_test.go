@@ -4,6 +4,8 @@ package relay
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -37,7 +39,7 @@ func TestRelays(t *testing.T) {
 		run  func()
 	}{
 		{"identities", w.identities}, {"views", w.views}, {"stalled reader", w.stalledReader},
-		{"frozen relay", w.frozenRelay}, {"killed relay", w.killedRelay}, {"gateway without the flag", w.withoutTheFlag},
+		{"frozen relay", w.frozenRelay}, {"killed relay", w.killedRelay}, {"relay of the last release", w.olderRelay},
 		{"changed password", func() { w.changedPassword(&password) }}, {"removals", w.removals},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { w.t = t; step.run() }) {
@@ -94,9 +96,13 @@ func (w *world) killedRelay() {
 	w.reachesBoth()
 }
 
-func (w *world) withoutTheFlag() {
-	suite.Must(w.t, w.On(w.host(edge)).StartGateway(w.ctx, w.site(edge)))
+// olderRelay starts the killed relay's gateway from the last release, without --relay.
+func (w *world) olderRelay() {
+	suite.Must(w.t, os.RemoveAll(w.Data("gateway-"+edge)))
+	suite.Must(w.t, w.On(w.host(edge)).Using(filepath.Join(suite.Dir(), released)).StartGateway(w.ctx, w.site(edge)))
+	suite.Must(w.t, w.Await(w.ctx, "gateway-"+edge, w.site(edge).GatewayHealth))
 	w.finding("its relay edge offers no gateway with --relay")
+	w.reachesBoth()
 }
 
 func (w *world) changedPassword(password *atomic.Pointer[string]) {

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,7 +25,15 @@ import (
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
-func TestMain(m *testing.M) { suite.Isolate(m, nil) }
+// released is the last release's binary in the suite's directory.
+const released = "hanse-released"
+
+func TestMain(m *testing.M) {
+	suite.Isolate(m, func(ctx context.Context, dir string) error {
+		_, err := suite.BuildRelease(ctx, filepath.Join(dir, released))
+		return err
+	})
+}
 
 // The sites. cloud and edge are relays, and export nothing. The gateways of plant and office listen only on their loopback interfaces.
 const cloud, edge, plant, office = "cloud", "edge", "plant", "office"
