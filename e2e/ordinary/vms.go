@@ -67,7 +67,7 @@ func (w *world) gateways(ctx context.Context) error {
 		return w.proxy(ctx, home, home, "gw", token, "--gateway", "--gateway-listen", w.host(home).At(7722))
 	}
 	relay := w.host(home).Site("relay")
-	relay.Listen, relay.Health = w.host(home).At(7730), w.host(home).At(7731)
+	relay.Listen, relay.Health = w.host(home).At(7712), w.host(home).At(7713)
 	if err := w.Join(ctx, relay); err != nil {
 		return err
 	}
