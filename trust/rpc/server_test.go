@@ -45,6 +45,8 @@ func serveEcho(t *testing.T, authority *ca.Authority, limits Limits) string {
 }
 
 func TestReplicasHaveConnectionLimitsOfTheirOwn(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
 	for _, naming := range []ca.Naming{ca.InSubject, ca.InExtension, ca.InSecondName} {
 		authority := fixture.Must(ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()}))
 		address := serveEcho(t, authority, Workloads)
@@ -58,7 +60,7 @@ func TestReplicasHaveConnectionLimitsOfTheirOwn(t *testing.T) {
 			}
 			conn := fixture.Must(Dial(address, replica.ClientTLS(nil)))
 			t.Cleanup(func() { _ = conn.Close() })
-			_, err := hansev1.NewSiteServiceClient(conn).Enroll(t.Context(), &hansev1.EnrollRequest{})
+			_, err := hansev1.NewSiteServiceClient(conn).Enroll(ctx, &hansev1.EnrollRequest{})
 			return err
 		}
 		for i := range Workloads.connections + 1 {
@@ -82,13 +84,15 @@ func TestStrangersMaySendLittle(t *testing.T) {
 	if err := stranger.Set(identity.Credentials{Roots: [][]byte{authority.Root()}}); err != nil {
 		t.Fatal(err)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
 	enrol := func(config *tls.Config, bytes int) (string, error) {
 		conn, err := Dial(address, config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = conn.Close() }()
-		answer, err := hansev1.NewSiteServiceClient(conn).Enroll(t.Context(), &hansev1.EnrollRequest{Csr: make([]byte, bytes)})
+		answer, err := hansev1.NewSiteServiceClient(conn).Enroll(ctx, &hansev1.EnrollRequest{Csr: make([]byte, bytes)})
 		return answer.GetSpiffeId(), err
 	}
 	if who, err := enrol(stranger.ClientTLS(nil), 20<<10); err != nil || who != "a stranger" {
