@@ -26,10 +26,10 @@ const (
 	poolIdleTimeout = 40 * time.Second
 	// silence is the time after which an HTTP connection is closed when nothing that it sends is acknowledged. It is shorter than pingPatience, because
 	// lost packets alone do not come near it: what is sent after them is acknowledged selectively.
+	//
+	// Linux starts to count after a loss probe and a retransmission timeout, 0.45 s or more. The sum must exceed connectTimeout: while Envoy resets the
+	// streams of a closed connection, it assigns it the requests that are still pending, and these fail too.
 	silence = 800 * time.Millisecond
-	// distantSilence replaces silence where all endpoints are in other clusters. Linux starts to count after a loss probe and a retransmission timeout,
-	// which take 0.45 to 0.75 s at a round trip of 80 ms, and the retry needs a handshake with another region. With silence, a GET took two seconds.
-	distantSilence = 500 * time.Millisecond
 	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
 	// Mbit/s for half a second.
 	sendBuffer = 64 << 10
@@ -51,6 +51,9 @@ const (
 	// streamLimit is the number of requests in flight on one connection where they could fail over. A dead path loses these; further ones wait for a
 	// handshake, and can be retried whatever their method. Without it, all requests until the ping timeout would be lost.
 	streamLimit = 24
+	// slotStreamLimit replaces streamLimit where requests are spread over slots, each with its own connections. Those to a dead path must fill up soon,
+	// because only a failed handshake ejects a slot before silence or pingPatience has passed.
+	slotStreamLimit = streamLimit / 2
 	// limitedStandby replaces standby under streamLimit. Envoy multiplies the peak of requests in flight by the ratio, and keeps connections for all of them:
 	// a dead path loses that many.
 	limitedStandby = 2
@@ -111,7 +114,7 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		avoidStalled(c)
 	}
 	// Local workloads would share the setting, and must return sooner. So must slots without an alternative.
-	if k.distant && clientSlots(sp) > 0 {
+	if k.onlySlots(sp) {
 		c.OutlierDetection.BaseEjectionTime = duration(slotEjection)
 	}
 	c.UpstreamBindConfig = &corev3.BindConfig{SocketOptions: []*corev3.SocketOption{unsentLimit(sendBuffer)}}
@@ -120,14 +123,11 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		return
 	}
 	unacknowledged, ping := silence, pingPatience
-	switch {
-	case k.patient:
+	if k.patient {
 		unacknowledged, ping = stallLimit, stallLimit
-	case k.distant:
-		unacknowledged = distantSilence
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
-	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))
+	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(sp, pinged(ping))))
 	c.PreconnectPolicy = &clusterv3.Cluster_PreconnectPolicy{PerUpstreamPreconnectRatio: wrapperspb.Double(standby)}
 	if k.exposed {
 		c.PreconnectPolicy.PerUpstreamPreconnectRatio.Value = limitedStandby
@@ -141,9 +141,15 @@ func calls(h2 *corev3.Http2ProtocolOptions) *upstreamhttpv3.HttpProtocolOptions 
 	return &upstreamhttpv3.HttpProtocolOptions{CommonHttpProtocolOptions: common, UpstreamProtocolOptions: explicitHTTP2(h2)}
 }
 
-// limited sets streamLimit if the port needs it.
-func (k kinds) limited(options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
-	if k.exposed {
+// onlySlots reports whether a port's requests go to slots in one of several other clusters.
+func (k kinds) onlySlots(sp *snapshot.ServicePort) bool { return k.distant && clientSlots(sp) > 0 }
+
+// limited limits the streams of a connection if the port needs it.
+func (k kinds) limited(sp *snapshot.ServicePort, options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
+	switch {
+	case k.exposed && k.onlySlots(sp):
+		options.MaxConcurrentStreams = u32(slotStreamLimit)
+	case k.exposed:
 		options.MaxConcurrentStreams = u32(streamLimit)
 	}
 	return options
@@ -165,13 +171,13 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	options.CommonHttpProtocolOptions.MaxRequestsPerConnection = u32(requestsPerConnection)
 	switch {
 	case sp.Port.Protocol != model.ProtocolHTTP:
-		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(http2(downloadWindow)))
+		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(sp, http2(downloadWindow)))
 		if k.check != "" {
 			checked(c, sp.ServerName(), k.check)
 		}
 	case k.check != "":
 		options.UpstreamProtocolOptions = &upstreamhttpv3.HttpProtocolOptions_AutoConfig{AutoConfig: &upstreamhttpv3.HttpProtocolOptions_AutoHttpConfig{
-			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(pinged(pingPatience)),
+			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(sp, pinged(pingPatience)),
 		}}
 	}
 	c.TypedExtensionProtocolOptions = httpOptions(options)

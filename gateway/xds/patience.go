@@ -17,8 +17,8 @@ import (
 const (
 	// stallLimit replaces silence and pingPatience for such a port.
 	stallLimit = 20 * time.Second
-	// stallChoices is the number of random endpoints among which the least busy gets a request. If half are stalled, they get under 1 %.
-	stallChoices = 8
+	// stallChoices is the number of random endpoints among which the least busy gets a request. If two of three are stalled, they get under 0.2 %.
+	stallChoices = 16
 )
 
 // patient reports whether a port's connections outlast a stall. remote is the result of remoteClusters.

@@ -40,14 +40,28 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 	}
 }
 
-func TestAPartitionIsNoticedSoonerWhereAllEndpointsAreDistant(t *testing.T) {
-	for clusters, want := range map[string]time.Duration{"beta gamma": distantSilence, "alpha beta gamma": silence} {
+// Envoy would assign the pending requests to the closed connection.
+func TestAPartitionFailsHandshakesBeforeOpenConnections(t *testing.T) {
+	const firstRetransmission = 450 * time.Millisecond
+	for clusters, streams := range map[string]uint32{"beta gamma": slotStreamLimit, "alpha beta gamma": streamLimit} {
 		sp := servedIn(clusters)
-		k := kinds{envoys: "trust", distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1}
-		if !timesOutAfter(serviceCluster(sp, k), want) {
-			t.Errorf("%s: no limit of %v", clusters, want)
+		c := serviceCluster(sp, kinds{envoys: "trust", exposed: true, distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1})
+		if !timesOutAfter(c, silence) || firstRetransmission+silence <= c.GetConnectTimeout().AsDuration() {
+			t.Errorf("%s: connect timeout %v, and %v", clusters, c.GetConnectTimeout().AsDuration(), c.GetUpstreamBindConfig())
+		}
+		if got := maxStreams(t, c); got != streams {
+			t.Errorf("%s: %d streams, want %d", clusters, got, streams)
 		}
 	}
+}
+
+func maxStreams(t *testing.T, c *clusterv3.Cluster) uint32 {
+	t.Helper()
+	var options upstreamhttpv3.HttpProtocolOptions
+	for _, packed := range c.GetTypedExtensionProtocolOptions() {
+		suite.Must(t, packed.UnmarshalTo(&options))
+	}
+	return options.GetExplicitHttpConfig().GetHttp2ProtocolOptions().GetMaxConcurrentStreams().GetValue()
 }
 
 func timesOutAfter(c *clusterv3.Cluster, limit time.Duration) bool {
@@ -57,11 +71,7 @@ func timesOutAfter(c *clusterv3.Cluster, limit time.Duration) bool {
 func TestStreamsAreLimitedWhereRequestsCouldFailOver(t *testing.T) {
 	for own, want := range map[string]bool{"other.test": true, domainsOf([]string{paymentsID})[0]: false} {
 		sp := servedIn("alpha beta")
-		var options upstreamhttpv3.HttpProtocolOptions
-		for _, packed := range serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, own)}).GetTypedExtensionProtocolOptions() {
-			suite.Must(t, packed.UnmarshalTo(&options))
-		}
-		if got := options.GetExplicitHttpConfig().GetHttp2ProtocolOptions().GetMaxConcurrentStreams().GetValue(); (got == streamLimit) != want {
+		if got := maxStreams(t, serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, own)})); (got == streamLimit) != want {
 			t.Errorf("%s: %d streams", own, got)
 		}
 		for _, circuit := range []policy.TrafficCircuit{{MaxConnections: 1}, {MaxPending: 1}} {
