@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -119,6 +120,14 @@ func (c *prefixed) Read(b []byte) (int, error) {
 	n := copy(b, c.unread)
 	c.unread = c.unread[n:]
 	return n, nil
+}
+
+// SyscallConn lets identity.Listen see whether the peer has given up.
+func (c *prefixed) SyscallConn() (syscall.RawConn, error) {
+	if socket, ok := c.Conn.(syscall.Conn); ok {
+		return socket.SyscallConn()
+	}
+	return nil, errors.ErrUnsupported
 }
 
 // queue is a net.Listener whose connections come from put.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -61,6 +62,9 @@ func (h *handshaker) Close() error {
 
 func (h *handshaker) run() {
 	for {
+		// Work for earlier peers goes first, so that a crowd waits in the system's queue. If a busy server accepted thousands at once, they would all time out
+		// and return, as would the peers that it already serves.
+		runtime.Gosched()
 		select {
 		case h.slots <- struct{}{}:
 		case <-h.ctx.Done():
@@ -73,6 +77,12 @@ func (h *handshaker) run() {
 			if !h.deliver(accepted{err: err}) {
 				return
 			}
+			continue
+		}
+		// Handshakes with peers that have given up in the queue can take all the time of a starved server.
+		if hungUp(conn) {
+			<-h.slots
+			_ = conn.Close()
 			continue
 		}
 		h.tasks.Go(func() { h.shake(tls.Server(conn, h.config)) })

@@ -34,6 +34,8 @@ func (s *Site) keepIfCutOff(e *entry, isolated bool, now time.Time) {
 	case e.kept && !isolated && !mayHaveMoved:
 		e.kept, e.expires = false, now.Add(s.cfg.RestartGrace)
 	case e.kept || e.expires.IsZero() || e.expires.After(now):
+	case s.returning.After(now):
+		e.expires = s.returning
 	case isolated || mayHaveMoved && !slices.Contains([]string{"", s.cfg.Address}, s.enrolments[e.workload.ID].Agent):
 		e.kept, e.expires = true, now.Add(s.cfg.SVIDTTL)
 	}
@@ -43,6 +45,9 @@ func (s *Site) keepIfCutOff(e *entry, isolated bool, now time.Time) {
 func (s *Site) reached(registered *entry, e enrolment) {
 	if registered.kept {
 		run.Signal(s.changed)
+	}
+	if registered.loaded {
+		s.returning = s.cfg.Clock.Now().Add(s.cfg.WithdrawTTL)
 	}
 	registered.loaded, registered.kept = false, false
 	if e.Agent != s.cfg.Address {

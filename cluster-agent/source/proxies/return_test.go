@@ -155,3 +155,28 @@ func TestAnIsolatedAgentKeepsItsWorkloads(t *testing.T) {
 	after(time.Hour, 2, true)
 	after(24*time.Hour, 1, false)
 }
+
+// A busy agent can take longer than RestartGrace to serve all its proxies.
+func TestWorkloadsStayWhileProxiesReturnAfterARestart(t *testing.T) {
+	const workloads = 8
+	dir := t.TempDir()
+	s := newSite(t, dir)
+	var machines []*machine
+	for i := range workloads {
+		machines = append(machines, s.enrolled(fmt.Sprint("vm-", i)))
+		s.attach(machines[i], payments())
+	}
+	s = newSite(t, dir)
+	s.startGrace()
+	for i, m := range machines[1:] {
+		s.attach(m, payments())
+		s.clock.Advance(s.cfg.WithdrawTTL - 1)
+		if u, _ := s.take(true); len(u.Upserts) != workloads {
+			t.Fatalf("%d workloads after %d have returned, want %d", len(u.Upserts), i+1, workloads)
+		}
+	}
+	s.clock.Advance(1)
+	if u, _ := s.take(false); !slices.Equal(u.Removals, []string{"vm-0"}) {
+		t.Errorf("after the last has returned: %+v", u)
+	}
+}

@@ -117,6 +117,8 @@ type Site struct {
 	copied map[string]refusal
 	// lost are the workloads that did not come back.
 	lost map[string]lostWorkload
+	// returning is the time until which no workload expires, because proxies still return after a restart, and a busy agent lets the others wait.
+	returning time.Time
 	// counted names the last report of calls that was counted of each workload.
 	counted map[string]countedReport
 	answers outliers
