@@ -3,21 +3,24 @@
 package cost
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/xdsclient"
+	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
 // The shape of the site that an agent serves: services of ten workloads, each of which has ten upstreams.
@@ -53,6 +56,50 @@ func (t trial) measureIdleAgent(proxies int, kind string) {
 	}))
 }
 
+// TestAgentRestart kills an agent with as many proxies as the chart's memory limit is said to fit. All reconnect at once, and get their whole configuration.
+func TestAgentRestart(t *testing.T) {
+	for _, percent := range []time.Duration{100, 10} {
+		t.Run(fmt.Sprintf("%d%%", percent), func(t *testing.T) { compare(t, func(t trial) { t.measureRestart(3000, percent) }) })
+	}
+}
+
+// measureRestart lets the new agent run for a percentage of the time.
+func (t trial) measureRestart(proxies int, percent time.Duration) {
+	ctx, site := t.Context(), t.startOnlySite()
+	clients := t.attachProxies(ctx, site, proxies)
+	t.Processes.Kill(site.AgentName())
+	// An agent gives the runtime nine tenths of its cgroup's limit.
+	site.Host.Env = []string{"GOMEMLIMIT=460MiB"}
+	began := time.Now()
+	t.must(t.StartAgent(site, ""))
+	agent := t.Processes.Pid(site.AgentName())
+	t.must(xdsclient.Connected(ctx, clients, upstreamsOfWorkload, func(ctx context.Context, a *xdsclient.Audience) error {
+		go throttle(ctx, agent, percent)
+		waiting, stop := context.WithTimeout(ctx, 150*time.Second)
+		defer stop()
+		_, err := a.Await(waiting, began)
+		took := fmt.Sprintf("%.0f", time.Since(began).Seconds())
+		if t.build == released && errors.Is(err, context.DeadlineExceeded) {
+			took, err = "over "+took, nil
+		}
+		used, unread := fleet.CostOf(agent)
+		log, unlogged := os.ReadFile(t.Log(site.AgentName()))
+		t.record(fmt.Sprintf("Restart with %d proxies and %d %% of the time: seconds; CPU seconds; peak MiB; repeated registrations; workloads removed", proxies, percent),
+			"%s; %.0f; %d; %d; %d", took, used.CPU.Seconds(), used.Peak>>20,
+			max(0, bytes.Count(log, []byte("proxy attached"))-2*proxies), bytes.Count(log, []byte("workload removed")))
+		return errors.Join(err, unread, unlogged)
+	}))
+}
+
+// throttle stops a process for all but a percentage of every 100 ms, as a CPU quota does.
+func throttle(ctx context.Context, pid int, percent time.Duration) {
+	for percent < 100 && ctx.Err() == nil && syscall.Kill(pid, syscall.SIGSTOP) == nil {
+		suite.Sleep(ctx, (100-percent)*time.Millisecond)
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+		suite.Sleep(ctx, percent*time.Millisecond)
+	}
+}
+
 // attachProxies registers workloads, and returns their xDS clients, which connect as the proxies of the trial's build do.
 func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clients []xdsclient.Client) {
 	service := func(i int) model.ServiceKey {
@@ -73,12 +120,8 @@ func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clie
 	}
 	members, err := suite.Proxies{Separate: t.build == released}.Attach(ctx, t.Federation, site.Name, workloads, "--namespace", "shop", "--service", "*")
 	t.must(err)
-	for i, m := range members {
-		// If 10,000 opened their streams at once on the agent's two cores, some would time out, and these clients do not reconnect.
-		clients = append(clients, xdsclient.Client{Connect: func(ctx context.Context) (*grpc.ClientConn, func(), error) {
-			suite.Sleep(ctx, time.Duration(i)*4*time.Millisecond)
-			return m.Share(ctx)
-		}})
+	for _, m := range members {
+		clients = append(clients, xdsclient.Client{Connect: m.Share, Reconnects: true})
 	}
 	return clients
 }

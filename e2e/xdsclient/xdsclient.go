@@ -32,6 +32,8 @@ type Client struct {
 	Connect func(context.Context) (conn *grpc.ClientConn, release func(), err error)
 	// ByName subscribes to endpoints and routes by name, as Envoy does. Otherwise all types are wildcards, as for gateway/relay.
 	ByName bool
+	// Reconnects makes a synced client replace a broken stream, instead of failing the benchmark.
+	Reconnects bool
 }
 
 // Audience is the clients of a server while they are connected.
@@ -40,7 +42,7 @@ type Audience struct {
 	// arrived gets a time from each client when it is synced, and when it has an expected change.
 	arrived  chan time.Time
 	expected atomic.Pointer[Expectation]
-	// Responses counts those of all clients, and Retries their streams that failed before they were synced.
+	// Responses counts those of all clients, and Retries the streams that they replaced.
 	Responses, Retries atomic.Int64
 }
 
@@ -122,8 +124,13 @@ func (a *Audience) Await(ctx context.Context, began time.Time) (took time.Durati
 // run follows the configuration until a stream fails after the client was synced. Earlier failures are retried, as Envoy does: istiod limits the rate of new streams.
 func (c Client) run(ctx context.Context, a *Audience) error {
 	for synced := false; ; suite.Sleep(ctx, 500*time.Millisecond) {
-		err := c.follow(ctx, a, func() { synced = true })
-		if code := status.Code(err); synced || code != codes.ResourceExhausted && code != codes.Unavailable {
+		err := c.follow(ctx, a, func(at time.Time) {
+			if !synced {
+				a.arrived <- at
+			}
+			synced = true
+		})
+		if code := status.Code(err); synced && !c.Reconnects || code != codes.ResourceExhausted && code != codes.Unavailable {
 			return err
 		}
 		a.Retries.Add(1)
@@ -131,7 +138,7 @@ func (c Client) run(ctx context.Context, a *Audience) error {
 }
 
 // follow reads a client's configuration until the stream fails. It calls synced once it has every type, and the endpoints of every service.
-func (c Client) follow(ctx context.Context, a *Audience, synced func()) error {
+func (c Client) follow(ctx context.Context, a *Audience, synced func(time.Time)) error {
 	conn, release, err := c.Connect(ctx)
 	if err != nil {
 		return err
@@ -184,8 +191,7 @@ func (c Client) follow(ctx context.Context, a *Audience, synced func()) error {
 		}
 		if len(missing) == 0 && len(assigned) >= a.services {
 			assigned = nil
-			synced()
-			a.arrived <- now
+			synced(now)
 		}
 	}
 }
