@@ -30,6 +30,9 @@ const (
 	// Linux starts to count after a loss probe and a retransmission timeout, 0.45 s or more. The sum must exceed connectTimeout: while Envoy resets the
 	// streams of a closed connection, it assigns it the requests that are still pending, and these fail too.
 	silence = 800 * time.Millisecond
+	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. With silence, a GET's retry
+	// could end after two seconds, because it needs a handshake with another region.
+	distantSilence = 650 * time.Millisecond
 	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
 	// Mbit/s for half a second.
 	sendBuffer = 64 << 10
@@ -123,8 +126,11 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		return
 	}
 	unacknowledged, ping := silence, pingPatience
-	if k.patient {
+	switch {
+	case k.patient:
 		unacknowledged, ping = stallLimit, stallLimit
+	case k.distant && sp.Port.Protocol != model.ProtocolGRPC:
+		unacknowledged = distantSilence
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
 	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(sp, pinged(ping))))

@@ -43,14 +43,24 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 // Envoy would assign the pending requests to the closed connection.
 func TestAPartitionFailsHandshakesBeforeOpenConnections(t *testing.T) {
 	const firstRetransmission = 450 * time.Millisecond
-	for clusters, streams := range map[string]uint32{"beta gamma": slotStreamLimit, "alpha beta gamma": streamLimit} {
-		sp := servedIn(clusters)
+	for _, want := range []struct {
+		clusters string
+		protocol model.Protocol
+		silence  time.Duration
+		streams  uint32
+	}{
+		{"beta gamma", model.ProtocolHTTP, distantSilence, slotStreamLimit},
+		{"beta gamma", model.ProtocolGRPC, silence, slotStreamLimit},
+		{"alpha beta gamma", model.ProtocolHTTP, silence, streamLimit},
+	} {
+		sp := servedIn(want.clusters)
+		sp.Port.Protocol = want.protocol
 		c := serviceCluster(sp, kinds{envoys: "trust", exposed: true, distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1})
-		if !timesOutAfter(c, silence) || firstRetransmission+silence <= c.GetConnectTimeout().AsDuration() {
-			t.Errorf("%s: connect timeout %v, and %v", clusters, c.GetConnectTimeout().AsDuration(), c.GetUpstreamBindConfig())
+		if !timesOutAfter(c, want.silence) || firstRetransmission+want.silence <= c.GetConnectTimeout().AsDuration() {
+			t.Errorf("%+v: connect timeout %v, and %v", want, c.GetConnectTimeout().AsDuration(), c.GetUpstreamBindConfig())
 		}
-		if got := maxStreams(t, c); got != streams {
-			t.Errorf("%s: %d streams, want %d", clusters, got, streams)
+		if got := maxStreams(t, c); got != want.streams {
+			t.Errorf("%+v: %d streams", want, got)
 		}
 	}
 }
