@@ -55,20 +55,23 @@ func (w *world) processes(names ...string) []string {
 func killed(names ...string) fault {
 	return fault{
 		strike: func(_ context.Context, w *world) error { w.Processes.Kill(w.processes(names...)...); return nil },
-		mend:   func(_ context.Context, w *world) error { return w.restart(names...) },
+		mend:   func(ctx context.Context, w *world) error { return w.restart(ctx, names...) },
 	}
 }
 
+// startPause follows the start of each process. All regions share one machine, so a dozen starts at once would stall the others too, for over a second.
+const startPause = 500 * time.Millisecond
+
 // restart starts what was killed.
-func (w *world) restart(names ...string) error {
+func (w *world) restart(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		role, region, _ := strings.Cut(name, "-")
 		var err error
 		switch {
 		case w.sites[name] != nil:
-			if err = w.restart("node-"+name, "agent-"+name); err == nil {
+			if err = w.restart(ctx, "node-"+name, "agent-"+name); err == nil {
 				for _, p := range w.sites[name].proxies {
-					if err = w.restart(p.name); err != nil {
+					if err = w.restart(ctx, p.name); err != nil {
 						break
 					}
 				}
@@ -89,6 +92,7 @@ func (w *world) restart(names ...string) error {
 		if err != nil {
 			return err
 		}
+		suite.Sleep(ctx, startPause)
 	}
 	return nil
 }
