@@ -30,9 +30,9 @@ const (
 	// Linux starts to count after a loss probe and a retransmission timeout, 0.45 s or more. The sum must exceed connectTimeout: while Envoy resets the
 	// streams of a closed connection, it assigns it the requests that are still pending, and these fail too.
 	silence = 800 * time.Millisecond
-	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. It gives up the pending
-	// requests that cannot be repeated, so that a GET's retry, which needs a handshake with another region, ends within two seconds.
-	distantSilence = 500 * time.Millisecond
+	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. A GET's retry needs a
+	// handshake with another region, so this is the least with which the sum still exceeds connectTimeout.
+	distantSilence = 650 * time.Millisecond
 	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
 	// Mbit/s for half a second.
 	sendBuffer = 64 << 10
@@ -54,8 +54,8 @@ const (
 	// streamLimit is the number of requests in flight on one connection where they could fail over. A dead path loses these; further ones wait for a
 	// handshake, and can be retried whatever their method. Without it, all requests until the ping timeout would be lost.
 	streamLimit = 24
-	// slotStreamLimit replaces streamLimit where gRPC requests are spread over slots, each with its own connections. Those to a dead path must fill up
-	// soon, so that a handshake fails before silence has passed. It doubles the handshakes of a failover, which would delay other ports' retried GETs.
+	// slotStreamLimit replaces streamLimit where requests are spread over slots, each with its own connections. Those to a dead path must fill up
+	// soon, so that a handshake fails before silence has passed.
 	slotStreamLimit = streamLimit / 2
 	// limitedStandby replaces standby under streamLimit. Envoy multiplies the peak of requests in flight by the ratio, and keeps connections for all of them:
 	// a dead path loses that many.
@@ -153,7 +153,7 @@ func (k kinds) onlySlots(sp *snapshot.ServicePort) bool { return k.distant && cl
 // limited limits the streams of a connection if the port needs it.
 func (k kinds) limited(sp *snapshot.ServicePort, options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
 	switch {
-	case k.exposed && k.onlySlots(sp) && sp.Port.Protocol == model.ProtocolGRPC:
+	case k.exposed && k.onlySlots(sp):
 		options.MaxConcurrentStreams = u32(slotStreamLimit)
 	case k.exposed:
 		options.MaxConcurrentStreams = u32(streamLimit)

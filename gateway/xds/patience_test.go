@@ -40,7 +40,7 @@ func TestOnlySlotsWithAnAlternativeStayEjectedLonger(t *testing.T) {
 	}
 }
 
-// With silence, a handshake must fail first, or Envoy assigns the pending requests to the closed connection.
+// A handshake must fail first, or Envoy assigns the pending requests to the closed connection.
 func TestLimitsOfAPartitionedConnection(t *testing.T) {
 	const firstRetransmission = 450 * time.Millisecond
 	for _, want := range []struct {
@@ -49,14 +49,14 @@ func TestLimitsOfAPartitionedConnection(t *testing.T) {
 		silence  time.Duration
 		streams  uint32
 	}{
-		{"beta gamma", model.ProtocolHTTP, distantSilence, streamLimit},
+		{"beta gamma", model.ProtocolHTTP, distantSilence, slotStreamLimit},
 		{"beta gamma", model.ProtocolGRPC, silence, slotStreamLimit},
 		{"alpha beta gamma", model.ProtocolHTTP, silence, streamLimit},
 	} {
 		sp := servedIn(want.clusters)
 		sp.Port.Protocol = want.protocol
 		c := serviceCluster(sp, kinds{envoys: "trust", exposed: true, distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1})
-		if !timesOutAfter(c, want.silence) || firstRetransmission+silence <= c.GetConnectTimeout().AsDuration() {
+		if !timesOutAfter(c, want.silence) || firstRetransmission+want.silence <= c.GetConnectTimeout().AsDuration() {
 			t.Errorf("%+v: connect timeout %v, and %v", want, c.GetConnectTimeout().AsDuration(), c.GetUpstreamBindConfig())
 		}
 		if got := maxStreams(t, c); got != want.streams {
