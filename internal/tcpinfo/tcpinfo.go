@@ -11,6 +11,8 @@ type Info struct {
 	// few milliseconds, which a busy machine takes to respond.
 	Lost     bool
 	Delivery Delivery
+	// HungUp is set if the peer has closed or reset the connection, even if its data is still unread.
+	HungUp bool
 }
 
 // Delivery is the kernel's account of the data that was written to a connection.

@@ -24,6 +24,7 @@ func Of(conn net.Conn) (out Info) {
 		if err != nil {
 			return
 		}
+		out.HungUp = info.State == unix.BPF_TCP_CLOSE_WAIT || info.State == unix.BPF_TCP_CLOSE
 		out.Lost = info.Total_retrans > info.Dsack_dups
 		out.Delivery = Delivery{Acknowledged: info.Bytes_acked, Pending: info.Unacked > 0 || info.Notsent_bytes > 0}
 		// The kernel's "none yet" is the greatest value.

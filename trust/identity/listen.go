@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 const (
@@ -80,7 +82,7 @@ func (h *handshaker) run() {
 			continue
 		}
 		// Handshakes with peers that have given up in the queue can take all the time of a starved server.
-		if hungUp(conn) {
+		if tcpinfo.Of(conn).HungUp {
 			<-h.slots
 			_ = conn.Close()
 			continue
