@@ -18,15 +18,18 @@ type concern struct {
 }
 
 // concernOf returns what calls have to do with the subject of a finding; the zero value for a subject that no call names.
-func concernOf(subject string) concern {
-	parts := strings.Split(subject, "/")
+func concernOf(x diagnose.Finding) concern {
+	parts := strings.Split(x.Subject, "/")
 	switch {
+	case parts[0] == "gateway" && x.Severity != diagnose.Error:
+		// Requests use the cluster's other gateways, so those that fail there have another cause.
+		return concern{}
 	case parts[0] == "service" && len(parts) >= 3:
 		return concern{service: parts[1] + "/" + parts[2]}
 	case parts[0] == "path" && len(parts) == 3:
 		return concern{from: model.ClusterName(parts[1]), to: model.ClusterName(parts[2])}
 	default:
-		return concern{to: clusterOf(subject)}
+		return concern{to: clusterOf(x.Subject)}
 	}
 }
 
@@ -97,7 +100,7 @@ func (c costs) of(faults []diagnose.Finding) (failing float64, effect string) {
 			}
 			continue
 		}
-		concerns[concernOf(x.Subject)] = true
+		concerns[concernOf(x)] = true
 		if state := c.reach.stateBy(x); state != ClusterOK {
 			away[clusterOf(x.Subject)] = true
 			onlyAgents = onlyAgents && state == ClusterSilent
@@ -163,7 +166,7 @@ func (c costs) worstFirst(alike []diagnose.Finding) []diagnose.Finding {
 	}
 	list := make([]weighed, len(alike))
 	for i, x := range alike {
-		list[i] = weighed{Finding: x, failed: c.failed[concernOf(x.Subject)]}
+		list[i] = weighed{Finding: x, failed: c.failed[concernOf(x)]}
 		if c.reach.stateBy(x) != ClusterOK {
 			list[i].alone = len(c.alone[clusterOf(x.Subject)])
 		}

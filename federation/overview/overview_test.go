@@ -338,6 +338,18 @@ func TestASiteThatReachesNobodyDoesNotHideALostRegion(t *testing.T) {
 	}
 }
 
+func TestAWarningAboutOneGatewayDoesNotExplainFailedRequests(t *testing.T) {
+	for severity, want := range map[diagnose.Severity]string{diagnose.Warning: "", diagnose.Error: "3.0 requests/s fail"} {
+		o := Of(Facts{
+			Findings: []diagnose.Finding{{Severity: severity, Code: unreached, Subject: "gateway/us/gw-1"}}, Seconds: 10,
+			Calls: []model.PairCalls{{CallPair: model.CallPair{Service: "shop/one", CallerCluster: "eu", ServingCluster: "us"}, Calls: model.Calls{Requests: 30, ServerErrors: 30}}},
+		})
+		if o.Problems[0].Effect != want || o.Failing != 3 {
+			t.Errorf("%s: effect %q; %.1f requests/s fail in all", severity, o.Problems[0].Effect, o.Failing)
+		}
+	}
+}
+
 func TestRefusedCallsDoNotFail(t *testing.T) {
 	o := Of(Facts{Seconds: 10, Refusals: []model.RuleRefusals{
 		{Refusals: model.Refusals{Refused: 30, WouldRefuse: 5}}, {Refusals: model.Refusals{Refused: 10}},
