@@ -26,11 +26,19 @@ import (
 // The shape of the site that an agent serves: services of ten workloads, each of which has ten upstreams.
 const workloadsOfService, upstreamsOfWorkload = 10, 10
 
-// TestIdleAgent measures an agent with proxies that are registered and follow their configuration. PROXIES sets their number; the last release needs two file
-// descriptors for each.
-func TestIdleAgent(t *testing.T) {
-	proxies, err := strconv.Atoi(cmp.Or(os.Getenv("PROXIES"), "2000"))
+// chartProxies is the number of proxies that the chart's memory limit is said to fit.
+const chartProxies = 3000
+
+// proxyCount returns the number in PROXIES, or a default. The last release needs two file descriptors for each proxy.
+func proxyCount(t *testing.T, byDefault string) int {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv("PROXIES"), byDefault))
 	suite.Must(t, err)
+	return n
+}
+
+// TestIdleAgent measures an agent with proxies that are registered and follow their configuration.
+func TestIdleAgent(t *testing.T) {
+	proxies := proxyCount(t, "2000")
 	for _, kind := range []string{"pods", "VMs"} {
 		t.Run(kind, func(t *testing.T) { compare(t, func(t trial) { t.measureIdleAgent(proxies, kind) }) })
 	}
@@ -56,20 +64,21 @@ func (t trial) measureIdleAgent(proxies int, kind string) {
 	}))
 }
 
-// TestAgentRestart kills an agent with as many proxies as the chart's memory limit is said to fit. All reconnect at once, and get their whole configuration.
+// TestAgentRestart kills an agent. All its proxies reconnect at once, and get their whole configuration.
 func TestAgentRestart(t *testing.T) {
-	for _, percent := range []time.Duration{100, 10} {
-		t.Run(fmt.Sprintf("%d%%", percent), func(t *testing.T) { compare(t, func(t trial) { t.measureRestart(3000, percent) }) })
+	proxies := proxyCount(t, strconv.Itoa(chartProxies))
+	for _, percent := range []int{100, 10} {
+		t.Run(fmt.Sprintf("%d%%", percent), func(t *testing.T) { compare(t, func(t trial) { t.measureRestart(proxies, percent) }) })
 	}
 }
 
 // measureRestart lets the new agent run for a percentage of the time.
-func (t trial) measureRestart(proxies int, percent time.Duration) {
+func (t trial) measureRestart(proxies, percent int) {
 	ctx, site := t.Context(), t.startOnlySite()
 	clients := t.attachProxies(ctx, site, proxies)
 	t.Processes.Kill(site.AgentName())
-	// An agent gives the runtime nine tenths of its cgroup's limit.
-	site.Host.Env = []string{"GOMEMLIMIT=460MiB"}
+	// An agent gives the runtime nine tenths of its cgroup's limit, which is 512 MiB in the chart.
+	site.Host.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", 460*max(proxies, chartProxies)/chartProxies)}
 	began := time.Now()
 	t.must(t.StartAgent(site, ""))
 	agent := t.Processes.Pid(site.AgentName())
@@ -92,11 +101,11 @@ func (t trial) measureRestart(proxies int, percent time.Duration) {
 }
 
 // throttle stops a process for all but a percentage of every 100 ms, as a CPU quota does.
-func throttle(ctx context.Context, pid int, percent time.Duration) {
+func throttle(ctx context.Context, pid, percent int) {
 	for percent < 100 && ctx.Err() == nil && syscall.Kill(pid, syscall.SIGSTOP) == nil {
-		suite.Sleep(ctx, (100-percent)*time.Millisecond)
+		suite.Sleep(ctx, time.Duration(100-percent)*time.Millisecond)
 		_ = syscall.Kill(pid, syscall.SIGCONT)
-		suite.Sleep(ctx, percent*time.Millisecond)
+		suite.Sleep(ctx, time.Duration(percent)*time.Millisecond)
 	}
 }
 

@@ -65,36 +65,38 @@ const startPause = 500 * time.Millisecond
 // restart starts what was killed.
 func (w *world) restart(ctx context.Context, names ...string) error {
 	for _, name := range names {
-		role, region, _ := strings.Cut(name, "-")
-		var err error
-		switch {
-		case w.sites[name] != nil:
-			if err = w.restart(ctx, "node-"+name, "agent-"+name); err == nil {
-				for _, p := range w.sites[name].proxies {
-					if err = w.restart(ctx, p.name); err != nil {
-						break
-					}
-				}
-			}
-		case role == "node":
-			err = w.StartNode(w.sites[region].node, "")
-		case role == "agent":
-			err = w.StartAgent(w.sites[region].agent, "")
-		default:
-			p := w.proxy(name)
-			if !w.Processes.Running("app-" + name) {
-				err = w.startApp(p)
-			}
-			if err == nil {
-				err = w.startProxy(p)
+		parts := []string{name}
+		if s := w.sites[name]; s != nil {
+			parts = []string{"node-" + name, "agent-" + name}
+			for _, p := range s.proxies {
+				parts = append(parts, p.name)
 			}
 		}
-		if err != nil {
-			return err
+		for _, part := range parts {
+			if err := w.start(part); err != nil {
+				return err
+			}
+			suite.Sleep(ctx, startPause)
 		}
-		suite.Sleep(ctx, startPause)
 	}
 	return nil
+}
+
+// start starts a node, an agent, or a proxy with its application.
+func (w *world) start(name string) error {
+	switch role, region, _ := strings.Cut(name, "-"); role {
+	case "node":
+		return w.StartNode(w.sites[region].node, "")
+	case "agent":
+		return w.StartAgent(w.sites[region].agent, "")
+	}
+	p := w.proxy(name)
+	if !w.Processes.Running("app-" + name) {
+		if err := w.startApp(p); err != nil {
+			return err
+		}
+	}
+	return w.startProxy(p)
 }
 
 // frozen stops what is named without ending it, and lets it go on.

@@ -121,7 +121,8 @@ func (a *Audience) Await(ctx context.Context, began time.Time) (took time.Durati
 	return took, nil
 }
 
-// run follows the configuration until a stream fails after the client was synced. Earlier failures are retried, as Envoy does: istiod limits the rate of new streams.
+// run follows the configuration until a stream fails after the client was synced, unless it Reconnects. Earlier failures are retried, as Envoy does:
+// istiod limits the rate of new streams.
 func (c Client) run(ctx context.Context, a *Audience) error {
 	for synced := false; ; suite.Sleep(ctx, 500*time.Millisecond) {
 		err := c.follow(ctx, a, func(at time.Time) {

@@ -26,7 +26,8 @@ func (s *Site) isolated() bool {
 	return away > 1 || loaded
 }
 
-// keepIfCutOff postpones a removal that is due, if the proxy may be unable to reach the agent; s.mu is held.
+// keepIfCutOff postpones a removal that is due, if the proxy may be unable to reach the agent, or others are still returning after its restart;
+// s.mu is held.
 func (s *Site) keepIfCutOff(e *entry, isolated bool, now time.Time) {
 	// An agent on another machine is reached one proxy at a time, as they are reconfigured. Pods find theirs by a Service.
 	mayHaveMoved := e.loaded && s.cfg.Pods == nil
