@@ -31,7 +31,7 @@ const (
 	// streams of a closed connection, it assigns it the requests that are still pending, and these fail too.
 	silence = 800 * time.Millisecond
 	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. A GET's retry needs a
-	// handshake with another region, so this is the least with which the sum still exceeds connectTimeout.
+	// handshake with another region, so the sum exceeds connectTimeout only by the time that the slots take to fill.
 	distantSilence = 650 * time.Millisecond
 	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
 	// Mbit/s for half a second.
