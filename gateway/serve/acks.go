@@ -62,7 +62,7 @@ func (c *Cache) Resend(name, typeURL string) {
 				u.retry = append(u.retry, []string{r.name})
 			}
 		}
-		s.signal()
+		c.wake(s)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 // Cache holds one complete set of resources per class and the state of every stream. Streams of one class receive the same resources; the server's
@@ -25,6 +26,8 @@ type Cache struct {
 	// OnDemand, if set, is called with each cluster that a client asks for by a name with xds.FirstPrefix. Such a cluster is not reported as missing, which
 	// would close the connections that wait for it: it is sent when the set has it. OnDemand must be set before the first stream, and must not block.
 	OnDemand func(name string)
+
+	senders run.Pool
 
 	mu      sync.Mutex
 	classes map[string]*class
@@ -56,7 +59,7 @@ func (c *Cache) Set(name string, r xds.Resources) {
 func (c *Cache) SetAll(sets map[string]xds.Layers) {
 	// A stream that is woken takes the lock at once.
 	for _, s := range c.replace(sets) {
-		s.signal()
+		c.wake(s)
 	}
 }
 
@@ -113,11 +116,15 @@ func (c *Cache) takeOnDemand(req *discovery.DeltaDiscoveryRequest) {
 	})
 }
 
-// open registers a stream of a class.
-func (c *Cache) open(name string) *session {
+// wake has a stream's responses sent.
+func (c *Cache) wake(s *session) { c.senders.Signal(&s.sender) }
+
+// open registers a stream of a class. send is called whenever responses may be due, never twice at a time.
+func (c *Cache) open(name string, send func(*session)) *session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := &session{class: c.class(name), name: name, paced: c.ForEnvoy, wake: make(chan struct{}, 1)}
+	s := &session{class: c.class(name), name: name, paced: c.ForEnvoy}
+	s.sender.Do = func() { send(s) }
 	s.class.sessions[s] = struct{}{}
 	return s
 }

@@ -1,26 +1,18 @@
 package serve
 
 import (
-	"slices"
-
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
 )
 
-// outgoing is a response as codec takes it.
-type outgoing struct {
-	response
-	identifier string
-	// more is set when further responses of the same change follow.
-	more bool
-}
+// abort is a message that codec fails to encode. Only that ends a stream whose handler is waiting for a request.
+type abort struct{ reason error }
 
-// codec is gRPC's codec for Protocol Buffers, and also sends an outgoing without copying its resources. A response is megabytes when a proxy connects: encoding it
+// codec is gRPC's codec for Protocol Buffers, and also sends a response without copying its resources. A response is megabytes when a proxy connects: encoding it
 // for each stream took most of an agent's memory and CPU.
 type codec struct{ encoding.CodecV2 }
 
@@ -29,21 +21,39 @@ func init() { encoding.RegisterCodecV2(codec{encoding.GetCodecV2(proto.Name)}) }
 
 // Marshal returns the wire format of a message.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
-	r, ours := v.(*outgoing)
-	if !ours {
-		return c.CodecV2.Marshal(v)
+	switch v := v.(type) {
+	case *response:
+		out := append(make(mem.BufferSlice, 0, 1+len(v.resources)), mem.SliceBuffer(v.head()))
+		for _, one := range v.resources {
+			out = append(out, mem.SliceBuffer(one.Encoded()))
+		}
+		return out, nil
+	case abort:
+		return nil, v.reason
 	}
-	head := &discovery.DeltaDiscoveryResponse{TypeUrl: r.typeURL, Nonce: r.nonce, RemovedResources: r.removed}
+	return c.CodecV2.Marshal(v)
+}
+
+// head returns the fields of the DeltaDiscoveryResponse other than its resources, in the wire format.
+func (r *response) head() []byte {
+	const versionField, typeField, nonceField, removedField, controlPlaneField, identifierField = 1, 4, 5, 6, 7, 1
+	const tags = 16
+	out := make([]byte, 0, tags+len(r.typeURL)+len(r.nonce)+len(r.identifier))
+	text := func(field protowire.Number, s string) {
+		out = protowire.AppendString(protowire.AppendTag(out, field, protowire.BytesType), s)
+	}
+	text(typeField, r.typeURL)
+	text(nonceField, r.nonce)
+	for _, name := range r.removed {
+		text(removedField, name)
+	}
 	if r.more {
-		head.SystemVersionInfo = xds.Partial
+		text(versionField, xds.Partial)
 	}
 	if r.identifier != "" {
-		head.ControlPlane = &corev3.ControlPlane{Identifier: r.identifier}
+		size := protowire.SizeTag(identifierField) + protowire.SizeBytes(len(r.identifier))
+		out = protowire.AppendVarint(protowire.AppendTag(out, controlPlaneField, protowire.BytesType), uint64(size))
+		text(identifierField, r.identifier)
 	}
-	out, err := c.CodecV2.Marshal(head)
-	out = slices.Grow(out, len(r.resources))
-	for _, one := range r.resources {
-		out = append(out, mem.SliceBuffer(one.Encoded()))
-	}
-	return out, err
+	return out
 }

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
 
@@ -19,7 +20,7 @@ import (
 
 // tap opens a stream on the cache without a server.
 func tap(t rapid.TB, c *Cache, class, typeURL string, names ...string) *session {
-	s := c.open(class)
+	s := c.open(class, func(*session) {})
 	if err := s.request(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL, ResourceNamesSubscribe: names}, time.Time{}); err != nil {
 		t.Fatal(err)
 	}
@@ -40,10 +41,27 @@ func drain(t rapid.TB, s *session) []response {
 
 func TestAResponseCopiesNoResource(t *testing.T) {
 	shared := xds.NewResource("shared", "1", &anypb.Any{TypeUrl: cds, Value: []byte("body")})
-	parts, err := encoding.GetCodecV2("proto").Marshal(&outgoing{response: response{typeURL: cds, resources: []*xds.Resource{shared}}})
+	parts, err := encoding.GetCodecV2("proto").Marshal(&response{typeURL: cds, resources: []*xds.Resource{shared}})
 	if err != nil || &parts[len(parts)-1].ReadOnlyData()[0] != &shared.Encoded()[0] {
 		t.Fatalf("the response has a copy of the resource, or failed: %v", err)
 	}
+}
+
+func TestAResponseIsADeltaDiscoveryResponse(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringN(0, 200, -1)
+		r := response{typeURL: text.Draw(t, "type"), nonce: text.Draw(t, "nonce"), removed: rapid.SliceOf(text).Draw(t, "removed"), identifier: text.Draw(t, "identifier")}
+		got, want := &discovery.DeltaDiscoveryResponse{}, &discovery.DeltaDiscoveryResponse{TypeUrl: r.typeURL, Nonce: r.nonce, RemovedResources: r.removed}
+		if r.more = rapid.Bool().Draw(t, "more"); r.more {
+			want.SystemVersionInfo = xds.Partial
+		}
+		if r.identifier != "" {
+			want.ControlPlane = &corev3.ControlPlane{Identifier: r.identifier}
+		}
+		if err := proto.Unmarshal(r.head(), got); err != nil || !proto.Equal(got, want) {
+			t.Fatalf("got %v (%v), want %v", got, err, want)
+		}
+	})
 }
 
 func TestUnrelatedChangeWakesNobody(t *testing.T) {
@@ -55,33 +73,34 @@ func TestUnrelatedChangeWakesNobody(t *testing.T) {
 	for _, s := range []*session{a, b, other, all} {
 		drain(t, s)
 	}
-	c.Set("x", xds.Resources{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=2", "b=1")})
-	equal(t, "signals to who asked for what changed", len(a.wake), 1)
-	equal(t, "signals to who asked for another name", len(b.wake), 0)
-	equal(t, "signals to who asked for all of another type", len(all.wake), 0)
-	equal(t, "signals to another class", len(other.wake), 0)
+	woken := c.replace(map[string]xds.Layers{"x": {{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=2", "b=1")}}})
+	if !slices.Equal(woken, []*session{a}) {
+		t.Errorf("%d streams are woken, want only the one that has asked for the changed resource", len(woken))
+	}
 }
 
 func TestAClientThatNeverAnswersLosesItsStream(t *testing.T) {
-	c := NewCache()
-	s, sent := tap(t, c, "w", cds), 0
-	for version := 0; sent <= maxOwed; version++ {
+	r := newRig(t)
+	c := r.open(t, "w")
+	c.subscribe(cds)
+	for version, sent := 0, 0; sent <= maxOwed; version++ {
 		var words []string
 		for i := range 20000 {
 			words = append(words, fmt.Sprint(i, "=", version))
 		}
-		c.Set("w", xds.Resources{cds: set(cds, words...)})
+		r.cache.Set("w", xds.Resources{cds: set(cds, words...)})
 		sent += 1 + len(words)
-		if _, _, err := s.due(time.Time{}); (status.Code(err) == codes.ResourceExhausted) != (sent > maxOwed) {
+		if _, err := c.stream.Recv(); strings.Contains(fmt.Sprint(err), "not acknowledged") != (sent > maxOwed) {
 			t.Fatalf("with %d unanswered resources the error is %v", sent, err)
 		}
 	}
+	r.events.wait(t, "closed w", 1)
 }
 
 func TestNothingIsLeftOfClosedStreamsAndDroppedSets(t *testing.T) {
 	c := NewCache()
 	c.Set("x", nil)
-	s := c.open("x")
+	s := c.open("x", nil)
 	c.Drop("x")
 	c.close(s)
 	equal(t, "number of classes", len(c.classes), 0)

@@ -3,6 +3,7 @@ package serve
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -54,28 +55,30 @@ func (p *pacer) collects(u *subscription) bool {
 	return collects
 }
 
-// waits returns a function that reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
+// waits reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
 // would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
 // route's, a mirror's, an authorizer's or a TCP proxy's. Other resources, such as the routes with a port's policies, do not wait.
-func (p *pacer) waits(u *subscription) func(*xds.Resource) bool {
+func (p *pacer) waits(u *subscription, r *xds.Resource, warming []string) bool {
 	if u.typeURL == xds.ScopeType {
 		// A scope may lead to routes that are held back.
-		return func(r *xds.Resource) bool { return p.held && p.delays(u, r.Name) }
+		return p.held && p.delays(u, r.Name)
 	}
-	var warming []string
+	waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
+	waits = waits && p.delays(u, r.Name)
+	p.held = p.held || waits
+	return waits
+}
+
+// warming returns the names of the clusters for which the resources of a subscription may have to wait.
+func (p *pacer) warming(u *subscription) (names []string) {
 	if clusters := p.subscription(xds.ClusterType); p.paced && clusters != nil && refersToClusters(u) {
 		for _, r := range clusters.unanswered {
 			if len(r.warming) > 0 && p.until(r.sent) {
-				warming = append(warming, r.warming...)
+				names = append(names, r.warming...)
 			}
 		}
 	}
-	return func(r *xds.Resource) bool {
-		waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
-		waits = waits && p.delays(u, r.Name)
-		p.held = p.held || waits
-		return waits
-	}
+	return names
 }
 
 func refersToClusters(u *subscription) bool {
@@ -109,15 +112,13 @@ func (p *pacer) lingers(u *subscription, name string) bool {
 
 // split gives each secret a response of its own. Envoy acknowledges a rejected secret when it is sent again, so the halves of a rejected response would all
 // pass for accepted.
-func (p *pacer) split(responses []response) (out []response) {
-	if !p.paced {
-		return responses
-	}
-	for _, r := range responses {
-		for r.typeURL == xds.SecretType && len(r.resources) > 1 {
-			out, r.resources = append(out, response{typeURL: r.typeURL, resources: r.resources[:1]}), r.resources[1:]
+func (p *pacer) split(r response) iter.Seq[response] {
+	return func(yield func(response) bool) {
+		for ; p.paced && r.typeURL == xds.SecretType && len(r.resources) > 1; r.resources = r.resources[1:] {
+			if !yield(response{typeURL: r.typeURL, resources: r.resources[:1]}) {
+				return
+			}
 		}
-		out = append(out, r)
+		yield(r)
 	}
-	return out
 }

@@ -71,44 +71,40 @@ func (s *Server) StreamAggregatedResources(discovery.AggregatedDiscoveryService_
 
 type stream = discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer
 
-// DeltaAggregatedResources serves one stream, whose class is fixed for its life. Requests are read by a goroutine of their own, so a client that sends before it
-// reads cannot block the stream.
+// DeltaAggregatedResources serves one stream, whose class is fixed for its life. It reads the requests, and the cache's pool sends the responses, so a client
+// that sends before it reads cannot block the stream.
 func (s *Server) DeltaAggregatedResources(st stream) error {
 	var session *session
-	if err := run.Aside(func() (err error) { session, err = s.open(st.Context()); return err }); err != nil {
+	if err := run.Aside(func() (err error) { session, err = s.open(st); return err }); err != nil {
 		return err
 	}
 	defer s.close(session)
-	ended := make(chan error, 1)
-	go func() { ended <- s.receive(st, session) }()
-	var again <-chan time.Time
-	for {
-		select {
-		case err := <-ended:
-			return err
-		case <-session.wake:
-		case <-again:
+	for req := new(discovery.DeltaDiscoveryRequest); ; {
+		err := st.RecvMsg(req)
+		if errors.Is(err, io.EOF) {
+			return nil
 		}
-		// Not with run.Aside: to grow a new stack for each response would delay the last client.
-		var err error
-		if again, err = s.send(st, session); err != nil {
+		if err == nil {
+			err = s.handle(session, req)
+		}
+		if err != nil {
 			return err
 		}
 	}
 }
 
 // open admits a stream, once it has a slot for its first exchange.
-func (s *Server) open(ctx context.Context) (*session, error) {
-	name, err := s.cfg.ClassOf(ctx)
+func (s *Server) open(st stream) (*session, error) {
+	name, err := s.cfg.ClassOf(st.Context())
 	if err != nil {
 		s.cfg.Logger.Warn("xds stream refused", "error", err)
 		return nil, err
 	}
 	slot := &throttle{slots: s.slots, clock: s.cfg.Clock}
-	if err := slot.acquire(ctx); err != nil {
+	if err := slot.acquire(st.Context()); err != nil {
 		return nil, err
 	}
-	session := s.cache.open(name)
+	session := s.cache.open(name, func(session *session) { s.send(st, session) })
 	session.slot = slot
 	s.cfg.Logger.Debug("xds stream opened", "class", name)
 	s.cfg.Events.Opened(name)
@@ -119,44 +115,38 @@ func (s *Server) close(session *session) {
 	s.cache.close(session)
 	s.cfg.Logger.Debug("xds stream closed", "class", session.name)
 	s.cfg.Events.Closed(session.name)
-	session.slot.release()
 }
 
-// send sends the responses that are due. The channel, which may be nil, tells when others will be.
-func (s *Server) send(st stream, session *session) (<-chan time.Time, error) {
+// send sends the responses that are due. Any error of SendMsg ends the stream.
+func (s *Server) send(st stream, session *session) {
 	now := s.cfg.Clock.Now()
 	s.cache.mu.Lock()
 	responses, again, err := session.due(now)
 	s.cache.mu.Unlock()
-	if err == nil && sizeOf(responses) > largeTransfer {
+	if err != nil {
+		_ = st.SendMsg(abort{err})
+	} else if sizeOf(responses) > largeTransfer {
 		err = session.slot.acquire(st.Context())
 	}
 	for i := 0; i < len(responses) && err == nil; i++ {
-		out := &outgoing{response: responses[i], more: !session.paced && i < len(responses)-1}
-		if s.cfg.Identifier != nil {
-			out.identifier = s.cfg.Identifier()
+		r := &responses[i]
+		if r.more = !session.paced && i < len(responses)-1; s.cfg.Identifier != nil {
+			r.identifier = s.cfg.Identifier()
 		}
-		err = st.SendMsg(out)
+		err = st.SendMsg(r)
 	}
-	if again.IsZero() {
-		return nil, err
+	if !again.IsZero() && !again.Equal(session.again) {
+		session.again = again
+		go s.sendAfter(st.Context(), session, s.cfg.Clock.After(again.Sub(now)))
 	}
-	return s.cfg.Clock.After(again.Sub(now)), err
 }
 
-// receive handles a stream's requests until it ends.
-func (s *Server) receive(st stream, session *session) error {
-	for {
-		req, err := st.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = s.handle(session, req)
-		}
-		if err != nil {
-			return err
-		}
+// sendAfter sends the responses that were held back.
+func (s *Server) sendAfter(ctx context.Context, session *session, waited <-chan time.Time) {
+	select {
+	case <-waited:
+		s.cache.wake(session)
+	case <-ctx.Done():
 	}
 }
 
@@ -171,7 +161,7 @@ func (s *Server) handle(session *session, req *discovery.DeltaDiscoveryRequest) 
 	r, answered := session.answer(req.GetTypeUrl(), req.GetResponseNonce(), nack)
 	err := session.request(req, now)
 	if session.pending() {
-		session.signal()
+		s.cache.wake(session)
 	}
 	if answered && !session.awaitsAnswer() {
 		session.slot.release()

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -31,8 +32,9 @@ type session struct {
 	paced bool
 	// slot is set by the server before it reads a request.
 	slot *throttle
-	// wake signals the stream's sender that responses may be due.
-	wake chan struct{}
+	// sender sends the responses that are due. It alone uses again, the last time for which it has set a timer.
+	sender run.Job
+	again  time.Time
 	// began is the time of the first request.
 	began time.Time
 	// ordered are the subscriptions in the order of xds.Types, others after them.
@@ -40,8 +42,6 @@ type session struct {
 	nonces  uint64
 	nacks   rejections
 }
-
-func (s *session) signal() { run.Signal(s.wake) }
 
 // subscription returns that of a type, or nil.
 func (s *session) subscription(typeURL string) *subscription {
@@ -93,25 +93,27 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 	if !s.class.served {
 		return nil, again, nil
 	}
-	send := func(u *subscription, r response) {
-		s.nonces++
-		r.nonce = strconv.FormatUint(s.nonces, 10)
-		if u.expect(r, now); u.owed > maxOwed {
-			err = status.Errorf(codes.ResourceExhausted, "more than %d resources of %s are not acknowledged", maxOwed, u.typeURL)
-		}
-		out = append(out, r)
-	}
 	p := pacer{session: s, now: now}
+	send := func(u *subscription, whole response) {
+		for r := range p.split(whole) {
+			s.nonces++
+			r.nonce = strconv.FormatUint(s.nonces, 10)
+			if u.expect(r, now); u.owed > maxOwed {
+				err = fmt.Errorf("more than %d resources of %s are not acknowledged", maxOwed, u.typeURL)
+			}
+			out = append(out, r)
+		}
+	}
 	for _, u := range s.ordered {
 		if !u.pending() || p.collects(u) {
 			continue
 		}
-		first, due := u.additions(s.class.set, p.waits(u))
-		responses := u.retries(s.class.set, first.resources)
+		warming := p.warming(u)
+		first, due := u.additions(s.class.set, func(r *xds.Resource) bool { return p.waits(u, r, warming) })
 		if due {
-			responses = slices.Insert(responses, 0, first)
+			send(u, first)
 		}
-		for _, r := range p.split(responses) {
+		for _, r := range u.retries(s.class.set, first.resources) {
 			send(u, r)
 		}
 	}

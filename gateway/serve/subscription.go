@@ -3,6 +3,7 @@ package serve
 import (
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
@@ -49,6 +50,9 @@ type response struct {
 	removed        []string
 	// warming are the names of the clusters among resources that are new to the client.
 	warming []string
+	// identifier is the control plane's. more is set when further responses of the same change follow.
+	identifier string
+	more       bool
 }
 
 // receipt is what is kept of a response until the client answers. It has no resource, so that a client that never does keeps no old version in memory.
@@ -124,9 +128,12 @@ func (u *subscription) change(req *discovery.DeltaDiscoveryRequest, set xds.Laye
 	}
 }
 
+// spareMaps holds empty maps for subscription.stale. A change needs one for each stream, until its response is sent.
+var spareMaps = sync.Pool{New: func() any { return map[string]string{} }}
+
 func (u *subscription) hold(name, version string) {
 	if u.stale == nil {
-		u.stale = map[string]string{}
+		u.stale = spareMaps.Get().(map[string]string)
 	}
 	u.stale[name] = version
 }
@@ -194,6 +201,10 @@ func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) 
 	if len(stale) > 0 {
 		out.resources = xds.Sorted(out.resources)
 		slices.Sort(out.removed)
+	}
+	if len(stale) == 1 {
+		clear(stale)
+		spareMaps.Put(stale)
 	}
 	return out, due || len(out.resources)+len(out.removed) > 0
 }

@@ -27,7 +27,7 @@ type throttle struct {
 	held chan struct{}
 }
 
-// acquire waits for a slot, unless the stream has one. The stream keeps it until release, or for maxTransferTime.
+// acquire waits for a slot, unless the stream has one. The stream keeps it until release or the end of ctx, and at most for maxTransferTime.
 func (t *throttle) acquire(ctx context.Context) error {
 	t.mu.Lock()
 	holds := t.held != nil
@@ -49,6 +49,8 @@ func (t *throttle) acquire(ctx context.Context) error {
 		select {
 		case <-held:
 		case <-timeout.C():
+			t.release()
+		case <-ctx.Done():
 			t.release()
 		}
 	}()
