@@ -12,7 +12,7 @@ import (
 )
 
 // Ledger keeps a site's records up to date: after a change it derives only the touched services again. The zero value is empty. It is not
-// safe for concurrent use; records that it has handed out never change.
+// safe for concurrent use. Records that it has handed out never change, but it reuses their list.
 type Ledger struct {
 	workloads map[string]model.Workload
 	gateways  map[string]model.Workload
@@ -23,6 +23,8 @@ type Ledger struct {
 	terms Terms
 	// out is the last result of Records; nil after a change.
 	out *Output
+	// room is the list of records in that result.
+	room []model.Record
 }
 
 // account holds the inputs of one service in the ledger, and its record.
@@ -126,7 +128,7 @@ func (l *Ledger) close(a *account) {
 	}
 }
 
-// Records returns the site's output. Rules and gateways count as unchanged while they are the same slices.
+// Records returns the site's output, which is valid until the next call. Rules and gateways count as unchanged while they are the same slices.
 func (l *Ledger) Records(t Terms) Output {
 	all := !sameTerms(l.terms, t)
 	if l.out != nil && !all && immutable.Same(l.terms.Gateways, t.Gateways) && (l.terms.Gateways == nil) == (t.Gateways == nil) && l.terms.Relays.equal(t.Relays) {
@@ -136,7 +138,7 @@ func (l *Ledger) Records(t Terms) Output {
 	if l.order == nil {
 		l.order = slices.SortedFunc(maps.Values(l.services), func(a, b *account) int { return strings.Compare(a.record, b.record) })
 	}
-	out := Output{Records: make([]model.Record, 0, 1+len(l.order)), Refusals: map[model.ServiceKey]string{}}
+	out := Output{Records: slices.Grow(l.room[:0], 1+len(l.order)), Refusals: map[model.ServiceKey]string{}}
 	byID := slices.SortedFunc(maps.Values(l.gateways), func(a, b model.Workload) int { return strings.Compare(a.ID, b.ID) })
 	gateways, problems := gatewaysOf(t, byID)
 	if len(gateways) > 0 {
@@ -154,7 +156,7 @@ func (l *Ledger) Records(t Terms) Output {
 		}
 		problems = append(problems, a.problems...)
 	}
-	out.Problems, out.Records = model.SortProblems(problems), slices.Clip(out.Records)
+	l.room, out.Problems, out.Records = out.Records, model.SortProblems(problems), slices.Clip(out.Records)
 	l.out = &out
 	return out
 }

@@ -46,7 +46,7 @@ type Decision struct {
 func (t Throttle) Step(current []model.Record, now time.Time) (Throttle, Decision) {
 	next := Throttle{keys: t.keysOf(current)}
 	var d Decision
-	if slices.Equal(t.keys, next.keys) {
+	if immutable.Same(t.keys, next.keys) {
 		next.entries = d.review(t.entries, current, now)
 		return next, d
 	}
@@ -64,14 +64,22 @@ func (t Throttle) Step(current []model.Record, now time.Time) (Throttle, Decisio
 	return next, d
 }
 
-// keysOf returns the records' keys. It reuses the key of each record that stands where it stood.
+// keysOf returns the records' keys: the throttle's own list if they are the same.
 func (t Throttle) keysOf(current []model.Record) []string {
-	keys := make([]string, len(current))
+	keys := t.keys
+	if len(keys) != len(current) {
+		keys = make([]string, len(current))
+		copy(keys, t.keys)
+	}
 	for i, r := range current {
 		if i < len(t.entries) && r.Service != nil && r.Service == t.entries[i].published.Service {
-			keys[i] = t.keys[i]
-		} else {
-			keys[i] = r.Key()
+			continue
+		}
+		if key := r.Key(); key != keys[i] {
+			if immutable.Same(keys, t.keys) {
+				keys = slices.Clone(keys)
+			}
+			keys[i] = key
 		}
 	}
 	return keys

@@ -126,12 +126,12 @@ func (c *Core) publish(done *published, now time.Time) time.Time {
 	if now.Before(done.statusDue) {
 		outdated = done.statusDue
 	} else if !now.Before(done.statusExpires) {
-		// The status covers every proxy. Under churn it gets a twentieth of the time, and otherwise a five-hundredth.
+		// The status covers every proxy. Under churn it gets a two-hundredth of the time, and otherwise a five-hundredth.
 		began := c.cfg.Clock.Now()
 		done.status = c.out.Status()
 		done.status.UnexportedReady, done.status.UnexportedTotal = c.countUnexported()
 		took := c.cfg.Clock.Now().Sub(began)
-		done.statusDue, done.statusExpires = now.Add(min(20*took, idlePause)), now.Add(min(500*took, maxStatusAge))
+		done.statusDue, done.statusExpires = now.Add(min(200*took, idlePause)), now.Add(min(500*took, maxStatusAge))
 		done.statusTook = took
 	}
 	current, ok := c.records(done.records[:0], done.status)

@@ -1,6 +1,9 @@
 package publish
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // maxSets is the number of a class's last sets that are remembered: what a client acknowledges is among them.
 const maxSets = 64
@@ -21,7 +24,10 @@ type given struct {
 
 // give adds a set, other than the newest, that was derived from the state of an index.
 func (l *lineage) give(digest string, index uint64, at time.Time) {
-	l.sets = append(l.sets[max(0, len(l.sets)-maxSets+1):], given{digest: digest, index: index, at: at})
+	if len(l.sets) == maxSets {
+		l.sets = slices.Delete(l.sets, 0, 1)
+	}
+	l.sets = append(l.sets, given{digest: digest, index: index, at: at})
 }
 
 // confirm notes that the newest set is right for a newer state, too: the changes do not concern the class.
