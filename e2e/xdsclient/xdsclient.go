@@ -2,6 +2,7 @@
 package xdsclient
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -50,11 +51,26 @@ type Audience struct {
 type Expectation struct {
 	typeURL, name string
 	matches       func(*anypb.Any) (bool, error)
+	// matched is the last body that has matched.
+	matched atomic.Pointer[anypb.Any]
+}
+
+// metBy reports whether a body is the expected one. It is decoded once, not by each client: these share the cores with the server, and would spend half of
+// their time on it.
+func (e *Expectation) metBy(body *anypb.Any) (bool, error) {
+	if known := e.matched.Load(); known != nil && bytes.Equal(known.GetValue(), body.GetValue()) {
+		return true, nil
+	}
+	met, err := e.matches(body)
+	if met {
+		e.matched.Store(body)
+	}
+	return met, err
 }
 
 // ReadyEndpoints expects a cluster to have n healthy endpoints.
 func ReadyEndpoints(name string, n int) *Expectation {
-	return &Expectation{xds.EndpointType, name, func(body *anypb.Any) (bool, error) {
+	return &Expectation{typeURL: xds.EndpointType, name: name, matches: func(body *anypb.Any) (bool, error) {
 		var list endpointv3.ClusterLoadAssignment
 		err, ready := body.UnmarshalTo(&list), 0
 		for _, l := range list.GetEndpoints() {
@@ -70,7 +86,7 @@ func ReadyEndpoints(name string, n int) *Expectation {
 
 // MaxRequests expects a cluster to have a circuit breaker.
 func MaxRequests(name string, requests uint32) *Expectation {
-	return &Expectation{xds.ClusterType, name, func(body *anypb.Any) (bool, error) {
+	return &Expectation{typeURL: xds.ClusterType, name: name, matches: func(body *anypb.Any) (bool, error) {
 		var c clusterv3.Cluster
 		err := body.UnmarshalTo(&c)
 		return slices.ContainsFunc(c.GetCircuitBreakers().GetThresholds(), func(t *clusterv3.CircuitBreakers_Thresholds) bool { return t.GetMaxRequests().GetValue() == requests }), err
@@ -183,7 +199,7 @@ func (c Client) follow(ctx context.Context, a *Audience, synced func(time.Time))
 			if expected == nil || expected == met || typeURL != expected.typeURL || r.GetName() != expected.name {
 				continue
 			}
-			if matches, err := expected.matches(r.GetResource()); err != nil {
+			if matches, err := expected.metBy(r.GetResource()); err != nil {
 				return err
 			} else if matches {
 				met = expected
