@@ -9,7 +9,7 @@ const (
 	pause = 10 * time.Millisecond
 	limit = 100 * time.Millisecond
 	// responseCost is the approximate CPU time for sending one response and reading its acknowledgement, which the streams spend after the pass.
-	responseCost = 100 * time.Microsecond
+	responseCost = 60 * time.Microsecond
 )
 
 // window decides when pending changes are published. Its zero value has seen nothing.

@@ -20,7 +20,7 @@ func TestWindowTable(t *testing.T) {
 		"just after a pass":                 {began: -10, ended: -9, responses: 1, changes: []int{0}, due: 1},
 		"further changes move nothing":      {began: -2, ended: -1, responses: 1, changes: []int{0, 5, 8}, due: 9},
 		"a longer pass is followed by ...":  {began: -10, ended: 0, changes: []int{1}, due: 30},
-		"responses count as time":           {responses: 200, changes: []int{1}, due: 60},
+		"responses count as time":           {responses: 200, changes: []int{1}, due: 36},
 		"a pass that sent nothing":          {began: -2, ended: -1, changes: []int{0}, due: 2},
 		"... a longer rest up to the limit": {began: -500, ended: 0, responses: 1, changes: []int{1}, due: 100},
 	}

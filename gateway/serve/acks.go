@@ -56,7 +56,7 @@ func (s *session) answer(typeURL, nonce string, nack *model.Nack) (receipt, bool
 func (c *Cache) Resend(name, typeURL string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for s := range c.class(name).sessions {
+	for _, s := range c.class(name).sessions {
 		for r := range s.nacks {
 			if u := s.subscription(typeURL); u != nil && r.typeURL == typeURL {
 				u.retry = append(u.retry, []string{r.name})
@@ -76,7 +76,7 @@ func (c *Cache) Nacks(name string) []model.Nack {
 		return nil
 	}
 	distinct := map[*model.Nack]struct{}{}
-	for s := range cl.sessions {
+	for _, s := range cl.sessions {
 		for _, n := range s.nacks {
 			distinct[n] = struct{}{}
 		}
@@ -100,7 +100,7 @@ func (c *Cache) Settled(name string) bool {
 	if !ok || len(cl.sessions) == 0 {
 		return false
 	}
-	for s := range cl.sessions {
+	for _, s := range cl.sessions {
 		if !s.settled() {
 			return false
 		}
@@ -116,7 +116,7 @@ func (c *Cache) Holds(class, typeURL, name string) bool {
 	if cl == nil || len(cl.sessions) == 0 || cl.set.Find(typeURL, name) == nil {
 		return false
 	}
-	for s := range cl.sessions {
+	for _, s := range cl.sessions {
 		u := s.subscription(typeURL)
 		if u == nil || u.fresh || !u.wants(name) || s.nacks[rejected{typeURL, name}] != nil {
 			return false

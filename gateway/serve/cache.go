@@ -38,7 +38,7 @@ type class struct {
 	// set is what the streams' states refer to. It is not served before the first Set, or after Drop.
 	set      xds.Layers
 	served   bool
-	sessions map[*session]struct{}
+	sessions []*session
 }
 
 // NewCache returns a cache that knows no class.
@@ -76,14 +76,14 @@ func (c *Cache) replace(sets map[string]xds.Layers) []*session {
 		// Before a class has its first set, all subscriptions are fresh.
 		for i := 0; prev != nil && i < max(len(prev), len(next)); i++ {
 			for typeURL, changes := range known.between(layerOf(prev, i), layerOf(next, i)) {
-				for s := range cl.sessions {
+				for _, s := range cl.sessions {
 					if u := s.subscription(typeURL); u != nil && !u.fresh {
 						u.mark(changes, prev)
 					}
 				}
 			}
 		}
-		for s := range cl.sessions {
+		for _, s := range cl.sessions {
 			if s.pending() {
 				pending = append(pending, s)
 			}
@@ -125,7 +125,7 @@ func (c *Cache) open(name string, send func(*session)) *session {
 	defer c.mu.Unlock()
 	s := &session{class: c.class(name), name: name, paced: c.ForEnvoy}
 	s.sender.Do = func() { send(s) }
-	s.class.sessions[s] = struct{}{}
+	s.class.sessions = append(s.class.sessions, s)
 	return s
 }
 
@@ -133,7 +133,7 @@ func (c *Cache) open(name string, send func(*session)) *session {
 func (c *Cache) close(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(s.class.sessions, s)
+	s.class.sessions = slices.DeleteFunc(s.class.sessions, func(o *session) bool { return o == s })
 	c.release(s.name, s.class)
 }
 
@@ -141,7 +141,7 @@ func (c *Cache) close(s *session) {
 func (c *Cache) class(name string) *class {
 	cl, ok := c.classes[name]
 	if !ok {
-		cl = &class{sessions: map[*session]struct{}{}}
+		cl = &class{}
 		c.classes[name] = cl
 	}
 	return cl

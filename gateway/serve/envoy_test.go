@@ -138,7 +138,7 @@ func settle(t *testing.T, c *Cache, events *recorder) {
 func refusedNames(c *Cache) (names []string, idle bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for s := range c.classes["w"].sessions {
+	for _, s := range c.classes["w"].sessions {
 		for r := range s.nacks {
 			names = append(names, r.name)
 		}
