@@ -25,8 +25,10 @@ type Cache interface {
 // Config holds the dependencies of a Publisher.
 type Config struct {
 	// Build derives the present snapshot. It returns nil when the inputs are not complete yet: then nothing is published.
-	Build  func() *snapshot.Snapshot
-	Cache  Cache
+	Build func() *snapshot.Snapshot
+	Cache Cache
+	// Sent, if set, is called on a goroutine of its own when the streams have had the time to send a change, unless another one is pending.
+	Sent   func()
 	Clock  clock.Clock
 	Logger *slog.Logger
 }
@@ -194,6 +196,7 @@ func (p *Publisher) Run(ctx context.Context) error {
 	timer := p.cfg.Clock.NewTimer(limit)
 	timer.Stop()
 	defer timer.Stop()
+	var sending <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -206,6 +209,13 @@ func (p *Publisher) Run(ctx context.Context) error {
 			began := p.cfg.Clock.Now()
 			sent := p.publish()
 			win.published(began, p.cfg.Clock.Now(), sent)
+			if sent > 0 && p.cfg.Sent != nil {
+				sending = p.cfg.Clock.After(pause + time.Duration(sent)*responseCost/2)
+			}
+		case <-sending:
+			if !win.pending {
+				go p.cfg.Sent()
+			}
 		case <-p.opened:
 			p.generate(nil)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -63,18 +64,18 @@ type rig struct {
 	mu      sync.Mutex
 	version string
 	index   uint64
-	// built announces each Build.
-	built chan struct{}
+	// built announces each Build, and sent the calls of Config.Sent.
+	built, sent chan struct{}
 }
 
 func start(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{
 		t: t, clock: clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)), calls: make(chan string, 100),
-		built: make(chan struct{}, 100),
+		built: make(chan struct{}, 100), sent: make(chan struct{}, 1),
 	}
 	r.p = New(Config{
-		Build: r.build, Cache: fakeCache{r.calls}, Clock: r.clock,
+		Build: r.build, Cache: fakeCache{r.calls}, Sent: func() { run.Signal(r.sent) }, Clock: r.clock,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 	fixture.Run(context.Background(), t, r.p.Run)
