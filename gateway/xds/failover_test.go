@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -107,10 +106,7 @@ func testFrozen(t *testing.T, f *federation, client *http.Client) {
 	// Until the cluster with health checks is warm, a session would get the one without.
 	eventually(t, "the new cluster", expect(f.envoys["web"].admin, "GET", "http://admin/stats?filter=cluster_manager.warming_clusters", 200, ": 0"))
 	_, open := session(t, loopback(f.tcp))
-	if err := f.envoys["gate"].run.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.envoys["gate"].run.Signal(syscall.SIGCONT) }()
+	thaw := f.envoys["gate"].freeze(t)
 	for range 200 {
 		if err := expect(client, "GET", f.url(), 200, "")(); err != nil {
 			t.Fatalf("a call while the gateway is frozen: %v", err)
@@ -120,9 +116,7 @@ func testFrozen(t *testing.T, f *federation, client *http.Client) {
 		t.Errorf("tcp: %v", err)
 	}
 	eventually(t, "tcp call elsewhere", func() error { return echo(loopback(f.tcp)) })
-	if err := f.envoys["gate"].run.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	thaw()
 	eventually(t, "the gateway is used again", expect(client, "GET", f.url(), 200, "first"))
 }
 
@@ -186,10 +180,7 @@ func testFrozenWorkload(t *testing.T, f *federation) {
 		p.Endpoints = append(p.Endpoints, endpoint("127.0.0.1", f.inbound[1]))
 	}
 	f.push(f.far, "gate")
-	if err := f.envoys["server-1"].run.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.envoys["server-1"].run.Signal(syscall.SIGCONT) }()
+	f.envoys["server-1"].freeze(t)
 	passed := f.stat("web", "cluster.p_5432_payments_shop.health_check.success")
 	eventually(t, "six more checks pass", func() error {
 		if n := f.stat("web", "cluster.p_5432_payments_shop.health_check.success") - passed; n < 6 {

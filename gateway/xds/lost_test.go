@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -40,10 +39,7 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 		}
 	}
 	talk(t, open, said)
-	if err := f.envoys["gate"].run.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.envoys["gate"].run.Signal(syscall.SIGCONT) }()
+	thaw := f.envoys["gate"].freeze(t)
 	// Envoy counts each request and connection that it rejects without trying an endpoint.
 	untried := func(port uint16, fails func() error) func() error {
 		counter := "cluster." + statName(model.PassthroughSNI(payments, port)) + ".upstream_cx_none_healthy"
@@ -64,9 +60,7 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 	for range 20 {
 		suite.Must(t, refused(), closed())
 	}
-	if err := f.envoys["gate"].run.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	thaw()
 	eventually(t, "the gateway works again", func() error {
 		return errors.Join(expect(client, "POST", f.url(), 200, "")(), echo(loopback(f.tcp)))
 	})

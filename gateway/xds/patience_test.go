@@ -4,7 +4,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -112,6 +111,8 @@ func testUnchecked(t *testing.T, f *federation) {
 	if n := f.stat("gate", "connection_limit.probe.active_connections"); n > 0 {
 		t.Errorf("the gateway has %d connections for health checks", n)
 	}
+	// A connection that came before the gateway listened has ejected it.
+	f.awaitEjected(t, 0)
 	gateways := &service(f.site, payments, 5432).Assignments[0].Assignment.Priorities[0].Groups[0].Endpoints
 	working := (*gateways)[0]
 	for range 2 {
@@ -134,20 +135,25 @@ func testUnchecked(t *testing.T, f *federation) {
 	f.push(f.site, "web")
 }
 
+// awaitEjected waits until n gateways of the TCP port are ejected.
+func (f *federation) awaitEjected(t *testing.T, n int) {
+	t.Helper()
+	eventually(t, "the ejected gateways", func() error {
+		got := f.stat("web", "cluster.p_5432_payments_shop.outlier_detection.ejections_active")
+		return suite.Expect(got == n, "%d, want %d", got, n)
+	})
+}
+
 // testEjectedAlone stalls the only gateway of the TCP port until it is ejected. It must keep its connections, and get new ones.
 func testEjectedAlone(t *testing.T, f *federation) {
 	const cluster = "cluster.p_5432_payments_shop."
 	eventually(t, "one gateway", func() error { return suite.Expect(f.stat("web", cluster+"membership_total") == 1, "not yet") })
 	open, said := session(t, loopback(f.tcp))
-	gate, ejections := f.envoys["gate"].run, f.stat("web", cluster+"outlier_detection.ejections_enforced_total")
-	suite.Must(t, gate.Signal(syscall.SIGSTOP))
-	defer func() { _ = gate.Signal(syscall.SIGCONT) }()
+	thaw := f.envoys["gate"].freeze(t)
 	waiting, err := new(net.Dialer).DialContext(t.Context(), "tcp", loopback(f.tcp))
 	suite.Must(t, err)
-	eventually(t, "an ejection", func() error {
-		return suite.Expect(f.stat("web", cluster+"outlier_detection.ejections_enforced_total") > ejections, "not yet")
-	})
-	suite.Must(t, gate.Signal(syscall.SIGCONT))
+	f.awaitEjected(t, 1)
+	thaw()
 	_, err = waiting.Read(make([]byte, 1))
 	suite.Must(t, err, waiting.Close(), echo(loopback(f.tcp)))
 	talk(t, open, said)

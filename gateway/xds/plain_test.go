@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -292,11 +291,7 @@ func testFrozenTerminator(t *testing.T, p *pods, client *http.Client) {
 		_, open = session(t, p.at(podPorts[1]))
 		return expect(admin, "GET", "http://admin/clusters", 200, at+"cx_active::1\n")()
 	})
-	gate := p.envoys["gate"].run
-	if err := gate.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = gate.Signal(syscall.SIGCONT) }()
+	p.envoys["gate"].freeze(t)
 	if by := p.calls(client, "GET", 20); by["near-2"] == 0 {
 		t.Errorf("answered by %v", by)
 	}

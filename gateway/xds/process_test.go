@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -111,6 +112,17 @@ func startEnvoyWithin(t *testing.T, binary, name string, set Resources, memory u
 		}
 	})
 	return p
+}
+
+// freeze stops the Envoy until thaw is called or the test ends. It waits for that: after SIGSTOP the workers serve on until the main thread gets a core.
+func (p *process) freeze(t *testing.T) (thaw func()) {
+	t.Helper()
+	thaw = func() { suite.Must(t, p.run.Signal(syscall.SIGCONT)) }
+	suite.Must(t, p.run.Signal(syscall.SIGSTOP))
+	t.Cleanup(thaw)
+	_, err := syscall.Wait4(p.run.Pid, nil, syscall.WUNTRACED, nil)
+	suite.Must(t, err)
+	return thaw
 }
 
 // releases remembers the minor version of each binary: asking takes as long as a start.

@@ -6,7 +6,6 @@ import (
 	"net/http/cookiejar"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -171,7 +170,7 @@ func TestAHangingHandshakeDrawsFewRequests(t *testing.T) {
 	// The requests at the frozen gateway stay pending, however slow the machine is.
 	service(r.near, payments, 8080).Traffic = &policy.TrafficPolicySpec{Timeouts: &policy.TrafficTimeouts{Connect: "1m"}}
 	r.push(t)
-	suite.Must(t, r.gateways[1].run.Signal(syscall.SIGSTOP))
+	r.gateways[1].freeze(t)
 	const gauge = "cluster.p_8080_payments_shop.upstream_rq_pending_active"
 	var sent, served atomic.Int64
 	send := func(requests int) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"syscall"
 	"testing"
 	"time"
 
@@ -24,21 +23,15 @@ func testWaitingDatagrams(t *testing.T, p *pods) {
 		"an own pod":  func(in *snapshot.Inputs) { in.Workloads = append(in.Workloads[:1:1], pod) },
 		"no exporter": func(in *snapshot.Inputs) { in.Imports = nil },
 	}
-	gate := p.envoys["gate"].run
-	defer func() { _ = gate.Signal(syscall.SIGCONT) }()
 	for what, change := range changes {
 		eventually(t, "datagram", asked(p.at(udpPort), "far-"))
-		if err := gate.Signal(syscall.SIGSTOP); err != nil {
-			t.Fatal(err)
-		}
+		thaw := p.envoys["gate"].freeze(t)
 		p.begin(t, 3)
 		in := p.near
 		change(&in)
 		p.push(in, "egress")
 		eventually(t, what, p.envoys["egress"].waits)
-		if err := gate.Signal(syscall.SIGCONT); err != nil {
-			t.Fatal(err)
-		}
+		thaw()
 		p.push(p.near, "egress")
 		eventually(t, "the first configuration", p.envoys["egress"].waits)
 	}
