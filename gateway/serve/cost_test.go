@@ -83,16 +83,17 @@ func TestAClientThatNeverAnswersLosesItsStream(t *testing.T) {
 	r := newRig(t)
 	c := r.open(t, "w")
 	c.subscribe(cds)
-	for version, sent := 0, 0; sent <= maxOwed; version++ {
-		var words []string
-		for i := range 20000 {
-			words = append(words, fmt.Sprint(i, "=", version))
-		}
-		r.cache.Set("w", xds.Resources{cds: set(cds, words...)})
-		sent += 1 + len(words)
-		if _, err := c.stream.Recv(); strings.Contains(fmt.Sprint(err), "not acknowledged") != (sent > maxOwed) {
-			t.Fatalf("with %d unanswered resources the error is %v", sent, err)
-		}
+	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1", "b=1")})
+	c.expectNoAck("Cluster a=1 b=1")
+	// Room is left for two responses of two resources. To send all the others would take seconds.
+	r.cache.mu.Lock()
+	r.cache.classes["w"].sessions[0].subscription(cds).owed += maxOwed - 2*(1+2)
+	r.cache.mu.Unlock()
+	r.cache.Set("w", xds.Resources{cds: set(cds, "a=2", "b=2")})
+	c.expectNoAck("Cluster a=2 b=2")
+	r.cache.Set("w", xds.Resources{cds: set(cds, "a=3", "b=2")})
+	if _, err := c.stream.Recv(); !strings.Contains(fmt.Sprint(err), "not acknowledged") {
+		t.Fatalf("a response past the limit gives %v", err)
 	}
 	r.events.wait(t, "closed w", 1)
 }
