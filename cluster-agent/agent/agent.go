@@ -37,6 +37,8 @@ type Config struct {
 	Address, MetricsAddress string
 	// MemoryWarnings, if it is set, says that the process is near its memory limit.
 	MemoryWarnings func() []string
+	// BetweenChanges, if it is set, is called when the proxies have been sent a change and no other is pending.
+	BetweenChanges func()
 
 	JWTIssuer                        string
 	SVIDTTL, WithdrawTTL, CARotation time.Duration

@@ -23,7 +23,7 @@ import (
 func (a *agentParts) assembleServing() {
 	a.svids = proxies.NewSVIDs(a.site, a.opts.JWTIssuer, a.jwtKeys)
 	a.cache = serve.NewCache()
-	a.publisher = publish.New(publish.Config{Build: a.buildSnapshot, Cache: a.cache, Sent: publish.CollectAhead, Clock: a.clock, Logger: a.logger})
+	a.publisher = publish.New(publish.Config{Build: a.buildSnapshot, Cache: a.cache, Sent: a.opts.BetweenChanges, Clock: a.clock, Logger: a.logger})
 	server := serve.NewServer(a.cache, serve.Config{ClassOf: a.classOf, Identifier: a.core.Mark, Events: siteEvents{a}, Clock: a.clock, Logger: a.logger})
 	a.siteServer = rpc.NewServer(a.siteIdentity.ServerTLS(identity.ServerOptions{}), rpc.Workloads,
 		server.Register, a.site.Register, a.svids.Register)

@@ -324,3 +324,11 @@ func TestAClassThatIsUnchangedKeepsWhatItHas(t *testing.T) {
 	r.p.Watch("idle")
 	r.expect("drop idle", "set idle 1")
 }
+
+func TestSentFollowsADelivery(t *testing.T) {
+	r := start(t)
+	r.p.Watch("w")
+	r.change("1")
+	r.expect("set w 1")
+	await(r, r.sent)
+}

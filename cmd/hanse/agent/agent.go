@@ -154,7 +154,7 @@ func runAgent(ctx context.Context, o agentOptions, logger *slog.Logger) (err err
 		return err
 	}
 	host, _, _ := net.SplitHostPort(o.Address)
-	o.MemoryWarnings = daemon.GuardMemory("its agent")
+	o.MemoryWarnings, o.BetweenChanges = daemon.GuardMemory("its agent"), daemon.CollectAhead
 	o.MetricsAddress, o.Listen, o.ReadToken, o.Clock, o.Logger = daemon.MetricsAddress(o.healthListen, host), o.listen, daemon.ReadToken, daemon.MachineClock(), logger
 	if o.Kube, err = o.kubeConfig(); err != nil {
 		return err

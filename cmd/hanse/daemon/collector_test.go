@@ -1,4 +1,4 @@
-package publish
+package daemon
 
 import (
 	"runtime"
@@ -22,12 +22,4 @@ func TestNoChangeStartsTheCollector(t *testing.T) {
 	if all, ahead := after.NumGC-before.NumGC, after.NumForcedGC-before.NumForcedGC; ahead != all || all == 0 || all > 5 {
 		t.Errorf("%d of %d collections ran between changes; want all, and at most 5 for thrice the room", ahead, all)
 	}
-}
-
-func TestSentFollowsADelivery(t *testing.T) {
-	r := start(t)
-	r.p.Watch("w")
-	r.change("1")
-	r.expect("set w 1")
-	await(r, r.sent)
 }
