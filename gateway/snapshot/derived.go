@@ -92,7 +92,7 @@ func (b *builder) addAffected(changed map[*derived]bool) {
 func (b *builder) forget(key model.ServiceKey, d *derived) {
 	b.recordChanges(d, nil)
 	b.memory.put(d.serviceParts, nil)
-	b.memory.reshape(d.serviceParts, nil)
+	b.memory.reshape(d, nil)
 	b.memory.reached = nil
 	delete(b.memory.services, key)
 	delete(b.memory.outdated, d)
@@ -113,9 +113,9 @@ func (b *builder) renew() {
 	for d := range m.outdated {
 		p := b.port(b.settle(d.key, &d.raw))
 		if p.keep(d.serviceParts); d.raw.external != nil {
-			m.touched = nil
+			m.redefine(d.key)
 		}
-		m.reshape(d.serviceParts, p)
+		m.reshape(d, p)
 		m.put(d.serviceParts, p)
 		d.serviceParts = p
 	}

@@ -26,6 +26,8 @@ type Memory struct {
 	workloads map[string]*Workload
 	proxies   []*Workload
 	touched   map[string]*model.Workload
+	// redefined are the services for which upstreams may resolve otherwise than in the last snapshot.
+	redefined map[model.ServiceKey]bool
 	// servers are the numbers by which the limits of those workloads were divided.
 	servers map[servedPort]servers
 	// outdated are the services whose parts have to be derived anew, troubled those with problems.
@@ -181,7 +183,7 @@ func (m *Memory) builder(in Inputs) *builder {
 	}
 	if m.outdated == nil {
 		m.services, m.outdated, m.troubled = map[model.ServiceKey]*derived{}, map[*derived]bool{}, map[*derived]bool{}
-		m.workloads, m.servers = map[string]*Workload{}, map[servedPort]servers{}
+		m.workloads, m.servers, m.redefined = map[string]*Workload{}, map[servedPort]servers{}, map[model.ServiceKey]bool{}
 	}
 	if m.rules, m.routes = r, to; !b.sameRules {
 		m.workloads, m.touched, m.reached = map[string]*Workload{}, nil, nil

@@ -197,6 +197,34 @@ func TestUnchangedServicesAreDerivedOnce(t *testing.T) {
 	}
 }
 
+func TestANewServiceResolvesNoOtherUpstream(t *testing.T) {
+	const callers = 2000
+	with := base()
+	for i := range callers {
+		w := workload(fmt.Sprint("c", i), model.ServiceKey{}, euA)
+		w.Upstreams = []model.Upstream{{Service: pay, Bind: "127.0.0.1:1"}}
+		with.Workloads = append(with.Workloads, w)
+	}
+	without := with
+	with.Workloads = append(slices.Clone(with.Workloads), workload("n1", model.ServiceKey{Namespace: "shop", Name: "new"}, euA, port(80, "http", model.ProtocolHTTP)))
+	var m Memory
+	if n := testing.AllocsPerRun(3, func() { m.Build(with); m.Build(without) }); n > callers {
+		t.Errorf("%.0f allocations beside %d workloads that the service does not concern", n, callers)
+	}
+}
+
+func TestAMemorySeesWhoMayCallAnExternalService(t *testing.T) {
+	in, db := base(), model.ServiceKey{Namespace: "shop", Name: "db"}
+	in.Workloads[0].Upstreams = []model.Upstream{{Service: db, Bind: "127.0.0.1:1"}}
+	var m Memory
+	for _, callers := range []string{"a", "b", "a"} {
+		in.Policies = &policy.Enforced{External: []policy.ExternalService{external("e", db, callers)}}
+		if calls := m.Build(in).Workload(in.Workloads[0].ID).Calls; (len(calls) == 1) != (callers == "a") {
+			t.Errorf("cluster %s may call, and a workload of cluster a has %+v", callers, calls)
+		}
+	}
+}
+
 func TestAChangedPolicyDerivesOnlyItsServices(t *testing.T) {
 	in, target := many(10), model.ServiceKey{Namespace: "shop", Name: "service-4"}
 	var m Memory

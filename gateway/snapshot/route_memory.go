@@ -121,10 +121,10 @@ func (b *builder) callable(k model.ServiceKey) []*ServicePort {
 }
 
 // reshape notes whether a service has other ports than before: routes and upstreams refer to them.
-func (m *Memory) reshape(was, is *serviceParts) {
+func (m *Memory) reshape(d *derived, is *serviceParts) {
 	var before, after []*ServicePort
-	if was != nil {
-		before = was.ports
+	if d.serviceParts != nil {
+		before = d.serviceParts.ports
 	}
 	if is != nil {
 		after = is.ports
@@ -132,6 +132,7 @@ func (m *Memory) reshape(was, is *serviceParts) {
 	if !slices.EqualFunc(before, after, func(x, y *ServicePort) bool {
 		return x.Port == y.Port && x.Local == y.Local && x.Vacant == y.Vacant && (x.External == nil) == (y.External == nil)
 	}) {
-		m.reshaped, m.touched = true, nil
+		m.reshaped = true
+		m.redefine(d.key)
 	}
 }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,9 @@ func (m *Memory) touch(list ...*model.Workload) {
 	}
 }
 
+// redefine has the upstreams that name a service resolved again.
+func (m *Memory) redefine(k model.ServiceKey) { m.redefined[k], m.touched = true, nil }
+
 // workloadParts returns the parts of all proxies, sorted by ID.
 func (b *builder) workloadParts() []*Workload {
 	m := b.memory
@@ -38,16 +42,20 @@ func (b *builder) workloadParts() []*Workload {
 		}
 	}
 	m.proxies, m.touched = replaced(m.proxies, nil, changed, func(w *Workload) string { return w.ID }), map[string]*model.Workload{}
+	m.redefined = map[model.ServiceKey]bool{}
 	maps.Copy(m.servers, b.servers)
 	return m.proxies
 }
 
 func (b *builder) workloadPart(own *model.Workload) *Workload {
+	old := b.memory.workloads[own.ID]
+	same := old != nil && sameWorkload(&old.Workload, own) && b.sameLimits(old)
+	if same && !slices.ContainsFunc(own.Upstreams, func(u model.Upstream) bool { return b.memory.redefined[serviceOf(u, own)] }) {
+		return old
+	}
 	w := &Workload{Workload: *own}
 	b.resolveCalls(w)
-	old := b.memory.workloads[own.ID]
-	same := old != nil && sameWorkload(&old.Workload, own)
-	if same && slices.Equal(old.Calls, w.Calls) && slices.Equal(old.Problems, w.Problems) && b.sameLimits(old) {
+	if same && slices.Equal(old.Calls, w.Calls) && slices.Equal(old.Problems, w.Problems) {
 		return old
 	}
 	w.Callers = b.callers(own)
@@ -76,9 +84,7 @@ func (b *builder) callersOf(k model.ServiceKey) []string {
 func (b *builder) resolveCalls(w *Workload) {
 	bound := make(map[string]bool, len(w.Upstreams))
 	for _, u := range w.Upstreams {
-		if u.Service.Namespace == "" {
-			u.Service.Namespace = w.Namespace
-		}
+		u.Service = serviceOf(u, &w.Workload)
 		if bound[u.Bind] {
 			b.upstreamProblem(w, u, model.ProblemUpstreamWrong, u.Bind+" is already used by another upstream: give each upstream its own address")
 			continue
@@ -96,6 +102,11 @@ func (b *builder) resolveCalls(w *Workload) {
 		}
 		w.Calls = append(w.Calls, Call{Bind: u.Bind, SNI: p.SNI, Protocol: p.Port.Protocol})
 	}
+}
+
+// serviceOf returns the service that an upstream names, which by default is in the workload's namespace.
+func serviceOf(u model.Upstream, w *model.Workload) model.ServiceKey {
+	return model.ServiceKey{Namespace: cmp.Or(u.Service.Namespace, w.Namespace), Name: u.Service.Name}
 }
 
 func (b *builder) upstreamProblem(w *Workload, u model.Upstream, code model.ProblemCode, reason string) {
