@@ -377,7 +377,7 @@ func (f *clusters) measureViews(ctx context.Context) {
 	// Stand-ins have findings, so the command fails.
 	text, err := f.Federation.Run(ctx, "check", "-o", "json")
 	f.must(suite.Expect(strings.Contains(text, `"reachability"`), "check: %.500v", err))
-	f.record(f.name+"`hanse check`", "%d ms", time.Since(began).Milliseconds())
+	f.record(f.name+"`hanse check`; its findings about timeouts", "%d ms; %d", time.Since(began).Milliseconds(), strings.Count(text, "did not respond within"))
 }
 
 func (f *clusters) measureChange(ctx context.Context) {
