@@ -68,8 +68,9 @@ func (w *pass) room(c *change) error {
 	return nil
 }
 
-// note records what the API server has answered to a change, for those that wait for the same quota, and for the import's condition.
-func (w *pass) note(c *change, err error) {
+// noteQuota records the API server's response to a change, for those that wait for the same quota. An error of room must not be passed to it: another change may
+// have found room since.
+func (w *pass) noteQuota(c *change, err error) {
 	if !c.makes() {
 		return
 	}
@@ -84,6 +85,16 @@ func (w *pass) note(c *change, err error) {
 		delete(k.quotas, c.key.namespace)
 		w.notify()
 	}
+}
+
+// noteRefusal records why a derived Service was not created, for the import's condition.
+func (c *change) noteRefusal(err error) {
+	if !c.makes() {
+		return
+	}
+	k := c.kind
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	s, derived := c.object.(*corev1.Service)
 	switch {
 	case err == nil:

@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // crowded are the facts of a cluster that imports many services into namespace full, and one into demo.
@@ -77,7 +78,7 @@ func TestAFullQuotaIsNamedAndAskedRarely(t *testing.T) {
 	a.cfg.Clock.(*clock.Fake).Advance(quotaPause)
 	// The first one that is made tells the others.
 	for made, _ := apply(); made < services; {
-		<-a.Changed()
+		fixture.Receive(t, a.Changed(), "only %d Services are created, and nothing prompts another Apply", made)
 		tries, _ := apply()
 		made += tries
 	}

@@ -108,8 +108,9 @@ func (w *pass) make(ctx context.Context, c *change) error {
 			return w.delete(ctx, c)
 		}
 		err = w.apply(ctx, c)
+		w.noteQuota(c, err)
 	}
-	w.note(c, err)
+	c.noteRefusal(err)
 	return err
 }
 
