@@ -28,7 +28,11 @@ type Progress struct {
 // no more asks without it. Agents are told the leader and the index, by which they choose a node.
 func (s *Server) GetProgress(ctx context.Context, r *hansev1.GetProgressRequest) (*hansev1.GetProgressResponse, error) {
 	if anonymous(ctx) {
-		return s.standing(r.GetNode()), nil
+		out := s.standing(r.GetNode())
+		if r.GetNode() == "" {
+			out.CommandVersion = s.committedVersion(ctx, out.GetLeader())
+		}
+		return out, nil
 	}
 	id, _, err := s.cfg.Peers.VerifyPeer(ctx, 0)
 	if err != nil {
@@ -61,6 +65,18 @@ func (s *Server) standing(node string) *hansev1.GetProgressResponse {
 		Node: s.cfg.Node.Name, Group: string(s.cfg.RaftGroup), GroupAgeSeconds: int64(age / time.Second), Leader: leader, Member: member, AppliedIndex: index,
 		CommandVersion: s.view().CommandVersion(),
 	}
+}
+
+// committedVersion returns the command version for a joining node, which chooses its ports by it for good. A follower may not have applied an acknowledged
+// commit yet, so it asks the leader. CatchUp would let anonymous callers write to the log.
+func (s *Server) committedVersion(ctx context.Context, leader string) uint32 {
+	view := s.view()
+	if n, known := view.Nodes[leader]; known && leader != s.cfg.Node.Name && view.CommandVersion() < model.CommandVersion {
+		if p, err := s.progressOf(ctx, n); err == nil {
+			return max(view.CommandVersion(), p.GetCommandVersion())
+		}
+	}
+	return view.CommandVersion()
 }
 
 // progressOf asks another node for its progress.
