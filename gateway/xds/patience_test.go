@@ -149,6 +149,7 @@ func testEjectedAlone(t *testing.T, f *federation) {
 	const cluster = "cluster.p_5432_payments_shop."
 	eventually(t, "one gateway", func() error { return suite.Expect(f.stat("web", cluster+"membership_total") == 1, "not yet") })
 	open, said := session(t, loopback(f.tcp))
+	f.awaitEjected(t, 0)
 	thaw := f.envoys["gate"].freeze(t)
 	waiting, err := new(net.Dialer).DialContext(t.Context(), "tcp", loopback(f.tcp))
 	suite.Must(t, err)
