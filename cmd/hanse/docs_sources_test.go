@@ -266,7 +266,7 @@ var packageGroups = []struct{ heading, directories string }{
 	{"CLI", "cmd/hanse/cli api/client deploy federation/analyze federation/diagnose/gather federation/graph/render federation/switchover " +
 		"internal/fleet internal/freeport internal/redact"},
 	{"Shared", "api cmd/hanse internal trust"},
-	{"Build tools", "deploy/image deploy/openapi deploy/released deploy/testreport"},
+	{"Build tools", "deploy/image deploy/openapi deploy/released deploy/style deploy/testreport"},
 	{"Tests", "e2e cluster-agent/site/coretest cluster-agent/site/sitetest deploy/install/fakecluster gateway/keypair/keypairtest " +
 		"internal/archtest internal/fixture internal/gitopstest internal/kubeclient/kubetest internal/netnstest internal/process/processtest internal/recorded " +
 		"trust/foreign/foreigntest trust/identity/identitytest trust/jwt/jwttest trust/proof/prooftest"},

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Runs the linters of .golangci.yml on some packages, or on all.
+# Checks the layout of all new Go code, and runs the linters of .golangci.yml on some packages, or on all.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 deploy/scripts/released.sh >/dev/null # Explains what to do in a clone without history, where new lines cannot be told from old ones.
+go run ./deploy/style
 lint=$(go tool -modfile=tools/golangci-lint.mod -n golangci-lint)
 "$lint" run "$@"
 
