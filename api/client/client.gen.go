@@ -6311,6 +6311,9 @@ type Status struct {
 	Problems []string `json:"problems"`
 	Services int64    `json:"services"`
 
+	// TroubleCodes The problem code of each entry of troubles, in the same order. Absent for older nodes
+	TroubleCodes []string `json:"troubleCodes,omitempty"`
+
 	// Troubles Current failures of the responding node itself, such as being unable to send traces
 	Troubles []string `json:"troubles,omitempty"`
 

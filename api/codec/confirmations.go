@@ -43,7 +43,8 @@ func (e *ConfirmationsEncoder) Take() *hansev1.Confirmations {
 		return nil
 	}
 	out := &hansev1.Confirmations{UnixMillis: millis[first], Offsets: make([]int64, len(millis))}
-	// An offset of 0 is taken.
+	// An offset of 0 means "no time", so the base must differ from every time. It is not derived from the latest one,
+	// because any cluster whose clock is ahead would then lengthen all offsets.
 	for slices.Contains(millis, out.UnixMillis) {
 		out.UnixMillis++
 	}

@@ -149,6 +149,16 @@ const (
 	ProblemStranded ProblemCode = "connections-stranded"
 	// ProblemFailbackPending: the service has recovered in the related cluster, and the site's clients wait for a manual failback.
 	ProblemFailbackPending ProblemCode = "failback-pending"
+	// ProblemStoredFile: one of the agent's stored files is damaged, or cannot be read or copied.
+	ProblemStoredFile ProblemCode = "stored-file"
+	// ProblemEnvoyRestarting: the proxy's Envoy keeps exiting, or cannot be started again.
+	ProblemEnvoyRestarting ProblemCode = "envoy-restarting"
+	// ProblemConfigUndecodable: the proxy cannot decode a resource from its agent.
+	ProblemConfigUndecodable ProblemCode = "config-undecodable"
+	// ProblemNodeTrouble: a node's background work fails, such as its backups.
+	ProblemNodeTrouble ProblemCode = "node-trouble"
+	// ProblemNodeDiskSlow: writes to a node's Raft log are repeatedly slow.
+	ProblemNodeDiskSlow ProblemCode = "node-disk-slow"
 	// ProblemMore stands for the problems that a full list leaves out.
 	ProblemMore ProblemCode = "more-problems"
 )
@@ -194,6 +204,16 @@ func ProblemTexts(list []SiteProblem) []string {
 	var out []string
 	for _, p := range list {
 		out = append(out, p.Text)
+	}
+	return out
+}
+
+// CodesOfProblems returns the problems' codes, in the order of ProblemTexts. Proxies and nodes send the two as separate
+// lists, because older releases read only the texts.
+func CodesOfProblems(list []SiteProblem) []string {
+	var out []string
+	for _, p := range list {
+		out = append(out, string(p.Code))
 	}
 	return out
 }

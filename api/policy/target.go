@@ -44,7 +44,13 @@ func (t Target) check(c *checker) {
 // Selects reports whether the target covers a port of a service in a cluster.
 func (t Target) Selects(cluster model.ClusterName, service model.ServiceKey, port model.Port) bool {
 	return t.Covers(service) && (len(t.Clusters) == 0 || matches(t.Clusters, string(cluster))) &&
-		(len(t.Ports) == 0 || matches(t.Ports, strconv.Itoa(int(port.Number))) || port.Name != "" && matches(t.Ports, port.Name))
+		t.SelectsPort(port)
+}
+
+// SelectsPort reports whether the target's ports include a port, whatever its service.
+func (t Target) SelectsPort(port model.Port) bool {
+	return len(t.Ports) == 0 || matches(t.Ports, strconv.Itoa(int(port.Number))) ||
+		port.Name != "" && matches(t.Ports, port.Name)
 }
 
 // Covers reports whether the target names the service, whatever it says of clusters and ports.

@@ -201,6 +201,26 @@ func textsOf(expressions ...ast.Expr) []string {
 	return texts
 }
 
+// fieldValue returns the value of a struct literal's element, whether or not that names its field.
+func fieldValue(element ast.Expr) ast.Expr {
+	if named, ok := element.(*ast.KeyValueExpr); ok {
+		return named.Value
+	}
+	return element
+}
+
+// constantText returns the value of a string literal, or of a sum of them.
+func constantText(t *testing.T, e ast.Expr) string {
+	if sum, ok := e.(*ast.BinaryExpr); ok {
+		return constantText(t, sum.X) + constantText(t, sum.Y)
+	}
+	texts := textsOf(e)
+	if len(texts) != 1 {
+		t.Fatalf("%v cannot be copied into the manual: write string literals in its place", e)
+	}
+	return texts[0]
+}
+
 // findingReference is the table of what 'hanse check' can find. The remedies are not exported: they are read from the sources.
 func findingReference(t *testing.T) string {
 	var b strings.Builder
@@ -212,10 +232,10 @@ func findingReference(t *testing.T) string {
 			if !ok || fmt.Sprint(made.Type) != "kind" || len(made.Elts) != 4 {
 				return true
 			}
-			if texts := textsOf(made.Elts...); len(texts) == 2 {
-				found++
-				fmt.Fprintf(&b, "| `%s` | %s | %s |\n", texts[0], strings.ToLower(fmt.Sprint(made.Elts[1])), escaped(texts[1]))
-			}
+			code, remedy := constantText(t, fieldValue(made.Elts[0])), constantText(t, fieldValue(made.Elts[3]))
+			severity := strings.ToLower(fmt.Sprint(fieldValue(made.Elts[1])))
+			found++
+			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", code, severity, escaped(remedy))
 			return true
 		})
 	})

@@ -65,7 +65,7 @@ var kinds = []kind{
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
-	isolationBypassed,
+	isolationBypassed, envoyRestarting, configUndecodable, nodeDiskSlow, storedFile,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName, ingressMissing,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
@@ -89,6 +89,25 @@ var (
 	nodeTrouble    = kind{"node-trouble", Warning, Nodes, "fix the reported problem on the node"}
 	nodeBehind     = kind{"node-behind", Warning, Nodes, "check the node's log and disk, and the network between its Raft port and the leader's"}
 	quorumAtRisk   = kind{"quorum-at-risk", Error, Nodes, "start the stopped voters now: if one more fails, the federation loses quorum"}
+
+	nodeDiskSlow = kind{
+		code: "node-disk-slow", severity: Warning, group: Nodes,
+		remedy: "move the node's --data-dir to a faster disk, or stop other writers to that disk: " +
+			"slow writes delay changes, and can cause elections",
+	}
+	storedFile = kind{
+		code: "agent-stored-file", severity: Warning, group: Feeds,
+		remedy: "check the agent's disk or Secrets, and what else writes to them; the message says what is affected",
+	}
+	envoyRestarting = kind{
+		code: "envoy-restarting", severity: Warning, group: Proxies,
+		remedy: "read envoy/envoy.log in the proxy's --data-dir; 'signal: killed' usually means that the memory " +
+			"limit is too low. Each exit closes all connections",
+	}
+	configUndecodable = kind{
+		code: "config-undecodable", severity: Warning, group: Proxies,
+		remedy: "upgrade the proxy to the release of its agent; if they are the same, report a bug",
+	}
 
 	removalUndone = kind{"removal-undone", Error, Feeds, "remove the cluster again with 'hanse leave NAME'; to keep it, remove it and rejoin it with a new token"}
 	stateOlder    = kind{"state-older", Error, Feeds, "start a majority of the nodes; if a node's directory was restored from a copy, stop it and run 'hanse server recover --from-copy'"}

@@ -25,7 +25,11 @@ func TestEveryKindIsListed(t *testing.T) {
 			return true
 		}
 		declared++
-		code, err := strconv.Unquote(literal.Elts[0].(*ast.BasicLit).Value)
+		first := literal.Elts[0]
+		if named, ok := first.(*ast.KeyValueExpr); ok {
+			first = named.Value
+		}
+		code, err := strconv.Unquote(first.(*ast.BasicLit).Value)
 		if err != nil {
 			t.Fatal(err)
 		}

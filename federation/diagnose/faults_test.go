@@ -94,6 +94,25 @@ var faults = map[string]fault{
 	"a dead node": {
 		with(node("n1"), node("n2"), node("n3"), node("n5"), node("n4", dead)), Error, "node-dead", "node/n4", []string{"voter in region eu-west", "n4:7703"}, 0,
 	},
+	"a node's slow disk": {
+		report: with(node("n1", func(_ *Node, s *NodeSelf) {
+			s.Troubles = []string{"of a later release", "slow"}
+			s.TroubleCodes = []string{"unknown", "node-disk-slow"}
+		})),
+		severity: Warning, code: "node-disk-slow", subject: "node/n1", more: 1,
+	},
+	"a damaged stored file": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStoredFile, Text: "text"}))),
+		severity: Warning, code: "agent-stored-file", subject: "cluster/eu",
+	},
+	"an Envoy that keeps exiting": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemEnvoyRestarting, Text: "text"}))),
+		severity: Warning, code: "envoy-restarting", subject: "cluster/eu",
+	},
+	"an undecodable resource": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemConfigUndecodable, Text: "text"}))),
+		severity: Warning, code: "config-undecodable", subject: "cluster/eu",
+	},
 	"a node that cannot send traces": {
 		with(node("n1", func(_ *Node, s *NodeSelf) { s.Troubles = []string{"the collector does not answer"} })), Warning, "node-trouble", "node/n1", []string{"collector"}, 0,
 	},

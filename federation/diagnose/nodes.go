@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // behindAfter is how old a node's knowledge of the leader's log may be: followers hear the leader several times a second.
@@ -16,9 +18,7 @@ func (d *diagnosis) nodes() {
 		if !n.Replica && !n.Joining {
 			voters++
 		}
-		for _, trouble := range n.Self.Value().Troubles {
-			d.add(nodeTrouble, "node/"+n.Name, trouble, nil, trouble)
-		}
+		d.nodeTroubles(n)
 		switch {
 		case !n.Alive:
 			d.add(nodeDead, "node/"+n.Name, "does not respond to the other nodes", nil, fmt.Sprintf("%s in region %s, gossip address %s", n.Role(), n.Region, n.GossipAddress))
@@ -39,6 +39,18 @@ func (d *diagnosis) nodes() {
 	}
 	d.leader()
 	d.gossip()
+}
+
+// nodeTroubles adds the problems that a node reports of itself.
+func (d *diagnosis) nodeTroubles(n Node) {
+	self := n.Self.Value()
+	for i, text := range self.Troubles {
+		k := nodeTrouble
+		if i < len(self.TroubleCodes) && self.TroubleCodes[i] == string(model.ProblemNodeDiskSlow) {
+			k = nodeDiskSlow
+		}
+		d.add(k, "node/"+n.Name, text, nil, text)
+	}
 }
 
 // gossip finds running nodes that others take for dead. Catalogs spread only between nodes that reach each other by gossip.

@@ -117,6 +117,8 @@ type NodeSelf struct {
 	Providers []Provider `json:"providers,omitempty"`
 	// Troubles are what it cannot do now.
 	Troubles []string `json:"troubles,omitempty"`
+	// TroubleCodes are the problem codes of Troubles, in the same order. Older nodes send none.
+	TroubleCodes []string `json:"troubleCodes,omitempty"`
 	// Refused says whose credentials it has refused within the last hour, as far as the asker may know.
 	Refused []string `json:"refused,omitempty"`
 	// Gossip are the nodes that it reaches by gossip. Settled is set once it has run for long enough to have heard of all nodes and feeds.

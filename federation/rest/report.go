@@ -53,7 +53,11 @@ func (s *service) startMonitor() {
 		Source: view.Source{Node: s.Node, Catalog: s.Catalog, Live: s.Live, Votes: s.Votes}, Consensus: s.Consensus, Clock: s.Clock, Refusals: s.tellRefusals, PathEnd: s.PathEnd,
 		EventsFile: s.EventsFile, HistoryDir: s.HistoryDir, Problems: s.Problems, Survey: s.survey,
 		Self: func() diagnose.NodeSelf {
-			return diagnose.NodeSelf{Version: s.Version, Troubles: s.troubles(), Unreached: s.unreached()}
+			troubles := s.troubles()
+			return diagnose.NodeSelf{
+				Version: s.Version, Unreached: s.unreached(),
+				Troubles: model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
+			}
 		},
 		Roots: func(v *state.View) []diagnose.Root {
 			domains := mapped(v.ClusterList(), func(c model.Cluster) TrustDomain { return trustDomain(v, c) })

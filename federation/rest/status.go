@@ -37,7 +37,8 @@ type Status struct {
 	// Certificates are for those who ask by the node's socket, over which it shows none.
 	Certificates []model.CertificateExpiry `json:"certificates,omitempty" doc:"The responding node's certificate (node) and the federation's root certificate (root)"`
 	// Troubles are the answering node's own.
-	Troubles []string `json:"troubles,omitempty" doc:"Current failures of the responding node itself, such as being unable to send traces"`
+	Troubles     []string `json:"troubles,omitempty" doc:"Current failures of the responding node itself, such as being unable to send traces"`
+	TroubleCodes []string `json:"troubleCodes,omitempty" doc:"The problem code of each entry of troubles, in the same order. Absent for older nodes"`
 	// Unreached is set by the leader only.
 	Unreached []string `json:"unreached,omitempty" doc:"The nodes that have not responded to the leader's Raft heartbeats for 15s. Only reported by the leader"`
 	// Problems need an operator's attention. The worst come first: no leader, dead nodes, then those of clusters.
@@ -51,9 +52,9 @@ func (s *service) registerStatus(api huma.API) {
 	})
 }
 
-func (s *service) troubles() []string {
+func (s *service) troubles() []model.SiteProblem {
 	s.Problems.Registry().Refresh()
-	return s.Problems.Registry().Texts()
+	return s.Problems.Registry().List()
 }
 
 // unreachedAfter is longer than a restart of a node, and than the time in which gossip misses one that has died.
@@ -70,9 +71,12 @@ func (s *service) status() Status {
 	v := s.Consensus.View()
 	leader, _, _ := s.Consensus.Leader()
 	services := s.view().Services(nil)
+	troubles := s.troubles()
 	st := Status{
 		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CommandVersion, Leader: leader, Index: v.Index,
-		Nodes: s.nodes(), Clusters: s.view().Clusters(), Services: len(services), Now: s.Clock.Now().UTC(), Certificates: s.certificates(v), Troubles: s.troubles(),
+		Nodes: s.nodes(), Clusters: s.view().Clusters(), Services: len(services), Now: s.Clock.Now().UTC(),
+		Certificates: s.certificates(v),
+		Troubles:     model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
 		Unreached: s.unreached(), Problems: []string{},
 	}
 	if leader == "" {

@@ -280,7 +280,13 @@ func (c *Client) setWelcome(v bool) {
 }
 
 func reportToProto(s proxyState) *hansev1.ProxyReport {
-	r := &hansev1.ProxyReport{EnvoyVersion: s.envoyVersion, Acknowledged: &hansev1.Acknowledgement{Set: s.acknowledged}, Troubles: s.troubles, IssuerKeyId: []byte(s.issuer)}
+	r := &hansev1.ProxyReport{
+		EnvoyVersion: s.envoyVersion,
+		Acknowledged: &hansev1.Acknowledgement{Set: s.acknowledged},
+		Troubles:     model.ProblemTexts(s.troubles),
+		TroubleCodes: model.CodesOfProblems(s.troubles),
+		IssuerKeyId:  []byte(s.issuer),
+	}
 	if !s.expiry.IsZero() {
 		r.CertificateExpiry = timestamppb.New(s.expiry)
 	}

@@ -139,7 +139,7 @@ type proxyState struct {
 	// issuer is the authority key identifier of the certificate.
 	issuer string
 	// troubles are faults of this machine that operators should know.
-	troubles []string
+	troubles []model.SiteProblem
 	// acknowledged is the digest of the agent's configuration that the Envoy has in full.
 	acknowledged string
 	// bootstrap is the version of the bootstrap that the Envoy was started with; 0 while it is unknown.
@@ -195,7 +195,7 @@ func (c *Client) SetReport(nacks []model.Nack, envoyVersion string) {
 }
 
 // SetTroubles tells the agent of faults of this machine that operators should know; each list replaces the one before, also an empty one.
-func (c *Client) SetTroubles(troubles []string) {
+func (c *Client) SetTroubles(troubles []model.SiteProblem) {
 	troubles = slices.Clone(troubles)
 	c.change(func(s *proxyState) { s.troubles = troubles })
 }

@@ -107,7 +107,7 @@ func (c *Core) Enroll(ctx context.Context) (namespace, account string, err error
 	if c.Client, err = c.newClient(ctx); err != nil {
 		return "", "", err
 	}
-	c.Client.SetTroubles(c.Problems())
+	c.Client.SetTroubles(c.Registry.List())
 	c.SetUnready("certificate", "no certificate yet")
 	if err := c.Client.Ensure(ctx); err != nil {
 		return "", "", err
@@ -192,7 +192,7 @@ func (c *Core) reportProblems() {
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
 	if c.Client != nil {
-		c.Client.SetTroubles(c.Problems())
+		c.Client.SetTroubles(c.Registry.List())
 	}
 }
 

@@ -43,8 +43,8 @@ func (b *builder) unmatched(ref model.Ref, t policy.Target) {
 		return
 	}
 	for _, name := range t.Ports {
-		one := policy.Target{Namespaces: []string{policy.Any}, Ports: []string{name}}
-		if !slices.ContainsFunc(ports, func(p model.Port) bool { return one.Selects("", model.ServiceKey{}, p) }) {
+		one := policy.Target{Ports: []string{name}}
+		if !slices.ContainsFunc(ports, one.SelectsPort) {
 			b.ineffective(ref, "spec.target.ports: %q selects nothing, because the Services have only %s", name, policy.PortNames(ports))
 		}
 	}

@@ -59,8 +59,7 @@ func (l *Linter) selected(t policy.Target) (out []model.Port) {
 			out = append(out, l.Services.Ports(k)...)
 		}
 	}
-	anywhere := policy.Target{Namespaces: []string{policy.Any}, Ports: t.Ports}
-	return slices.DeleteFunc(out, func(p model.Port) bool { return !anywhere.Selects("", model.ServiceKey{}, p) })
+	return slices.DeleteFunc(out, func(p model.Port) bool { return !t.SelectsPort(p) })
 }
 
 // voidSettings finds the settings that fit no port of the named services. A policy for whole namespaces is meant for the services that can use it.

@@ -32,12 +32,35 @@ type report struct {
 	// issuer is the authority key identifier of its certificate.
 	issuer string
 	// troubles are the problems of its machine that the proxy reports to operators.
-	troubles []string
+	troubles []trouble
 	// acknowledged is nil when the proxy does not report it.
 	acknowledged *string
 	// metricsAddress is the host:port of its metrics for other machines.
 	metricsAddress string
 	pod            model.PodReport
+}
+
+// trouble is a problem that a proxy reports of itself.
+type trouble struct {
+	code model.ProblemCode
+	text string
+}
+
+// proxyCodes are the specific codes that a proxy may report. Any other becomes model.ProblemProxyTrouble, so that a
+// workload cannot raise findings about its whole site.
+var proxyCodes = []model.ProblemCode{model.ProblemEnvoyRestarting, model.ProblemConfigUndecodable}
+
+func readTroubles(r *hansev1.ProxyReport) []trouble {
+	var out []trouble
+	codes := r.GetTroubleCodes()
+	for i, t := range r.GetTroubles()[:min(maxTroubles, len(r.GetTroubles()))] {
+		code := model.ProblemProxyTrouble
+		if i < len(codes) && slices.Contains(proxyCodes, model.ProblemCode(codes[i])) {
+			code = model.ProblemCode(codes[i])
+		}
+		out = append(out, trouble{code: code, text: text(t)})
+	}
+	return out
 }
 
 func readReport(r *hansev1.ProxyReport) report {
@@ -49,9 +72,7 @@ func readReport(r *hansev1.ProxyReport) report {
 	for _, n := range r.GetNacks()[:min(maxNacks, len(r.GetNacks()))] {
 		out.nacks = append(out.nacks, model.Nack{TypeURL: text(n.GetTypeUrl()), Reason: text(n.GetReason()), At: n.GetAt().AsTime()})
 	}
-	for _, t := range r.GetTroubles()[:min(maxTroubles, len(r.GetTroubles()))] {
-		out.troubles = append(out.troubles, text(t))
-	}
+	out.troubles = readTroubles(r)
 	out.pod = codec.PodReportFromProto(r)
 	if t := r.GetCertificateExpiry(); t != nil && t.IsValid() {
 		out.certificateExpiry = t.AsTime()
@@ -194,7 +215,9 @@ func (s *Site) Troubles() []model.SiteProblem {
 			continue
 		}
 		for _, t := range e.report.troubles {
-			out = append(out, TroubleOf(s.cfg.Cluster, id, t))
+			problem := TroubleOf(s.cfg.Cluster, id, t.text)
+			problem.Code = t.code
+			out = append(out, problem)
 		}
 	}
 	return model.SortProblems(out)

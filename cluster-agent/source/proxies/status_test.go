@@ -46,6 +46,23 @@ func TestTroublesOfProxies(t *testing.T) {
 	}
 }
 
+func TestAProxyReportsOnlyItsOwnCodes(t *testing.T) {
+	s := newSite(t, t.TempDir())
+	l := s.attach(s.enrolled("vm-1"), payments())
+	report := &hansev1.ProxyReport{
+		Troubles:     []string{"a", "b", "c"},
+		TroubleCodes: []string{"envoy-restarting", "ca-invalid"},
+	}
+	if err := l.Send(&hansev1.AttachRequest{Message: &hansev1.AttachRequest_Report{Report: report}}); err != nil {
+		t.Fatal(err)
+	}
+	fixture.Until(t, "the report has arrived", func() bool { return len(s.Troubles()) > 0 })
+	want := []string{"envoy-restarting", "proxy-trouble", "proxy-trouble"}
+	if got := model.CodesOfProblems(s.Troubles()); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // A workload that wants more than its token allows does not use the token up.
 func TestARefusedIntentSpendsNothing(t *testing.T) {
 	s := newSite(t, t.TempDir())

@@ -30,7 +30,9 @@ func ReportNodes(nodes []rest.NodeView, views []NodeView) []diagnose.Node {
 
 func nodeSelf(v NodeView) diagnose.NodeSelf {
 	self := diagnose.NodeSelf{
-		Version: v.Status.Version, CommandVersion: v.Status.CommandVersion, Troubles: v.Status.Troubles, Leader: v.Status.Leader, Unreached: v.Status.Unreached,
+		Version: v.Status.Version, CommandVersion: v.Status.CommandVersion,
+		Troubles: v.Status.Troubles, TroubleCodes: v.Status.TroubleCodes,
+		Leader: v.Status.Leader, Unreached: v.Status.Unreached,
 		Clock: NodeClock(v.Status.Now, v.met), Certificate: validity(v.met.Certificate, v.Status.Certificates),
 	}
 	if seconds, err := strconv.ParseFloat(v.met.Header.Get(rest.AgeHeader), 64); err == nil {

@@ -1995,6 +1995,7 @@ export interface Status {
   "outageBudgetSeconds"?: number
   "problems": Array<string>
   "services": number
+  "troubleCodes"?: Array<string>
   "troubles"?: Array<string>
   "unreached"?: Array<string>
   "version": string

@@ -1313,7 +1313,9 @@ type ProxyReport struct {
 	// rejections are those of a captured pod in the last minutes.
 	Rejections []*RejectedConnections `protobuf:"bytes,9,rep,name=rejections,proto3" json:"rejections,omitempty"`
 	// protocols are the detected protocols of a captured pod's ports.
-	Protocols     map[uint32]string `protobuf:"bytes,10,rep,name=protocols,proto3" json:"protocols,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Protocols map[uint32]string `protobuf:"bytes,10,rep,name=protocols,proto3" json:"protocols,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// trouble_codes are the problem codes of troubles, in the same order. Older proxies send none.
+	TroubleCodes  []string `protobuf:"bytes,11,rep,name=trouble_codes,json=troubleCodes,proto3" json:"trouble_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1414,6 +1416,13 @@ func (x *ProxyReport) GetRejections() []*RejectedConnections {
 func (x *ProxyReport) GetProtocols() map[uint32]string {
 	if x != nil {
 		return x.Protocols
+	}
+	return nil
+}
+
+func (x *ProxyReport) GetTroubleCodes() []string {
+	if x != nil {
+		return x.TroubleCodes
 	}
 	return nil
 }
@@ -2857,7 +2866,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x0eWorkloadHealth\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\bR\x05ready\x12\x1a\n" +
 	"\bdraining\x18\x02 \x01(\bR\bdraining\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xb1\x04\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xd6\x04\n" +
 	"\vProxyReport\x12$\n" +
 	"\x05nacks\x18\x01 \x03(\v2\x0e.hanse.v1.NackR\x05nacks\x12#\n" +
 	"\renvoy_version\x18\x02 \x01(\tR\fenvoyVersion\x12I\n" +
@@ -2871,7 +2880,8 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"rejections\x18\t \x03(\v2\x1d.hanse.v1.RejectedConnectionsR\n" +
 	"rejections\x12B\n" +
 	"\tprotocols\x18\n" +
-	" \x03(\v2$.hanse.v1.ProxyReport.ProtocolsEntryR\tprotocols\x1a<\n" +
+	" \x03(\v2$.hanse.v1.ProxyReport.ProtocolsEntryR\tprotocols\x12#\n" +
+	"\rtrouble_codes\x18\v \x03(\tR\ftroubleCodes\x1a<\n" +
 	"\x0eProtocolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"l\n" +
