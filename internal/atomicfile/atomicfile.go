@@ -24,6 +24,12 @@ func Write(path string, data []byte, mode os.FileMode) error {
 
 // Stream is Write for content that the function write produces piece by piece, so that it need not be in memory at once.
 func Stream(path string, mode os.FileMode, write func(io.Writer) error) error {
+	return StreamWith(path, mode, write, os.Rename)
+}
+
+// StreamWith is Stream with a substitute for os.Rename. A caller can thus hold a lock while the file changes, without
+// holding it while the disk is flushed.
+func StreamWith(path string, mode os.FileMode, write func(io.Writer) error, rename func(from, to string) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), temporaryPrefix(path)+"*")
 	if err != nil {
 		return fmt.Errorf("replace %s: %w", path, err)
@@ -32,7 +38,7 @@ func Stream(path string, mode os.FileMode, write func(io.Writer) error) error {
 		_ = os.Remove(f.Name())
 		return fmt.Errorf("replace %s: %w", path, err)
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err := rename(f.Name(), path); err != nil {
 		_ = os.Remove(f.Name())
 		return fmt.Errorf("replace %s: %w", path, err)
 	}

@@ -90,7 +90,7 @@ func (s *Source) Recall(path string) error {
 // Keep follows CAs and writes them to a file, for the next start. It does nothing if they are followed already. What cannot be followed is not written: the
 // next start would fail.
 func (s *Source) Keep(path string, a Authorities) error {
-	if s.follows(a) {
+	if s.Follows(a) {
 		return nil
 	}
 	if err := s.Follow(a); err != nil {
@@ -99,7 +99,8 @@ func (s *Source) Keep(path string, a Authorities) error {
 	return SaveAuthorities(path, a)
 }
 
-func (s *Source) follows(a Authorities) bool {
+// Follows reports whether these are the CAs in force, regardless of their index.
+func (s *Source) Follows(a Authorities) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.authorities == nil || (s.authorities.KeyOf == nil) != (a.KeyOf == nil) {

@@ -138,12 +138,12 @@ func TestKeptAuthoritiesAreRecalled(t *testing.T) {
 		t.Error("a list without a certificate was taken")
 	}
 	next := NewSource(c)
-	if err := next.Recall(path); err != nil || !next.follows(good) {
-		t.Errorf("after the next start the list counts: %t, %v", next.follows(good), err)
+	if err := next.Recall(path); err != nil || !next.Follows(good) {
+		t.Errorf("after the next start the list counts: %t, %v", next.Follows(good), err)
 	}
 	withKeys := good
 	withKeys.KeyOf = func(spiffeid.ID) []byte { return nil }
-	if next.follows(withKeys) {
+	if next.Follows(withKeys) {
 		t.Error("recorded keys would never be asked for")
 	}
 }

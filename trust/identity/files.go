@@ -36,31 +36,49 @@ func LoadOrCreateKey(path string) (crypto.Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load key: %w", err)
 	}
-	keys := pemtext.OfType(data, keyBlock)
-	if keys == nil {
-		return nil, fmt.Errorf("load key from %s: it has no PEM block %q", path, keyBlock)
-	}
-	parsed, err := x509.ParsePKCS8PrivateKey(keys[0])
+	key, err := ParseKey(data)
 	if err != nil {
 		return nil, fmt.Errorf("load key from %s: %w", path, err)
-	}
-	key, ok := parsed.(*ecdsa.PrivateKey)
-	if !ok {
-		return nil, fmt.Errorf("load key from %s: it is %T, not ECDSA", path, parsed)
 	}
 	return key, nil
 }
 
-func createKey(path string) (crypto.Signer, error) {
+// ParseKey parses an ECDSA key (PKCS#8, PEM).
+func ParseKey(text []byte) (crypto.Signer, error) {
+	keys := pemtext.OfType(text, keyBlock)
+	if keys == nil {
+		return nil, fmt.Errorf("it has no PEM block %q", keyBlock)
+	}
+	parsed, err := x509.ParsePKCS8PrivateKey(keys[0])
+	if err != nil {
+		return nil, err
+	}
+	key, ok := parsed.(*ecdsa.PrivateKey)
+	if !ok {
+		return nil, fmt.Errorf("it is %T, not ECDSA", parsed)
+	}
+	return key, nil
+}
+
+// NewKey generates a key on P-256, and returns it with the text that ParseKey reads.
+func NewKey() (crypto.Signer, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("generate key %s: %w", path, err)
+		return nil, nil, err
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
+		return nil, nil, err
+	}
+	return key, pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der}), nil
+}
+
+func createKey(path string) (crypto.Signer, error) {
+	key, text, err := NewKey()
+	if err != nil {
 		return nil, fmt.Errorf("generate key %s: %w", path, err)
 	}
-	if err := write(path, pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der})); err != nil {
+	if err := write(path, text); err != nil {
 		return nil, fmt.Errorf("generate key: %w", err)
 	}
 	return key, nil
