@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	agentsite "github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
@@ -48,7 +48,7 @@ func TestAgentsReplaceTheirKeys(t *testing.T) {
 
 func (l *underCalls) agentKey(agent string) []byte {
 	l.t.Helper()
-	key, err := os.ReadFile(filepath.Join(l.Data(agent), agentsite.AgentKeyFile))
+	key, err := os.ReadFile(filepath.Join(l.Data(agent), store.AgentKeyFile))
 	suite.Must(l.t, err)
 	return key
 }

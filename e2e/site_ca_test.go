@@ -20,7 +20,7 @@ func TestSitesOutliveTheirFirstCA(t *testing.T) {
 	for site, age := range map[string]time.Duration{"eu": ca.RootTTL * 3 / 2, "us": ca.RootTTL * 2 / 3} {
 		first, err := ca.NewRoot(ca.RootOptions{TrustDomain: site + "." + f.Name, Now: due.Add(-age)})
 		if err == nil {
-			err = first.Save(f.Data("agent-"+site), agentsite.SiteCAName)
+			err = first.Save(f.Data("agent-"+site), "ca")
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -19,12 +19,12 @@ type sets struct {
 	settled func(proxy string) bool
 }
 
-// acknowledged returns up to which index of the federation's state the site's proxies have acknowledged, and which are behind index. A disconnected
-// proxy counts until its workload is withdrawn, because clients still reach its Envoy.
-func (a *agentParts) acknowledged(index uint64) model.SiteAcknowledgement {
-	s := sets{derived: a.publisher.Derived, sent: a.publisher.Acknowledged, settled: a.cache.Settled}
-	out := s.acknowledged(index, a.site.Reports())
-	out.Known = a.core.StateIndex()
+// acknowledged returns up to which index of the federation's state the site's proxies have acknowledged, and which are
+// behind index. A disconnected proxy counts until its workload is withdrawn, because clients still reach its Envoy.
+func (v *serving) acknowledged(index uint64) model.SiteAcknowledgement {
+	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged, settled: v.cache.Settled}
+	out := s.acknowledged(index, v.site.Reports())
+	out.Known = v.core.StateIndex()
 	return out
 }
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
 	"github.com/hanse-mesh/hanse/gateway/explain"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -40,13 +42,19 @@ type Admin struct {
 	Backup, RecordBackup http.HandlerFunc
 	// Pair is nil in Kubernetes.
 	Pair *pair.Pair
+	// Replica must have a change of the core before that is acknowledged. It may be nil.
+	Replica store.Replica
 }
 
 // admin returns this agent's admin API.
 func (a *agentParts) admin() Admin {
+	copies := a.replication()
 	return Admin{
-		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance, CA: a.siteCA, Address: a.opts.Address,
-		Explain: a.explain, Sessions: a.sessionsEndedBy, Backup: a.serveBackup, RecordBackup: a.recordBackup, Pair: a.pair,
+		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance,
+		CA: a.authority.siteCA, Address: a.opts.Address,
+		Explain: a.queries.explain, Sessions: a.revocations.sessionsEndedBy,
+		Backup: a.backups.serveBackup, RecordBackup: a.backups.recordBackup,
+		Pair: a.pair, Replica: cmp.Or(copies.secrets(), copies.standby()),
 	}
 }
 
@@ -74,6 +82,10 @@ func (a Admin) Handler() http.Handler {
 	mux.HandleFunc("DELETE /v1/bundles/{domain}", func(w http.ResponseWriter, r *http.Request) {
 		if err := a.Core.ForgetBundle(r.PathValue("domain")); err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+			return
+		}
+		if err := a.commit(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		w.WriteHeader(http.StatusNoContent)

@@ -4,7 +4,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -13,12 +12,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/internal/ttl"
-	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/upstream"
 )
 
@@ -54,9 +53,13 @@ type Config struct {
 }
 
 // Run runs an agent until ctx ends. When its cluster has joined as a new member, everything but the webhook starts again.
-func Run(ctx context.Context, cfg Config) (err error) {
+func Run(ctx context.Context, cfg Config) error {
+	files, err := store.Open(cfg.DataDir)
+	if err != nil {
+		return err
+	}
 	if cfg.Kube == nil {
-		return runOnMachine(ctx, cfg)
+		return runOnMachine(ctx, cfg, files)
 	}
 	known := problems.New(cfg.Clock, cfg.Logger)
 	var injector *webhook.Server
@@ -68,27 +71,26 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	return run.Group(ctx, inject, func(ctx context.Context) error {
 		for {
-			if err := newParts(cfg, known, injector).runMember(ctx); !errors.Is(err, errJoinedAnew) {
+			if err := newParts(cfg, files, known, injector).runMember(ctx); !errors.Is(err, errJoinedAnew) {
 				return err
 			}
 		}
 	})
 }
 
-func newParts(cfg Config, known *problems.Registry, injector *webhook.Server) *agentParts {
-	a := &agentParts{
-		opts: cfg, clock: cfg.Clock, logger: cfg.Logger, registry: process.NewRegistry(), known: known, webhook: injector,
-		refused: make(chan struct{}, 1), keyOrdered: make(chan struct{}, 1), invalidToken: make(chan struct{}, 1),
+func newParts(cfg Config, files *store.Store, known *problems.Registry, injector *webhook.Server) *agentParts {
+	env := &environment{opts: cfg, clock: cfg.Clock, logger: cfg.Logger, files: files, known: known}
+	env.waitFor("it has just started")
+	return &agentParts{
+		environment: env, registry: process.NewRegistry(), webhook: injector, invalidToken: make(chan struct{}, 1),
 	}
-	a.waitFor("it has just started")
-	return a
 }
 
 // runMember runs the agent for one membership. Its health port is open from the beginning, so that /readyz can say what the agent waits for.
 func (a *agentParts) runMember(ctx context.Context) error {
 	siteListener, health, err := a.opts.Listen()
 	if err == nil && a.opts.Kube != nil {
-		a.kube, err = kube.New(*a.opts.Kube, a.opts.DataDir, a.known)
+		a.kube, err = kube.New(*a.opts.Kube, a.files, a.known)
 	}
 	if err != nil {
 		return err
@@ -136,52 +138,30 @@ func (a *agentParts) work(ctx context.Context, siteListener net.Listener) error 
 		a.core.Run,
 		a.prober.Run,
 		a.ingressProber.Run,
-		a.publisher.Run,
-		a.renewMember,
-		a.rotator.Run,
-		func(ctx context.Context) error { return a.siteServer.Serve(ctx, ttl.Recording(siteListener)) },
+		a.serving.publisher.Run,
+		a.membership.renewMember,
+		a.watchFiles,
+		a.authority.rotator.Run,
+		func(ctx context.Context) error { return a.serving.siteServer.Serve(ctx, ttl.Recording(siteListener)) },
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, admin, a.admin().Handler()) },
 	}
 	if !a.interim {
-		tasks = append(tasks, a.uplink.Run, a.replaceKey, a.rejoin)
+		tasks = append(tasks, a.uplink.Run, a.membership.replaceKey, a.membership.rejoin)
 	}
 	if a.kube != nil {
-		tasks = append(tasks, func(ctx context.Context) error { return a.control(ctx, siteListener.Addr().(*net.TCPAddr).Port) })
+		tasks = append(tasks, a.kubeSite(siteListener.Addr().(*net.TCPAddr).Port).control)
 	}
 	return run.Group(ctx, tasks...)
 }
 
 // becomeMember loads the agent's membership and certificate, or joins with its token.
 func (a *agentParts) becomeMember(ctx context.Context) error {
-	member, err := loadMember(a.opts.DataDir, a.opts.Cluster)
-	if errors.Is(err, fs.ErrNotExist) {
-		member, err = a.join(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	a.member = member
-	a.identity = identity.NewSource(a.clock)
-	if err := a.recallAuthorities(); err != nil {
-		return err
-	}
-	if err := takeNextKey(a.opts.DataDir); err != nil {
-		return err
-	}
-	return a.loadCredentials()
+	a.membership = newMembership(a.environment, a.replication())
+	err := a.membership.open(ctx)
+	a.member = a.membership.member
+	return err
 }
 
-// storeKeys returns once the keys in the data folder are stored in the cluster's Secrets, so that they outlive the pod. It is called before the join
-// token is used, and before the site's CA signs. At a VM site, it waits for the standby agent instead.
-func (a *agentParts) storeKeys(ctx context.Context) error {
-	switch {
-	case a.kube != nil:
-		return a.kube.StoreKeys(ctx, a.waitFor)
-	case a.pair != nil:
-		return a.pair.Commit()
-	}
-	return nil
+func (a *agentParts) replication() replication {
+	return replication{kube: a.kube, pair: a.pair, waitFor: a.waitFor}
 }
-
-// waitFor records what the agent waits for, which /readyz shows until it can serve.
-func (a *agentParts) waitFor(what string) { a.waiting.Store(&what) }

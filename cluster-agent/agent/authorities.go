@@ -1,27 +1,35 @@
 package agent
 
 import (
-	"os"
-	"path/filepath"
+	"errors"
+	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
-// authoritiesFile has the CAs by which the agent last believed federation nodes. Without it, those below the root of its own certificate count: so it was
-// when the agent joined.
-func (a *agentParts) authoritiesFile() string {
-	return filepath.Join(a.opts.DataDir, site.AuthoritiesFile)
+// loadAuthorities returns the CAs by which the agent last trusted federation nodes. Without them it trusts those below
+// the root of its own certificate, as it did when it joined.
+func loadAuthorities(files *store.Store) (stored identity.Authorities, found bool, err error) {
+	err = files.ReadJSON(store.AuthoritiesFile, &stored)
+	if errors.Is(err, fs.ErrNotExist) {
+		return identity.Authorities{}, false, nil
+	}
+	if err != nil {
+		return identity.Authorities{}, false, fmt.Errorf("load the issuing CAs: %w", err)
+	}
+	return stored, true, nil
 }
 
 // leftRoots returns the CAs that a data directory trusts, if a join has just returned the chain of another federation. A federation that has replaced its
 // root is not another one: its chains include the former roots.
-func leftRoots(dir string, joined [][]byte) ([][]byte, error) {
-	followed, _, err := identity.LoadAuthorities(filepath.Join(dir, site.AuthoritiesFile))
+func leftRoots(files *store.Store, joined [][]byte) ([][]byte, error) {
+	followed, _, err := loadAuthorities(files)
 	held := followed.Roots
-	if chain, unread := identity.LoadChain(filepath.Join(dir, site.AgentChainFile)); unread == nil {
+	if chain, unread := files.ReadChain(store.AgentChainFile); unread == nil {
 		held = append(held, chain[1:]...)
 	}
 	if slices.ContainsFunc(joined, model.Membership{Left: held}.HasLeft) {
@@ -30,24 +38,39 @@ func leftRoots(dir string, joined [][]byte) ([][]byte, error) {
 	return held, err
 }
 
-// recallAuthorities follows the stored CAs, unless they are those of a federation that the agent has left. The join token has then pinned the new root.
-func (a *agentParts) recallAuthorities() error {
-	stored, found, err := identity.LoadAuthorities(a.authoritiesFile())
+// recallAuthorities follows the stored CAs, unless they are those of a federation that the agent has left. The join
+// token has then pinned the new root.
+func (m *membership) recallAuthorities() error {
+	stored, found, err := loadAuthorities(m.files)
 	switch {
 	case !found:
 		return err
-	case slices.ContainsFunc(stored.Roots, a.member.HasLeft):
-		a.logger.Warn("the cluster has joined another federation: its root replaces that of the former one", "federation", a.member.Federation)
-		return os.Remove(a.authoritiesFile())
+	case slices.ContainsFunc(stored.Roots, m.member.HasLeft):
+		m.logger.Warn("the cluster has joined another federation: its root replaces that of the former one",
+			"federation", m.member.Federation)
+		return m.files.Remove(store.AuthoritiesFile)
 	}
-	return a.identity.Follow(stored)
+	return m.identity.Follow(stored)
 }
 
 // followAuthorities makes the CAs of the federation count, now and after the next start.
-func (a *agentParts) followAuthorities(next identity.Authorities) {
-	if next.Index < a.identity.FollowedIndex() {
-		// The core's cache may be older than this file, or lost, and a node that lags may list a CA that was revoked since.
+func (m *membership) followAuthorities(next identity.Authorities) {
+	if next.Index < m.identity.FollowedIndex() {
+		// The core's cache may be older than this file, or lost, and a node that lags may list a CA that was revoked
+		// since.
 		return
 	}
-	a.source("authorities", model.ProblemControllerDegraded, "the federation's list of issuing CAs is not in force, or not on disk").Report(a.identity.Keep(a.authoritiesFile(), next))
+	const effect = "the federation's list of issuing CAs is not in force, or not on disk"
+	m.source("authorities", model.ProblemControllerDegraded, effect).Report(m.keepAuthorities(next))
+}
+
+// keepAuthorities stores only CAs that can be followed, because the next start would fail on others.
+func (m *membership) keepAuthorities(next identity.Authorities) error {
+	if m.identity.Follows(next) {
+		return nil
+	}
+	if err := m.identity.Follow(next); err != nil {
+		return err
+	}
+	return m.files.WriteJSON(store.AuthoritiesFile, next)
 }

@@ -4,18 +4,16 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -54,86 +52,94 @@ func (b backupRecord) problems(present backupRecord, cluster model.ClusterName) 
 	return nil
 }
 
+// backups makes the archives of 'hanse agent backup', and judges the last one.
+type backups struct {
+	*environment
+	membership *membership
+	authority  *authority
+	core       *site.Core
+	site       *proxies.Site
+
+	last atomic.Pointer[backupRecord]
+}
+
 // presentState returns the record of a backup that is made now, with its machines in any order.
-func (a *agentParts) presentState() backupRecord {
+func (b *backups) presentState() backupRecord {
 	hash := func(der []byte) string { return fmt.Sprintf("%x", sha256.Sum256(der)) }
-	public, _ := x509.MarshalPKIXPublicKey(a.signer().Public()) // The key has been parsed from that form.
-	keys := a.siteCA.Keyring()
-	r := backupRecord{At: a.clock.Now(), AgentKey: hash(public), Roots: []string{hash(keys.Active.First)}, Expiry: a.identity.Expiry(), Machines: a.site.EnrolledByToken()}
+	public, _ := x509.MarshalPKIXPublicKey(b.membership.signer().Public()) // The key has been parsed from that form.
+	keys := b.authority.siteCA.Keyring()
+	r := backupRecord{
+		At: b.clock.Now(), AgentKey: hash(public), Roots: []string{hash(keys.Active.First)},
+		Expiry: b.membership.identity.Expiry(), Machines: b.site.EnrolledByToken(),
+	}
 	if keys.NextStep == model.CAPublishing {
 		r.Roots = append(r.Roots, hash(keys.Next.First))
 	}
 	return r
 }
 
-// backupProblems judges the last backup. If 'hanse agent backup' has made none, it can only remind those who copy the directory themselves.
-func (a *agentParts) backupProblems() []model.SiteProblem {
-	if last := a.lastBackup.Load(); last != nil {
-		return last.problems(a.presentState(), a.member.Cluster)
+// backupProblems judges the last backup. If 'hanse agent backup' has made none, it can only remind those who copy the
+// directory themselves.
+func (b *backups) backupProblems() []model.SiteProblem {
+	if last := b.last.Load(); last != nil {
+		return last.problems(b.presentState(), b.membership.member.Cluster)
 	}
-	return a.rotator.BackupProblems()
+	return b.authority.rotator.BackupProblems()
 }
 
-func (a *agentParts) loadBackupRecord() {
+// loadRecord reads the record of the last backup. A damaged one is reported by watchFiles until the next backup.
+func (b *backups) loadRecord() {
 	var r backupRecord
-	data, err := os.ReadFile(filepath.Join(a.opts.DataDir, site.BackupFile))
-	if err == nil {
-		err = json.Unmarshal(data, &r)
-	}
-	if err == nil {
-		a.lastBackup.Store(&r)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		a.logger.Error("the record of the last backup is lost: run 'hanse agent backup'", "error", err)
+	if err := b.files.ReadJSON(store.BackupFile, &r); err == nil {
+		b.last.Store(&r)
 	}
 }
 
 // serveBackup responds with a site.Backup.
-func (a *agentParts) serveBackup(w http.ResponseWriter, _ *http.Request) {
-	if a.kube != nil {
+func (b *backups) serveBackup(w http.ResponseWriter, _ *http.Request) {
+	if b.opts.Kube != nil {
 		http.Error(w, "an agent in Kubernetes keeps its state in Secrets, and needs no backup of its own", http.StatusUnprocessableEntity)
 		return
 	}
-	if err := a.outdated(); err != nil {
+	if err := b.authority.outdated(); err != nil {
 		http.Error(w, "no backup is made: "+err.Error(), http.StatusConflict)
 		return
 	}
-	b, err := a.backup()
+	made, err := b.backup()
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+		http.Error(w, "no backup is made: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
-	process.WriteJSON(w, b)
+	process.WriteJSON(w, made)
 }
 
 // backup takes the record before the files, so that the archive has at least what the record says.
-func (a *agentParts) backup() (b site.Backup, err error) {
+func (b *backups) backup() (site.Backup, error) {
 	// The agent's key and certificate are two files.
-	a.certifying.Lock()
-	defer a.certifying.Unlock()
-	r := a.presentState()
+	b.membership.certifying.Lock()
+	defer b.membership.certifying.Unlock()
+	r := b.presentState()
 	slices.Sort(r.Machines)
 	// On a full disk, the files still have all that was acknowledged.
-	a.site.Flush()
-	a.core.Save()
-	if b.Record, err = json.Marshal(r); err == nil {
-		b.Archive, err = archive(a.opts.DataDir, b.Record)
+	b.site.Flush()
+	b.core.Save()
+	record, err := json.Marshal(r)
+	if err != nil {
+		return site.Backup{}, err
 	}
-	return b, err
+	packed, err := archive(b.files, b.opts.DataDir, record)
+	return site.Backup{Record: record, Archive: packed}, err
 }
 
 // recordBackup takes the record of a backup that has reached its file.
-func (a *agentParts) recordBackup(w http.ResponseWriter, req *http.Request) {
+func (b *backups) recordBackup(w http.ResponseWriter, req *http.Request) {
 	var r backupRecord
 	if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxBackupRecord)).Decode(&r); err != nil {
 		http.Error(w, "the request is not valid JSON: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	a.lastBackup.Store(&r)
-	data, err := json.Marshal(r)
-	if err == nil {
-		err = atomicfile.Write(filepath.Join(a.opts.DataDir, site.BackupFile), data, 0o600)
-	}
-	if err != nil {
+	b.last.Store(&r)
+	if err := b.files.WriteJSON(store.BackupFile, r); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}

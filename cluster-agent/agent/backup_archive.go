@@ -5,68 +5,62 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
-	"io/fs"
-	"os"
+	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
+	"time"
 
-	"github.com/hanse-mesh/hanse/cluster-agent/pair"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 )
 
-// archive returns a directory as a tar file compressed with gzip, with record as its site.BackupFile.
-func archive(dir string, record []byte) ([]byte, error) {
-	var out bytes.Buffer
-	compressed := gzip.NewWriter(&out)
-	files := tar.NewWriter(compressed)
-	dir, err := filepath.Abs(dir)
+// archive returns a snapshot of the store in dir as a tar file compressed with gzip, with record as its
+// store.BackupFile. It omits damaged caches, and fails if any other file is damaged.
+func archive(files *store.Store, dir string, record []byte) ([]byte, error) {
+	contents, err := files.Copy(store.Replicated|store.Role, nil)
+	if err != nil {
+		return nil, fmt.Errorf("in the agent's data directory, %w: keep the last backup, and see 'hanse check'", err)
+	}
+	contents[store.BackupFile] = record
+	dir, err = filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
-	top := filepath.Base(dir)
-	// The record gets the owner and mode of a file that every agent has.
-	like, err := os.Stat(filepath.Join(dir, site.MemberFile))
-	if err == nil {
-		err = errors.Join(addTree(files, dir, top), writeEntry(files, like, top+"/"+site.BackupFile, record), files.Close(), compressed.Close())
+	// Entries get the owner of a file that every agent has, so that root can unpack them for the agent's user.
+	info, err := files.Stat(store.MemberFile)
+	if err != nil {
+		return nil, err
 	}
+	like, err := tar.FileInfoHeader(info, "")
+	if err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	zipped := gzip.NewWriter(&out)
+	entries := tar.NewWriter(zipped)
+	for _, name := range slices.Concat([]string{""}, store.Subdirectories, slices.Sorted(maps.Keys(contents))) {
+		if err := writeEntry(entries, *like, filepath.Base(dir)+"/"+name, contents[name]); err != nil {
+			return nil, err
+		}
+	}
+	err = errors.Join(entries.Close(), zipped.Close())
 	return out.Bytes(), err
 }
 
-// addTree adds a file or directory under a name. It follows links, and skips sockets, unfinished files and those that vanish meanwhile.
-func addTree(files *tar.Writer, path, name string) error {
-	info, err := os.Stat(path)
-	var data []byte
-	if err == nil && info.Mode().IsRegular() {
-		data, err = os.ReadFile(path)
+// writeEntry adds a file, or a directory if the name ends with a slash.
+func writeEntry(entries *tar.Writer, header tar.Header, name string, data []byte) error {
+	header.Name = name
+	header.Size = int64(len(data))
+	header.ModTime = time.Now().Truncate(time.Second)
+	header.Mode = 0o600
+	if strings.HasSuffix(name, "/") {
+		header.Typeflag = tar.TypeDir
+		header.Mode = 0o700
 	}
-	_, unfinished := atomicfile.TargetOf(filepath.Base(path))
-	switch {
-	case errors.Is(err, fs.ErrNotExist), unfinished, filepath.Base(path) == site.BackupFile, filepath.Base(path) == pair.KeyFile:
-		return nil
-	case err != nil:
-		return err
-	case info.Mode().IsRegular():
-		return writeEntry(files, info, name, data)
-	case !info.IsDir():
-		return nil
-	}
-	entries, err := os.ReadDir(path)
-	err = errors.Join(err, writeEntry(files, info, name+"/", nil))
-	for _, e := range entries {
-		err = errors.Join(err, addTree(files, filepath.Join(path, e.Name()), name+"/"+e.Name()))
-	}
-	return err
-}
-
-func writeEntry(files *tar.Writer, info fs.FileInfo, name string, data []byte) error {
-	header, err := tar.FileInfoHeader(info, "")
-	if err != nil {
+	if err := entries.WriteHeader(&header); err != nil {
 		return err
 	}
-	header.Name, header.Size = name, int64(len(data))
-	if err := files.WriteHeader(header); err != nil {
-		return err
-	}
-	_, err = files.Write(data)
+	_, err := entries.Write(data)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"io"
 	"maps"
 	"os"
@@ -14,7 +15,8 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -45,25 +47,69 @@ func TestABackupIsJudgedByThePresentState(t *testing.T) {
 	}
 }
 
+// unpacked returns the files of an archive of dir.
+func unpacked(t *testing.T, dir string, packed []byte) store.Contents {
+	t.Helper()
+	got := store.Contents{}
+	entries := tar.NewReader(fixture.Must(gzip.NewReader(bytes.NewReader(packed))))
+	for header, err := entries.Next(); err == nil; header, err = entries.Next() {
+		name, inside := strings.CutPrefix(header.Name, filepath.Base(dir)+"/")
+		if !inside || header.Mode&0o077 != 0 || header.Uid != os.Getuid() {
+			t.Errorf("%s has the mode %o and the owner %d", header.Name, header.Mode, header.Uid)
+		}
+		if header.Typeflag == tar.TypeReg {
+			got[name] = fixture.Must(io.ReadAll(entries))
+		}
+	}
+	return got
+}
+
+// backedUp returns the files in a backup of storetest.Directory.
+func backedUp(record []byte) store.Contents {
+	want := store.Contents{}
+	for _, name := range storetest.Names(^store.Local) {
+		want[name] = storetest.Sample(name, 1)
+	}
+	want[store.BackupFile] = record
+	return want
+}
+
 func TestAnArchiveFollowsLinksAndHasItsOwnRecord(t *testing.T) {
-	dir, elsewhere := filepath.Join(t.TempDir(), "agent"), t.TempDir()
-	write := func(dir, name string) error { return os.WriteFile(filepath.Join(dir, name), []byte(name), 0o600) }
-	for _, err := range []error{
-		os.Mkdir(dir, 0o700), write(dir, site.MemberFile), write(dir, site.BackupFile), write(elsewhere, "tokens.json"),
-		os.Symlink(elsewhere, filepath.Join(dir, site.SiteFolder)), syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600),
-	} {
-		if err != nil {
-			t.Fatal(err)
-		}
+	dir := storetest.Directory(t, storetest.All)
+	link, elsewhere := filepath.Join(dir, "site"), filepath.Join(t.TempDir(), "moved")
+	err := errors.Join(os.Rename(link, elsewhere), os.Symlink(elsewhere, link), syscall.Mkfifo(link+"/pipe", 0o600))
+	if err != nil {
+		t.Fatal(err)
 	}
-	got, files := map[string]string{}, tar.NewReader(fixture.Must(gzip.NewReader(bytes.NewReader(fixture.Must(archive(dir+"/", []byte("record")))))))
-	for header, err := files.Next(); err == nil; header, err = files.Next() {
-		if got[header.Name] = string(fixture.Must(io.ReadAll(files))); header.Typeflag == tar.TypeReg && header.Mode != 0o600 {
-			t.Errorf("%s has the mode %o", header.Name, header.Mode)
-		}
+	record := []byte("record")
+	got := unpacked(t, dir, fixture.Must(archive(fixture.Must(store.Open(dir)), dir+"/", record)))
+	if !maps.EqualFunc(got, backedUp(record), bytes.Equal) {
+		t.Errorf("the archive has %.20q", got)
 	}
-	want := map[string]string{"agent/": "", "agent/member.json": "member.json", "agent/backup.json": "record", "agent/site/": "", "agent/site/tokens.json": "tokens.json"}
-	if !maps.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
+}
+
+func TestDamageIsReportedAndNeverBackedUp(t *testing.T) {
+	dir := storetest.Directory(t, storetest.All)
+	a := testParts(Config{DataDir: dir})
+	record := []byte("record")
+	intact := backedUp(record)
+	for _, name := range storetest.Names(storetest.All) {
+		want := maps.Clone(intact)
+		delete(want, name)
+		want[store.BackupFile] = record
+		for how, damage := range storetest.Damages {
+			damage(t, dir, name)
+			if got := a.damageProblems(); len(got) != 1 || !strings.Contains(got[0].Text, name) {
+				t.Errorf("%s was %s, and the problems are %v", name, how, got)
+			}
+			packed, err := archive(a.files, dir, record)
+			if (err == nil) != store.RowOf(name).In(store.Cache|store.Local) {
+				t.Errorf("%s was %s, and the backup returned %v", name, how, err)
+			}
+			if err == nil && !maps.EqualFunc(unpacked(t, dir, packed), want, bytes.Equal) {
+				t.Errorf("%s was %s, and the archive does not have exactly the other files", name, how)
+			}
+			storetest.Plant(t, dir, name, storetest.Sample(name, 1))
+		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,9 +14,8 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/recorded"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -27,23 +25,20 @@ import (
 func TestALostSiteCAIsNotReplaced(t *testing.T) {
 	dir := t.TempDir()
 	open := func() error {
-		a := &agentParts{
-			opts:  Config{DataDir: dir, SVIDTTL: time.Hour, Address: "127.0.0.1:7710"},
-			clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), known: problems.Standalone(clock.Real{}).Registry(),
-			member: model.Membership{Federation: "acme", Cluster: "eu", TrustDomain: "eu.acme", Incarnation: 1},
-		}
+		a := testParts(Config{DataDir: dir, SVIDTTL: time.Hour, Address: "127.0.0.1:7710"})
+		a.member = model.Membership{Federation: "acme", Cluster: "eu", TrustDomain: "eu.acme", Incarnation: 1}
 		return a.openSite(t.Context())
 	}
 	if err := open(); err != nil {
 		t.Fatalf("a new site: %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, site.BundlesFile), []byte("[]"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, store.BundlesFile), []byte("[]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := open(); err != nil {
 		t.Fatalf("a restart: %v", err)
 	}
-	ca := filepath.Join(dir, site.SiteCAName+".pem")
+	ca := filepath.Join(dir, store.CAFile)
 	if err := os.Remove(ca); err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +46,7 @@ func TestALostSiteCAIsNotReplaced(t *testing.T) {
 		t.Fatalf("the lost CA: %v", err)
 	}
 	// The epoch alone shows that the site has published a CA.
-	if err := os.Rename(filepath.Join(dir, site.BundlesFile), filepath.Join(dir, site.EpochFile)); err != nil {
+	if err := os.Rename(filepath.Join(dir, store.BundlesFile), filepath.Join(dir, store.EpochFile)); err != nil {
 		t.Fatal(err)
 	}
 	if err := open(); err == nil || !strings.Contains(err.Error(), "'hanse leave eu'") || !strings.Contains(err.Error(), "'hanse trust forget eu.acme'") {
@@ -67,8 +62,9 @@ func TestALostSiteCAIsNotReplaced(t *testing.T) {
 func TestTheSitesCAIsRenewed(t *testing.T) {
 	r := recorded.All(t)[0]
 	a, now := assembleRecorded(t, r), clock.NewFake(r.At)
-	a.clock, a.siteCA.Clock = now, now
-	withToken := identity.PinnedClientTLS(token.PinOf(a.siteCA.Keyring().Active.First), identity.PinClock(now), identity.PinRenewed())
+	a.clock, a.authority.siteCA.Clock = now, now
+	withToken := identity.PinnedClientTLS(token.PinOf(a.authority.siteCA.Keyring().Active.First),
+		identity.PinClock(now), identity.PinRenewed())
 	heard, _ := a.core.OwnBundle()
 	content, err := bundle.Parse(heard)
 	other := identity.RootedClientTLS(func() ([][]byte, error) { return content.Roots, nil }, identity.PinClock(now))
@@ -78,10 +74,10 @@ func TestTheSitesCAIsRenewed(t *testing.T) {
 			content, err = bundle.Accept(&heard, next)
 			heard = next
 		}
-		if a.siteIdentity.Due(now.Now(), siteIdentityTTL*2/3) {
+		if a.authority.siteIdentity.Due(now.Now(), siteIdentityTTL*2/3) {
 			err = errors.Join(err, a.assembleRotator(t.Context()))
 		}
-		own, _ := a.siteIdentity.Get()
+		own, _ := a.authority.siteIdentity.Get()
 		certs, unread := x509.ParseCertificates(slices.Concat(own.Chain...))
 		shown := tls.ConnectionState{PeerCertificates: certs}
 		err = errors.Join(err, unread, withToken.VerifyConnection(shown), other.VerifyConnection(shown))

@@ -20,10 +20,10 @@ type milestones struct {
 }
 
 // course returns which proxies follow a change, as acknowledged does, and when it came to them.
-func (a *agentParts) course(index uint64) model.SiteCourse {
-	m := milestones{received: a.core.ReceivedAt, derived: a.publisher.DerivedAt, proxy: a.publisher.Course}
-	c := m.course(index, a.site.Reports(), a.clock.Now())
-	return model.SiteCourse{SiteAcknowledgement: a.acknowledged(index), Course: &c}
+func (v *serving) course(index uint64) model.SiteCourse {
+	m := milestones{received: v.core.ReceivedAt, derived: v.publisher.DerivedAt, proxy: v.publisher.Course}
+	c := m.course(index, v.site.Reports(), v.clock.Now())
+	return model.SiteCourse{SiteAcknowledgement: v.acknowledged(index), Course: &c}
 }
 
 func (m milestones) course(index uint64, reports []proxies.Report, now time.Time) model.Course {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestADataDirectoryThatIsNotWritableIsReportedBeforeAWrite(t *testing.T) {
-	var a agentParts
+	var a environment
 	a.opts.DataDir = filepath.Join(t.TempDir(), "unmounted")
 	if got := a.diskProblems(); len(got) != 1 || got[0].Code != model.ProblemDiskFailing {
 		t.Error(got)

@@ -12,7 +12,7 @@ import (
 )
 
 // explain answers why calls of a service go where they go, by what this agent knows now.
-func (a *agentParts) explain(q explain.Question) (explain.Explanation, error) {
+func (a *queries) explain(q explain.Question) (explain.Explanation, error) {
 	if err := q.Service.Validate(); err != nil {
 		return explain.Explanation{}, &model.QueryError{Code: model.QueryInvalid, Message: err.Error()}
 	}
@@ -21,12 +21,17 @@ func (a *agentParts) explain(q explain.Question) (explain.Explanation, error) {
 		return explain.Explanation{}, errors.New("the agent has not read its registry yet: try again")
 	}
 	now := a.clock.Now()
-	in := explain.Input{Facts: facts, Origins: a.core.Origins(now), Gateways: a.core.Gateways(), Kubernetes: a.kube != nil, Now: now}
-	in.Published, in.Addresses, in.Foreign = a.publisher.Current(), a.core.GatewayAddresses(), a.core.ForeignStatus()
+	in := explain.Input{
+		Facts: facts, Origins: a.core.Origins(now), Gateways: a.core.Gateways(), Kubernetes: a.kube != nil,
+		Now: now,
+	}
+	in.Published = a.serving.publisher.Current()
+	in.Addresses = a.core.GatewayAddresses()
+	in.Foreign = a.core.ForeignStatus()
 	if q.Proxy != "" {
 		q.Proxy = q.ProxyNamed(facts.Workloads)
-		in.Own = a.publisher.Current().Workload(q.Proxy)
-		in.InForce = a.inForce(q.Proxy)
+		in.Own = a.serving.publisher.Current().Workload(q.Proxy)
+		in.InForce = a.serving.inForce(q.Proxy)
 	}
 	if a.kube != nil && q.Proxy == "" {
 		in.Pods = a.kube.PodProblems()
@@ -41,12 +46,12 @@ func (a *agentParts) explain(q explain.Question) (explain.Explanation, error) {
 	return e, nil
 }
 
-func (a *agentParts) explainURL(request []byte) ([]explain.IngressPath, error) {
+func (a *queries) explainURL(request []byte) ([]explain.IngressPath, error) {
 	var q explain.URLQuestion
 	if err := readQuestion(request, &q); err != nil {
 		return nil, err
 	}
-	s := a.publisher.Current()
+	s := a.serving.publisher.Current()
 	if s == nil {
 		return nil, errors.New("the agent has not read its registry yet: try again")
 	}
@@ -74,23 +79,27 @@ func plainProblems(service model.ServiceKey, namespaces []string, imports []snap
 }
 
 // inForce returns which configuration a proxy's Envoy has acknowledged; nil if the proxy is not registered.
-func (a *agentParts) inForce(proxy string) *explain.InForce {
-	s := sets{derived: a.publisher.Derived, sent: a.publisher.Acknowledged, settled: a.cache.Settled}
+func (v *serving) inForce(proxy string) *explain.InForce {
+	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged, settled: v.cache.Settled}
 	derived := s.derived()
-	reports := a.site.Reports()
+	reports := v.site.Reports()
 	i := slices.IndexFunc(reports, func(r proxies.Report) bool { return r.Workload == proxy })
 	if i < 0 {
 		return nil
 	}
 	r := reports[i]
-	out := &explain.InForce{Connected: r.Connected, Derived: derived, Nacks: r.Nacks, CertificateSeconds: a.opts.SVIDTTL.Seconds()}
+	out := &explain.InForce{
+		Connected: r.Connected, Derived: derived, Nacks: r.Nacks,
+		CertificateSeconds: v.opts.SVIDTTL.Seconds(),
+	}
 	if !r.CertificateExpiry.IsZero() {
 		at := r.CertificateExpiry.UTC()
 		out.CertificateExpiresAt = &at
 	}
 	one := s.of(r, derived)
 	out.Acknowledged = one.Index
-	out.Newest = r.Acknowledged == nil && one.Index == derived || r.Acknowledged != nil && a.publisher.Newest(proxy, *r.Acknowledged)
+	out.Newest = r.Acknowledged == nil && one.Index == derived ||
+		r.Acknowledged != nil && v.publisher.Newest(proxy, *r.Acknowledged)
 	if one.Index < derived || !out.Newest {
 		out.Reason = one.Reason
 	}

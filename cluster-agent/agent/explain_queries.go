@@ -8,13 +8,34 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/calls"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/taps"
 	"github.com/hanse-mesh/hanse/gateway/explain"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
+// queries responds to the queries of nodes and operators. It has no state of its own.
+type queries struct {
+	*environment
+	instance    string
+	membership  *membership
+	authority   *authority
+	serving     *serving
+	revocations *revocations
+	core        *site.Core
+	site        *proxies.Site
+	calls       *calls.Book
+	taps        *taps.Taps
+	// kube is nil at a VM site.
+	kube   *kube.Cluster
+	revoke func(model.RevokeRequest) (model.Revoked, error)
+}
+
 // answer answers queries of federation nodes.
-func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request []byte) ([]byte, error) {
+func (a *queries) answer(ctx context.Context, kind model.QueryKind, request []byte) ([]byte, error) {
 	switch kind {
 	case model.QueryExplain:
 		var q explain.Question
@@ -34,11 +55,11 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 			return nil, err
 		}
 		if q.Timed {
-			return json.Marshal(a.course(q.Index))
+			return json.Marshal(a.serving.course(q.Index))
 		}
-		return json.Marshal(a.acknowledged(q.Index))
+		return json.Marshal(a.serving.acknowledged(q.Index))
 	case model.QueryGateways:
-		if a.outdated() != nil {
+		if a.authority.outdated() != nil {
 			return nil, &model.QueryError{Code: model.QueryConflict, Message: "its agent lacks the CA's current key, so gateways reject its probes"}
 		}
 		// A query without a request asks for all.
@@ -68,13 +89,13 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 		if err := readQuestion(request, &q); err != nil {
 			return nil, err
 		}
-		return answered(a.admin().revokeAndCount(q))
+		return answered(a.revoke(q))
 	case model.QueryRevocations:
 		var q model.RevocationsRequest
 		if err := readQuestion(request, &q); err != nil {
 			return nil, err
 		}
-		return json.Marshal(a.revocationsHeld(ctx, q))
+		return json.Marshal(a.revocations.revocationsHeld(ctx, q))
 	case model.QueryCA:
 		return json.Marshal(a.siteCAReport())
 	case model.QueryChangeCA:
@@ -82,7 +103,7 @@ func (a *agentParts) answer(ctx context.Context, kind model.QueryKind, request [
 		if err := readQuestion(request, &q); err != nil {
 			return nil, err
 		}
-		return answered(a.rotator.Change(ctx, q))
+		return answered(a.authority.rotator.Change(ctx, q))
 	case model.QueryTap:
 		var q model.TapOrder
 		if err := readQuestion(request, &q); err != nil {
@@ -159,15 +180,16 @@ func readQuestion(request []byte, into any) error {
 const maxExpiries = 1000
 
 // agentClock returns this machine's time and the expiry of the site's certificates, for 'hanse check'.
-func (a *agentParts) agentClock() model.AgentClock {
+func (a *queries) agentClock() model.AgentClock {
 	out := model.AgentClock{
 		Now: a.clock.Now().UTC(), Version: process.Version, Instance: a.instance, Index: a.core.StateIndex(),
 		Certificates: []model.CertificateExpiry{
-			{Of: "agent", ExpiresAt: a.identity.Expiry().UTC()}, {Of: "site", ExpiresAt: a.siteIdentity.Expiry().UTC()},
-			{Of: "ca", ExpiresAt: a.siteCA.Keyring().Active.Certificate().NotAfter.UTC()},
+			{Of: "agent", ExpiresAt: a.membership.identity.Expiry().UTC()},
+			{Of: "site", ExpiresAt: a.authority.siteIdentity.Expiry().UTC()},
+			{Of: "ca", ExpiresAt: a.authority.siteCA.Keyring().Active.Certificate().NotAfter.UTC()},
 		},
 	}
-	if err := a.outdated(); err != nil {
+	if err := a.authority.outdated(); err != nil {
 		out.Outdated = err.Error()
 	}
 	for _, r := range a.site.Reports() {
@@ -181,5 +203,17 @@ func (a *agentParts) agentClock() model.AgentClock {
 		return cmp.Or(x.ExpiresAt.Compare(y.ExpiresAt), strings.Compare(x.Of, y.Of))
 	})
 	out.Certificates = out.Certificates[:min(len(out.Certificates), maxExpiries)]
+	return out
+}
+
+// siteCAReport answers model.QueryCA.
+func (a *queries) siteCAReport() model.SiteCA {
+	acknowledged := a.serving.acknowledged(a.core.StateIndex())
+	out := model.SiteCA{
+		Status: a.authority.rotator.Status(), Index: acknowledged.Derived, Rejected: a.core.RejectedCAs(),
+	}
+	for _, p := range acknowledged.Waiting {
+		out.Index = min(out.Index, p.Index)
+	}
 	return out
 }

@@ -9,14 +9,14 @@ import (
 )
 
 // gatewayProxies returns the state of each Gateway's connected Envoys.
-func (a *agentParts) gatewayProxies(s *snapshot.Snapshot) map[model.ServiceKey]gatewayapi.Proxies {
+func (k *kubeSite) gatewayProxies(s *snapshot.Snapshot) map[model.ServiceKey]gatewayapi.Proxies {
 	gateways, out := map[string]model.ServiceKey{}, map[model.ServiceKey]gatewayapi.Proxies{}
 	for _, w := range s.Workloads {
 		if w.Ingress != nil {
 			gateways[w.ID] = w.IngressGateway()
 		}
 	}
-	for _, r := range a.site.Reports() {
+	for _, r := range k.site.Reports() {
 		gateway, serves := gateways[r.Workload]
 		if !serves || !r.Connected {
 			continue
@@ -25,7 +25,7 @@ func (a *agentParts) gatewayProxies(s *snapshot.Snapshot) map[model.ServiceKey]g
 		if len(r.Nacks) > 0 {
 			p.Rejection = cmp.Or(p.Rejection, r.Nacks[0].Reason)
 		}
-		p.Current = p.Current || r.Acknowledged != nil && a.publisher.Newest(r.Workload, *r.Acknowledged)
+		p.Current = p.Current || r.Acknowledged != nil && k.serving.publisher.Newest(r.Workload, *r.Acknowledged)
 		out[gateway] = p
 	}
 	return out

@@ -35,5 +35,10 @@ func (a Admin) drain(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("this is the agent of cluster %s, not of %s", a.Member.Cluster, req.Cluster), http.StatusUnprocessableEntity)
 		return
 	}
-	process.WriteJSON(w, a.Core.SetLocalDrain(req.Drain))
+	warnings := a.Core.SetLocalDrain(req.Drain)
+	// A local drain is meant for outages, so it succeeds without a commit.
+	if err := a.commit(); err != nil {
+		warnings = append(warnings, err.Error())
+	}
+	process.WriteJSON(w, warnings)
 }

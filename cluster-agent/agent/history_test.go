@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -69,7 +68,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 		dir: t.TempDir(), otherDir: t.TempDir(), address: "127.0.0.1:7710", careless: seed%2 == 1,
 	}}
 	h.view = sitetest.Open(sitetest.View(t, h.eu, h.us))
-	h.must(h.eu.Authority.Save(h.dir, site.SiteCAName))
+	h.must(h.eu.Authority.Save(h.dir, "ca"))
 	h.startOther()
 	h.other.State(h.view.Proto(false))
 	h.must(h.other.Introduce(h.eu.Bundle(t), true, false))
@@ -104,7 +103,8 @@ func (h *history) runProxies() {
 		if h.agent == nil || m.agent != h.address {
 			continue
 		}
-		entitled := h.known[m] && !m.revoked && h.agent.outdated() == nil && h.clock.Now().Sub(m.chain[0].NotAfter) < model.WorkloadGrace
+		entitled := h.known[m] && !m.revoked && h.agent.authority.outdated() == nil &&
+			h.clock.Now().Sub(m.chain[0].NotAfter) < model.WorkloadGrace
 		if err := h.certify(m); err != nil && entitled {
 			h.t.Fatalf("the enrolled key of %s gets no certificate: %v", m.name, err)
 		}
@@ -113,7 +113,7 @@ func (h *history) runProxies() {
 }
 
 func (h *history) enrol() {
-	if h.agent.outdated() != nil {
+	if h.agent.authority.outdated() != nil {
 		return
 	}
 	id, secret, err := h.agent.site.Mint(proxies.TokenSpec{Namespace: "shop", Services: []string{proxies.AnyService}})
@@ -127,7 +127,7 @@ func (h *history) enrol() {
 
 func (h *history) revoke() {
 	m := pick(h, h.vms)
-	if m.revoked || h.agent.outdated() != nil {
+	if m.revoked || h.agent.authority.outdated() != nil {
 		return
 	}
 	unseen := m.agent != h.address || h.expired(m)
@@ -138,8 +138,9 @@ func (h *history) revoke() {
 }
 
 func (h *history) rotate() {
-	_, err := h.agent.rotator.Change(h.running, model.CAChange{Action: model.CARotate})
-	if h.t.Log("rotate", err); h.agent.outdated() == nil && len(h.agent.siteCA.Roots()) == 1 {
+	_, err := h.agent.authority.rotator.Change(h.running, model.CAChange{Action: model.CARotate})
+	h.t.Log("rotate", err)
+	if h.agent.authority.outdated() == nil && len(h.agent.authority.siteCA.Roots()) == 1 {
 		h.t.Fatal("no rotation has begun")
 	}
 }

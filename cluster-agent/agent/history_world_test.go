@@ -22,10 +22,10 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
 )
@@ -67,7 +67,10 @@ func (w *trustWorld) copyOf(dir string) string {
 func (w *trustWorld) loadCore(p sitetest.Peer, dir string) (*site.Core, *sitetest.Outside) {
 	out := sitetest.NewOutside()
 	out.Quiet = true
-	c := site.New(site.Config{Member: sitetest.MemberOf(p), Sources: []site.Source{site.FromProxies}, Disk: site.Folder(dir), Clock: w.clock, Logger: slog.New(slog.DiscardHandler)})
+	c := site.New(site.Config{
+		Member: sitetest.MemberOf(p), Sources: []site.Source{site.FromProxies},
+		Disk: fixture.Must(store.Open(dir)), Clock: w.clock, Logger: slog.New(slog.DiscardHandler),
+	})
 	w.must(c.Load())
 	c.Connect(site.Outside{Uplink: out, Prober: out, Publisher: out, Witness: out, Status: out.Status})
 	c.Connected("n1", true)
@@ -87,25 +90,27 @@ func (followedSite) Followed(context.Context, uint64) ([]model.ClusterFollows, e
 }
 
 func (w *trustWorld) startAgent() {
-	a := &agentParts{
-		opts:  Config{DataDir: w.dir, SVIDTTL: day, Address: w.address},
-		clock: w.clock, logger: slog.New(slog.DiscardHandler), known: problems.Standalone(clock.Real{}).Registry(), member: sitetest.MemberOf(w.eu),
-	}
+	a := testParts(Config{DataDir: w.dir, SVIDTTL: day, Address: w.address, Clock: w.clock})
+	a.member = sitetest.MemberOf(w.eu)
+	a.membership = newMembership(a.environment, a.replication())
 	ctx, cancel := context.WithCancel(w.t.Context())
 	w.agent, w.running, w.kill = a, ctx, cancel
 	w.must(a.openSite(ctx))
 	a.core, w.out = w.loadCore(w.eu, w.dir)
-	w.must(a.assembleUplink())
-	a.rotator = rotation.New(rotation.Config{
-		Member: a.member, Site: followedSite{&rotatedSite{policyFederation: policyFederation{a}}}, Signer: a.siteCA, TTL: day, Clock: a.clock, Logger: a.logger,
+	a.assembleServing()
+	a.assembleUplink()
+	rotated := &rotatedSite{authority: a.authority, policyFederation: a.federation(), site: a.site}
+	a.authority.rotator = rotation.New(rotation.Config{
+		Member: a.member, Site: followedSite{rotatedSite: rotated}, Signer: a.authority.siteCA,
+		TTL: day, Clock: a.clock, Logger: a.logger,
 	})
-	w.must(a.rotator.Step(ctx))
+	w.must(a.authority.rotator.Step(ctx))
 	go func() { _ = a.feed(ctx, site.FromProxies, a.site) }()
 	a.core.State(w.view.Proto(false))
 	// The agent's first batch overtakes the list that the node has kept for it.
 	kept := w.catalog
 	w.publish()
-	w.deliver(w.eu, kept, a.takeRevocations)
+	w.deliver(w.eu, kept, a.revocations.takeRevocations)
 	w.exchange()
 }
 
@@ -143,7 +148,7 @@ func (w *trustWorld) step(c *site.Core, out *sitetest.Outside) {
 // publish brings the agent's records and bundle to the other site.
 func (w *trustWorld) publish() {
 	w.step(w.agent.core, w.out)
-	outdated := w.agent.outdated() != nil
+	outdated := w.agent.authority.outdated() != nil
 	if !outdated || w.careless {
 		w.deliver(w.eu, w.out.Published, func(b model.Batch) {
 			_, err := w.other.TakeRevocations(b)
@@ -168,9 +173,9 @@ func (w *trustWorld) publish() {
 // exchange lets both sites act once.
 func (w *trustWorld) exchange() {
 	if w.step(w.other, w.otherOut); w.agent != nil {
-		w.deliver(w.us, w.otherOut.Published, w.agent.takeRevocations)
-		w.agent.rotator.Poll(w.running)
-		w.must(w.agent.rotator.Step(w.running))
+		w.deliver(w.us, w.otherOut.Published, w.agent.revocations.takeRevocations)
+		w.agent.authority.rotator.Poll(w.running)
+		w.must(w.agent.authority.rotator.Step(w.running))
 		w.publish()
 	}
 }
@@ -198,7 +203,7 @@ func (w *trustWorld) expired(m *vm) bool {
 
 func (w *trustWorld) dial(m *vm) (context.Context, error) {
 	conn := tls.ConnectionState{PeerCertificates: m.chain}
-	_, err := w.agent.siteIdentity.VerifyState(conn)
+	_, err := w.agent.authority.siteIdentity.VerifyState(conn)
 	return peer.NewContext(w.running, &peer.Peer{AuthInfo: credentials.TLSInfo{State: conn}}), err
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,11 +15,9 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
-	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/fixture"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
@@ -69,17 +66,13 @@ func (g *gate) token(t *testing.T) string {
 }
 
 // startedAgent returns an agent that has loaded its membership from its folder, or joined with the token.
-func startedAgent(t *testing.T, ctx context.Context, dir, text string) *agentParts {
+func startedAgent(t *testing.T, ctx context.Context, dir, text string) *membership {
 	t.Helper()
-	a := &agentParts{
-		opts:  Config{DataDir: dir, Cluster: "eu", Region: "eu", Token: text},
-		clock: clock.Real{}, logger: slog.New(slog.DiscardHandler), known: problems.Standalone(clock.Real{}).Registry(), refused: make(chan struct{}, 1),
-	}
-	a.waitFor("")
+	a := testParts(Config{DataDir: dir, Cluster: "eu", Region: "eu", Token: text})
 	if err := a.becomeMember(ctx); err != nil {
 		t.Fatal(err)
 	}
-	return a
+	return a.membership
 }
 
 // A join token wins over the membership in a federation that no longer exists. If it is not used, the agent says so.
@@ -101,7 +94,7 @@ func TestATokenOfAnotherFederation(t *testing.T) {
 	if err := startedAgent(t, ctx, dir, anew.token(t)).rejoin(ctx); !errors.Is(err, errJoinedAnew) {
 		t.Fatalf("it did not join the federation that was founded anew: %v", err)
 	}
-	chain, err := identity.LoadChain(filepath.Join(dir, site.AgentChainFile))
+	chain, err := identity.LoadChain(filepath.Join(dir, store.AgentChainFile))
 	if err != nil || string(chain[len(chain)-1]) != string(anew.root.Root()) || other.joins.Load() != 0 {
 		t.Errorf("its certificate is not of the new federation: %v", err)
 	}
@@ -125,7 +118,7 @@ func TestAJoinReplacesTheCAsOfAnotherFederation(t *testing.T) {
 			dir := t.TempDir()
 			startedAgent(t, ctx, dir, old.token(t)).followAuthorities(identity.Authorities{Roots: [][]byte{old.root.Root()}, Index: 99})
 			if c.removedMember {
-				if err := os.Remove(filepath.Join(dir, site.MemberFile)); err != nil {
+				if err := os.Remove(filepath.Join(dir, store.MemberFile)); err != nil {
 					t.Fatal(err)
 				}
 			}

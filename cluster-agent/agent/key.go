@@ -7,16 +7,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
 const (
@@ -26,92 +22,89 @@ const (
 	keySettle = 10 * time.Second
 )
 
-// followMember takes this cluster as the federation holds it.
-func (a *agentParts) followMember(held model.Cluster) {
-	a.held.Store(&held)
-	if a.pair != nil {
-		a.pair.Observe(held.AgentLease)
-	}
-	a.rotator.Wake()
+// follow takes this cluster as the federation holds it.
+func (m *membership) follow(held model.Cluster) {
+	m.held.Store(&held)
 	if held.KeyOrdered {
-		run.Signal(a.keyOrdered)
+		run.Signal(m.keyOrdered)
 	}
 }
 
-// replaceKey gives the agent another key whenever an operator has asked for that. What it has signed counts until everything is signed anew.
-func (a *agentParts) replaceKey(ctx context.Context) error {
-	return reconcile.Run(ctx, a.source("key", model.ProblemControllerDegraded, "the agent's key is not replaced"), func(ctx context.Context) error {
-		if held := a.held.Load(); held != nil && held.KeyOrdered {
-			return cmp.Or[error](a.replaceKeyStep(ctx, *held), reconcile.After(keyPause))
+// replaceKey gives the agent another key whenever an operator has asked for that. What it has signed counts until
+// everything is signed anew.
+func (m *membership) replaceKey(ctx context.Context) error {
+	to := m.source("key", model.ProblemControllerDegraded, "the agent's key is not replaced")
+	return reconcile.Run(ctx, to, func(ctx context.Context) error {
+		if held := m.held.Load(); held != nil && held.KeyOrdered {
+			return cmp.Or[error](m.replaceKeyStep(ctx, *held), reconcile.After(keyPause))
 		}
 		return nil
-	}, reconcile.Options{Wake: []<-chan struct{}{a.keyOrdered}, MaxRetry: keyPause, Timeout: 5 * time.Minute})
+	}, reconcile.Options{Wake: []<-chan struct{}{m.keyOrdered}, MaxRetry: keyPause, Timeout: 5 * time.Minute})
 }
 
-func (a *agentParts) replaceKeyStep(ctx context.Context, held model.Cluster) error {
-	present, err := x509.MarshalPKIXPublicKey(a.signer().Public())
+func (m *membership) replaceKeyStep(ctx context.Context, held model.Cluster) error {
+	present, err := x509.MarshalPKIXPublicKey(m.signer().Public())
 	if err != nil {
 		return err
 	}
-	switch session := a.uplink.Stats(); {
+	switch session := m.uplink.Stats(); {
 	case bytes.Equal(present, held.AgentKey):
-		return a.beginNextKey(ctx)
-	case bytes.Equal(present, held.NextAgentKey) && session.Connected && a.clock.Now().Sub(session.Since) >= keySettle:
+		return m.beginNextKey(ctx)
+	case bytes.Equal(present, held.NextAgentKey) && session.Connected && m.clock.Now().Sub(session.Since) >= keySettle:
 		// To renew with the next key says that the former one is needed no more.
-		return a.renewOnce(ctx)
+		return m.renewOnce(ctx)
 	}
 	return nil
 }
 
-// beginNextKey has the next key certified and uses it. Before it is shown to anybody it is on the disk, and in a Kubernetes cluster in the Secret.
-func (a *agentParts) beginNextKey(ctx context.Context) error {
-	a.certifying.Lock()
-	defer a.certifying.Unlock()
-	dir := a.opts.DataDir
-	if _, err := identity.LoadOrCreateKey(filepath.Join(dir, site.NextKeyFile)); err != nil {
+// beginNextKey has the next key certified and uses it. Before it is shown to anybody it is on the disk, and in a
+// Kubernetes cluster in the Secret.
+func (m *membership) beginNextKey(ctx context.Context) error {
+	m.certifying.Lock()
+	defer m.certifying.Unlock()
+	if _, err := m.files.ReadOrCreateKey(store.NextKeyFile); err != nil {
 		return err
 	}
-	if err := a.storeKeys(ctx); err != nil {
+	if err := m.copies.storeKeys(ctx); err != nil {
 		return err
 	}
-	if err := a.certify(ctx, site.NextKeyFile, site.NextChainFile); err != nil {
+	if err := m.certify(ctx, store.NextKeyFile, store.NextChainFile); err != nil {
 		return err
 	}
 	// With both next files, a copy that is interrupted between the present key and its certificate can be repaired.
-	if err := a.storeKeys(ctx); err != nil {
+	if err := m.copies.storeKeys(ctx); err != nil {
 		return err
 	}
-	if err := takeNextKey(dir); err != nil {
+	if err := takeNextKey(m.files); err != nil {
 		return err
 	}
-	if err := a.loadCredentials(); err != nil {
+	if err := m.loadCredentials(); err != nil {
 		return err
 	}
-	a.logger.Info("the agent has another key now")
-	a.uplink.Reconnect()
+	m.logger.Info("the agent has another key now")
+	m.uplink.Reconnect()
 	return nil
 }
 
 // takeNextKey puts the next key of a data folder in the place of the present one if it is certified. After a crash in the middle it can be repeated.
-func takeNextKey(dir string) error {
-	at := func(name string) string { return filepath.Join(dir, name) }
-	chain, err := os.ReadFile(at(site.NextChainFile))
+func takeNextKey(files *store.Store) error {
+	chain, err := files.Read(store.NextChainFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	key, err := os.ReadFile(at(site.NextKeyFile))
+	key, err := files.Read(store.NextKeyFile)
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.Write(at(site.AgentKeyFile), key, 0o600); err != nil {
+	if err := files.WriteBytes(store.AgentKeyFile, key); err != nil {
 		return err
 	}
-	if err := atomicfile.Write(at(site.AgentChainFile), chain, 0o600); err != nil {
+	if err := files.WriteBytes(store.AgentChainFile, chain); err != nil {
 		return err
 	}
 	// The certificate goes first: a key alone does no harm.
-	return errors.Join(os.Remove(at(site.NextChainFile)), os.Remove(at(site.NextKeyFile)))
+	return errors.Join(files.Remove(store.NextChainFile), files.Remove(store.NextKeyFile))
 }

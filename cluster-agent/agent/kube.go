@@ -7,16 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/kube"
-	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
-	"github.com/hanse-mesh/hanse/gateway/capture"
-	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
-	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
 
@@ -54,41 +48,12 @@ func (a *agentParts) standBy(ctx context.Context) error {
 	return err
 }
 
-// control runs the Kubernetes controllers.
-func (a *agentParts) control(ctx context.Context, port int) error {
-	a.known.Derive("sidecars", func() []model.SiteProblem {
-		return append(a.kube.Unregistered(a.site.Registered), a.kube.SidecarProblems(inject.LabelValue(process.Version), a.site.PodReports())...)
-	})
-	if a.webhook != nil {
-		a.webhook.SetScope(new(policyFederation{a}.scope()))
-		defer a.webhook.SetScope(nil)
+func (a *agentParts) kubeSite(port int) *kubeSite {
+	return &kubeSite{
+		environment: a.environment, member: a.member, federation: a.federation(), serving: a.serving,
+		core: a.core, site: a.site, kube: a.kube, webhook: a.webhook, port: port,
+		feed: func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) },
 	}
-	a.kube.SetSidecarCheck(a.sidecarServes)
-	return a.kube.Control(ctx, kube.Site{
-		Core: a.core, TrustDomain: a.member.TrustDomain, Federation: policyFederation{a}, Port: port, Snapshot: a.settledSnapshot, Proxies: a.gatewayProxies,
-		Feed: func(ctx context.Context) error {
-			return run.Group(ctx, a.restoreProtocols(), func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) })
-		},
-	})
-}
-
-// sidecarServes is a kubesource.SidecarCheck.
-func (a *agentParts) sidecarServes(id string, ports []capture.Port) bool {
-	served := a.publisher.Served()
-	set, known := a.site.AcceptedSet(id)
-	if served == nil || !known || served.Pods.At(id) == nil {
-		return true
-	}
-	lacks := func(p capture.Port) bool { return !slices.Contains(served.Pods.At(id).Ports, p) }
-	return !slices.ContainsFunc(ports, lacks) && a.publisher.Newest(id, set)
-}
-
-// settledSnapshot returns the published snapshot; nil until it includes the federation's state, without which every ServiceImport seems to be missing.
-func (a *agentParts) settledSnapshot() *snapshot.Snapshot {
-	if s := a.publisher.Served(); s != nil && s.Index > 0 {
-		return s
-	}
-	return nil
 }
 
 // network returns the requirements of the site's sidecars.

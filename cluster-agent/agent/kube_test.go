@@ -14,8 +14,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
-	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -32,11 +30,11 @@ func (events denyingServer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestTheAgentsPodSaysWhatIsWrong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		events, a := make(denyingServer, 100), newParts(Config{Clock: clock.Real{}}, problems.Standalone(clock.Real{}).Registry(), nil)
+		events, a := make(denyingServer, 100), testParts(Config{DataDir: t.TempDir()})
 		cfg := kube.Config{API: &rest.Config{Transport: events}, Pod: corev1.ObjectReference{Kind: "Pod", Namespace: "hanse-system", Name: "agent-1", UID: "7"}}
 		cfg.Source.Clock, cfg.Source.Logger = a.clock, slog.New(slog.DiscardHandler)
 		var err error
-		if a.kube, err = kube.New(cfg, t.TempDir(), a.known); err != nil {
+		if a.kube, err = kube.New(cfg, a.files, a.known); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

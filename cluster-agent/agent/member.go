@@ -3,13 +3,12 @@ package agent
 import (
 	"context"
 	"crypto"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"io/fs"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,160 +17,164 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
-	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/records"
 	"github.com/hanse-mesh/hanse/trust/rpc"
-	"github.com/hanse-mesh/hanse/trust/token"
 	"github.com/hanse-mesh/hanse/trust/witness"
 )
 
-var errCorruptMember = errors.New(site.MemberFile + " in --data-dir is corrupt")
+// membership is the agent as a member of the federation. It joins, and owns the agent's key, its certificate and the
+// CAs of the nodes.
+type membership struct {
+	*environment
+	copies replication
+	// member is set by open.
+	member   model.Membership
+	identity *identity.Source
+	// core and uplink need a member, so they are set after open, and before any loop runs.
+	core   *site.Core
+	uplink *uplink.Uplink
 
-func loadMember(dir, cluster string) (model.Membership, error) {
-	data, err := os.ReadFile(filepath.Join(dir, site.MemberFile))
+	// refused gets a signal when the federation responds that this cluster is no member.
+	refused chan struct{}
+	// held is this cluster as the federation holds it. keyOrdered gets a signal when that asks for another key.
+	held       atomic.Pointer[model.Cluster]
+	keyOrdered chan struct{}
+	// certifying is held while the agent's certificate or its key is replaced.
+	certifying sync.Mutex
+}
+
+func newMembership(env *environment, copies replication) *membership {
+	return &membership{
+		environment: env, copies: copies, identity: identity.NewSource(env.clock),
+		refused: make(chan struct{}, 1), keyOrdered: make(chan struct{}, 1),
+	}
+}
+
+// open loads the membership and the certificate, or joins with the token.
+func (m *membership) open(ctx context.Context) error {
+	member, err := loadMember(m.files, m.opts)
+	if errors.Is(err, fs.ErrNotExist) {
+		member, err = m.join(ctx)
+	}
 	if err != nil {
-		return model.Membership{}, err
+		return err
 	}
+	m.member = member
+	if err := m.recallAuthorities(); err != nil {
+		return err
+	}
+	if err := takeNextKey(m.files); err != nil {
+		return err
+	}
+	return m.loadCredentials()
+}
+
+func loadMember(files *store.Store, cfg Config) (model.Membership, error) {
 	var m model.Membership
-	if err := json.Unmarshal(data, &m); err != nil {
-		return model.Membership{}, fmt.Errorf("%w: %w", errCorruptMember, err)
+	if err := files.ReadJSON(store.MemberFile, &m); err != nil {
+		return model.Membership{}, fmt.Errorf("--data-dir: %w", err)
 	}
-	if string(m.Cluster) != cluster {
-		return model.Membership{}, fmt.Errorf("--data-dir %s belongs to cluster %q, but --cluster is %q: use a separate directory for each agent", dir, m.Cluster, cluster)
+	if string(m.Cluster) != cfg.Cluster {
+		return model.Membership{}, fmt.Errorf("--data-dir %s belongs to cluster %q, but --cluster is %q: "+
+			"use a separate directory for each agent", cfg.DataDir, m.Cluster, cfg.Cluster)
 	}
 	return m, nil
 }
 
-func saveMember(dir string, m model.Membership) error {
-	data, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(filepath.Join(dir, site.MemberFile), data, 0o600)
-}
-
-// joinCluster redeems a join token. The key is on disk, and stored by keep, before the token is used: with the same key the join can be repeated if
-// its answer is lost.
-func joinCluster(ctx context.Context, o Config, t token.Token, now time.Time, keep func(context.Context) error) (model.Membership, error) {
-	if err := t.Require(model.TokenCluster); err != nil {
-		return model.Membership{}, process.UsageError("--token: %w", err)
-	}
-	if len(o.Servers) > 0 {
-		t.Addresses = o.Servers
-	}
-	csr, err := rpc.CSRFor(filepath.Join(o.DataDir, site.AgentKeyFile), o.Cluster)
-	if err != nil {
-		return model.Membership{}, err
-	}
-	if err := keep(ctx); err != nil {
-		return model.Membership{}, err
-	}
-	resp, err := rpc.CallPinned(ctx, t, func(ctx context.Context, c grpc.ClientConnInterface) (*hansev1.JoinClusterResponse, error) {
-		return hansev1.NewFederationServiceClient(c).JoinCluster(ctx, &hansev1.JoinClusterRequest{
-			TokenId: t.ID, Secret: t.Secret, Cluster: o.Cluster, Region: o.Region, Csr: csr, UnixMillis: now.UnixMilli(),
-		})
-	})
-	if err != nil {
-		return model.Membership{}, fmt.Errorf("join the federation as cluster %s: %w", o.Cluster, err)
-	}
-	joined, err := codec.ClusterFromProto(resp.GetCluster())
-	if err != nil {
-		return model.Membership{}, fmt.Errorf("join the federation: response: %w", err)
-	}
-	m := model.Membership{
-		Federation: resp.GetFederation(), Cluster: joined.Name, TrustDomain: joined.TrustDomain,
-		Incarnation: joined.Incarnation, Region: joined.Region, Servers: resp.GetServers(),
-	}
-	before, err := loadMember(o.DataDir, o.Cluster)
-	m.LocalPolicies = before.LocalPolicies || errors.Is(err, os.ErrNotExist)
-	if m.Left, err = leftRoots(o.DataDir, resp.GetCertificates()); err == nil && m.Left != nil {
-		// With the new certificate on disk, a repeated join could no longer tell that the federation has changed.
-		err = saveMember(o.DataDir, m)
-	}
-	if err == nil {
-		err = identity.SaveChain(filepath.Join(o.DataDir, site.AgentChainFile), resp.GetCertificates())
-	}
-	if err != nil {
-		return model.Membership{}, err
-	}
-	return m, saveMember(o.DataDir, m)
-}
-
 // renewMember renews the agent's certificate from a third of its life on, from whichever node answers.
-func (a *agentParts) renewMember(ctx context.Context) error {
-	return reconcile.Run(ctx, a.source("certificate", model.ProblemControllerDegraded, "the agent's certificate is not renewed"), func(ctx context.Context) error {
-		if early := a.identity.Expiry().Sub(a.clock.Now()) - model.AgentTTL*2/3; early >= 0 {
+func (m *membership) renewMember(ctx context.Context) error {
+	to := m.source("certificate", model.ProblemControllerDegraded, "the agent's certificate is not renewed")
+	return reconcile.Run(ctx, to, func(ctx context.Context) error {
+		if early := m.identity.Expiry().Sub(m.clock.Now()) - model.AgentTTL*2/3; early >= 0 {
 			return reconcile.After(min(time.Hour, early+time.Second))
 		}
-		err := a.renewOnce(ctx)
-		if err != nil && a.tooLongAway() {
-			run.Signal(a.refused)
-			return errors.New(a.tooLongAwayText())
+		err := m.renewOnce(ctx)
+		if err != nil && m.tooLongAway() {
+			run.Signal(m.refused)
+			return errors.New(m.tooLongAwayText())
 		}
 		return err
 	}, reconcile.Options{Resync: time.Minute, MinRetry: 5 * time.Second, MaxRetry: time.Minute, Timeout: 5 * time.Minute})
 }
 
-// tooLongAway reports whether the agent's certificate has been expired for longer than nodes renew it. A join token then gets a new one for the same key, and
-// the membership stays.
-func (a *agentParts) tooLongAway() bool {
-	return a.clock.Now().Sub(a.identity.Expiry()) > model.AgentGrace
+// tooLongAway reports whether the agent's certificate has been expired for longer than nodes renew it. A join token
+// then gets a new one for the same key, and the membership stays.
+func (m *membership) tooLongAway() bool {
+	return m.clock.Now().Sub(m.identity.Expiry()) > model.AgentGrace
 }
 
-func (a *agentParts) tooLongAwayText() string {
-	return fmt.Sprintf("the agent's certificate expired on %s, too long ago to be renewed: start it with a token from 'hanse token create cluster %s'; "+
-		"the site keeps its membership, its CA and its workloads", a.identity.Expiry().UTC().Format(time.DateOnly), a.member.Cluster)
+func (m *membership) tooLongAwayText() string {
+	return fmt.Sprintf("the agent's certificate expired on %s, too long ago to be renewed: "+
+		"start it with a token from 'hanse token create cluster %s'; "+
+		"the site keeps its membership, its CA and its workloads",
+		m.identity.Expiry().UTC().Format(time.DateOnly), m.member.Cluster)
 }
 
-func (a *agentParts) renewOnce(ctx context.Context) error {
-	a.certifying.Lock()
-	defer a.certifying.Unlock()
-	if err := a.certify(ctx, site.AgentKeyFile, site.AgentChainFile); err != nil {
+func (m *membership) renewOnce(ctx context.Context) error {
+	m.certifying.Lock()
+	defer m.certifying.Unlock()
+	if err := m.certify(ctx, store.AgentKeyFile, store.AgentChainFile); err != nil {
 		return err
 	}
-	return a.loadCredentials()
+	return m.loadCredentials()
 }
 
 // certify has the first node that answers certify a key of the data folder.
-func (a *agentParts) certify(ctx context.Context, keyFile, chainFile string) error {
-	// CSRFor would replace a lost key by one that the federation does not know, and a standby would get that.
-	if _, err := os.Stat(filepath.Join(a.opts.DataDir, keyFile)); err != nil {
-		return err
-	}
-	csr, err := rpc.CSRFor(filepath.Join(a.opts.DataDir, keyFile), a.opts.Cluster)
+func (m *membership) certify(ctx context.Context, keyFile, chainFile string) error {
+	key, err := m.files.ReadKey(keyFile)
 	if err != nil {
 		return err
 	}
-	signature, err := records.SignRenewal(a.signer(), csr)
+	csr, err := ca.CSR(key, m.opts.Cluster)
 	if err != nil {
 		return err
 	}
-	for _, address := range a.servers() {
+	signature, err := records.SignRenewal(m.signer(), csr)
+	if err != nil {
+		return err
+	}
+	for _, address := range m.servers() {
 		var resp *hansev1.RenewAgentResponse
-		if resp, err = a.renewAt(ctx, address, &hansev1.RenewAgentRequest{Csr: csr, Signature: signature}); err == nil {
-			return identity.SaveChain(filepath.Join(a.opts.DataDir, chainFile), resp.GetCertificates())
+		if resp, err = m.renewAt(ctx, address, &hansev1.RenewAgentRequest{Csr: csr, Signature: signature}); err == nil {
+			return m.files.WriteChain(chainFile, resp.GetCertificates())
 		}
 	}
 	return err
 }
 
-// loadCredentials has the agent use the key and certificate in its data folder.
-func (a *agentParts) loadCredentials() error {
-	return rpc.LoadCredentials(a.identity, filepath.Join(a.opts.DataDir, site.AgentKeyFile), filepath.Join(a.opts.DataDir, site.AgentChainFile))
+// loadCredentials has the agent use its stored key and certificate.
+func (m *membership) loadCredentials() error {
+	return readCredentials(m.identity, m.files, store.AgentKeyFile, store.AgentChainFile)
+}
+
+func readCredentials(into *identity.Source, files *store.Store, keyFile, chainFile string) error {
+	key, err := files.ReadKey(keyFile)
+	if err != nil {
+		return err
+	}
+	chain, err := files.ReadChain(chainFile)
+	if err != nil {
+		return err
+	}
+	return rpc.SetCredentials(into, key, chain)
 }
 
 // signer is the agent's present key.
-func (a *agentParts) signer() crypto.Signer {
-	own, _ := a.identity.Get()
+func (m *membership) signer() crypto.Signer {
+	own, _ := m.identity.Get()
 	return own.Key
 }
 
-func (a *agentParts) renewAt(ctx context.Context, address string, r *hansev1.RenewAgentRequest) (*hansev1.RenewAgentResponse, error) {
-	conn, err := a.dialNode(ctx, address)
+func (m *membership) renewAt(
+	ctx context.Context, address string, r *hansev1.RenewAgentRequest,
+) (*hansev1.RenewAgentResponse, error) {
+	conn, err := m.dialNode(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -185,13 +188,13 @@ func (a *agentParts) renewAt(ctx context.Context, address string, r *hansev1.Ren
 	return resp, nil
 }
 
-// witnesses returns the nodes that can confirm a new trust domain's bundle. They include those named at the join: a compromised node could otherwise
-// claim to be the only one.
-func (a *agentParts) witnesses() []string {
-	if len(a.opts.Servers) > 0 {
-		return a.opts.Servers
+// witnesses returns the nodes that can confirm a new trust domain's bundle. They include those named at the join: a
+// compromised node could otherwise claim to be the only one.
+func (m *membership) witnesses() []string {
+	if len(m.opts.Servers) > 0 {
+		return m.opts.Servers
 	}
-	all := slices.Concat(a.servers(), a.member.Servers)
+	all := slices.Concat(m.servers(), m.member.Servers)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -240,3 +243,10 @@ func (l *witnessLinks) shownBy(ctx context.Context, address, trustDomain string)
 	}
 	return codec.SignedBundleFromProto(resp.GetBundle())
 }
+
+// dialNode connects to a federation node as this agent.
+func (m *membership) dialNode(_ context.Context, address string) (*grpc.ClientConn, error) {
+	return rpc.Dial(address, m.identity.ClientTLS(identity.AnyNode(m.member.Federation)))
+}
+
+func (m *membership) servers() []string { return m.core.Servers(m.opts.Servers) }

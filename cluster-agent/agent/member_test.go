@@ -11,12 +11,14 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/coretest"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 func TestWitnessesAreNamedByMoreThanOneNode(t *testing.T) {
 	own := sitetest.NewPeer(t, "eu", 1)
 	s := coretest.New(t, t.TempDir(), own)
-	a := &agentParts{core: s.Core, member: sitetest.MemberOf(own)}
+	a := &membership{environment: &environment{}, core: s.Core, member: sitetest.MemberOf(own)}
 	v := sitetest.View(t, own)
 	v.Nodes = map[string]model.Node{"n1": {Name: "n1", Region: "eu", GRPCAddress: "n1:1", RESTAddress: "n1:2", RaftAddress: "n1:3", GossipAddress: "n1:4"}}
 	s.State(v.Proto(false))
@@ -30,18 +32,19 @@ func TestWitnessesAreNamedByMoreThanOneNode(t *testing.T) {
 }
 
 func TestAMembersFolder(t *testing.T) {
-	dir := t.TempDir()
-	if _, err := loadMember(dir, "eu"); !errors.Is(err, fs.ErrNotExist) {
+	files := fixture.Must(store.Open(t.TempDir()))
+	if _, err := loadMember(files, Config{Cluster: "eu"}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an empty folder: %v", err)
 	}
 	m := model.Membership{Federation: "example.org", Cluster: "eu", TrustDomain: "eu.example.org", Incarnation: 3, Region: "eu", Servers: []string{"a:1"}}
-	if err := saveMember(dir, m); err != nil {
+	if err := files.WriteJSON(store.MemberFile, m); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := loadMember(dir, "eu"); err != nil || !reflect.DeepEqual(got, m) {
+	if got, err := loadMember(files, Config{Cluster: "eu"}); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if _, err := loadMember(dir, "us"); err == nil || !strings.Contains(err.Error(), `belongs to cluster "eu"`) {
+	_, err := loadMember(files, Config{Cluster: "us"})
+	if err == nil || !strings.Contains(err.Error(), `belongs to cluster "eu"`) {
 		t.Errorf("another cluster's folder: %v", err)
 	}
 }

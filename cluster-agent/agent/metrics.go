@@ -19,10 +19,11 @@ func (a *agentParts) measure() {
 	a.measureGateways()
 	a.registry.MustRegister(foreignMetrics{a.core.ForeignStatus, a.clock.Now})
 	a.registry.MustRegister(shiftMetrics(a.core.Shifts))
-	a.measureCA()
+	a.authority.measure(a.registry)
 	measureCalls(a.registry, a.calls)
-	a.acceptance = newAcceptance(a.registry)
-	process.Gauge(a.registry, "configuration_lag_seconds", "how long the slowest connected Envoy has been behind the latest configuration; 0 when all are current", a.longestBehind)
+	process.Gauge(a.registry, "configuration_lag_seconds",
+		"how long the slowest connected Envoy has been behind the latest configuration; 0 when all are current",
+		a.serving.longestBehind)
 	process.Gauge(a.registry, "nacks", "configurations currently rejected by this site's Envoys", func() float64 {
 		n := 0
 		for _, p := range a.site.Proxies() {

@@ -16,20 +16,21 @@ func newAcceptance(r prometheus.Registerer) prometheus.Histogram {
 	return h
 }
 
-// accepted notes which configuration a workload's Envoy has, and measures how long it took to follow a change, once it has caught up.
-func (a *agentParts) accepted(workload, before, now string) {
-	a.publisher.Accepted(workload, now)
-	if took := a.publisher.Behind(workload, before); took > 0 && a.publisher.Newest(workload, now) {
-		a.acceptance.Observe(took.Seconds())
+// accepted notes which configuration a workload's Envoy has, and measures how long it took to follow a change, once it
+// has caught up.
+func (v *serving) accepted(workload, before, now string) {
+	v.publisher.Accepted(workload, now)
+	if took := v.publisher.Behind(workload, before); took > 0 && v.publisher.Newest(workload, now) {
+		v.acceptance.Observe(took.Seconds())
 	}
 }
 
 // longestBehind returns the seconds for which the last Envoy has been behind.
-func (a *agentParts) longestBehind() float64 {
+func (v *serving) longestBehind() float64 {
 	var longest time.Duration
-	for _, r := range a.site.Reports() {
+	for _, r := range v.site.Reports() {
 		if r.Connected && r.Acknowledged != nil {
-			longest = max(longest, a.publisher.Behind(r.Workload, *r.Acknowledged))
+			longest = max(longest, v.publisher.Behind(r.Workload, *r.Acknowledged))
 		}
 	}
 	return longest.Seconds()

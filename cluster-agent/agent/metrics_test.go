@@ -43,7 +43,7 @@ func TestGatewayMetrics(t *testing.T) {
 // The expiry covers the agent's own certificate too, which is always below a quarter of a long --svid-ttl.
 func TestCertificateLifeIsAtMostTheAgentsOwn(t *testing.T) {
 	for ttl, want := range map[time.Duration]time.Duration{time.Hour: time.Hour, 365 * 24 * time.Hour: siteIdentityTTL} {
-		if got := (&agentParts{opts: Config{SVIDTTL: ttl}}).certificateLife(); got != want.Seconds() {
+		if got := testParts(Config{DataDir: t.TempDir(), SVIDTTL: ttl}).certificateLife(); got != want.Seconds() {
 			t.Errorf("--svid-ttl %s: got %v s, want %s", ttl, got, want)
 		}
 	}

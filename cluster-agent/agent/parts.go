@@ -5,20 +5,19 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"log/slog"
 	"net"
-	"path/filepath"
-	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
 	"github.com/hanse-mesh/hanse/cluster-agent/meshclient"
+	"github.com/hanse-mesh/hanse/cluster-agent/outlier"
 	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/probe"
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
@@ -27,80 +26,92 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/cluster-agent/taps"
 	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
-	"github.com/hanse-mesh/hanse/gateway/publish"
-	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
-	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/connect"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/foreign"
-	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/oidc"
 	"github.com/hanse-mesh/hanse/trust/records"
-	"github.com/hanse-mesh/hanse/trust/rpc"
 	"github.com/hanse-mesh/hanse/trust/witness"
 )
 
-// agentParts holds the parts of a site's agent.
+// agentParts connects the parts of a site's agent, and runs them in its present role. No part refers back to it.
 type agentParts struct {
-	opts     Config
-	clock    clock.Clock
-	logger   *slog.Logger
+	*environment
 	registry *process.Registry
-	// known holds all problems of the agent and its site.
-	known *problems.Registry
-
-	// member and identity are the agent's membership and certificate in the federation.
-	member   model.Membership
-	identity *identity.Source
-	// instance is a random id of this process, as others may run as the same cluster's agent.
-	instance string
-	// siteCA is the site's CA, siteIdentity the agent's certificate from it.
-	siteCA       *ca.WorkloadSigner
-	siteIdentity *identity.Source
-	rotator      *rotation.Rotator
-	lastBackup   atomic.Pointer[backupRecord]
-	// invalidToken is a signal that an Envoy has rejected a user's token.
-	invalidToken chan struct{}
-
-	core       *site.Core
-	site       *proxies.Site
-	svids      *proxies.SVIDs
-	calls      *calls.Book
-	taps       *taps.Taps
-	acceptance prometheus.Histogram
-	siteServer *rpc.Server
-	cache      *serve.Cache
-	publisher  *publish.Publisher
-	uplink     *uplink.Uplink
-	prober     *probe.Prober
-	witness    *witness.Witness
-	// ingressProber is separate from prober, so that slow ingresses cannot delay the verdicts on gateways.
-	ingressProber *probe.Prober
-	// kube is nil at a site that is no Kubernetes cluster.
-	kube *kube.Cluster
-	// pair is nil in Kubernetes. interim is true while it lets a standby serve its copy, without a session with the federation.
+	// kube is nil at a VM site, pair in Kubernetes, and webhook without sidecar injection.
+	kube    *kube.Cluster
 	pair    *pair.Pair
-	interim bool
-	// webhook is nil without sidecar injection.
 	webhook *webhook.Server
 
-	// waiting is what the agent waits for until it is assembled; standby is true while it waits because another agent is active.
-	waiting   atomic.Pointer[string]
+	// These are set by becomeMember.
+	membership *membership
+	member     model.Membership
+
+	// These are set by openSite.
+	authority *authority
+	site      *proxies.Site
+	calls     *calls.Book
+	taps      *taps.Taps
+
+	// These are set by assemble.
+	core        *site.Core
+	serving     *serving
+	revocations *revocations
+	queries     *queries
+	backups     *backups
+	uplink      *uplink.Uplink
+	witness     *witness.Witness
+	prober      *probe.Prober
+	// ingressProber is separate from prober, so that slow ingresses cannot delay the verdicts on gateways.
+	ingressProber *probe.Prober
+	// instance is a random id of this process, as others may run as the same cluster's agent.
+	instance string
+
+	// invalidToken is a signal that an Envoy has rejected a user's token.
+	invalidToken chan struct{}
+	// interim is true while the pair lets a standby serve its copy, without a session with the federation.
+	interim bool
+	// standby is true while the agent waits because another one is active.
 	standby   atomic.Bool
 	assembled atomic.Bool
-	// refused gets a signal when the federation answers that this cluster is no member.
-	refused chan struct{}
-	// held is this cluster as the federation holds it. keyOrdered gets a signal when that asks for another key.
-	held       atomic.Pointer[model.Cluster]
-	keyOrdered chan struct{}
-	// rejected has the error of each cluster whose last list of revocations was rejected.
-	rejected sync.Map
-	// certifying is held while the agent's certificate or its key is replaced.
-	certifying sync.Mutex
+}
+
+// openSite loads or creates the site's CA and its registry. The closures refer to parts that are made later.
+func (a *agentParts) openSite(ctx context.Context) error {
+	copies := a.replication()
+	a.authority = &authority{
+		environment: a.environment, member: a.member, copies: copies,
+		enrolled: func(c model.WorkloadCertificate) bool { return a.site.IsEnrolled(c) },
+	}
+	err := a.authority.open(ctx)
+	if err != nil {
+		return err
+	}
+	began := a.clock.Now()
+	a.calls = calls.New(calls.Config{
+		Cluster: a.member.Cluster, TrustDomain: a.member.TrustDomain, Began: began,
+		Passed:       func() time.Duration { return a.clock.Now().Sub(began) },
+		Open:         func(see func(model.Workload, []model.OpenCalls, bool)) { a.site.OpenCalls(see) },
+		InvalidToken: func() { run.Signal(a.invalidToken) },
+	})
+	a.assembleTaps()
+	a.site, err = proxies.New(proxies.Config{
+		Store: a.files, Standby: copies.standby(), Secrets: copies.secrets(),
+		TrustDomain: a.member.TrustDomain, Cluster: a.member.Cluster, Federation: a.member.Federation,
+		Signer: a.authority.siteCA, Peer: a.authority.workloadPeer,
+		Verify: a.authority.verifyWorkload, Outdated: a.authority.outdated,
+		Pods: a.pods(), Network: a.network(), Machines: a.machines(),
+		SVIDTTL: a.opts.SVIDTTL, WithdrawTTL: a.opts.WithdrawTTL, Declarable: a.opts.Declarable,
+		Region: a.opts.Region, Address: a.opts.Address,
+		Clock: a.clock, Logger: a.logger, Problems: a.source("workloads", model.ProblemControllerDegraded, ""),
+		Calls: a.takeCalls, Tapped: a.taps.Take,
+		Accepted:  func(workload, before, now string) { a.serving.accepted(workload, before, now) },
+		Outliers:  func() ([]policy.TrafficPolicy, []outlier.Pod) { return a.core.Outliers(), a.core.InjectedPods() },
+		EjectPods: func(v map[string]outlier.Verdict) { a.core.EjectPods(v) },
+	})
+	return err
 }
 
 // assemble makes and connects the parts. State on disk is loaded before anything runs.
@@ -110,26 +121,21 @@ func (a *agentParts) assemble(ctx context.Context) error {
 		sources = append(sources, site.FromKubernetes)
 	}
 	a.core = site.New(site.Config{
-		Member: a.member, Sources: sources, Disk: site.Folder(a.opts.DataDir), Clock: a.clock, Logger: a.logger,
+		Member: a.member, Sources: sources, Disk: a.files, Clock: a.clock, Logger: a.logger,
 		SystemRoots: snapshot.SystemRoots(systemRoots(rootFiles())), TrustConfirmations: a.opts.TrustConfirmations,
 	})
 	if err := a.core.Load(); err != nil {
 		return err
 	}
-	if err := a.assembleUplink(); err != nil {
-		return err
-	}
+	a.assembleServing()
+	a.assembleUplink()
 	if err := a.assembleRotator(ctx); err != nil {
 		return err
 	}
-	links := &witnessLinks{dial: a.dialNode, open: map[string]*grpc.ClientConn{}}
-	a.witness = witness.New(witness.Config{
-		Servers: a.witnesses, Member: a.core.IsMember, Shown: links.shownBy, Rest: links.close, Introduce: a.core.Introduce, Logger: a.logger,
-	})
-	a.assembleServing()
-	a.prober = probe.New(probe.Config{Dial: dialGateway, DialSmall: dialSmall, Proxies: connect.FromEnvironment, Greet: a.greetGateway, Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger})
-	a.ingressProber = probe.NewForIngresses(a.clock, a.logger)
-	a.core.Connect(site.Outside{Uplink: a.uplink, Prober: a.prober, IngressProber: a.ingressProber, Publisher: a.publisher, Witness: a.witness, Status: a.siteStatus, Report: a.report, Authorities: a.followAuthorities, Member: a.followMember})
+	a.backups = &backups{
+		environment: a.environment, membership: a.membership, authority: a.authority, core: a.core, site: a.site,
+	}
+	a.connectCore()
 	a.deriveProblems()
 	a.measure()
 	if a.kube != nil {
@@ -138,21 +144,78 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	return nil
 }
 
-// assembleUplink makes the session with the federation.
-func (a *agentParts) assembleUplink() error {
+func (a *agentParts) assembleServing() {
+	a.serving = &serving{environment: a.environment, authority: a.authority, core: a.core, site: a.site}
+	a.serving.assemble(a.registry)
+}
+
+// assembleUplink makes the session with the federation, and the parts that handle its messages.
+func (a *agentParts) assembleUplink() {
 	var random [16]byte
-	if _, err := rand.Read(random[:]); err != nil {
-		return err
-	}
+	_, _ = rand.Read(random[:]) // It never fails.
 	a.instance = hex.EncodeToString(random[:])
+	a.revocations = &revocations{
+		member: a.member, clock: a.clock, core: a.core, site: a.site, current: a.serving.publisher.Current,
+	}
+	a.queries = &queries{
+		environment: a.environment, instance: a.instance, membership: a.membership, authority: a.authority,
+		serving: a.serving, revocations: a.revocations,
+		core: a.core, site: a.site, calls: a.calls, taps: a.taps, kube: a.kube,
+		revoke: func(r model.RevokeRequest) (model.Revoked, error) { return a.admin().revokeAndCount(r) },
+	}
 	a.uplink = uplink.New(uplink.Config{
 		Cluster: a.member.Cluster, Instance: a.instance, AgentVersion: process.Version,
-		Servers: a.servers, Dial: a.dialNode,
-		Sign:   func(r model.Record) (model.SignedRecord, error) { return records.Sign(a.signer(), r) },
-		Epochs: epochFileStore{filepath.Join(a.opts.DataDir, site.EpochFile)}, Handler: a.core, Answer: a.answer, Clock: a.clock, Logger: a.logger,
-		Refused: func() { run.Signal(a.refused) }, Known: a.core.StateIndex, Revocations: a.takeRevocations, Outdated: a.withheld,
+		Servers: a.membership.servers, Dial: a.membership.dialNode, Epochs: a.files,
+		Handler: a.core, Known: a.core.StateIndex, Answer: a.queries.answer, Revocations: a.revocations.takeRevocations,
+		Outdated: a.withheld, Clock: a.clock, Logger: a.logger,
+		Sign:    func(r model.Record) (model.SignedRecord, error) { return records.Sign(a.membership.signer(), r) },
+		Refused: func() { run.Signal(a.membership.refused) },
 	})
-	return nil
+	a.membership.core = a.core
+	a.membership.uplink = a.uplink
+}
+
+func (a *agentParts) federation() policyFederation {
+	return policyFederation{membership: a.membership, core: a.core, uplink: a.uplink}
+}
+
+// assembleRotator puts the site's CA into force.
+func (a *agentParts) assembleRotator(ctx context.Context) error {
+	rotated := &rotatedSite{authority: a.authority, policyFederation: a.federation(), site: a.site}
+	a.authority.rotator = rotation.New(rotation.Config{
+		Member: a.member, Site: rotated, Signer: a.authority.siteCA, Upstream: a.opts.Upstream,
+		Every: a.opts.CARotation, TTL: a.opts.SVIDTTL, Clock: a.clock, Logger: a.logger,
+	})
+	return a.authority.rotator.Step(ctx)
+}
+
+// connectCore makes the witness and the probers, and gives the core all its outputs.
+func (a *agentParts) connectCore() {
+	links := &witnessLinks{dial: a.membership.dialNode, open: map[string]*grpc.ClientConn{}}
+	a.witness = witness.New(witness.Config{
+		Servers: a.membership.witnesses, Member: a.core.IsMember, Shown: links.shownBy, Rest: links.close,
+		Introduce: a.core.Introduce, Logger: a.logger,
+	})
+	gateways := &greeter{authority: a.authority, core: a.core}
+	a.prober = probe.New(probe.Config{
+		Dial: dialGateway, DialSmall: dialSmall, Proxies: connect.FromEnvironment, Greet: gateways.greetGateway,
+		Resolver: net.DefaultResolver, Clock: a.clock, Logger: a.logger,
+	})
+	a.ingressProber = probe.NewForIngresses(a.clock, a.logger)
+	a.core.Connect(site.Outside{
+		Uplink: a.uplink, Prober: a.prober, IngressProber: a.ingressProber, Publisher: a.serving.publisher,
+		Witness: a.witness, Status: a.siteStatus, Report: a.report,
+		Authorities: a.membership.followAuthorities, Member: a.followMember,
+	})
+}
+
+// followMember takes this cluster as the federation holds it.
+func (a *agentParts) followMember(held model.Cluster) {
+	if a.pair != nil {
+		a.pair.Observe(held.AgentLease)
+	}
+	a.membership.follow(held)
+	a.authority.rotator.Wake()
 }
 
 // assembleTaps makes the site's taps. The site and the publisher exist by the time of the first query.
@@ -162,17 +225,10 @@ func (a *agentParts) assembleTaps() {
 		Order: func(workload string, o model.TapOrder) uint32 { return a.site.OrderTap(workload, o) },
 		Site: func() (snapshot.Inputs, *snapshot.Snapshot) {
 			in, _ := a.core.Inputs()
-			return in, a.publisher.Current()
+			return in, a.serving.publisher.Current()
 		},
 	})
 }
-
-// dialNode connects to a federation node as this agent.
-func (a *agentParts) dialNode(_ context.Context, address string) (*grpc.ClientConn, error) {
-	return rpc.Dial(address, a.identity.ClientTLS(identity.AnyNode(a.member.Federation)))
-}
-
-func (a *agentParts) servers() []string { return a.core.Servers(a.opts.Servers) }
 
 // runSource feeds the core from the site's sources.
 func (a *agentParts) runSource(ctx context.Context) error {
@@ -194,7 +250,7 @@ func (a *agentParts) runSource(ctx context.Context) error {
 		func(ctx context.Context) error {
 			return a.witness.Run(ctx, a.source("witness", model.ProblemControllerFailing, ""))
 		},
-		a.tellProblems,
+		a.serving.tellProblems,
 		a.followKeys,
 		func(ctx context.Context) error { return foreign.Follow(ctx, a.clock, a.core) },
 	}
@@ -211,8 +267,8 @@ func (a *agentParts) followKeys(ctx context.Context) error {
 
 // dialService connects to a service of the mesh as this agent.
 func (a *agentParts) dialService(ctx context.Context, address string) (net.Conn, error) {
-	known := a.publisher.Current()
-	own, err := a.siteCertificate()
+	known := a.serving.publisher.Current()
+	own, err := a.authority.siteCertificate()
 	if known == nil || err != nil {
 		return nil, oidc.ErrStarting
 	}

@@ -21,10 +21,12 @@ import (
 
 func TestAnAgentTakesNoOtherAgentForANode(t *testing.T) {
 	domain := identitytest.NewDomain("acme")
-	a := &agentParts{member: model.Membership{Federation: "acme"}}
+	a := &membership{member: model.Membership{Federation: "acme"}}
 	a.identity = domain.Source(t, model.AgentID("acme", "eu"))
 	for purpose, dial := range map[string]func(string){
-		"session": func(address string) { identitytest.Connect(t, fixture.Must(a.dialNode(t.Context(), address))) },
+		"session": func(address string) {
+			identitytest.Connect(t, fixture.Must(a.dialNode(t.Context(), address)))
+		},
 		"lease": func(address string) {
 			_, _ = askForLease(t.Context(), []string{address}, a.identity, "acme", &hansev1.SwapAgentLeaseRequest{})
 		},
@@ -39,9 +41,9 @@ func TestAnAgentTakesNoOtherAgentForANode(t *testing.T) {
 
 // callerAs returns the context of a gRPC request whose client has a workload's certificate for a new key.
 func (a *agentParts) callerAs(t *testing.T, workload string) context.Context {
-	id := model.WorkloadID(a.siteIdentity.ID().TrustDomain().Name(), "shop", "web")
+	id := model.WorkloadID(a.authority.siteIdentity.ID().TrustDomain().Name(), "shop", "web")
 	claimed := model.WorkloadCertificate{Workload: workload, SPIFFEID: id}
-	chain, _, err := a.siteCA.Issue(fixture.CSR(fixture.Key()), claimed, time.Hour)
+	chain, _, err := a.authority.siteCA.Issue(fixture.CSR(fixture.Key()), claimed, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,13 +54,13 @@ func (a *agentParts) callerAs(t *testing.T, workload string) context.Context {
 func TestACompromisedCACertifiesNoUnknownKey(t *testing.T) {
 	a := assembleRecorded(t, recorded.All(t)[0])
 	caller := a.callerAs(t, "web-eu")
-	if _, err := a.workloadPeer(caller); err != nil {
+	if _, err := a.authority.workloadPeer(caller); err != nil {
 		t.Fatalf("before the compromise: %v", err)
 	}
-	keys := fixture.Must(a.siteCA.Keyring().Begin(model.CAPublishing, a.clock.Now()))
+	keys := fixture.Must(a.authority.siteCA.Keyring().Begin(model.CAPublishing, a.clock.Now()))
 	keys.Active.Compromised = true
-	a.siteCA.Set(ca.Keyring{Active: keys.Next, Former: []ca.Key{keys.Active}})
-	if _, err := a.workloadPeer(caller); err == nil || !strings.Contains(err.Error(), "not enrolled") {
+	a.authority.siteCA.Set(ca.Keyring{Active: keys.Next, Former: []ca.Key{keys.Active}})
+	if _, err := a.authority.workloadPeer(caller); err == nil || !strings.Contains(err.Error(), "not enrolled") {
 		t.Errorf("after the compromise: %v", err)
 	}
 }
@@ -67,7 +69,7 @@ func TestARevokedWorkloadGetsNoConfiguration(t *testing.T) {
 	a := assembleRecorded(t, recorded.All(t)[0])
 	caller := a.callerAs(t, "web-eu")
 	fixture.Must(a.site.Revoke(model.RevokeRequest{Workload: "web-eu"}))
-	if _, err := a.classOf(caller); err == nil || !strings.Contains(err.Error(), "was revoked") {
+	if _, err := a.serving.classOf(caller); err == nil || !strings.Contains(err.Error(), "was revoked") {
 		t.Errorf("after the revocation: %v", err)
 	}
 }

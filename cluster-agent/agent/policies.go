@@ -8,11 +8,17 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
 	"github.com/hanse-mesh/hanse/trust/records"
 )
 
 // policyFederation brings a Kubernetes cluster's policies to the node with which the agent has its session.
-type policyFederation struct{ *agentParts }
+type policyFederation struct {
+	membership *membership
+	core       *site.Core
+	uplink     *uplink.Uplink
+}
 
 // ApplyObjects signs the objects and sends them.
 func (f policyFederation) ApplyObjects(ctx context.Context, objects model.PolicyObjects) (out model.PolicyObjectsApplied, err error) {
@@ -20,12 +26,12 @@ func (f policyFederation) ApplyObjects(ctx context.Context, objects model.Policy
 	if err != nil {
 		return out, err
 	}
-	objects.Local = f.member.LocalPolicies
+	objects.Local = f.membership.member.LocalPolicies
 	text, err := json.Marshal(objects)
 	if err != nil {
 		return out, err
 	}
-	signature, err := records.SignObjects(f.signer(), text)
+	signature, err := records.SignObjects(f.membership.signer(), text)
 	if err != nil {
 		return out, err
 	}
@@ -46,7 +52,7 @@ func (f policyFederation) scope() webhook.Scope {
 		defer mu.Unlock()
 		_, err := f.uplink.Client()
 		if err == nil && last.Index < max(1, f.StateIndex()) {
-			last, err = f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.member.Cluster})
+			last, err = f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.membership.member.Cluster})
 		}
 		return last.Scope, err
 	}

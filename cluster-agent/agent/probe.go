@@ -5,13 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"syscall"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/probe"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
 )
 
 // maxProbeResponses bounds the bytes that are read from one connection.
@@ -39,10 +38,18 @@ func dialSmall(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", to.String())
 }
 
-// greetGateway probes a gateway over an open connection: a mutual TLS handshake, as calls make it, and an HTTP request, whose answer proves that the
-// gateway has accepted this side's certificate, too.
-func (a *agentParts) greetGateway(ctx context.Context, raw net.Conn, sni string, cluster model.ClusterName) (probe.Repeat, error) {
-	config, err := a.probeTLS(sni, cluster)
+// greeter makes the handshakes and requests of gateway probes.
+type greeter struct {
+	authority *authority
+	core      *site.Core
+}
+
+// greetGateway probes a gateway over an open connection: a mutual TLS handshake, as calls make it, and an HTTP request,
+// whose answer proves that the gateway has accepted this side's certificate, too.
+func (g *greeter) greetGateway(
+	ctx context.Context, raw net.Conn, sni string, cluster model.ClusterName,
+) (probe.Repeat, error) {
+	config, err := g.probeTLS(sni, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -66,22 +73,14 @@ func (a *agentParts) greetGateway(ctx context.Context, raw net.Conn, sni string,
 	return request, request(ctx)
 }
 
-// siteCertificate returns the certificate that the agent presents to Envoys.
-func (a *agentParts) siteCertificate() (tls.Certificate, error) {
-	own, ok := a.siteIdentity.Get()
-	if !ok {
-		return tls.Certificate{}, errors.New("the agent has no site certificate")
-	}
-	return tls.Certificate{Certificate: slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now())), PrivateKey: own.Key}, nil
-}
-
-// probeTLS returns a TLS configuration that accepts only the identity of the cluster's gateways, verified by the bundle that this site accepts.
-func (a *agentParts) probeTLS(sni string, cluster model.ClusterName) (*tls.Config, error) {
-	bundle, want, err := a.core.GatewayIdentity(cluster)
+// probeTLS returns a TLS configuration that accepts only the identity of the cluster's gateways, verified by the bundle
+// that this site accepts.
+func (g *greeter) probeTLS(sni string, cluster model.ClusterName) (*tls.Config, error) {
+	bundle, want, err := g.core.GatewayIdentity(cluster)
 	if err != nil {
 		return nil, err
 	}
-	own, err := a.siteCertificate()
+	own, err := g.authority.siteCertificate()
 	if err != nil {
 		return nil, err
 	}

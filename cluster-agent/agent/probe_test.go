@@ -48,7 +48,12 @@ func TestAProbeWantsTheGatewaysOwnAnswer(t *testing.T) {
 	if err := s.Introduce(us.Bundle(t), true, false); err != nil {
 		t.Fatal(err)
 	}
-	a := &agentParts{core: s.Core, clock: clock.Real{}, siteCA: &ca.WorkloadSigner{Authority: own.Authority}, siteIdentity: identity.NewSource(clock.Real{})}
+	a := &authority{
+		environment:  &environment{clock: clock.Real{}},
+		siteCA:       &ca.WorkloadSigner{Authority: own.Authority},
+		siteIdentity: identity.NewSource(clock.Real{}),
+	}
+	g := &greeter{authority: a, core: s.Core}
 	mine := certificateOf(t, own, model.AgentServiceAccount)
 	if err := rpc.SetCredentials(a.siteIdentity, mine.PrivateKey.(crypto.Signer), mine.Certificate); err != nil {
 		t.Fatal(err)
@@ -81,7 +86,7 @@ func TestAProbeWantsTheGatewaysOwnAnswer(t *testing.T) {
 				ctx, cancel = context.WithTimeout(ctx, 3*time.Second) // The handshake must end before this.
 				defer cancel()
 			}
-			_, err = a.greetGateway(ctx, conn, "gateway.us.example.org", c.cluster)
+			_, err = g.greetGateway(ctx, conn, "gateway.us.example.org", c.cluster)
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("%v, want %q", err, c.want)
 			}

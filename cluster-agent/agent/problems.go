@@ -10,36 +10,29 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 )
 
-// source returns the place where one of the agent's own loops reports.
-func (a *agentParts) source(name string, code model.ProblemCode, effect string) *problems.Source {
-	return a.known.Source(name, model.SiteProblem{Code: code, Subject: model.ControllerSubject(model.ClusterName(a.opts.Cluster), name), Text: effect})
-}
-
 // deriveProblems registers the parts whose problems follow from their state.
 func (a *agentParts) deriveProblems() {
-	a.known.Derive("snapshot", func() []model.SiteProblem { return siteProblems(a.publisher.Current()) })
-	a.known.Derive("fences", a.fenceProblems)
-	a.known.Derive("stranded", a.strandedProblems)
+	a.known.Derive("snapshot", func() []model.SiteProblem { return siteProblems(a.serving.publisher.Current()) })
+	a.known.Derive("fences", a.serving.fenceProblems)
+	a.known.Derive("stranded", a.serving.strandedProblems)
 	a.known.Derive("claims", a.site.Doubts)
 	a.known.Derive("proxies", a.site.Troubles)
 	a.known.Derive("exports", a.uplink.Problems)
-	a.known.Derive("revocations", a.revocationProblems)
+	a.known.Derive("revocations", a.revocations.revocationProblems)
 	a.known.Derive("disk", a.diskProblems)
 	if a.opts.MemoryWarnings != nil {
 		a.known.Source("memory", model.SiteProblem{Code: model.ProblemMemoryLow, Subject: model.ClusterSubject(a.member.Cluster)}).DeriveText(a.opts.MemoryWarnings)
 	}
-	a.known.Derive("ca", a.rotator.Problems)
+	a.known.Derive("ca", a.authority.rotator.Problems)
 	if a.kube == nil {
-		a.loadBackupRecord()
-		a.known.Derive("backup", a.backupProblems)
+		a.backups.loadRecord()
+		a.known.Derive("backup", a.backups.backupProblems)
 	}
 	if a.pair != nil {
 		a.known.Derive("standby", a.pairProblems)
-		a.known.Derive("files", a.damageProblems)
 	}
 }
 
@@ -90,31 +83,34 @@ func siteProblems(s *snapshot.Snapshot) []model.SiteProblem {
 }
 
 // tellProblems reports what each proxy's configuration lacks, every second: to the proxy, and to the registry.
-func (a *agentParts) tellProblems(ctx context.Context) error {
-	to := a.source("xds", model.ProblemControllerFailing, "")
-	// clean is the publisher's revision in the last pass, if that found no problem. Until there is another, no pass would find one.
+func (v *serving) tellProblems(ctx context.Context) error {
+	to := v.source("xds", model.ProblemControllerFailing, "")
+	// clean is the publisher's revision in the last pass, if that found no problem. Until there is another, no pass
+	// would find one.
 	var clean uint64
 	return reconcile.Run(ctx, to, func(context.Context) error {
-		revision := a.publisher.Revision()
+		revision := v.publisher.Revision()
 		if revision == clean {
 			return nil
 		}
 		clean = revision
 		var all []model.SiteProblem
-		s := a.publisher.Current()
-		for _, p := range a.site.Proxies() {
+		s := v.publisher.Current()
+		for _, p := range v.site.Proxies() {
 			var texts []string
 			if w := s.Workload(p.Workload); w != nil {
 				texts = model.ProblemTexts(w.Problems)
 			}
-			for _, x := range a.publisher.Problems(p.Workload) {
+			for _, x := range v.publisher.Problems(p.Workload) {
 				texts = append(texts, x.Subject+": "+x.Reason)
-				// A proxy that starts or drains may lack its pod or Service, and an ingress without its Gateway is reported as not ready.
+				// A proxy that starts or drains may lack its pod or Service, and an ingress without its Gateway is
+				// reported as not ready.
 				if !p.Passing && !p.Draining && x.Subject != "ingress" {
-					all = append(all, omitted(a.member.Cluster, p.Workload, x))
+					all = append(all, omitted(model.ClusterName(v.opts.Cluster), p.Workload, x))
 				}
 			}
-			if a.site.SendProblems(p.Workload, texts); len(texts) > 0 {
+			v.site.SendProblems(p.Workload, texts)
+			if len(texts) > 0 {
 				clean = 0
 			}
 		}

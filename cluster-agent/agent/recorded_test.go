@@ -2,7 +2,6 @@ package agent
 
 import (
 	"encoding/json"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
-	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/recorded"
 )
@@ -54,13 +52,11 @@ func TestAReleasesAgentStartsWithAllItsData(t *testing.T) {
 // assembleRecorded does what an agent does at its start until it talks to others, at the time of the recording.
 func assembleRecorded(t *testing.T, r recorded.Recording) *agentParts {
 	t.Helper()
-	a := &agentParts{
-		opts: Config{
-			DataDir: r.Open(t, recorded.Agent), Cluster: "eu", Region: "eu", Address: "127.1.0.2:7710", SVIDTTL: 24 * time.Hour,
-			WithdrawTTL: 10 * time.Second, Declarable: []string{"shop"},
-		},
-		clock: clock.Real{Offset: time.Until(r.At)}, logger: slog.New(slog.DiscardHandler), known: problems.Standalone(clock.Real{}).Registry(), registry: process.NewRegistry(), refused: make(chan struct{}, 1),
-	}
+	a := testParts(Config{
+		DataDir: r.Open(t, recorded.Agent), Cluster: "eu", Region: "eu", Address: "127.1.0.2:7710",
+		SVIDTTL: 24 * time.Hour, WithdrawTTL: 10 * time.Second, Declarable: []string{"shop"},
+		Clock: clock.Real{Offset: time.Until(r.At)},
+	})
 	if err := process.OpenDataDir(a.opts.DataDir); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -20,29 +23,43 @@ const (
 	revocationsPoll = 10 * time.Millisecond
 )
 
+// revocations receives the members' lists of revoked workloads.
+type revocations struct {
+	member model.Membership
+	clock  clock.Clock
+	core   *site.Core
+	site   *proxies.Site
+	// current returns the published snapshot, or nil.
+	current func() *snapshot.Snapshot
+
+	// rejected has the error of each cluster whose last list was rejected.
+	rejected sync.Map
+}
+
 // takeRevocations takes the revocation records of a member from a node.
-func (a *agentParts) takeRevocations(b model.Batch) {
-	own, err := a.core.TakeRevocations(b)
+func (r *revocations) takeRevocations(b model.Batch) {
+	own, err := r.core.TakeRevocations(b)
 	for _, list := range own {
-		err = errors.Join(err, a.site.Recall(list))
+		err = errors.Join(err, r.site.Recall(list))
 	}
 	if err == nil {
-		a.rejected.Delete(b.Origin)
+		r.rejected.Delete(b.Origin)
 	} else {
-		a.rejected.Store(b.Origin, err)
+		r.rejected.Store(b.Origin, err)
 	}
 }
 
 // revocationProblems reports the members whose last list was rejected, and forgets clusters that have left.
-func (a *agentParts) revocationProblems() (out []model.SiteProblem) {
-	inputs := sync.OnceValues(a.core.Inputs)
-	for cluster, err := range a.rejected.Range {
+func (r *revocations) revocationProblems() (out []model.SiteProblem) {
+	inputs := sync.OnceValues(r.core.Inputs)
+	for cluster, err := range r.rejected.Range {
 		if in, known := inputs(); known && in.Members[cluster.(model.ClusterName)].Name == "" {
-			a.rejected.Delete(cluster)
+			r.rejected.Delete(cluster)
 		} else if known {
 			out = append(out, model.SiteProblem{
-				Code: model.ProblemControllerDegraded, Subject: model.ControllerSubject(a.member.Cluster, "revocations"),
-				Text: fmt.Sprintf("the revocations of cluster %s are rejected, and the previous ones stay in force: %v", cluster, err),
+				Code:    model.ProblemControllerDegraded,
+				Subject: model.ControllerSubject(r.member.Cluster, "revocations"),
+				Text:    fmt.Sprintf("the revocations of cluster %s are rejected, and the previous ones stay in force: %v", cluster, err),
 			})
 		}
 	}
@@ -50,28 +67,31 @@ func (a *agentParts) revocationProblems() (out []model.SiteProblem) {
 }
 
 // revocationsHeld answers model.QueryRevocations.
-func (a *agentParts) revocationsHeld(ctx context.Context, q model.RevocationsRequest) model.RevocationsHeld {
+func (r *revocations) revocationsHeld(ctx context.Context, q model.RevocationsRequest) model.RevocationsHeld {
 	ctx, cancel := context.WithTimeout(ctx, revocationsWait)
 	defer cancel()
-	for a.core.RevocationsOf(q.Cluster) < q.Number && clock.Sleep(ctx, a.clock, revocationsPoll) == nil {
+	for r.core.RevocationsOf(q.Cluster) < q.Number && clock.Sleep(ctx, r.clock, revocationsPoll) == nil {
 	}
-	held := model.RevocationsHeld{Number: a.core.RevocationsOf(q.Cluster), Sessions: a.sessionsEndedBy(q.Cluster), Streams: true}
+	held := model.RevocationsHeld{
+		Number: r.core.RevocationsOf(q.Cluster), Sessions: r.sessionsEndedBy(q.Cluster), Streams: true,
+	}
 	if q.Number > 0 {
 		// The response acknowledges the list.
-		a.core.Save()
+		r.core.Save()
 	}
 	return held
 }
 
-// sessionsEndedBy returns an upper bound of the TCP sessions of this site's callers that a revocation in a cluster closes.
-func (a *agentParts) sessionsEndedBy(cluster model.ClusterName) uint64 {
-	s := a.publisher.Current()
+// sessionsEndedBy returns an upper bound of the TCP sessions of this site's callers that a revocation in a cluster
+// closes.
+func (r *revocations) sessionsEndedBy(cluster model.ClusterName) uint64 {
+	s := r.current()
 	if s == nil {
 		return 0
 	}
 	var all []model.OpenCalls
-	a.site.OpenCalls(func(_ model.Workload, open []model.OpenCalls, _ bool) { all = append(all, open...) })
-	return a.core.SessionsEndedBy(cluster, s, all)
+	r.site.OpenCalls(func(_ model.Workload, open []model.OpenCalls, _ bool) { all = append(all, open...) })
+	return r.core.SessionsEndedBy(cluster, s, all)
 }
 
 // revoke serves 'hanse workload revoke' and 'hanse token revoke' at the admin socket.

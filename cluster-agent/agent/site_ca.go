@@ -2,99 +2,153 @@ package agent
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/cluster-agent/calls"
-	"github.com/hanse-mesh/hanse/cluster-agent/outlier"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
-	"github.com/hanse-mesh/hanse/internal/run"
+	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
+	"github.com/hanse-mesh/hanse/trust/svid"
 )
 
 // siteIdentityTTL is the life of the agent's certificate from the site's CA. It is renewed at each start, and from a third of its life on.
 const siteIdentityTTL = 30 * 24 * time.Hour
 
-// openSite loads or makes the site's CA, and the registry.
-func (a *agentParts) openSite(ctx context.Context) error {
+// authority is the site's CA. It owns the CA's keys, and recognizes the certificates that they have signed.
+type authority struct {
+	*environment
+	member model.Membership
+	copies replication
+	// enrolled reports whether a certificate is for its workload's enrolled key.
+	enrolled func(model.WorkloadCertificate) bool
+
+	// siteCA signs, and siteIdentity is the agent's own certificate from it. Both are set by open.
+	siteCA       *ca.WorkloadSigner
+	siteIdentity *identity.Source
+	// rotator needs the rest of the site, so it is set last, before any loop runs.
+	rotator *rotation.Rotator
+}
+
+// open loads the CA, or creates it at a new site.
+func (a *authority) open(ctx context.Context) error {
 	keys, err := a.openKeyring()
 	if err != nil {
 		return err
 	}
 	// A VM site has its first key before it can have a standby, and must start although it cannot reach that.
-	if a.kube != nil {
-		if err := a.storeKeys(ctx); err != nil {
+	if a.copies.kube != nil {
+		if err := a.copies.storeKeys(ctx); err != nil {
 			return err
 		}
 	}
-	a.siteCA, a.siteIdentity = &ca.WorkloadSigner{Clock: a.clock}, identity.NewSource(a.clock)
+	a.siteCA = &ca.WorkloadSigner{Clock: a.clock}
 	a.siteCA.Set(keys)
-	began := a.clock.Now()
-	a.calls = calls.New(calls.Config{
-		Cluster: a.member.Cluster, TrustDomain: a.member.TrustDomain, Began: began, Passed: func() time.Duration { return a.clock.Now().Sub(began) },
-		Open:         func(see func(model.Workload, []model.OpenCalls, bool)) { a.site.OpenCalls(see) },
-		InvalidToken: func() { run.Signal(a.invalidToken) },
-	})
-	a.assembleTaps()
-	a.site, err = proxies.New(proxies.Config{
-		Dir: filepath.Join(a.opts.DataDir, site.SiteFolder), TrustDomain: a.member.TrustDomain, Cluster: a.member.Cluster,
-		Federation: a.member.Federation, Signer: a.siteCA, Peer: a.workloadPeer, Pods: a.pods(), Network: a.network(), Machines: a.machines(),
-		Clock: a.clock, Logger: a.logger, SVIDTTL: a.opts.SVIDTTL, WithdrawTTL: a.opts.WithdrawTTL, Declarable: a.opts.Declarable, Region: a.opts.Region,
-		Problems: a.source("workloads", model.ProblemControllerDegraded, ""), Verify: a.verifyWorkload, Outdated: a.outdated, Address: a.opts.Address,
-		Standby: a.standbyOfSite(), Calls: a.takeCalls, Tapped: a.taps.Take, Accepted: a.accepted,
-		Outliers:  func() ([]policy.TrafficPolicy, []outlier.Pod) { return a.core.Outliers(), a.core.InjectedPods() },
-		EjectPods: func(v map[string]outlier.Verdict) { a.core.EjectPods(v) },
-	})
-	return err
+	a.siteIdentity = identity.NewSource(a.clock)
+	return nil
 }
 
 // hadCA reports whether the data directory has a file that is written only after the CA.
-func (a *agentParts) hadCA() bool {
-	return slices.ContainsFunc([]string{site.BundlesFile, site.CacheFile, site.EpochFile}, func(name string) bool {
-		_, err := os.Stat(filepath.Join(a.opts.DataDir, name))
-		return err == nil
-	})
+func (a *authority) hadCA() bool {
+	return a.files.Has(store.BundlesFile) || a.files.Has(store.CacheFile) || a.files.Has(store.EpochFile)
 }
 
 // newCAAdvice returns the steps by which a site that has lost its CA gets a new one.
-func (a *agentParts) newCAAdvice() string {
+func (a *authority) newCAAdvice() string {
 	forget := "run 'hanse trust forget " + a.member.TrustDomain + "' on the agent of every other cluster"
-	if a.kube != nil {
+	if a.copies.kube != nil {
 		return "join as a new member with a new CA: run 'hanse cluster leave --remove-member' and 'hanse cluster join', then " + forget
 	}
 	return fmt.Sprintf("join as a new member with a new CA: run 'hanse leave %[1]s', start the agent with an empty --data-dir and a token from "+
 		"'hanse token create cluster %[1]s', %[2]s, and restart every proxy of this site with a new workload token", a.member.Cluster, forget)
 }
 
-// openKeyring reads the keys of the site's CA, and makes the first one at a new site.
-func (a *agentParts) openKeyring() (keys ca.Keyring, err error) {
-	text, err := os.ReadFile(a.caFile())
-	if err == nil {
-		if keys, err = ca.ParseKeyring(text); err != nil {
-			err = fmt.Errorf("load the site's CA from %s: %w", a.caFile(), err)
-		}
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return keys, err
-	}
-	if a.hadCA() {
-		return keys, errors.New("the site's CA (" + site.SiteCAName + ".pem) is missing from --data-dir: restore it from a backup, or " + a.newCAAdvice())
-	}
-	first, err := ca.NewRoot(ca.RootOptions{TrustDomain: a.member.TrustDomain, CommonName: "Hanse CA of " + a.member.TrustDomain, Now: a.clock.Now()})
-	if err == nil {
-		err = first.Save(a.opts.DataDir, site.SiteCAName)
+func (a *authority) openKeyring() (ca.Keyring, error) {
+	text, err := a.files.Read(store.CAFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		text, err = a.createCA()
 	}
 	if err != nil {
-		return keys, err
+		return ca.Keyring{}, err
 	}
-	return ca.NewKeyring(first)
+	keys, err := ca.ParseKeyring(text)
+	if err != nil {
+		return keys, fmt.Errorf("load the site's CA from %s: %w", filepath.Join(a.opts.DataDir, store.CAFile), err)
+	}
+	return keys, nil
+}
+
+// createCA writes the first key of a new site, and returns the file's content.
+func (a *authority) createCA() ([]byte, error) {
+	if a.hadCA() {
+		return nil, fmt.Errorf("the site's CA (%s) is missing from --data-dir: restore it from a backup, or %s",
+			store.CAFile, a.newCAAdvice())
+	}
+	domain := a.member.TrustDomain
+	root, err := ca.NewRoot(ca.RootOptions{
+		TrustDomain: domain, CommonName: "Hanse CA of " + domain, Now: a.clock.Now(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	text, err := root.Text()
+	if err != nil {
+		return nil, err
+	}
+	return text, a.files.WriteBytes(store.CAFile, text)
+}
+
+// workloadPeer identifies a calling proxy. Anybody may have a certificate of a compromised CA, so then only the
+// enrolled key counts.
+func (a *authority) workloadPeer(ctx context.Context) (model.WorkloadCertificate, error) {
+	c, err := identity.WorkloadPeer(ctx)
+	if err != nil {
+		return c, err
+	}
+	_, leaf, err := identity.PeerID(ctx)
+	switch keys := a.siteCA.Keyring(); {
+	case err != nil || keys.Signed(leaf):
+		return c, err
+	case keys.Vouches(leaf):
+		// A cross-certificate has verified it. The agent may not have reached a node yet.
+		return c, status.Error(codes.Unavailable, "the certificate is from a newer CA key than the agent has: "+
+			"restore a backup of the agent made after the last rotation")
+	case !a.enrolled(c):
+		return c, errors.New("the certificate is from a compromised CA, and its key is not enrolled: " +
+			"restart the proxy with a new token")
+	}
+	return c, nil
+}
+
+func (a *authority) verifyWorkload(der []byte) (model.WorkloadCertificate, bool) {
+	leaf, err := x509.ParseCertificate(der)
+	if err != nil {
+		return model.WorkloadCertificate{}, false
+	}
+	return identity.DescribeWorkload(leaf), a.siteCA.Keyring().Signed(leaf)
+}
+
+// outdated is for the parts that are made before the rotator.
+func (a *authority) outdated() error { return a.rotator.Outdated() }
+
+func (a *authority) jwtKeys() svid.Keys { return a.siteCA.Keyring().JWT }
+
+// siteCertificate returns the certificate that the agent presents to Envoys.
+func (a *authority) siteCertificate() (tls.Certificate, error) {
+	own, ok := a.siteIdentity.Get()
+	if !ok {
+		return tls.Certificate{}, errors.New("the agent has no site certificate")
+	}
+	chain := slices.Concat(own.Chain[:1], a.siteCA.Keyring().Intermediates(a.clock.Now()))
+	return tls.Certificate{Certificate: chain, PrivateKey: own.Key}, nil
 }

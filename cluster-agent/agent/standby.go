@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/pair"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -36,11 +37,13 @@ import (
 const leaseTimeout = 3 * time.Second
 
 // runOnMachine runs the agent of a VM site. Everything but the pair starts again when its role or its membership changes.
-func runOnMachine(ctx context.Context, cfg Config) error {
+func runOnMachine(ctx context.Context, cfg Config, files *store.Store) error {
+	lease := &leaseClient{cfg: cfg, files: files}
 	p, err := pair.Open(pair.Config{
-		Dir: cfg.DataDir, Address: cfg.Address, Cluster: model.ClusterName(cfg.Cluster), Swap: (&leaseClient{cfg: cfg}).swap, Clock: cfg.Clock, Logger: cfg.Logger,
+		Store: files, Address: cfg.Address, Cluster: model.ClusterName(cfg.Cluster),
+		Swap: lease.swap, Clock: cfg.Clock, Logger: cfg.Logger,
 		ExpireTokens: func() error {
-			return proxies.ExpireTokens(filepath.Join(cfg.DataDir, site.SiteFolder), cfg.Clock.Now())
+			return proxies.ExpireTokens(files, cfg.Clock.Now())
 		},
 		Room: func() error {
 			if process.RoomFor(cfg.DataDir).Below(leastRoom) {
@@ -53,7 +56,7 @@ func runOnMachine(ctx context.Context, cfg Config) error {
 		return err
 	}
 	for {
-		a := newParts(cfg, problems.New(cfg.Clock, cfg.Logger), nil)
+		a := newParts(cfg, files, problems.New(cfg.Clock, cfg.Logger), nil)
 		a.pair = p
 		if err := a.runMember(ctx); !errors.Is(err, errJoinedAnew) && !errors.Is(err, pair.ErrRoleChanged) {
 			return err
@@ -82,7 +85,7 @@ func (a *agentParts) liveOnMachine(ctx context.Context, l net.Listener) error {
 }
 
 func (a *agentParts) enrollAsStandby(ctx context.Context) error {
-	if _, err := os.Stat(filepath.Join(a.opts.DataDir, site.MemberFile)); err == nil {
+	if a.files.Has(store.MemberFile) {
 		return process.UsageError("--standby would overwrite the agent in --data-dir %s: use an empty directory", a.opts.DataDir)
 	}
 	text, err := a.joinToken(ctx)
@@ -110,7 +113,8 @@ func (a *agentParts) enrollAsStandby(ctx context.Context) error {
 
 // serveStandby serves the admin socket of an agent that only mirrors.
 func (a *agentParts) serveStandby(ctx context.Context) error {
-	if _, err := loadMember(a.opts.DataDir, a.opts.Cluster); err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, errCorruptMember) {
+	_, err := loadMember(a.files, a.opts)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, store.ErrCorrupt) {
 		return err
 	}
 	socket, err := process.ListenSocket(filepath.Join(a.opts.DataDir, process.AdminSocketName))
@@ -152,33 +156,18 @@ func (a *agentParts) pairProblems() []model.SiteProblem {
 	return []model.SiteProblem{{Code: model.ProblemStandbyStale, Subject: model.ClusterSubject(a.member.Cluster), Text: s.Problem}}
 }
 
-func (a *agentParts) damageProblems() []model.SiteProblem {
-	damage := a.pair.Damage()
-	if damage == "" {
-		return nil
-	}
-	return []model.SiteProblem{{Code: model.ProblemFilesDamaged, Subject: model.ClusterSubject(a.member.Cluster), Text: "in its active agent's data directory, " + damage}}
-}
-
-// standbyOfSite returns the pair as the registry's dependency, which is nil in Kubernetes.
-func (a *agentParts) standbyOfSite() proxies.Standby {
-	if a.pair == nil {
-		return nil
-	}
-	return a.pair
-}
-
 // withheld returns an error while the agent must publish nothing.
 func (a *agentParts) withheld() error {
 	if a.pair == nil {
-		return a.outdated()
+		return a.authority.outdated()
 	}
-	return cmp.Or(a.pair.Deposed(), a.outdated())
+	return cmp.Or(a.pair.Deposed(), a.authority.outdated())
 }
 
 // leaseClient asks the federation for the lease. It reads the agent's credentials for each request, because on a standby they are mirrored files.
 type leaseClient struct {
-	cfg Config
+	cfg   Config
+	files *store.Store
 	// failures moves the next request on to another node.
 	failures atomic.Int64
 }
@@ -213,12 +202,12 @@ func (c *leaseClient) swap(ctx context.Context, servers []string, next model.Age
 }
 
 func (c *leaseClient) credentials() (model.Membership, *identity.Source, error) {
-	at, own := func(name string) string { return filepath.Join(c.cfg.DataDir, name) }, identity.NewSource(c.cfg.Clock)
-	member, err := loadMember(c.cfg.DataDir, c.cfg.Cluster)
+	own := identity.NewSource(c.cfg.Clock)
+	member, err := loadMember(c.files, c.cfg)
 	if err != nil {
 		return member, nil, atomicfile.Cause(err)
 	}
-	stored, found, err := identity.LoadAuthorities(at(site.AuthoritiesFile))
+	stored, found, err := loadAuthorities(c.files)
 	if found && !slices.ContainsFunc(stored.Roots, member.HasLeft) {
 		err = own.Follow(stored)
 	}
@@ -226,10 +215,10 @@ func (c *leaseClient) credentials() (model.Membership, *identity.Source, error) 
 		return member, nil, err
 	}
 	// As in takeNextKey, which only an agent that works may run.
-	if _, err := os.Stat(at(site.NextChainFile)); err == nil {
-		return member, own, rpc.LoadCredentials(own, at(site.NextKeyFile), at(site.NextChainFile))
+	if c.files.Has(store.NextChainFile) {
+		return member, own, readCredentials(own, c.files, store.NextKeyFile, store.NextChainFile)
 	}
-	return member, own, rpc.LoadCredentials(own, at(site.AgentKeyFile), at(site.AgentChainFile))
+	return member, own, readCredentials(own, c.files, store.AgentKeyFile, store.AgentChainFile)
 }
 
 func askForLease(ctx context.Context, servers []string, own *identity.Source, federation string, r *hansev1.SwapAgentLeaseRequest) (*hansev1.SwapAgentLeaseResponse, error) {

@@ -18,7 +18,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 		AgentVersion: process.Version, EarliestExpiry: a.earliestExpiry(), CertificateSeconds: uint32(min(a.opts.SVIDTTL/time.Second, math.MaxInt32)),
 		Kubernetes: a.kube != nil,
 	}
-	s.SetProxies(withStandbys(a.site.Proxies(), a.publisher.Current()))
+	s.SetProxies(withStandbys(a.site.Proxies(), a.serving.publisher.Current()))
 	s.Revoked = new(uint32(a.site.ActiveRevocations()))
 	for _, k := range append(policy.EnforcedKinds(), policy.KindFailoverPolicy) {
 		s.Enforces = append(s.Enforces, string(k))
@@ -32,7 +32,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 }
 
 func (a *agentParts) earliestExpiry() time.Time {
-	return clock.Sooner(a.site.EarliestExpiry(), a.siteIdentity.Expiry())
+	return clock.Sooner(a.site.EarliestExpiry(), a.authority.siteIdentity.Expiry())
 }
 
 // notReady returns the reasons why this agent cannot serve its site. An agent on standby counts as ready.
@@ -51,8 +51,9 @@ func (a *agentParts) notReady() []string {
 		missing = append(missing, fmt.Sprintf("the federation's state has not arrived yet (%s)", a.uplink.Stats().LastError))
 	}
 	if a.core.HasOtherCA() {
-		missing = append(missing, "the federation has a different CA for this cluster and rejects the one in --data-dir: restore the directory from a backup, or "+a.newCAAdvice())
-	} else if err := a.outdated(); err != nil {
+		missing = append(missing, "the federation has a different CA for this cluster and rejects "+
+			"the one in --data-dir: restore the directory from a backup, or "+a.authority.newCAAdvice())
+	} else if err := a.authority.outdated(); err != nil {
 		missing = append(missing, err.Error())
 	}
 	return missing

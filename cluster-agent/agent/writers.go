@@ -9,9 +9,9 @@ import (
 )
 
 // fenceProblems reports the proxies that cannot close the open connections to a single writer at once.
-func (a *agentParts) fenceProblems() (out []model.SiteProblem) {
-	s := a.publisher.Current()
-	for _, r := range a.site.Reports() {
+func (v *serving) fenceProblems() (out []model.SiteProblem) {
+	s := v.publisher.Current()
+	for _, r := range v.site.Reports() {
 		if w := s.Workload(r.Workload); w != nil && (r.NoFences || w.Bootstrap < 2) {
 			for _, name := range s.FencedBy(w) {
 				out = append(out, model.SiteProblem{
@@ -24,11 +24,12 @@ func (a *agentParts) fenceProblems() (out []model.SiteProblem) {
 	return out
 }
 
-// strandedProblems reports the connections that a failover has left in another cluster. 'hanse cluster drain' reports those in a drained one.
-func (a *agentParts) strandedProblems() []model.SiteProblem {
-	s, drained := a.publisher.Current(), a.core.Global().Shares
+// strandedProblems reports the connections that a failover has left in another cluster. 'hanse cluster drain' reports
+// those in a drained one.
+func (v *serving) strandedProblems() []model.SiteProblem {
+	s, drained := v.publisher.Current(), v.core.Global().Shares
 	open := map[snapshot.Connections]bool{}
-	a.site.OpenCalls(func(w model.Workload, calls []model.OpenCalls, _ bool) {
+	v.site.OpenCalls(func(w model.Workload, calls []model.OpenCalls, _ bool) {
 		for _, c := range calls {
 			if _, draining := drained[c.ServingCluster]; !draining && c.ServingCluster != "" {
 				namespace, name, _ := strings.Cut(c.Service, "/")

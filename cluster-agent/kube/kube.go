@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/standby"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs/apply"
 	kubesource "github.com/hanse-mesh/hanse/cluster-agent/source/kube"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 	"github.com/hanse-mesh/hanse/internal/problems"
 )
@@ -90,13 +91,13 @@ type Cluster struct {
 	events   *apply.Events
 	applier  *apply.Applier
 	lease    *standby.Lease
-	secrets  *standby.SecretStore
+	secrets  *standby.Secrets
 	// site is set by Control.
 	site Site
 }
 
 // New creates the clients, and the parts that need only them.
-func New(cfg Config, dataDir string, known *problems.Registry) (*Cluster, error) {
+func New(cfg Config, files *store.Store, known *problems.Registry) (*Cluster, error) {
 	client, multi, clientErr := kubeclient.For(cfg.api())
 	objects, objectsErr := dynamic.NewForConfig(cfg.api())
 	names, err := metadata.NewForConfig(cfg.api())
@@ -110,8 +111,12 @@ func New(cfg Config, dataDir string, known *problems.Registry) (*Cluster, error)
 		reviewer: attest.New(client.AuthenticationV1().TokenReviews()),
 		events:   apply.NewEvents(client, cfg.Pod.Name, s.Clock, s.Logger),
 		lease:    &standby.Lease{Api: client.CoordinationV1().Leases(namespace), Self: cfg.Pod.Name, Problems: lease.source(known, s.Cluster), Clock: s.Clock, Logger: s.Logger},
-		secrets:  standby.NewSecretStore(client.CoreV1().Secrets(namespace), dataDir, secrets.source(known, s.Cluster), s.Logger),
 	}
+	damage := model.SiteProblem{Code: model.ProblemStoredFile, Subject: model.ClusterSubject(s.Cluster)}
+	k.secrets = standby.NewSecrets(standby.SecretsConfig{
+		API: client.CoreV1().Secrets(namespace), Store: files, Confirm: k.lease.Confirm,
+		Problems: secrets.source(known, s.Cluster), Damage: known.Source("secrets/damage", damage), Logger: s.Logger,
+	})
 	k.applier = apply.New(apply.Config{Client: client, MCS: multi, Events: k.events, Clock: s.Clock, Logger: s.Logger})
 	return k, nil
 }

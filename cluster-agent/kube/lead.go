@@ -5,6 +5,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/standby"
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -32,9 +33,12 @@ func (k *Cluster) Lead(ctx context.Context, say func(string), renewed func(), wo
 	})
 }
 
+// Secrets returns the copy of the data directory. Its commits succeed only while Control runs.
+func (k *Cluster) Secrets() store.Replica { return k.secrets }
+
 // StoreKeys returns once the keys in the data directory are in the Secrets.
 func (k *Cluster) StoreKeys(ctx context.Context, say func(string)) error {
-	return k.secrets.KeepUntilDone(secrets.named(ctx), say)
+	return k.secrets.StoreIdentity(secrets.named(ctx), say)
 }
 
 // RecoverEgress reads from the cluster's Services which egress ports are allotted, so that they stay the same.

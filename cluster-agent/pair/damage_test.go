@@ -1,118 +1,121 @@
 package pair
 
 import (
-	"os"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/fixture"
-	"github.com/hanse-mesh/hanse/trust/ca"
-	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
-// furnish gives the agent a file of each format, and returns their contents.
-func (a *agent) furnish() map[string]string {
-	root := fixture.Must(ca.NewRoot(ca.RootOptions{TrustDomain: "eu.test", CommonName: "CA", Now: time.Now()}))
-	must(a.t, root.Save(a.cfg.Dir, "ca"))
-	must(a.t, identity.SaveChain(a.dir.at("agent.crt"), [][]byte{root.Root()}))
-	fixture.Must(identity.LoadOrCreateKey(a.dir.at("agent.key")))
-	a.write("epoch", "12\n")
-	a.write("site/revoked.json", `["web-1"]`)
-	must(a.t, a.Commit())
-	files := map[string]string{}
-	for _, name := range []string{"ca.pem", "agent.crt", "agent.key", "epoch", "site/revoked.json"} {
-		files[name] = a.read(name)
+func (a *agent) lose(name string) { storetest.Damages["removed"](a.t, a.dir, name) }
+
+func TestEveryFileIsOnTheStandbysDiskAfterACommit(t *testing.T) {
+	first, second := new(federation).pair(t)
+	for _, name := range storetest.Names(store.Replicated) {
+		storetest.Write(t, first.cfg.Store, name, 2)
+		must(t, first.Commit())
+		storetest.Expect(t, second.cfg.Store, name, 2)
 	}
-	return files
 }
 
 func TestTheStandbyKeepsItsCopyOfDamagedFiles(t *testing.T) {
-	for how, damage := range map[string]func(a *agent, name string){
-		"removed":   func(a *agent, name string) { must(a.t, os.Remove(a.dir.at(name))) },
-		"truncated": func(a *agent, name string) { must(a.t, os.Truncate(a.dir.at(name), 1)) },
-		"replaced":  func(a *agent, name string) { a.write(name, "\x00\x00") },
-		// It is still well-formed.
-		"edited": func(a *agent, name string) { must(a.t, os.WriteFile(a.dir.at(name), []byte(a.read(name)+"\n"), 0o600)) },
-	} {
+	for how, damage := range storetest.Damages {
 		t.Run(how, func(t *testing.T) {
 			first, second := new(federation).pair(t)
-			files := first.furnish()
-			for name := range files {
-				damage(first, name)
+			names := storetest.Names(store.Replicated)
+			for _, name := range names {
+				damage(t, first.dir, name)
 			}
-			first.write("site/tokens.json", "[]")
-			if must(t, first.Commit()); second.read("site/tokens.json") != "[]" {
-				t.Error("intact files are not mirrored any more")
-			}
-			for name, text := range files {
-				if second.read(name) != text || !strings.Contains(first.Damage(), name) {
-					t.Errorf("the standby has %q as %s, and the damage is %q", second.read(name), name, first.Damage())
-				}
+			const intact = "site/recent/other.json"
+			storetest.Write(t, first.cfg.Store, intact, 1)
+			must(t, first.Commit())
+			for _, name := range append(names, intact) {
+				storetest.Expect(t, second.cfg.Store, name, 1)
 			}
 			must(t, second.Promote(t.Context(), false))
-			for name, text := range files {
-				fixture.Until(t, name+" is repaired", func() bool { return first.read(name) == text && first.Damage() == "" })
-			}
+			fixture.Until(t, "the files are repaired", func() bool { return first.cfg.Store.Require(names...) == nil })
 		})
+	}
+}
+
+// The damage comes between a write and the next push.
+func TestAVersionThatTheStandbyLacksIsNotPushedDamaged(t *testing.T) {
+	first, second := new(federation).pair(t)
+	first.deciding.Lock()
+	defer first.deciding.Unlock()
+	for _, name := range storetest.Names(store.Replicated) {
+		for how, damage := range storetest.Damages {
+			storetest.Write(t, first.cfg.Store, name, 2)
+			damage(t, first.dir, name)
+			err := first.keeper.mirror(t.Context(), false)
+			if (err == nil) != store.RowOf(name).In(store.Cache) {
+				t.Errorf("%s was %s, and the push returned %v", name, how, err)
+			}
+			storetest.Expect(t, second.cfg.Store, name, 1)
+		}
+		storetest.Write(t, first.cfg.Store, name, 1)
 	}
 }
 
 func TestAStandbyWithoutTheLastVersionIsStale(t *testing.T) {
 	f := new(federation)
 	first, second := f.pair(t)
-	kept := first.furnish()["site/revoked.json"]
 	second.stop()
-	first.write("site/revoked.json", `["web-1", "web-2"]`)
+	storetest.Write(t, first.cfg.Store, store.RevokedFile, 2)
 	must(t, first.Commit())
-	must(t, os.Remove(first.dir.at("site/revoked.json")))
-	second = f.agent(t, second.cfg.Dir).start()
+	first.lose(store.RevokedFile)
+	second = f.agent(t, second.dir).start()
 	second.greet(t.Context())
 	must(t, first.Commit())
-	if s := first.Status(); s.Current || !strings.Contains(s.Problem, "site/revoked.json is missing") || second.read("site/revoked.json") != kept {
-		t.Errorf("the status is %+v, and the standby has %q", s, second.read("site/revoked.json"))
+	if s := first.Status(); s.Current || !strings.Contains(s.Problem, "site/revoked.json is missing") {
+		t.Errorf("the status is %+v", s)
 	}
-	first.write("site/revoked.json", `["web-1", "web-2", "web-3"]`)
-	if first.awaitCurrent(); first.Damage() != "" {
-		t.Errorf("the agent has written the file again, but %s", first.Damage())
-	}
+	storetest.Expect(t, second.cfg.Store, store.RevokedFile, 1)
+	storetest.Write(t, first.cfg.Store, store.RevokedFile, 3)
+	first.awaitCurrent()
 }
 
 func TestAnAgentDoesNotStartWithoutAnEssentialFile(t *testing.T) {
 	f := new(federation)
 	first, second := f.pair(t)
-	kept := first.furnish()["site/revoked.json"]
+	// A push that the stop interrupts would make the standby stale.
+	must(t, first.Commit())
 	first.stop()
-	must(t, os.Remove(first.dir.at("site/revoked.json")))
-	first = f.agent(t, first.cfg.Dir).start()
-	fixture.Until(t, "the standby has taken over, and repaired the file", func() bool { return second.Deposed() == nil && first.read("site/revoked.json") == kept })
+	first.lose(store.RevokedFile)
+	first = f.agent(t, first.dir).start()
+	fixture.Until(t, "the standby has taken over, and repaired the file", func() bool {
+		return second.Deposed() == nil && first.cfg.Store.Has(store.RevokedFile)
+	})
 
 	first.stop()
 	must(t, second.Commit())
 	second.stop()
-	second.write("ca.pem", "")
-	second = f.agent(t, second.cfg.Dir)
+	storetest.Plant(t, second.dir, store.CAFile, nil)
+	second = f.agent(t, second.dir)
 	fails(t, second.Run(t.Context(), second.listener, second.work, func() {}), "ca.pem is corrupt")
 }
 
 func TestAnAgentRestoresTheFilesThatAreNotMirrored(t *testing.T) {
 	first, _ := new(federation).pair(t)
-	key := first.read(KeyFile)
-	must(t, os.Remove(first.dir.at(KeyFile)))
-	must(t, os.Truncate(first.dir.at(recordFile), 0))
-	fixture.Until(t, "both files are back", func() bool { return first.read(KeyFile) == key && first.read(recordFile) != "" })
+	key := first.read(store.PairKeyFile)
+	first.lose(store.PairKeyFile)
+	storetest.Plant(t, first.dir, store.PairFile, nil)
+	fixture.Until(t, "both files are back", func() bool {
+		return first.read(store.PairKeyFile) == key && first.read(store.PairFile) != ""
+	})
 }
 
 func TestANewStandbyOfAnAgentWithoutItsCAIsStale(t *testing.T) {
 	f := new(federation)
-	first, second := f.agent(t, t.TempDir()), f.agent(t, t.TempDir())
-	first.furnish()
-	first.write("member.json", "{}")
-	first.write("bundles.json", "[]")
-	must(t, os.Remove(first.dir.at("ca.pem")))
+	first := f.agent(t, storetest.Directory(t, store.Replicated))
+	first.lose(store.CAFile)
+	second := f.agent(t, t.TempDir())
 	must(t, second.Enroll(t.Context(), fixture.Must(first.start().Invite())))
 	second.start()
-	if must(t, first.Commit()); first.Damage() != "ca.pem is missing" || first.Status().Current {
-		t.Errorf("the damage is %q, and the status %+v", first.Damage(), first.Status())
+	must(t, first.Commit())
+	if s := first.Status(); s.Current || !strings.Contains(s.Problem, "ca.pem is missing") {
+		t.Errorf("the status is %+v", s)
 	}
 }

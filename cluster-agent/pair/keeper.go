@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 )
 
 var (
@@ -354,7 +355,7 @@ func (k *keeper) receive(l model.AgentLease, offered, turn uint64, apply func() 
 		} else if r.Shared == offered && !r.Alone {
 			break
 		} else if err := k.update(func(r *record) { r.Offered, r.Shared, r.Alone = max(r.Offered, offered), offered, false }); err != nil {
-			refusal = writeError(err).Error()
+			refusal = store.WriteError(err).Error()
 		}
 	}
 	return reply{Lease: r.Lease, Turn: k.turn, Offered: r.Offered, Shared: r.Shared, Refusal: refusal}

@@ -7,10 +7,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/token"
 )
@@ -94,10 +94,7 @@ func (p *Pair) Promote(ctx context.Context, force bool) error {
 }
 
 // isEmpty reports whether no push has completed yet.
-func (p *Pair) isEmpty() bool {
-	_, err := os.Stat(p.dir.at(site.MemberFile))
-	return errors.Is(err, os.ErrNotExist)
-}
+func (p *Pair) isEmpty() bool { return !p.cfg.Store.Has(store.MemberFile) }
 
 // Status describes the two agents; it is nil unless there are two, or this one is not active.
 func (p *Pair) Status() *site.PairStatus {

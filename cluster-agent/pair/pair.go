@@ -2,14 +2,12 @@
 //
 // The active agent pushes its files to the standby. It acknowledges a change when the standby has it on disk, or when the federation confirms that the
 // standby is stale; any two of the three suffice. A current standby takes the lease when the pushes stop. Publishing then moves as after a restart: see
-// cluster-agent/tenure. The Lease and the Secrets of agents in Kubernetes do not fit here: they are written after the acknowledgement, and pods, unlike
-// machines, enroll again by themselves.
+// cluster-agent/tenure.
 package pair
 
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,22 +15,17 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 const (
-	// KeyFile authenticates an agent to the other one. A backup omits it, so that a restored agent is not mistaken for the one that holds the lease.
-	KeyFile    = "standby.key"
-	recordFile = "standby.json"
-
 	// heartbeat is the interval between pushes. silence, after which a standby takes over, exceeds heartbeat and pushTimeout together: if only the two
 	// agents are cut off from each other, the active one keeps the lease.
 	heartbeat   = time.Second
@@ -65,12 +58,13 @@ var errInterim = errors.New("this agent is a standby that reaches neither the ac
 
 // Config holds the settings and dependencies of a Pair.
 type Config struct {
-	// Dir is the data directory, and Address the one at which proxies and the other agent reach this one.
-	Dir, Address string
-	Cluster      model.ClusterName
+	Store *store.Store
+	// Address is the one at which proxies and the other agent reach this one.
+	Address string
+	Cluster model.ClusterName
 	// Swap proposes a lease to the federation, or none with the zero value, and returns the one in force. servers may be empty.
 	Swap func(ctx context.Context, servers []string, next model.AgentLease) (model.AgentLease, error)
-	// ExpireTokens ends the workload tokens in Dir. Room returns an error if its disk is full.
+	// ExpireTokens ends the workload tokens in Store. Room returns an error if its disk is full.
 	ExpireTokens, Room func() error
 	Clock              clock.Clock
 	Logger             *slog.Logger
@@ -80,7 +74,6 @@ type Config struct {
 type Pair struct {
 	cfg    Config
 	keeper *keeper
-	dir    *directory
 	client *http.Client
 	wake   chan struct{}
 	// ran is true once Run has been called, and belongs to that.
@@ -88,11 +81,11 @@ type Pair struct {
 
 	// deciding is held for the keeper's methods that must not overlap, and guards peerHas.
 	deciding sync.Mutex
-	peerHas  manifest
+	peerHas  store.Manifest
 
 	mu          sync.Mutex
 	certificate *tls.Certificate
-	// keyText is the content of KeyFile.
+	// keyText is the content of store.PairKeyFile.
 	keyText []byte
 	// waiting are the calls of Commit for the next round.
 	waiting []chan error
@@ -108,20 +101,17 @@ type Pair struct {
 
 // Open reads what a data directory knows of the other agent. It writes nothing at a site without one.
 func Open(cfg Config) (*Pair, error) {
-	p := &Pair{cfg: cfg, dir: &directory{path: cfg.Dir}, wake: make(chan struct{}, 1), heard: cfg.Clock.Now()}
+	p := &Pair{cfg: cfg, wake: make(chan struct{}, 1), heard: cfg.Clock.Now()}
 	p.client = &http.Client{Transport: &http.Transport{DialTLSContext: p.dial}}
 	var stored record
-	data, err := os.ReadFile(p.dir.at(recordFile))
-	if err == nil {
-		err = json.Unmarshal(data, &stored)
-	}
+	err := cfg.Store.ReadJSON(store.PairFile, &stored)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s in --data-dir: %w", recordFile, err)
+		return nil, fmt.Errorf("--data-dir: %w", err)
 	}
-	if info, err := os.Stat(p.dir.at(recordFile)); err == nil {
+	if info, err := cfg.Store.Stat(store.PairFile); err == nil {
 		p.absent = time.Since(info.ModTime()) > longestAbsence
 	}
-	if _, err := os.Stat(p.dir.at(KeyFile)); errors.Is(err, fs.ErrNotExist) {
+	if !cfg.Store.Has(store.PairKeyFile) {
 		// The directory was restored from a backup, or has never had a standby.
 		stored = record{Lease: stored.Lease, Servers: stored.Servers}
 	} else if id, err := p.loadKey(); err != nil {
@@ -133,13 +123,7 @@ func Open(cfg Config) (*Pair, error) {
 	return p, nil
 }
 
-func (p *Pair) save(r record) error {
-	data, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(p.dir.at(recordFile), data, 0o600)
-}
+func (p *Pair) save(r record) error { return p.cfg.Store.WriteJSON(store.PairFile, r) }
 
 func (p *Pair) swap(ctx context.Context, next model.AgentLease) (model.AgentLease, error) {
 	return p.cfg.Swap(ctx, p.keeper.record().Servers, next)
@@ -172,8 +156,6 @@ func (p *Pair) Run(ctx context.Context, l net.Listener, work func(context.Contex
 	defer func() { _ = l.Close() }()
 	defer p.client.CloseIdleConnections()
 	role := p.role()
-	p.dir.setGuarded(role == Active)
-	defer p.dir.setGuarded(false)
 	if err := p.begin(ctx, role); err != nil {
 		return err
 	}
@@ -308,7 +290,7 @@ func (p *Pair) watch(ctx context.Context) time.Duration {
 	p.locked(func() { absent = p.absent })
 	if !absent {
 		// Open learns from this time how long no process has run.
-		_ = os.Chtimes(p.dir.at(recordFile), time.Time{}, time.Now())
+		_ = p.cfg.Store.Touch(store.PairFile)
 	}
 	if left := silence - p.quiet(); left > 0 {
 		return min(left, heartbeat)

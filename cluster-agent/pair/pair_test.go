@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,7 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -42,14 +42,16 @@ func (f *federation) swap(_ context.Context, _ []string, next model.AgentLease) 
 type agent struct {
 	*Pair
 	t        *testing.T
+	dir      string
 	listener net.Listener
 	stop     func()
 }
 
 func (f *federation) agent(t *testing.T, dir string) *agent {
 	l, nothing := fixture.Listen(t), func() error { return nil }
-	return &agent{t: t, listener: l, Pair: fixture.Must(Open(Config{
-		Dir: dir, Address: l.Addr().String(), Cluster: "eu", Swap: f.swap, ExpireTokens: nothing, Room: nothing, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
+	return &agent{t: t, dir: dir, listener: l, Pair: fixture.Must(Open(Config{
+		Store: fixture.Must(store.Open(dir)), Address: l.Addr().String(), Cluster: "eu", Swap: f.swap,
+		ExpireTokens: nothing, Room: nothing, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 	}))}
 }
 
@@ -91,13 +93,10 @@ func (a *agent) reached() string {
 	return string(said)
 }
 
-func (a *agent) write(name, text string) {
-	must(a.t, os.MkdirAll(filepath.Dir(a.dir.at(name)), 0o700))
-	must(a.t, atomicfile.Write(a.dir.at(name), []byte(text), 0o600))
-}
+func (a *agent) write(name, text string) { must(a.t, a.cfg.Store.WriteBytes(name, []byte(text))) }
 
 func (a *agent) read(name string) string {
-	data, _ := os.ReadFile(a.dir.at(name))
+	data, _ := a.cfg.Store.Read(name)
 	return string(data)
 }
 
@@ -120,7 +119,7 @@ func fails(t *testing.T, err error, says string) {
 }
 
 func (f *federation) pair(t *testing.T) (first, second *agent) {
-	first, second = f.agent(t, t.TempDir()).start(), f.agent(t, t.TempDir())
+	first, second = f.agent(t, storetest.Directory(t, store.Replicated)).start(), f.agent(t, t.TempDir())
 	must(t, second.Enroll(t.Context(), fixture.Must(first.Invite())))
 	second.start().awaitCurrent()
 	return first, second
@@ -128,16 +127,13 @@ func (f *federation) pair(t *testing.T) (first, second *agent) {
 
 func TestCommitMirrorsFilesAndAStandbyForwards(t *testing.T) {
 	first, second := new(federation).pair(t)
-	second.write("notes", "the operator's")
-	for _, text := range []string{"1", "2"} {
-		first.write("site/recent/a.json", text)
-		first.write("epoch", text)
-		if must(t, first.Commit()); second.read("site/recent/a.json") != text || second.read("epoch") != text {
-			t.Errorf("the standby lacks %q", text)
-		}
-	}
-	must(t, os.Remove(first.dir.at("site/recent/a.json")))
-	if must(t, first.Commit()); second.read("site/recent/a.json") != "" || second.read("notes") == "" || second.read(KeyFile) == first.read(KeyFile) {
+	storetest.Plant(t, second.dir, "notes", []byte("the operator's"))
+	const journaled = "site/recent/web-1.json"
+	storetest.Expect(t, second.cfg.Store, journaled, 1)
+	must(t, first.cfg.Store.Remove(journaled))
+	must(t, first.Commit())
+	sameKey := second.read(store.PairKeyFile) == first.read(store.PairKeyFile)
+	if second.read(journaled) != "" || second.read("notes") == "" || sameKey {
 		t.Error("the standby must lose mirrored files, and keep its own")
 	}
 	fixture.Until(t, "the standby forwards", func() bool { return second.reached() == first.cfg.Address })
@@ -156,7 +152,8 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 	misdirected := invitation
 	misdirected.Addresses = []string{second.cfg.Address}
 	fails(t, f.agent(t, t.TempDir()).Enroll(t.Context(), misdirected), errOtherKey.Error())
-	_, err := third.call(t.Context(), destination{second.keeper.record().Self, second.cfg.Address}, "/v1/mirror", message{Files: manifest{"ca.pem": "x"}}, enrolTimeout)
+	_, err := third.call(t.Context(), destination{second.keeper.record().Self, second.cfg.Address}, "/v1/mirror",
+		message{Files: store.Manifest{"ca.pem": "x"}}, enrolTimeout)
 	fails(t, err, "does not know this agent")
 
 	for range 2 { // The first response may be lost.
@@ -164,8 +161,9 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 	}
 	fails(t, f.agent(t, t.TempDir()).Enroll(t.Context(), invitation), "used up")
 	third.start().awaitCurrent()
-	first.write("epoch", "1")
-	if must(t, first.Commit()); second.read("epoch") != "" || third.read("epoch") != "1" {
+	first.write("epoch", "2")
+	must(t, first.Commit())
+	if second.read("epoch") != "1" || third.read("epoch") != "2" {
 		t.Error("the file must reach the new standby only")
 	}
 	fails(t, second.Promote(t.Context(), true), "has removed or replaced it")
@@ -180,7 +178,7 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 func TestARestoredAgentNeedsForce(t *testing.T) {
 	f, dir := new(federation), t.TempDir()
 	first, _ := f.pair(t)
-	must(t, os.WriteFile(filepath.Join(dir, recordFile), []byte(first.read(recordFile)), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, store.PairFile), []byte(first.read(store.PairFile)), 0o600))
 	restored := f.agent(t, dir)
 	if s := restored.Status(); s.Active || !strings.Contains(s.Problem, "promote --force") {
 		t.Errorf("its status is %+v", s)
@@ -189,17 +187,4 @@ func TestARestoredAgentNeedsForce(t *testing.T) {
 	must(t, restored.Promote(t.Context(), true))
 	restored.start()
 	fixture.Until(t, "it is the only agent", func() bool { return restored.Status() == nil })
-}
-
-func TestApplyRejectsWhatItCannotComplete(t *testing.T) {
-	d := &directory{path: t.TempDir()}
-	must(t, d.apply(manifest{"ca.pem": "1"}, map[string][]byte{"ca.pem": []byte("key")}))
-	before, _, _ := d.scan(nil)
-	for _, name := range []string{"../ca.pem", "site/../../x", "/site/x", KeyFile, "site/.tokens.json.1", "site/other/x"} {
-		fails(t, d.apply(manifest{name: "1"}, map[string][]byte{name: nil}), "does not know the file")
-	}
-	fails(t, d.apply(manifest{"epoch": "1", "ca.pem": "2"}, map[string][]byte{"epoch": nil}), "files have changed")
-	if after, _, _ := d.scan(nil); !maps.Equal(before, after) {
-		t.Errorf("%v became %v", before, after)
-	}
 }

@@ -2,7 +2,6 @@ package pair
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -15,15 +14,14 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
-	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/token"
 )
 
@@ -46,20 +44,20 @@ type message struct {
 	Turn    uint64           `json:"turn,omitempty"`
 	Offered uint64           `json:"offered,omitempty"`
 	// Contents has those of Files that the receiver lacks.
-	Files    manifest          `json:"files,omitempty"`
-	Contents map[string][]byte `json:"contents,omitempty"`
+	Files    store.Manifest `json:"files,omitempty"`
+	Contents store.Contents `json:"contents,omitempty"`
 }
 
 // response is a reply with the files that its sender has.
 type response struct {
 	reply
-	Files manifest `json:"files"`
+	Files store.Manifest `json:"files"`
 }
 
-// loadKey reads or creates KeyFile, and returns its hash. The agents pin each other's keys instead of using the site's CA: a standby that was off for a
-// month would have an expired certificate, perhaps of a retired root.
+// loadKey reads or creates store.PairKeyFile, and returns its hash. The agents pin each other's keys instead of using
+// the site's CA: a standby that was off for a month would have an expired certificate, perhaps of a retired root.
 func (p *Pair) loadKey() (id string, err error) {
-	key, err := identity.LoadOrCreateKey(p.dir.at(KeyFile))
+	key, err := p.cfg.Store.ReadOrCreateKey(store.PairKeyFile)
 	if err != nil {
 		return "", err
 	}
@@ -72,26 +70,12 @@ func (p *Pair) loadKey() (id string, err error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := os.ReadFile(p.dir.at(KeyFile))
+	text, err := p.cfg.Store.Read(store.PairKeyFile)
 	if err != nil {
 		return "", err
 	}
 	p.locked(func() { p.certificate, p.keyText = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, text })
 	return idOf(leaf), nil
-}
-
-// restoreOwnFiles writes the two files that are not mirrored again if they are lost or damaged. After an error, the next call tries again.
-func (p *Pair) restoreOwnFiles() {
-	var text []byte
-	if p.locked(func() { text = p.keyText }); text == nil {
-		return
-	}
-	if held, _ := os.ReadFile(p.dir.at(KeyFile)); !bytes.Equal(held, text) {
-		_ = atomicfile.Write(p.dir.at(KeyFile), text, 0o600)
-	}
-	if held, _ := os.ReadFile(p.dir.at(recordFile)); !json.Valid(held) {
-		_ = p.keeper.update(func(*record) {})
-	}
 }
 
 func idOf(c *x509.Certificate) string {
@@ -181,12 +165,19 @@ func (p *Pair) call(ctx context.Context, to destination, path string, m message,
 }
 
 func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
-	files, contents, err := p.dir.scan(p.peerHas)
-	if err != nil {
-		return reply{}, fmt.Errorf("the active agent cannot read its files: %w", err)
+	held := p.peerHas
+	if held == nil {
+		held = p.cfg.Store.Manifest(store.Replicated)
 	}
-	p.expect(files)
-	m := message{Lease: r.Lease, Servers: r.Servers, Turn: turn, Offered: r.Offered, Files: files, Contents: contents}
+	snapshot, err := p.cfg.Store.Snapshot(store.Replicated, held)
+	if err != nil {
+		return reply{}, fmt.Errorf("at the active agent, %w, and the standby lacks the last version", err)
+	}
+	p.expect(snapshot.Files)
+	m := message{
+		Lease: r.Lease, Servers: r.Servers, Turn: turn, Offered: r.Offered,
+		Files: snapshot.Files, Contents: snapshot.Contents,
+	}
 	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", m, pushTimeout)
 	// After a failure, no contents are sent until the standby responds again.
 	if p.peerHas = got.Files; err == nil {
@@ -305,7 +296,7 @@ func (p *Pair) take(m message) (got response) {
 		p.SetServers(m.Servers)
 		err := p.cfg.Room()
 		if err == nil {
-			err = p.dir.apply(m.Files, m.Contents)
+			err = p.cfg.Store.Apply(store.Snapshot{Files: m.Files, Contents: m.Contents})
 		}
 		if err == nil {
 			p.expect(m.Files)
@@ -317,10 +308,7 @@ func (p *Pair) take(m message) (got response) {
 	if got.Lease.Active == m.Lease.Active && got.Shared <= m.Offered {
 		p.hear()
 	}
-	files, _, err := p.dir.scan(nil)
-	if got.Files = files; err != nil {
-		got.Refusal = cmp.Or(got.Refusal, "it cannot read its files: "+err.Error())
-	}
+	got.Files = p.cfg.Store.Intact(store.Replicated)
 	return got
 }
 

@@ -8,8 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -18,9 +16,9 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/gateway/route"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/foreign"
 )
@@ -28,28 +26,18 @@ import (
 // The files that a core keeps.
 const (
 	// CacheFile holds what the federation has told, and what the site makes of it.
-	CacheFile = "cache"
+	CacheFile = store.CacheFile
 	// BundlesFile holds whom the site believes.
-	BundlesFile = "bundles.json"
+	BundlesFile = store.BundlesFile
 )
 
 // Disk keeps a core's files, each of which is there as it was written last, or not at all.
+// It is a store.Store, except in the simulator.
 type Disk interface {
 	// Read returns a file's content, or fs.ErrNotExist.
 	Read(name string) ([]byte, error)
 	// Write replaces a file by what write writes.
 	Write(name string, write func(io.Writer) error) error
-}
-
-// Folder is a Disk.
-type Folder string
-
-// Read reads a file of the folder.
-func (f Folder) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(string(f), name)) }
-
-// Write returns when the file is on disk.
-func (f Folder) Write(name string, write func(io.Writer) error) error {
-	return atomicfile.Stream(filepath.Join(string(f), name), 0o600, write)
 }
 
 // coreCache is the first line of the cache file, from which an agent serves its site without the federation. What catalog.Imports writes

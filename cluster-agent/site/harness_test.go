@@ -7,6 +7,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
@@ -30,7 +31,10 @@ func newSite(t testing.TB, dir string, own sitetest.Peer) *site {
 func siteOf(t testing.TB, dir string, own sitetest.Peer, sources ...Source) *site {
 	t.Helper()
 	s := &site{t: t, own: own, clock: clock.NewFake(sitetest.Start), log: &sitetest.LogBook{}, out: sitetest.NewOutside()}
-	s.Core = New(Config{Member: sitetest.MemberOf(own), Sources: sources, Disk: Folder(dir), Clock: s.clock, Logger: s.log.Logger()})
+	s.Core = New(Config{
+		Member: sitetest.MemberOf(own), Sources: sources, Disk: fixture.Must(store.Open(dir)), Clock: s.clock,
+		Logger: s.log.Logger(),
+	})
 	s.Core.Connect(Outside{Uplink: s.out, Prober: s.out, Publisher: s.out, Witness: s.out, Status: s.out.Status})
 	// Tests move the clock while the loop works.
 	s.Core.took = func(time.Time) time.Duration { return 0 }

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli"
 	"github.com/hanse-mesh/hanse/deploy/helm"
 	"github.com/hanse-mesh/hanse/deploy/install/fakecluster"
@@ -180,19 +180,20 @@ func TestLeavingEndsTheMembership(t *testing.T) {
 func TestLeavingEndsTheCA(t *testing.T) {
 	s, cluster := kubeSession(t)
 	dir := t.TempDir()
-	if err := s.authorities["us"].Save(dir, site.SiteCAName); err != nil {
+	if err := s.authorities["us"].Save(dir, "ca"); err != nil {
 		t.Fatal(err)
 	}
 	held, err := bundle.Parse(s.View().Bundles[s.authorities["us"].TrustDomain()])
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := os.ReadFile(filepath.Join(dir, site.SiteCAName+".pem"))
+	file, err := os.ReadFile(filepath.Join(dir, store.CAFile))
 	if err != nil {
 		t.Fatal(err)
 	}
 	cluster.Put("v1", "secrets", "hanse-system", "hanse-agent-identity", map[string]any{
-		"apiVersion": "v1", "kind": "Secret", "data": map[string]any{site.SiteCAName + ".pem": base64.StdEncoding.EncodeToString(file)},
+		"apiVersion": "v1", "kind": "Secret",
+		"data": map[string]any{store.CAFile: base64.StdEncoding.EncodeToString(file)},
 	})
 	if did := s.run(t.Context(), "hanse cluster leave --name us --remove-member --yes --kubeconfig lab.kubeconfig"); did.failure != nil {
 		t.Fatal(did.failure)

@@ -18,6 +18,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/agent"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/federation/catalog"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -67,7 +68,9 @@ func newFederation(t *testing.T) *federation {
 	f.fill(operator)
 	eu := sitetest.NewPeer(t, "eu", 1)
 	f.site, err = proxies.New(proxies.Config{
-		Problems: problems.Standalone(clock.Real{}), Dir: t.TempDir(), TrustDomain: eu.TrustDomain, Cluster: eu.Name, Federation: "acme", Signer: &ca.WorkloadSigner{Authority: eu.Authority, Clock: f.clock}, Peer: identity.WorkloadPeer,
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(t.TempDir())),
+		TrustDomain: eu.TrustDomain, Cluster: eu.Name, Federation: "acme",
+		Signer: &ca.WorkloadSigner{Authority: eu.Authority, Clock: f.clock}, Peer: identity.WorkloadPeer,
 		Clock: f.clock, Declarable: []string{"shop"}, Region: "eu",
 	})
 	if err != nil {

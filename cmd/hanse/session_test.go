@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site/coretest"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -62,7 +63,9 @@ func agentFolder(t *testing.T) string {
 		}
 	}
 	sites, err := proxies.New(proxies.Config{
-		Problems: problems.Standalone(clock.Real{}), Dir: t.TempDir(), TrustDomain: own.TrustDomain, Cluster: own.Name, Federation: "acme", Signer: &ca.WorkloadSigner{Authority: own.Authority, Clock: site.Clock}, Peer: identity.WorkloadPeer,
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(t.TempDir())),
+		TrustDomain: own.TrustDomain, Cluster: own.Name, Federation: "acme",
+		Signer: &ca.WorkloadSigner{Authority: own.Authority, Clock: site.Clock}, Peer: identity.WorkloadPeer,
 		Clock: site.Clock, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

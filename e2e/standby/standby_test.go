@@ -244,3 +244,21 @@ func TestOlderProxy(t *testing.T) {
 		second.serves(old.Name)
 	})
 }
+
+// Each of the two builds takes over with what the other has sent it.
+func TestPairWithTheLastRelease(t *testing.T) {
+	released := filepath.Join(t.TempDir(), "hanse")
+	_, err := suite.BuildRelease(t.Context(), released)
+	must(t, err)
+	w := newWorld(t)
+	w.agents[0].binary = released
+	active, standby := w.raise()
+	for range 2 {
+		kept, revoked := active.enrolled(), active.enrolled()
+		must(t, active.revoke(t.Context(), revoked))
+		standby.takeOver("SIGKILL", active.kill)
+		standby.verify(kept, revoked)
+		active.start()
+		active, standby = w.settled()
+	}
+}

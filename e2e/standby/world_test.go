@@ -4,6 +4,7 @@ package standby
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -86,6 +87,8 @@ type agent struct {
 	name, listen, health string
 	inbound, uplink      *cable
 	flags                []string
+	// binary is empty for the present build.
+	binary string
 }
 
 func newWorld(t *testing.T, flags ...string) *world {
@@ -123,7 +126,8 @@ func (w *world) run(line string) string {
 
 func (a *agent) start(flags ...string) {
 	must(a.t, a.Start(a.name, slices.Concat([]string{
-		a.Hanse, "agent", "--data-dir", a.Data(a.name), "--cluster", "us", "--region", "us", "--listen", a.listen, "--health-listen", a.health,
+		cmp.Or(a.binary, a.Hanse), "agent", "--data-dir", a.Data(a.name), "--cluster", "us", "--region", "us",
+		"--listen", a.listen, "--health-listen", a.health,
 		"--advertise", a.inbound.address, "--server", a.uplink.address,
 	}, a.flags, flags)...))
 }

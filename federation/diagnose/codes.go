@@ -95,6 +95,12 @@ var (
 		remedy: "move the node's --data-dir to a faster disk, or stop other writers to that disk: " +
 			"slow writes delay changes, and can cause elections",
 	}
+	filesDamaged = kind{
+		code: "agent-files-damaged", severity: Error, group: Certificates,
+		remedy: "with a standby, run 'hanse agent promote' on its machine, which repairs the files (if it is stale, " +
+			"stop the active agent and add --force); in Kubernetes, delete the active agent's pod; otherwise stop " +
+			"the agent, restore the files from a backup, and start it",
+	}
 	storedFile = kind{
 		code: "agent-stored-file", severity: Warning, group: Feeds,
 		remedy: "check the agent's disk or Secrets, and what else writes to them; the message says what is affected",
@@ -128,7 +134,6 @@ var (
 	credentialRefused     = kind{"credential-refused", Info, Certificates, "identify the client at that address: it may be a script with an expired credential, or an attempt to guess one; 'hanse events --server HOST:PORT' shows details"}
 	backupOutdated        = kind{"agent-backup-outdated", Info, Certificates, "run 'hanse agent backup' on the agent's machine"}
 	backupUnusable        = kind{"agent-backup-unusable", Warning, Certificates, "run 'hanse agent backup' on the agent's machine, and repeat that daily"}
-	filesDamaged          = kind{"agent-files-damaged", Error, Certificates, "run 'hanse agent promote' on the standby's machine: it has kept its copy, and then repairs the other agent's; if it is stale, restore the files from a backup, or stop the active agent and add --force"}
 	standbyStale          = kind{"standby-stale", Warning, Certificates, "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if the active agent is lost, run 'hanse agent promote --force' on the standby's machine"}
 	agentIsolated         = kind{"agent-isolated", Warning, Proxies, "check the network to the agent, and each proxy's --agent if it has moved; remove workloads that are gone with 'hanse workload deregister'"}
 	revocationKept        = kind{"revocation-kept", Warning, Certificates, "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME --force' again"}

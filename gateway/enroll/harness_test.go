@@ -21,6 +21,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/freeport"
@@ -115,7 +116,11 @@ func newAgentOf(t *testing.T, pods proxies.Pods) *agent {
 
 func (a *agent) start() {
 	a.t.Helper()
-	site, err := proxies.New(proxies.Config{Problems: problems.Standalone(clock.Real{}), Dir: a.dir, TrustDomain: "hamburg.example", Cluster: "hamburg", Federation: "example", Signer: a.ca, Peer: callerOf, Pods: a.pods, Calls: a.count})
+	site, err := proxies.New(proxies.Config{
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(a.dir)),
+		TrustDomain: "hamburg.example", Cluster: "hamburg", Federation: "example", Signer: a.ca,
+		Peer: callerOf, Pods: a.pods, Calls: a.count,
+	})
 	if err != nil {
 		a.t.Fatal(err)
 	}

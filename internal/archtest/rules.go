@@ -117,7 +117,11 @@ var rules = []rule{
 	{path: "cluster-agent/meshclient", ours: []string{"api/model", "gateway/capture", "gateway/route", "gateway/snapshot", "internal/..."}},
 	{path: "cluster-agent/taps", ours: []string{"api/model", "gateway/capture", "gateway/snapshot", "gateway/tap"}},
 	{path: "cluster-agent/calls", ours: []string{"api/model", "gateway/ledger"}},
-	{path: "cluster-agent/source/proxies", ours: []string{"api/...", "trust/jwt", "trust/oidc", "trust/proof/...", "trust/svid", "trust/rpc", "gateway/capture", "gateway/meter", "cluster-agent/outlier", "cluster-agent/source", "internal/..."}},
+	{path: "cluster-agent/source/proxies", ours: []string{
+		"api/...", "trust/jwt", "trust/oidc", "trust/proof/...", "trust/svid", "trust/rpc", "gateway/capture",
+		"gateway/meter", "cluster-agent/outlier", "cluster-agent/source", "cluster-agent/store",
+		"internal/...",
+	}},
 	{path: "cluster-agent/mcs", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/mcs/apply", ours: []string{"api/model", "cluster-agent/mcs", "internal/..."}},
 	{path: "cluster-agent/kube/ingressv1", pure: true, ours: []string{"api/model", "api/policy"}},
@@ -125,7 +129,11 @@ var rules = []rule{
 	{path: "cluster-agent/ingress", ours: []string{"api/model", "api/policy", "cluster-agent/kube/gatewayapi", "gateway/capture", "gateway/keypair", "internal/..."}},
 	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/kube/gatewayapi", "cluster-agent/kube/inject", "cluster-agent/kube/netpol", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/...", "internal/immutable"}},
-	{path: "cluster-agent/pair", ours: []string{"api/model", "trust/ca", "trust/identity", "trust/token", "cluster-agent/site", "internal/..."}},
+	{path: "cluster-agent/pair", ours: []string{
+		"api/model", "trust/identity", "trust/token", "cluster-agent/site", "cluster-agent/store", "internal/...",
+	}},
+	{path: "cluster-agent/store", ours: []string{"api/model", "trust/ca", "trust/identity", "internal/..."}},
+	{path: "cluster-agent/store/storetest", ours: []string{"trust/ca", "cluster-agent/store", "internal/..."}},
 	{path: "cluster-agent/tenure", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/outlier", pure: true, ours: []string{"api/model", "api/policy", "internal/chance"}},
 	{path: "cluster-agent/uplink", ours: []string{"api/...", "cluster-agent/source", "cluster-agent/tenure", "internal/..."}},
@@ -136,16 +144,19 @@ var rules = []rule{
 	{path: "cluster-agent/vip", pure: true, ours: []string{"api/model"}},
 	// site makes all decisions of an agent. Of packages that do I/O it uses types and names, not what they do.
 	{path: "cluster-agent/site", ours: []string{
-		"cluster-agent/outlier",
+		"cluster-agent/outlier", "cluster-agent/store",
 		"api/...", "trust/authz", "trust/bundle", "trust/foreign", "trust/identity", "trust/jwt", "trust/records", "federation/catalog", "federation/state", "gateway/capture", "gateway/explain", "gateway/route", "gateway/snapshot",
 		"cluster-agent/export", "cluster-agent/global", "cluster-agent/mcs", "cluster-agent/source", "cluster-agent/verdict", "cluster-agent/vip", "internal/...",
 	}},
-	{path: "cluster-agent/site/coretest", ours: []string{"gateway/explain", "cluster-agent/site", "cluster-agent/site/sitetest", "internal/..."}},
+	{path: "cluster-agent/site/coretest", ours: []string{
+		"gateway/explain", "cluster-agent/site", "cluster-agent/site/sitetest", "cluster-agent/store",
+		"internal/...",
+	}},
 	{path: "cluster-agent/site/sitetest", ours: []string{
 		"api/...", "trust/bundle", "trust/ca", "trust/records", "trust/identity", "trust/token", "federation/catalog", "federation/state", "cluster-agent/source", "cluster-agent/verdict", "internal/...",
 	}},
 	{path: "cluster-agent/rotation", ours: []string{"api/model", "trust/bundle", "trust/ca", "trust/svid", "trust/upstream", "cluster-agent/site", "cluster-agent/source/proxies", "internal/..."}},
-	{path: "cluster-agent/kube/standby", ours: []string{"cluster-agent/site", "trust/ca", "internal/..."}},
+	{path: "cluster-agent/kube/standby", ours: []string{"cluster-agent/store", "trust/ca", "internal/..."}},
 	{path: "cluster-agent/mcs/control", ours: []string{"api/model", "cluster-agent/mcs", "cluster-agent/site", "cluster-agent/source/kube", "internal/..."}},
 	{path: "cluster-agent/nodecapture", ours: []string{"gateway/capture/...", "internal/..."}},
 	{path: "cluster-agent/vmcapture", ours: []string{"api/model", "gateway/capture/...", "gateway/envoy", "gateway/proxy", "gateway/xds", "cluster-agent/dns/...", "internal/..."}},
@@ -186,6 +197,7 @@ var rules = []rule{
 	{path: "cmd/hanse/cli/client", ours: []string{"api/...", "trust/...", "federation/rest", "federation/tracing", "cmd/hanse/daemon", "internal/..."}},
 	{path: "cmd/hanse/cli", ours: []string{
 		"api/...", "trust/...", "gateway/...", "federation/...", "cluster-agent/kube/inject", "cluster-agent/site", "deploy/federate", "deploy/selftest/...", "deploy/topology", "deploy/install", "deploy/helm", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/...", "internal/...",
+		"cluster-agent/store",
 	}},
 	{path: "cmd/hanse/server", ours: []string{"api/...", "trust/...", "gateway/...", "federation/...", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/output", "internal/..."}},
 	{path: "cmd/hanse/agent", ours: []string{"api/...", "trust/...", "gateway/...", "cluster-agent/...", "cmd/hanse/daemon", "internal/..."}},

@@ -6,23 +6,16 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 )
 
 // The Secrets of a cache: two sets that are written in turn, so that a crash between two Secrets of one leaves the other whole. Part i of
@@ -32,7 +25,8 @@ const (
 	// MaxCacheParts and maxCachePart bound one set: an API server takes a Secret of 1 MiB.
 	MaxCacheParts = 8
 	maxCachePart  = 768 << 10
-	// cacheInterval is the shortest time between two sets: other clusters send their content again, and an API server has better things to store.
+	maxCacheSet   = MaxCacheParts * maxCachePart
+	// cacheInterval is the shortest time between two sets that no commit waits for.
 	cacheInterval = time.Minute
 	// maxUnpacked bounds each file of a cache, in bytes.
 	maxUnpacked = 256 << 20
@@ -44,9 +38,6 @@ const (
 	cacheSetKey  = "set"
 )
 
-// OwnLabels are the labels of all objects that an agent makes for itself.
-var OwnLabels = map[string]string{"app.kubernetes.io/managed-by": "hanse", "app.kubernetes.io/component": "agent"}
-
 // partOf names the set to which a Secret belongs.
 type partOf struct {
 	Generation uint64 `json:"generation"`
@@ -56,16 +47,17 @@ type partOf struct {
 	Sum string `json:"sum"`
 }
 
-// cacheSet holds the state of the Secrets with the cache and the registry.
+// cacheClasses are the files of a set.
+const cacheClasses = store.Acknowledged | store.Cache
+
+// cacheSet is the newest complete set.
 type cacheSet struct {
 	generation uint64
-	// packed is the set that was found at the start, until it is unpacked.
-	packed []byte
-	// stamp identifies the files of the last set, at is the time at which it was written.
-	stamp string
-	at    time.Time
-	// partial is errCacheTooLarge while the last set lacks the imports.
-	partial error
+	packed     []byte
+	// written lists the files from which the set was made. It is nil if the Secrets may have anything else.
+	written store.Manifest
+	// due is the time from which changes are written.
+	due time.Time
 }
 
 // CacheSecret returns the name of the Secret that holds a part of the cache.
@@ -73,141 +65,137 @@ func CacheSecret(generation uint64, part int) string {
 	return cacheSecretPrefix + strconv.Itoa(2*part+int(generation%2))
 }
 
-// load finds the newest whole set.
-func (c *cacheSet) load(ctx context.Context, api secretAPI) error {
-	for _, parity := range []uint64{0, 1} {
-		var whole bytes.Buffer
-		var first partOf
-		for part := 0; part == 0 || part < min(first.Parts, MaxCacheParts); part++ {
-			held, err := getSecret(ctx, api, CacheSecret(parity, part))
-			if err != nil {
-				return err
-			}
-			var this partOf
-			if held == nil || json.Unmarshal(held.Data[cacheSetKey], &this) != nil || this.Part != part || part > 0 && this.Generation != first.Generation {
-				break
-			}
-			if part == 0 {
-				first = this
-			}
-			whole.Write(held.Data[cacheDataKey])
+// loadCache finds the newest intact set. The next one is written over the other.
+func (s *Secrets) loadCache(ctx context.Context) error {
+	var newest uint64
+	for parity := range uint64(2) {
+		set, packed, err := s.readSet(ctx, parity)
+		if err != nil {
+			return err
 		}
-		// The next set is written over the older one, or over one that is not whole.
-		if sum := sha256.Sum256(whole.Bytes()); first.Generation > c.generation && hex.EncodeToString(sum[:]) == first.Sum {
-			c.generation, c.packed = first.Generation, whole.Bytes()
+		newest = max(newest, set.Generation)
+		if set.Generation > s.cache.generation && checksum(packed) == set.Sum {
+			s.cache = cacheSet{generation: set.Generation, packed: packed}
 		}
+	}
+	if newest > s.cache.generation {
+		s.cfg.Damage.SetText(
+			"the newest copy in its agent's Secrets was corrupt, so the latest tokens and enrollments may be lost")
 	}
 	return nil
 }
 
-// keep writes a set when files have changed and the last one is old enough.
-func (c *cacheSet) keep(ctx context.Context, api secretAPI, dir string, now time.Time) error {
-	if !c.at.IsZero() && now.Before(c.at.Add(cacheInterval)) {
+// readSet joins the parts of the set with an even or odd generation. It returns nothing for an incomplete one.
+func (s *Secrets) readSet(ctx context.Context, parity uint64) (first partOf, packed []byte, err error) {
+	for part := 0; part == 0 || part < min(first.Parts, MaxCacheParts); part++ {
+		held, err := s.get(ctx, CacheSecret(parity, part))
+		if err != nil || held == nil {
+			return partOf{}, nil, err
+		}
+		var this partOf
+		malformed := json.Unmarshal(held.Data[cacheSetKey], &this) != nil
+		if part == 0 {
+			first = this
+		}
+		if malformed || this.Part != part || this.Generation != first.Generation || this.Sum != first.Sum {
+			return partOf{}, nil, nil
+		}
+		packed = append(packed, held.Data[cacheDataKey]...)
+	}
+	return first, packed, nil
+}
+
+func checksum(packed []byte) string { return fmt.Sprintf("%x", sha256.Sum256(packed)) }
+
+// writeCache writes the next set, if one is due and files have changed.
+func (s *Secrets) writeCache(ctx context.Context) error {
+	if s.clock.Now().Before(s.cache.due) {
 		return nil
 	}
-	written, err := c.write(ctx, api, dir)
-	if written {
-		c.at, c.partial = now, err
+	manifest := s.cfg.Store.Manifest(cacheClasses)
+	if maps.Equal(manifest, s.cache.written) {
+		return nil
 	}
-	return err
-}
-
-// errCacheTooLarge is reported when the imports were left out of a set.
-var errCacheTooLarge = fmt.Errorf("the cache of other clusters' exports does not fit into the Secrets, which hold %d compressed bytes: if the pod is lost, it "+
-	"is fetched from the federation again",
-	MaxCacheParts*maxCachePart)
-
-// write writes the next set, unless nothing has changed. An errCacheTooLarge does not keep it from writing the rest.
-func (c *cacheSet) write(ctx context.Context, api secretAPI, dir string) (bool, error) {
-	names, stamp, err := cachedFiles(dir)
-	if err != nil || len(names) == 0 || stamp == c.stamp {
-		return false, err
-	}
-	packed, err := pack(dir, names)
-	if err != nil {
-		return false, err
-	}
-	var left error
-	if len(packed) > MaxCacheParts*maxCachePart {
-		left = errCacheTooLarge
-		if packed, err = pack(dir, slices.DeleteFunc(names, func(name string) bool { return name == site.CacheFile })); err != nil {
-			return false, err
-		}
-		if len(packed) > MaxCacheParts*maxCachePart {
-			return false, fmt.Errorf("the registry has %d bytes compressed, but the Secrets hold %d", len(packed), MaxCacheParts*maxCachePart)
-		}
-	}
-	sum := sha256.Sum256(packed)
-	set := partOf{Generation: c.generation + 1, Parts: (len(packed) + maxCachePart - 1) / maxCachePart, Sum: hex.EncodeToString(sum[:])}
-	for ; set.Part < set.Parts; set.Part++ {
-		if err := putPart(ctx, api, set, packed[set.Part*maxCachePart:min(len(packed), (set.Part+1)*maxCachePart)]); err != nil {
-			return false, err
-		}
-	}
-	c.generation, c.stamp = set.Generation, stamp
-	return true, left
-}
-
-func putPart(ctx context.Context, api secretAPI, set partOf, data []byte) error {
-	name := CacheSecret(set.Generation, set.Part)
-	head, err := json.Marshal(set)
+	s.cache.written = nil
+	contents, err := s.nextContents()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
-	defer cancel()
-	held, err := getSecret(ctx, api, name)
+	// The set is described by what it has, because files may have changed since the comparison.
+	manifest = contents.Manifest()
+	packed, err := s.packToFit(contents)
 	if err != nil {
-		return fmt.Errorf("write secret %s: %w", name, err)
+		return err
 	}
-	content := map[string][]byte{cacheSetKey: head, cacheDataKey: data}
-	if held == nil {
-		_, err = api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: OwnLabels}, Data: content}, metav1.CreateOptions{})
-	} else {
-		held.Data = content
-		_, err = api.Update(ctx, held, metav1.UpdateOptions{})
+	generation := s.cache.generation + 1
+	if err := s.writeSet(ctx, generation, packed); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("write secret %s: %w", name, err)
-	}
+	s.cache = cacheSet{generation: generation, packed: packed, written: manifest, due: s.clock.Now().Add(cacheInterval)}
 	return nil
 }
 
-// cachedFiles returns the names of the cache's and the registry's files, with a stamp that changes with them.
-func cachedFiles(dir string) (names []string, stamp string, err error) {
-	candidates := []string{site.CacheFile}
-	entries, err := os.ReadDir(filepath.Join(dir, site.SiteFolder))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, "", err
+// nextContents returns the files of the next set. The last set is unpacked only to stand in for damaged ones.
+func (s *Secrets) nextContents() (store.Contents, error) {
+	contents, err := s.cfg.Store.Copy(cacheClasses, nil)
+	if len(s.cfg.Store.Damage(cacheClasses)) == 0 {
+		return contents, err
 	}
-	for _, e := range entries {
-		if e.Type().IsRegular() && filepath.Ext(e.Name()) == ".json" {
-			candidates = append(candidates, filepath.Join(site.SiteFolder, e.Name()))
-		}
+	previous, err := unpack(s.cache.packed)
+	if err != nil {
+		return nil, err
 	}
-	for _, name := range candidates {
-		info, err := os.Stat(filepath.Join(dir, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return nil, "", err
-		}
-		names = append(names, name)
-		stamp += fmt.Sprintf("%s %d %d\n", name, info.Size(), info.ModTime().UnixNano())
-	}
-	return names, stamp, nil
+	return s.cfg.Store.Copy(cacheClasses, previous)
 }
 
-func pack(dir string, names []string) ([]byte, error) {
+// errCacheTooLarge is reported while sets lack store.CacheFile.
+var errCacheTooLarge = fmt.Errorf("the cache of other clusters' exports does not fit into the Secrets, which hold %d "+
+	"compressed bytes: if the pod is lost, it is fetched from the federation again", maxCacheSet)
+
+// packToFit is pack that omits store.CacheFile if the registry would not fit otherwise.
+func (s *Secrets) packToFit(contents store.Contents) ([]byte, error) {
+	size := s.cfg.Problems.Part("size")
+	packed, err := pack(contents)
+	if len(packed) <= maxCacheSet {
+		size.Report(nil)
+		return packed, err
+	}
+	size.Report(errCacheTooLarge)
+	delete(contents, store.CacheFile)
+	packed, err = pack(contents)
+	if len(packed) > maxCacheSet {
+		return nil, fmt.Errorf("the registry has %d bytes compressed, but Secrets hold %d", len(packed), maxCacheSet)
+	}
+	return packed, err
+}
+
+func (s *Secrets) writeSet(ctx context.Context, generation uint64, packed []byte) error {
+	parts := slices.Collect(slices.Chunk(packed, maxCachePart))
+	sum := checksum(packed)
+	var writes []secretWrite
+	for i, part := range parts {
+		head, err := json.Marshal(partOf{Generation: generation, Part: i, Parts: len(parts), Sum: sum})
+		if err != nil {
+			return err
+		}
+		name := CacheSecret(generation, i)
+		held, err := s.get(ctx, name)
+		if err != nil {
+			return err
+		}
+		data := map[string][]byte{cacheSetKey: head, cacheDataKey: part}
+		writes = append(writes, secretWrite{name: name, held: held, data: data})
+	}
+	return s.write(ctx, writes...)
+}
+
+// pack returns the files as a tar file compressed with gzip.
+func pack(contents store.Contents) ([]byte, error) {
 	var out bytes.Buffer
 	zipped := gzip.NewWriter(&out)
 	archive := tar.NewWriter(zipped)
-	for _, name := range names {
-		data, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
-		}
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
+		data := contents[name]
 		if err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(data))}); err != nil {
 			return nil, err
 		}
@@ -219,38 +207,33 @@ func pack(dir string, names []string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// unpack writes the set that was found into the folder.
-func (c *cacheSet) unpack(dir string) error {
-	if c.packed == nil {
-		return nil
+// unpack reverses pack. It returns no files for nil.
+func unpack(packed []byte) (store.Contents, error) {
+	contents := store.Contents{}
+	if packed == nil {
+		return contents, nil
 	}
-	zipped, err := gzip.NewReader(bytes.NewReader(c.packed))
+	zipped, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.packed = nil
 	archive := tar.NewReader(zipped)
 	for {
 		head, err := archive.Next()
 		if errors.Is(err, io.EOF) {
-			return nil
+			return contents, nil
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if !filepath.IsLocal(head.Name) || head.Size > maxUnpacked {
-			return fmt.Errorf("file %.100q of %d bytes is not a cache file", head.Name, head.Size)
+		if head.Size < 0 || head.Size > maxUnpacked {
+			// Only store.CacheFile can grow so large, and the federation sends it again.
+			continue
 		}
-		data, err := io.ReadAll(io.LimitReader(archive, maxUnpacked))
-		if err != nil {
-			return err
+		data := make([]byte, head.Size)
+		if _, err := io.ReadFull(archive, data); err != nil {
+			return nil, err
 		}
-		path := filepath.Join(dir, head.Name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			return err
-		}
-		if err := atomicfile.Write(path, data, 0o600); err != nil {
-			return err
-		}
+		contents[head.Name] = data
 	}
 }

@@ -104,6 +104,20 @@ func (l *Lease) Keep(ctx context.Context) error {
 	}
 }
 
+// Confirm returns an error unless the API server names this agent as the holder. Any goroutine may call it.
+func (l *Lease) Confirm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	held, err := l.Api.Get(ctx, l.name(), metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("read the Lease %s: %w", l.name(), err)
+	}
+	if deref(held.Spec.HolderIdentity) != l.Self {
+		return fmt.Errorf("this agent no longer holds the Lease %s", l.name())
+	}
+	return nil
+}
+
 // try takes or renews the lease if it may, and returns who holds it then.
 func (l *Lease) try(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)

@@ -1,14 +1,10 @@
 package standby
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -16,222 +12,195 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
-	"github.com/hanse-mesh/hanse/trust/ca"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// IdentitySecret holds an agent's identity, its site's CA and the bundles that it accepts: one key for each file of the data folder.
-const IdentitySecret = "hanse-agent-identity"
-
-// identityFiles are kept in IdentitySecret within a second of each change. The bundles go there with the CA: whom an agent trusts is worth as
-// much as its own identity. The next key comes first: while it takes the place of the present one, a copy has the next or both.
-var identityFiles = []string{
-	site.NextChainFile, site.NextKeyFile, site.MemberFile, site.AgentChainFile, site.SiteCAName + ".pem", site.SiteKeyFile, site.EpochFile, site.BundlesFile, site.AuthoritiesFile,
-	site.AgentKeyFile,
-}
-
-// settledFiles do not change once they are in the Secret, but for an agent's key that was announced there as the next one, and the steps of a CA's
-// rotation; otherwise two versions of one are two agents.
-var settledFiles = []string{site.AgentKeyFile, site.SiteCAName + ".pem"}
-
-// The interval at which the data folder is mirrored, the time that an attempt to write a Secret may take, and the pause after a failed one.
 const (
+	// MirrorInterval is the interval between two looks for changes, and SecretRetry the longest pause after an error.
 	MirrorInterval = time.Second
-	secretTimeout  = 10 * time.Second
 	SecretRetry    = 5 * time.Second
+	// secretTimeout bounds a request to the API server.
+	secretTimeout = 10 * time.Second
+	// commitTimeout is below the 10 s for which proxies and the admin socket's clients wait for a response.
+	commitTimeout = 8 * time.Second
+	// batchRest is the longest pause after a write, in which further commits gather.
+	batchRest = 250 * time.Millisecond
 )
 
-// recheckInterval bounds the time for which a deleted IdentitySecret is missing.
-const recheckInterval = 15 * time.Second
+// OwnLabels are the labels of all objects that an agent makes for itself.
+var OwnLabels = map[string]string{"app.kubernetes.io/managed-by": "hanse", "app.kubernetes.io/component": "agent"}
 
-// secretAPI is the part of the API that a store needs.
+// secretAPI is the part of the API that Secrets needs.
 type secretAPI interface {
 	Get(ctx context.Context, name string, opts metav1.GetOptions) (*corev1.Secret, error)
 	Create(ctx context.Context, s *corev1.Secret, opts metav1.CreateOptions) (*corev1.Secret, error)
 	Update(ctx context.Context, s *corev1.Secret, opts metav1.UpdateOptions) (*corev1.Secret, error)
 }
 
-// SecretStore keeps an agent's data folder, which ends with its pod, in Secrets. Only the holder of the lease may use it. KeepUntilDone may be called while Run
-// runs; nothing else is for several goroutines.
-type SecretStore struct {
-	api      secretAPI
-	dir      string
-	problems *problems.Source
-	logger   *slog.Logger
+// SecretsConfig holds the dependencies of Secrets.
+type SecretsConfig struct {
+	API   secretAPI
+	Store *store.Store
+	// Confirm returns an error unless this agent holds the Lease.
+	Confirm func(context.Context) error
+	// Problems gets the failures to write, and Damage what a restore had to skip.
+	Problems, Damage *problems.Source
+	Logger           *slog.Logger
+}
 
-	// mu is held during each attempt to write.
+// Secrets is the store.Replica of an agent whose data directory ends with its pod. Restore must return before any
+// other method is called; those are safe for concurrent use.
+type Secrets struct {
+	cfg   SecretsConfig
+	clock clock.Clock
+	wake  chan struct{}
+
+	// writing is held during each attempt to write, and guards identity and cache.
+	writing  sync.Mutex
+	identity identityCopy
+	cache    cacheSet
+
 	mu sync.Mutex
-	// kept is the last known content of IdentitySecret, which is read again from recheck on: somebody may delete it.
-	recheck time.Time
-	kept    map[string][]byte
-	cache   cacheSet
+	// waiting are the calls of Commit for the next pass, and refusal is the result of the last one.
+	waiting []chan error
+	refusal error
 }
 
-// NewSecretStore returns a store that keeps the data folder dir in Secrets.
-func NewSecretStore(api secretAPI, dir string, to *problems.Source, logger *slog.Logger) *SecretStore {
-	return &SecretStore{api: api, dir: dir, problems: to, logger: logger}
+// NewSecrets returns the Secrets of a store, without reading them.
+func NewSecrets(cfg SecretsConfig) *Secrets {
+	return &Secrets{cfg: cfg, clock: cfg.Problems.Clock(), wake: make(chan struct{}, 1)}
 }
 
-// tenureFile holds the tenure of the lease in which the data folder was last written to.
-const tenureFile = "tenure"
+// Run copies the store until ctx ends: the identity within MirrorInterval, and the other files within cacheInterval
+// or at a commit.
+func (s *Secrets) Run(ctx context.Context) error {
+	defer func() { s.finish(s.takeWaiting(), errors.New("the agent is stopping")) }()
+	return reconcile.Run(ctx, s.cfg.Problems, s.pass, reconcile.Options{
+		Wake: []<-chan struct{}{s.wake}, Resync: MirrorInterval, MaxRetry: SecretRetry, Rest: batchRest,
+	})
+}
 
-// Restore fills the data folder from the Secrets, unless the folder is newer: it is that of a pod whose container was restarted, and no other
-// agent has held the lease since.
-func (s *SecretStore) Restore(ctx context.Context, t Tenures) error {
-	if err := s.cache.load(ctx, s.api); err != nil {
-		return err
+func (s *Secrets) pass(ctx context.Context) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	waiting := s.takeWaiting()
+	if len(waiting) > 0 {
+		s.cache.due = time.Time{}
 	}
-	held, err := getSecret(ctx, s.api, IdentitySecret)
+	err := errors.Join(s.writeIdentity(ctx), s.writeCache(ctx))
+	s.finish(waiting, err)
+	return err
+}
+
+func (s *Secrets) takeWaiting() []chan error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := s.waiting
+	s.waiting = nil
+	return waiting
+}
+
+// finish makes the result of a pass the refusal, and sends it to the commits that have waited for that pass.
+func (s *Secrets) finish(waiting []chan error, err error) {
 	if err != nil {
-		return err
+		err = fmt.Errorf("the agent cannot update its Secrets: %w", err)
 	}
-	last, err := os.ReadFile(filepath.Join(s.dir, tenureFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.refusal = err
+	for _, done := range waiting {
+		done <- err
 	}
-	if held != nil && string(last) != t.before {
-		if err := s.replace(held.Data); err != nil {
-			return err
-		}
-		s.logger.Info("identity and cache come from Secrets", "secret", IdentitySecret)
-	}
-	return atomicfile.Write(filepath.Join(s.dir, tenureFile), []byte(t.now), 0o600)
 }
 
-// replace fills the folder with the content of the Secrets. It counts as older than them until its tenure is written, so that a crash on the
-// way is repaired.
-func (s *SecretStore) replace(identity map[string][]byte) error {
-	names, _, err := cachedFiles(s.dir)
-	if err != nil {
+// Commit returns nil when the next holder of the Lease will find all that the store has written. After an error, Run
+// keeps trying.
+func (s *Secrets) Commit() error {
+	done := make(chan error, 1)
+	s.mu.Lock()
+	s.waiting = append(s.waiting, done)
+	s.mu.Unlock()
+	run.Signal(s.wake)
+	timeout := s.clock.NewTimer(commitTimeout)
+	defer timeout.Stop()
+	select {
+	case err := <-done:
 		return err
+	case <-timeout.C():
+		return fmt.Errorf("the API server has not stored the agent's Secrets within %s", commitTimeout)
 	}
-	for _, name := range append(names, identityFiles...) {
-		if err := os.Remove(filepath.Join(s.dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	if err := s.cache.unpack(s.dir); err != nil {
-		s.logger.Error("the cache in the Secrets is damaged; going on without it", "error", err)
-	}
-	for _, name := range identityFiles {
-		if data, ok := identity[name]; ok {
-			if err := atomicfile.Write(filepath.Join(s.dir, name), data, 0o600); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
-// keepIdentity returns when the Secret has the identity's files as they are on disk.
-func (s *SecretStore) keepIdentity(ctx context.Context) error {
-	now, err := s.identityOnDisk()
-	if err != nil || len(now) == 0 || sameFiles(now, s.kept) && s.problems.Clock().Now().Before(s.recheck) {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
-	defer cancel()
-	held, err := getSecret(ctx, s.api, IdentitySecret)
-	if err != nil {
-		return err
-	}
-	if held == nil {
-		_, err = s.api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: IdentitySecret, Labels: OwnLabels}, Data: now}, metav1.CreateOptions{})
-	} else if err = sameAgent(held.Data, now); err == nil && !sameFiles(now, held.Data) {
-		held.Data = now
-		_, err = s.api.Update(ctx, held, metav1.UpdateOptions{})
-	}
-	if err != nil {
-		return fmt.Errorf("write secret %s: %w", IdentitySecret, err)
-	}
-	s.kept, s.recheck = now, s.problems.Clock().Now().Add(recheckInterval)
-	return nil
-}
-
-func (s *SecretStore) identityOnDisk() (map[string][]byte, error) {
-	out := map[string][]byte{}
-	for _, name := range identityFiles {
-		data, err := os.ReadFile(filepath.Join(s.dir, name))
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-		case err != nil:
-			return nil, err
-		default:
-			out[name] = data
-		}
-	}
-	return out, nil
-}
-
-// sameAgent refuses to overwrite another agent's keys: they would be lost.
-func sameAgent(held, now map[string][]byte) error {
-	for _, name := range settledFiles {
-		next, announced := held[site.NextKeyFile]
-		if announced && name == site.AgentKeyFile && bytes.Equal(next, now[name]) {
-			continue
-		}
-		if was, ok := held[name]; ok && !bytes.Equal(was, now[name]) && !ca.Continues(was, now[name]) {
-			return fmt.Errorf("it holds a different %s from this pod's data directory: restart the pod to use the Secret's copy, or delete the Secret to use the pod's", name)
-		}
-	}
-	return nil
-}
-
-func sameFiles(a, b map[string][]byte) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for name, data := range a {
-		if other, ok := b[name]; !ok || !bytes.Equal(data, other) {
-			return false
-		}
-	}
-	return true
-}
-
-// KeepUntilDone repeats keepIdentity until it has succeeded: later changes must not be lost.
-func (s *SecretStore) KeepUntilDone(ctx context.Context, say func(string)) error {
-	return reconcile.Until(ctx, s.problems.Part("keys"), func(ctx context.Context) error {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		err := s.keepIdentity(ctx)
-		if err != nil {
-			say("the agent's keys cannot be saved: " + WithRemedy(err))
-		}
-		return err
-	}, reconcile.Options{MaxRetry: MirrorInterval})
-}
-
-// Run mirrors the data folder until ctx ends.
-func (s *SecretStore) Run(ctx context.Context) error {
-	return reconcile.Run(ctx, s.problems, func(ctx context.Context) error {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		err := errors.Join(s.keepIdentity(ctx), s.cache.keep(ctx, s.api, s.dir, s.problems.Clock().Now()))
-		s.problems.Part("size").Report(s.cache.partial)
-		return err
-	}, reconcile.Options{Resync: MirrorInterval, MaxRetry: SecretRetry})
+// Refusal returns the error of the last attempt to write.
+func (s *Secrets) Refusal() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.refusal
 }
 
 // Flush writes everything that is not written yet, at the end of the process.
-func (s *SecretStore) Flush(ctx context.Context) {
+func (s *Secrets) Flush(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), secretTimeout/2)
 	defer cancel()
-	s.kept = nil
-	_, err := s.cache.write(ctx, s.api, s.dir)
-	if err := errors.Join(s.keepIdentity(ctx), err); err != nil {
-		s.logger.Warn("the newest state is not in the Secrets; the federation will tell it again", "error", err)
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.identity.recheck = time.Time{}
+	s.cache.due = time.Time{}
+	if err := errors.Join(s.writeIdentity(ctx), s.writeCache(ctx)); err != nil {
+		s.cfg.Logger.Warn("the newest state is not in the Secrets; the federation will tell it again", "error", err)
 	}
 }
 
-// getSecret returns nil when there is none.
-func getSecret(ctx context.Context, api secretAPI, name string) (*corev1.Secret, error) {
-	held, err := api.Get(ctx, name, metav1.GetOptions{})
+// get returns nil if the Secret does not exist.
+func (s *Secrets) get(ctx context.Context, name string) (*corev1.Secret, error) {
+	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
+	defer cancel()
+	held, err := s.cfg.API.Get(ctx, name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
-	return held, err
+	if err != nil {
+		return nil, fmt.Errorf("read secret %s: %w", name, err)
+	}
+	return held, nil
+}
+
+// secretWrite replaces the data of a Secret.
+type secretWrite struct {
+	name string
+	// held is the result of get.
+	held *corev1.Secret
+	data map[string][]byte
+}
+
+// write makes the writes between two confirmations of the Lease, because this agent may have been replaced without
+// knowing it. The first protects a successor's data: what that writes later changes the resource versions. The second
+// proves that a successor has yet to read the Secrets.
+func (s *Secrets) write(ctx context.Context, writes ...secretWrite) error {
+	if err := s.cfg.Confirm(ctx); err != nil {
+		return err
+	}
+	for _, w := range writes {
+		if err := s.put(ctx, w); err != nil {
+			return fmt.Errorf("write secret %s: %w", w.name, err)
+		}
+	}
+	return s.cfg.Confirm(ctx)
+}
+
+func (s *Secrets) put(ctx context.Context, w secretWrite) error {
+	ctx, cancel := context.WithTimeout(ctx, secretTimeout)
+	defer cancel()
+	if w.held == nil {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: w.name, Labels: OwnLabels}, Data: w.data}
+		_, err := s.cfg.API.Create(ctx, secret, metav1.CreateOptions{})
+		return err
+	}
+	w.held.Data = w.data
+	_, err := s.cfg.API.Update(ctx, w.held, metav1.UpdateOptions{})
+	return err
 }

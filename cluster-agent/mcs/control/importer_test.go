@@ -23,7 +23,9 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/kube"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/trust/records"
 )
@@ -76,7 +78,8 @@ func newKubeSite(t *testing.T, dir string, own sitetest.Peer) *kubeSite {
 	t.Helper()
 	k := &kubeSite{clock: clock.NewFake(sitetest.Start), log: &sitetest.LogBook{}, paper: newPaper(), known: true}
 	k.Core = site.New(site.Config{
-		Member: sitetest.MemberOf(own), Sources: []site.Source{site.FromProxies, site.FromKubernetes}, Disk: site.Folder(dir), Clock: k.clock, Logger: k.log.Logger(),
+		Member: sitetest.MemberOf(own), Sources: []site.Source{site.FromProxies, site.FromKubernetes},
+		Disk: fixture.Must(store.Open(dir)), Clock: k.clock, Logger: k.log.Logger(),
 	})
 	out := sitetest.NewOutside()
 	k.Connect(site.Outside{Uplink: out, Prober: out, Publisher: out, Witness: out, Status: out.Status})

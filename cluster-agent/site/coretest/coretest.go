@@ -7,8 +7,10 @@ import (
 
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/gateway/explain"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // Core is a core as the rest of an agent has it, in region eu, with everything around it recorded.
@@ -27,7 +29,10 @@ func New(t testing.TB, dir string, own sitetest.Peer, sources ...site.Source) *C
 	}
 	s := &Core{Clock: clock.NewFake(sitetest.Start), log: &sitetest.LogBook{}, Out: sitetest.NewOutside()}
 	s.Out.Quiet = true
-	s.Core = site.New(site.Config{Member: sitetest.MemberOf(own), Sources: sources, Disk: site.Folder(dir), Clock: s.Clock, Logger: s.log.Logger()})
+	s.Core = site.New(site.Config{
+		Member: sitetest.MemberOf(own), Sources: sources, Disk: fixture.Must(store.Open(dir)), Clock: s.Clock,
+		Logger: s.log.Logger(),
+	})
 	s.Core.Connect(site.Outside{Uplink: s.Out, Prober: s.Out, Publisher: s.Out, Witness: s.Out, Status: s.Out.Status})
 	return s
 }

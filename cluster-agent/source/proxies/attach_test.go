@@ -19,6 +19,8 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -261,9 +263,7 @@ func TestRestartKeepsRegistrationsForTheGrace(t *testing.T) {
 func TestDamagedRegistrationsAreLeftOut(t *testing.T) {
 	for content, want := range map[string]int{"{half": 0, `[{"id":"vm-1"}]`: 0, `[{"id":"vm-1","namespace":"shop","serviceAccount":"a","locality":{"region":"eu"}},{}]`: 1} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "registrations.json"), []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		storetest.Plant(t, dir, store.RegistrationsFile, []byte(content))
 		if n := len(newSite(t, dir).Workloads()); n != want {
 			t.Errorf("%s: %d workloads, want %d", content, n, want)
 		}
@@ -396,7 +396,7 @@ func TestRegistrationsAndWithdrawalsSurviveACrashWithoutTheFileOfAll(t *testing.
 		wantStatus(t, s.flush(), codes.OK, "")
 	}
 	s.attach(staying, payments())
-	if left, err := os.ReadDir(s.recent.dir); err != nil || len(left) > 0 {
+	if left, err := os.ReadDir(filepath.Join(dir, store.Journal)); err != nil || len(left) > 0 {
 		t.Errorf("after an unchanged proxy has returned: %v, %v", left, err)
 	}
 }

@@ -12,5 +12,5 @@ func (s *Site) EnrolledByToken() (names []string) {
 	return names
 }
 
-// Flush writes all changes into the main files, so that a copy of the directory cannot miss one that moves there meanwhile. A failure becomes a problem of the site.
+// Flush writes all pending changes. A failure becomes a problem of the site.
 func (s *Site) Flush() { _ = s.flush() }

@@ -9,7 +9,9 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
 )
 
@@ -18,7 +20,10 @@ func BenchmarkEnroll(b *testing.B) {
 	csr := newMachine(b, "").csr
 	for _, others := range []int{100, 9_000} {
 		b.Run(fmt.Sprintf("beside %d", others), func(b *testing.B) {
-			s, err := New(Config{Problems: problems.Standalone(clock.Real{}), Dir: b.TempDir(), TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf})
+			s, err := New(Config{
+				Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(b.TempDir())),
+				TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf,
+			})
 			if err != nil {
 				b.Fatal(err)
 			}

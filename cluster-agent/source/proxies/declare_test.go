@@ -2,8 +2,6 @@ package proxies
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -13,6 +11,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -159,10 +159,12 @@ func TestAProxyTakesOver(t *testing.T) {
 
 func TestADamagedFileOfDeclarationsStopsTheSite(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "declared.json"), []byte("["), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := New(Config{Problems: problems.Standalone(clock.Real{}), Dir: dir, TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf}); err == nil || !strings.Contains(err.Error(), "declared.json") {
+	storetest.Plant(t, dir, store.DeclaredFile, []byte("["))
+	_, err := New(Config{
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(dir)),
+		TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf,
+	})
+	if err == nil || !strings.Contains(err.Error(), "declared.json") {
 		t.Errorf("got %v", err)
 	}
 }

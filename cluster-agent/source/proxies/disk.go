@@ -9,8 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"sync"
@@ -19,6 +17,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -35,21 +34,22 @@ type versions struct{ tokens, enrolments, unenrolled, revoked, registrations, de
 
 type files struct{ tokens, enrolments, unenrolled, revoked, registrations, declared, lost *file }
 
-func newFiles(dir string) files {
+func newFiles(in *store.Store) files {
 	return files{
-		tokens:        &file{path: filepath.Join(dir, "tokens.json")},
-		enrolments:    &file{path: filepath.Join(dir, "enrolments.json")},
-		unenrolled:    &file{path: filepath.Join(dir, "unenrolled.json")},
-		revoked:       &file{path: filepath.Join(dir, "revoked.json")},
-		registrations: &file{path: filepath.Join(dir, "registrations.json")},
-		declared:      &file{path: filepath.Join(dir, "declared.json")},
-		lost:          &file{path: filepath.Join(dir, "lost.json")},
+		tokens:        &file{store: in, name: store.TokensFile},
+		enrolments:    &file{store: in, name: store.EnrolmentsFile},
+		unenrolled:    &file{store: in, name: store.UnenrolledFile},
+		revoked:       &file{store: in, name: store.RevokedFile},
+		registrations: &file{store: in, name: store.RegistrationsFile},
+		declared:      &file{store: in, name: store.DeclaredFile},
+		lost:          &file{store: in, name: store.LostFile},
 	}
 }
 
 // file is a JSON file that is replaced whole. Those who wait for a write that is under way share the next one.
 type file struct {
-	path    string
+	store   *store.Store
+	name    string
 	mu      sync.Mutex
 	written atomic.Uint64
 }
@@ -62,7 +62,7 @@ func (f *file) save(need uint64, take func() (uint64, any)) error {
 		return nil
 	}
 	version, content := take()
-	if err := atomicfile.Stream(f.path, 0o600, func(w io.Writer) error { return encode(w, content) }); err != nil {
+	if err := f.store.Write(f.name, func(w io.Writer) error { return encode(w, content) }); err != nil {
 		return err
 	}
 	f.written.Store(version)
@@ -91,17 +91,14 @@ func encode(w io.Writer, content any) error {
 
 // read decodes the file. It leaves into alone when there is no file yet.
 func (f *file) read(into any) error {
-	data, err := os.ReadFile(f.path)
-	if errors.Is(err, fs.ErrNotExist) {
+	err := f.store.ReadJSON(f.name, into)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
+	case errors.Is(err, store.ErrCorrupt):
+		return fmt.Errorf("%w: restore it from a backup, or move it away and enroll again", err)
 	}
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(data, into); err != nil {
-		return fmt.Errorf("%s is corrupt: restore it from a backup, or move it away and enroll again: %w", f.path, err)
-	}
-	return nil
+	return err
 }
 
 // save returns when a file holds what is so now, or what is newer. version counts the changes of its content, which is taken with s.mu held.
@@ -172,6 +169,7 @@ func (s *Site) load() error {
 	if err := s.files.lost.read(&lost); err != nil {
 		s.cfg.Logger.Error("which workloads were lost before the restart is not known any more", "error", err)
 		lost = nil
+		s.rewrite(&s.versions.lost)
 	}
 	for _, l := range lost {
 		s.lost[l.Workload.ID] = l
@@ -186,12 +184,19 @@ func (s *Site) load() error {
 	return s.enforce(s.revoked, false)
 }
 
+// rewrite schedules a write of a file that could not be loaded, so that it does not stay damaged.
+func (s *Site) rewrite(version *uint64) {
+	*version++
+	run.Signal(s.unsaved)
+}
+
 func (s *Site) loadWorkloads() error {
 	var registered, declared []model.Workload
 	if err := s.files.registrations.read(&registered); err != nil {
 		// Attached proxies will say it all again; not to start would be worse.
 		s.cfg.Logger.Error("registrations of before the restart are lost", "error", err)
 		registered = nil
+		s.rewrite(&s.versions.registrations)
 	}
 	// Nobody says these again.
 	if err := s.files.declared.read(&declared); err != nil {

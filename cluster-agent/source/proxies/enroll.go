@@ -15,6 +15,7 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -59,7 +60,7 @@ func peerWith(c model.WorkloadCertificate) peer {
 // Enroll redeems a workload token, a machine's proof, or a pod's service-account token. The use of a workload token is bound to the workload and its key, and is
 // on disk before the certificate is sent: the same key may ask again, so that a lost answer burns nothing.
 func (s *Site) Enroll(ctx context.Context, req *hansev1.EnrollRequest) (*hansev1.EnrollResponse, error) {
-	if err := s.mayEnrol(); err != nil {
+	if err := s.mayEnrol(s.cfg.Standby); err != nil {
 		return nil, err
 	}
 	if req.GetMachine() != nil {
@@ -78,23 +79,34 @@ func (s *Site) Enroll(ctx context.Context, req *hansev1.EnrollRequest) (*hansev1
 	if err != nil {
 		return nil, err
 	}
-	if e, ok := s.resume(req, keyHash); ok {
-		return s.respond(req.GetCsr(), e, "workload returned with its enrolled key")
+	const returned = "workload returned with its enrolled key"
+	e, resumed := s.resume(req, keyHash)
+	if resumed && len(req.GetLastCertificate()) > 0 {
+		// This is a late renewal. Without a certificate, it may be the retry of an enrolment whose commit failed.
+		return s.respond(req.GetCsr(), e, s.cfg.Standby, returned)
 	}
-	e, err := s.redeem(req.GetTokenId(), Use{Workload: req.GetWorkload(), KeyHash: keyHash}, req.GetIntent())
+	if err := s.mayEnrol(s.replica()); err != nil {
+		return nil, err
+	}
+	if resumed {
+		return s.respond(req.GetCsr(), e, s.replica(), returned)
+	}
+	e, err = s.redeem(req.GetTokenId(), Use{Workload: req.GetWorkload(), KeyHash: keyHash}, req.GetIntent())
 	if err != nil {
 		return nil, err
 	}
-	return s.respond(req.GetCsr(), e, "workload enrolled", "token", e.TokenID)
+	return s.respond(req.GetCsr(), e, s.replica(), "workload enrolled", "token", e.TokenID)
 }
 
-// respond issues a new enrolment's certificate, and returns it once the enrolment is on disk.
-func (s *Site) respond(csr []byte, e enrolment, event string, attrs ...any) (*hansev1.EnrollResponse, error) {
+// respond issues a new enrolment's certificate, and returns it once the enrolment is on disk and committed.
+func (s *Site) respond(
+	csr []byte, e enrolment, to store.Replica, event string, attrs ...any,
+) (*hansev1.EnrollResponse, error) {
 	chain, err := s.issue(csr, e)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.saveRecent(e.Workload); err != nil {
+	if err := s.saveRecent(e.Workload, to); err != nil {
 		return nil, s.diskError(err)
 	}
 	s.cfg.Logger.With("workload", e.Workload, "spiffe_id", e.spiffeID(s.cfg.TrustDomain)).Info(event, attrs...)
@@ -122,7 +134,7 @@ func (s *Site) Renew(ctx context.Context, req *hansev1.RenewRequest) (*hansev1.R
 	if err != nil {
 		return nil, err
 	}
-	if err := s.saveRecent(e.Workload); err != nil {
+	if err := s.saveRecent(e.Workload, s.cfg.Standby); err != nil {
 		// The commit may just have shown that this agent is cut off.
 		if err := s.mayProlong(who); err != nil {
 			return nil, err

@@ -19,6 +19,8 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/store/storetest"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -232,26 +234,27 @@ func TestTokensAndEnrolmentsSurviveARestart(t *testing.T) {
 	wantStatus(t, err, codes.PermissionDenied, "used up")
 	_, err = s.enroll(newMachine(t, "vm-2"), revoked)
 	wantStatus(t, err, codes.PermissionDenied, "revoked")
-	data, err := os.ReadFile(filepath.Join(dir, "tokens.json"))
+	data, err := os.ReadFile(filepath.Join(dir, store.TokensFile))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(string(data), token.GetSecret()) {
 		t.Error("the secret is on disk")
 	}
-	if info, err := os.Stat(filepath.Join(dir, "tokens.json")); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(filepath.Join(dir, store.TokensFile)); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode is %v, %v", info.Mode(), err)
 	}
 }
 
 func TestDamagedStateIsNamed(t *testing.T) {
-	for _, name := range []string{"tokens.json", "enrolments.json"} {
+	for _, name := range []string{store.TokensFile, store.EnrolmentsFile} {
 		dir := t.TempDir()
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte("{half"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		_, err := New(Config{Problems: problems.Standalone(clock.Real{}), Dir: dir, TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf})
+		storetest.Plant(t, dir, name, []byte("{half"))
+		_, err := New(Config{
+			Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(dir)),
+			TrustDomain: domain, Cluster: "hamburg", Signer: &fakeSigner{}, Peer: peerOf,
+		})
 		if err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("got %v, want an error that names %s", err, path)
 		}
@@ -305,13 +308,13 @@ func TestRecentEnrolmentsComeIntoTheFileOfAll(t *testing.T) {
 	dir := t.TempDir()
 	s := newSite(t, dir)
 	m := s.enrolled("vm-1")
-	if _, err := os.Stat(s.recent.path("vm-1")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "site/recent/vm-1.json")); err != nil {
 		t.Error(err)
 	}
 	if err := s.flush(); err != nil {
 		t.Fatal(err)
 	}
-	left, err := os.ReadDir(s.recent.dir)
+	left, err := os.ReadDir(filepath.Join(dir, store.Journal))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left over: %v, %v", left, err)
 	}

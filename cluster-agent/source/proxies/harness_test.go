@@ -23,6 +23,7 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -75,7 +76,8 @@ func newSiteOf(t *testing.T, dir string, pods Pods) *site {
 	s := &site{t: t, clock: clock.NewFake(start), signer: &fakeSigner{}}
 	var err error
 	s.Site, err = New(Config{
-		Problems: problems.Standalone(clock.Real{}), Dir: dir, TrustDomain: domain, Cluster: "hamburg", Federation: "example",
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(dir)),
+		TrustDomain: domain, Cluster: "hamburg", Federation: "example",
 		Signer: s.signer, Peer: peerOf, Pods: pods, Clock: s.clock, Declarable: []string{"shop"}, Region: "eu",
 	})
 	if err != nil {

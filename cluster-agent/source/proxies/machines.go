@@ -63,7 +63,7 @@ func (s *Site) enrollMachine(ctx context.Context, req *hansev1.EnrollRequest) (_
 	if err := s.admitMachine(e, req.GetIntent()); err != nil {
 		return nil, err
 	}
-	return s.respond(req.GetCsr(), e, "machine enrolled", "rule", name)
+	return s.respond(req.GetCsr(), e, s.cfg.Standby, "machine enrolled", "rule", name)
 }
 
 func (s *Site) verify(ctx context.Context, rule policy.EnrolmentRuleSpec, req *hansev1.EnrollRequest) (m proof.Machine, err error) {

@@ -99,7 +99,7 @@ func (s *Site) enrollPod(ctx context.Context, req *hansev1.EnrollRequest) (*hans
 	if err := s.admitPod(e); err != nil {
 		return nil, err
 	}
-	return s.respond(req.GetCsr(), e, "pod enrolled", "namespace", pod.Namespace, "pod", pod.Name)
+	return s.respond(req.GetCsr(), e, s.cfg.Standby, "pod enrolled", "namespace", pod.Namespace, "pod", pod.Name)
 }
 
 // enrolmentOfPod derives a pod's rights from its service account: those of the site's own namespace are its gateways and egress gateways, and

@@ -1,38 +1,28 @@
 package proxies
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 )
 
 // recent is a folder with a file for each recent enrolment and registration. The files of all enrolments, tokens and registrations follow some seconds later: to
 // write them for each workload would take the longer the more workloads there are.
 type recent struct {
-	dir string
 	// emptying is held while the folder is emptied, and for reading while a file is written.
 	emptying sync.RWMutex
 	// writing orders the writes of a workload, by the hash of its name. Others run beside them, so that the file system can flush them together.
 	writing [16]sync.Mutex
 }
 
-// registrationSuffix ends the name of a recent registration, which holds a workload, or null after its withdrawal. Older releases ignore and remove these files.
-const registrationSuffix = ".registration"
-
-func (r *recent) path(workload string) string { return filepath.Join(r.dir, workload+".json") }
-
 // writeRecent writes a file of a workload, unless content reports that none is needed. content is called with s.mu held.
-func (s *Site) writeRecent(workload, path string, content func() (any, bool)) error {
+func (s *Site) writeRecent(workload, suffix string, content func() (any, bool)) error {
 	s.recent.emptying.RLock()
 	defer s.recent.emptying.RUnlock()
 	writing := &s.recent.writing[int(crc32.ChecksumIEEE([]byte(workload))%uint32(len(s.recent.writing)))]
@@ -44,16 +34,12 @@ func (s *Site) writeRecent(workload, path string, content func() (any, bool)) er
 	if !needed {
 		return nil
 	}
-	data, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", path, err)
-	}
-	return atomicfile.Write(path, data, 0o600)
+	return s.cfg.Store.WriteJSON(store.Journal+workload+suffix, value)
 }
 
 // saveRecent returns when a workload's enrolment is on disk and committed, and with it the use of its token.
-func (s *Site) saveRecent(workload string) error {
-	err := s.writeRecent(workload, s.recent.path(workload), func() (any, bool) {
+func (s *Site) saveRecent(workload string, to store.Replica) error {
+	err := s.writeRecent(workload, store.EnrolmentSuffix, func() (any, bool) {
 		// Somebody may have ended it in this moment.
 		e, enrolled := s.enrolments[workload]
 		return e, enrolled
@@ -61,7 +47,7 @@ func (s *Site) saveRecent(workload string) error {
 	if err != nil {
 		return err
 	}
-	return s.cfg.Standby.Commit()
+	return to.Commit()
 }
 
 // saveRegistration returns when a workload's registration, or its withdrawal, is on disk for a restarted agent to publish. A full disk must not keep proxies
@@ -75,10 +61,11 @@ func (s *Site) saveRegistration(workload string) {
 		// Proxies that return all at once say what the disk has already, and must not wait for it.
 		return
 	}
-	_ = s.writeRecent(workload, filepath.Join(s.recent.dir, workload+registrationSuffix), func() (any, bool) {
+	_ = s.writeRecent(workload, store.RegistrationSuffix, func() (any, bool) {
 		if e := s.entries[workload]; e != nil && !e.declared {
 			return e.claimed(), true
 		}
+		// A withdrawal is stored as null.
 		return nil, true
 	})
 }
@@ -90,27 +77,24 @@ func (s *Site) saveAll() error {
 	if err := errors.Join(s.saveRevoked(), s.saveTokens(), s.saveEnrolments(), s.saveRegistrations()); err != nil {
 		return err
 	}
-	files, err := os.ReadDir(s.recent.dir)
-	for _, f := range files {
-		err = errors.Join(err, os.Remove(filepath.Join(s.recent.dir, f.Name())))
+	var err error
+	for _, name := range s.cfg.Store.List(store.Journal, "") {
+		err = errors.Join(err, s.cfg.Store.Remove(name))
 	}
 	return err
 }
 
 // loadRecent adds what had not come into the files of all when the agent ended.
 func (s *Site) loadRecent() error {
-	if err := os.MkdirAll(s.recent.dir, 0o700); err != nil {
-		return err
-	}
-	names, err := fs.Glob(os.DirFS(s.recent.dir), "*.json")
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
+	for _, name := range s.cfg.Store.List(store.Journal, store.EnrolmentSuffix) {
 		var e enrolment
-		f := file{path: filepath.Join(s.recent.dir, name)}
+		f := file{store: s.cfg.Store, name: name}
 		if err := f.read(&e); err != nil {
 			return err
+		}
+		if e.Workload == "" {
+			// The file has vanished since the store listed it.
+			continue
 		}
 		// The agent may have ended between writing the files of all and emptying the folder.
 		if held, known := s.enrolments[e.Workload]; !known || !held.CertificateExpiry.After(e.CertificateExpiry) {
@@ -128,16 +112,16 @@ func (s *Site) loadRecent() error {
 
 // withRecent applies the recent registrations to those from the file of all.
 func (s *Site) withRecent(registered []model.Workload) []model.Workload {
-	names, _ := fs.Glob(os.DirFS(s.recent.dir), "*"+registrationSuffix) // Only a malformed pattern fails.
 	recent := map[string]*model.Workload{}
-	for _, name := range names {
+	for _, name := range s.cfg.Store.List(store.Journal, store.RegistrationSuffix) {
 		var w *model.Workload
-		f := file{path: filepath.Join(s.recent.dir, name)}
+		f := file{store: s.cfg.Store, name: name}
 		if err := f.read(&w); err != nil {
 			s.cfg.Logger.Error("a registration of before the restart is lost", "error", err)
+			s.rewrite(&s.versions.registrations)
 			continue
 		}
-		recent[strings.TrimSuffix(name, registrationSuffix)] = w
+		recent[strings.TrimSuffix(path.Base(name), store.RegistrationSuffix)] = w
 		s.versions.registrations++
 	}
 	registered = slices.DeleteFunc(registered, func(w model.Workload) bool { _, newer := recent[w.ID]; return newer })

@@ -14,7 +14,9 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
@@ -52,7 +54,9 @@ func (c certifying) from(dir string) *certifying {
 	var err error
 	c.dir = dir
 	c.Site, err = New(Config{
-		Problems: problems.Standalone(clock.Real{}), Dir: dir, TrustDomain: domain, Cluster: "hamburg", Signer: c.signer, Clock: c.clock, Pods: &fakeCluster{tokens: map[string]model.Pod{"first": pod, "second": next}},
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(dir)),
+		TrustDomain: domain, Cluster: "hamburg", Signer: c.signer, Clock: c.clock,
+		Pods: &fakeCluster{tokens: map[string]model.Pod{"first": pod, "second": next}},
 		Peer: func(ctx context.Context) (model.WorkloadCertificate, error) {
 			return ctx.Value(shownKey{}).(model.WorkloadCertificate), nil
 		},

@@ -11,8 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cluster-agent/outlier"
 	"github.com/hanse-mesh/hanse/cluster-agent/source"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -45,8 +44,8 @@ type Signer interface {
 
 // Config holds the settings and dependencies of a Site.
 type Config struct {
-	// Dir holds tokens.json, enrolments.json, unenrolled.json, revoked.json, registrations.json, declared.json, lost.json and the folder recent; it is made when it is missing.
-	Dir         string
+	// Store holds the registry's files.
+	Store       *store.Store
 	TrustDomain string
 	Cluster     model.ClusterName
 	Federation  string
@@ -59,8 +58,8 @@ type Config struct {
 	Outdated func() error
 	// Address is the one at which proxies reach the agent.
 	Address string
-	// Standby may be nil.
-	Standby Standby
+	// Standby is a VM site's other agent, and Secrets the copy in a Kubernetes cluster. Both may be nil.
+	Standby, Secrets store.Replica
 	// Network is zero outside Kubernetes.
 	Network Network
 	// Pods looks up the pods of a Kubernetes cluster; nil at a site that is none, which takes no service-account tokens.
@@ -145,14 +144,11 @@ func New(cfg Config) (*Site, error) {
 		return nil, fmt.Errorf("vm site: %w", err)
 	}
 	s := &Site{
-		cfg: cfg, files: newFiles(cfg.Dir), recent: recent{dir: filepath.Join(cfg.Dir, "recent")},
+		cfg: cfg, files: newFiles(cfg.Store),
 		tokens: map[string]*storedToken{}, enrolments: map[string]enrolment{}, entries: map[string]*entry{}, refused: map[string]refusal{}, lost: map[string]lostWorkload{},
 		rules:   ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
 		counted: map[string]countedReport{}, copied: map[string]refusal{}, unenrolled: map[subject]enrolment{},
 		dirty: map[string]struct{}{}, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
-	}
-	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("vm site: create its directory: %w", err)
 	}
 	if err := s.load(); err != nil {
 		return nil, fmt.Errorf("vm site: %w", err)
@@ -162,8 +158,8 @@ func New(cfg Config) (*Site, error) {
 
 func (c Config) complete() (Config, error) {
 	switch {
-	case c.Dir == "":
-		return c, errors.New("no directory is set")
+	case c.Store == nil:
+		return c, errors.New("no store is set")
 	case c.TrustDomain == "" || c.Cluster == "":
 		return c, errors.New("no trust domain or no cluster is given")
 	case c.Signer == nil || c.Peer == nil || c.Problems == nil:

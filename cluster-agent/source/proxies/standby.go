@@ -9,16 +9,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
-
-// Standby is the site's other agent.
-type Standby interface {
-	// Commit returns nil when what is on disk may be acknowledged.
-	Commit() error
-	// Refusal returns an error while Commit is known to fail.
-	Refusal() error
-}
 
 // noStandby is the Standby of an agent that cannot have one.
 type noStandby struct{}
@@ -26,9 +19,19 @@ type noStandby struct{}
 func (noStandby) Commit() error  { return nil }
 func (noStandby) Refusal() error { return nil }
 
+// replica returns the copy that must have a change that nobody would repeat: an operator's, or the use of a token.
+// Other changes wait only for a standby, so that certificates do not depend on writes to the API server: pods and
+// machines with a proof enroll again, and a successor recognizes a renewed certificate.
+func (s *Site) replica() store.Replica {
+	if s.cfg.Secrets != nil {
+		return s.cfg.Secrets
+	}
+	return s.cfg.Standby
+}
+
 // mayEnrol returns a status while an enrolment could not be acknowledged, so that it spends no token.
-func (s *Site) mayEnrol() error {
-	if err := s.cfg.Standby.Refusal(); err != nil {
+func (s *Site) mayEnrol(to store.Replica) error {
+	if err := to.Refusal(); err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	return s.available()
@@ -45,7 +48,7 @@ func (s *Site) mayProlong(who peer) error {
 
 // commitChange is Commit for an operator's change, which is not undone if that fails.
 func (s *Site) commitChange() error {
-	if err := s.cfg.Standby.Commit(); err != nil {
+	if err := s.replica().Commit(); err != nil {
 		return fmt.Errorf("the change is in effect at this agent, but may be lost, so repeat it later: %w", err)
 	}
 	return nil
@@ -67,9 +70,9 @@ func (s *Site) bindEnrolled() {
 }
 
 // ExpireTokens ends the workload tokens in the directory of a site that is not open. Enrolled workloads are not affected.
-func ExpireTokens(dir string, now time.Time) error {
+func ExpireTokens(in *store.Store, now time.Time) error {
 	var tokens []storedToken
-	f := newFiles(dir).tokens
+	f := newFiles(in).tokens
 	if err := f.read(&tokens); err != nil || tokens == nil {
 		return err
 	}

@@ -146,7 +146,7 @@ func (v *SVIDs) SignX509(ctx context.Context, req *hansev1.SignX509Request) (*ha
 	if err := s.listApplication(who, c); err != nil {
 		return nil, err
 	}
-	if err := s.saveRecent(who.id); err != nil {
+	if err := s.saveRecent(who.id, s.cfg.Standby); err != nil {
 		// As in Renew, a full disk must not let certificates expire.
 		s.cfg.Logger.Error("an application's certificate is not on disk yet", "workload", who.id, "error", err)
 	}

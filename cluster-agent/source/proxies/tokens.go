@@ -19,7 +19,7 @@ func (s *Site) Mint(spec TokenSpec) (id, secret string, err error) {
 		return "", "", fmt.Errorf("create a workload token: %w", err)
 	}
 	if err = s.saveTokens(); err == nil {
-		err = s.cfg.Standby.Commit()
+		err = s.replica().Commit()
 	}
 	if err != nil {
 		s.mu.Lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
@@ -157,7 +157,7 @@ func (l *clusterLeave) carryOut(ctx context.Context, opts *client.Options, i *in
 // endCA has the cluster's CA sign that it has ended, so that the other clusters accept its successor if this one joins again. It returns the signature in
 // base64url, or nothing if the cluster has no CA.
 func endCA(ctx context.Context, i *install.Installer) (string, error) {
-	data, err := i.Identity(ctx, site.SiteCAName+".pem")
+	data, err := i.Identity(ctx, store.CAFile)
 	if err != nil || len(data) == 0 {
 		return "", err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -148,7 +149,10 @@ func serveSite(t *testing.T, authority *ca.Authority, pods proxies.Pods) (*proxi
 	t.Helper()
 	own := sitetest.CredentialsOf(t, authority, model.WorkloadID("eu.acme", model.SystemNamespace, model.AgentServiceAccount))
 	site, err := proxies.New(proxies.Config{
-		Problems: problems.Standalone(clock.Real{}), Dir: t.TempDir(), TrustDomain: "eu.acme", Cluster: "eu", Federation: "acme", Signer: &ca.WorkloadSigner{Authority: authority, Clock: clock.Real{}}, Peer: identity.WorkloadPeer, Pods: pods,
+		Problems: problems.Standalone(clock.Real{}), Store: fixture.Must(store.Open(t.TempDir())),
+		TrustDomain: "eu.acme", Cluster: "eu", Federation: "acme",
+		Signer: &ca.WorkloadSigner{Authority: authority, Clock: clock.Real{}}, Peer: identity.WorkloadPeer,
+		Pods: pods,
 	})
 	if err != nil {
 		t.Fatal(err)

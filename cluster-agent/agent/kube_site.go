@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
+	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/run"
+)
+
+// kubeSite connects an active agent to the controllers of its Kubernetes cluster.
+type kubeSite struct {
+	*environment
+	member     model.Membership
+	federation policyFederation
+	serving    *serving
+	core       *site.Core
+	site       *proxies.Site
+	kube       *kube.Cluster
+	// webhook is nil without sidecar injection.
+	webhook *webhook.Server
+	// port is the one at which proxies reach the agent.
+	port int
+	// feed passes the cluster's objects to the core.
+	feed func(context.Context) error
+}
+
+// control runs the Kubernetes controllers.
+func (k *kubeSite) control(ctx context.Context) error {
+	k.known.Derive("sidecars", func() []model.SiteProblem {
+		unregistered := k.kube.Unregistered(k.site.Registered)
+		return append(unregistered, k.kube.SidecarProblems(inject.LabelValue(process.Version), k.site.PodReports())...)
+	})
+	if k.webhook != nil {
+		k.webhook.SetScope(new(k.federation.scope()))
+		defer k.webhook.SetScope(nil)
+	}
+	k.kube.SetSidecarCheck(k.sidecarServes)
+	return k.kube.Control(ctx, kube.Site{
+		Core: k.core, TrustDomain: k.member.TrustDomain, Federation: k.federation, Port: k.port,
+		Snapshot: k.settledSnapshot, Proxies: k.gatewayProxies,
+		Feed: func(ctx context.Context) error { return run.Group(ctx, k.restoreProtocols(), k.feed) },
+	})
+}
+
+// sidecarServes is a kubesource.SidecarCheck.
+func (k *kubeSite) sidecarServes(id string, ports []capture.Port) bool {
+	served := k.serving.publisher.Served()
+	set, known := k.site.AcceptedSet(id)
+	if served == nil || !known || served.Pods.At(id) == nil {
+		return true
+	}
+	lacks := func(p capture.Port) bool { return !slices.Contains(served.Pods.At(id).Ports, p) }
+	return !slices.ContainsFunc(ports, lacks) && k.serving.publisher.Newest(id, set)
+}
+
+// settledSnapshot returns the published snapshot; nil until it includes the federation's state, without which every
+// ServiceImport seems to be missing.
+func (k *kubeSite) settledSnapshot() *snapshot.Snapshot {
+	if s := k.serving.publisher.Served(); s != nil && s.Index > 0 {
+		return s
+	}
+	return nil
+}
