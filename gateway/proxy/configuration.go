@@ -36,7 +36,6 @@ type Configuration struct {
 	ports         *xds.OwnListeners
 	windows       *xds.Windows
 	zones         *xds.Zones
-	shards        *xds.Shards
 	roots         *xds.SharedRoots
 	proxied       *xds.Proxied
 	closures      xds.Closures
@@ -75,7 +74,6 @@ func (c Configuration) Resources() xds.Resources {
 		out[typeURL] = xds.Sorted(slices.Concat(out[typeURL], list))
 	}
 	out = xds.ForEnvoy(out, c.minor)
-	c.shards.Apply(out)
 	c.roots.Apply(out)
 	return c.closures.Apply(out)
 }
@@ -127,11 +125,6 @@ func (s *State) SetBootstrap(version uint32, traced bool, release string) {
 		// Another binary may accept what the last one rejected.
 		clear(c.closures)
 	})
-}
-
-// SetScopes records the scoped routes of the Envoy that is about to be served: see xds.Shards.Running.
-func (s *State) SetScopes(running []byte) {
-	s.change(func(c *Configuration) { c.shards = &xds.Shards{Running: running} })
 }
 
 // SetSite records where Envoy runs, and its limits of memory and connections. It must precede the first configuration.

@@ -27,7 +27,7 @@ type State struct {
 }
 
 func newState() *State {
-	return &State{current: Configuration{ports: &xds.OwnListeners{}, windows: &xds.Windows{}, zones: &xds.Zones{}, shards: &xds.Shards{}, roots: &xds.SharedRoots{}, closures: xds.Closures{}}, unready: map[string]string{
+	return &State{current: Configuration{ports: &xds.OwnListeners{}, windows: &xds.Windows{}, zones: &xds.Zones{}, roots: &xds.SharedRoots{}, closures: xds.Closures{}}, unready: map[string]string{
 		"configuration": "no configuration from the agent yet",
 		"envoy":         "Envoy is not live yet",
 		"workload":      "the workload has not been health-checked yet",

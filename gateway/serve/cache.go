@@ -45,11 +45,11 @@ type class struct {
 func NewCache() *Cache { return &Cache{classes: map[string]*class{}} }
 
 // Set replaces the complete set of a class and sends what changed, by version, to the streams that asked for it: additions in the
-// order of xds.Types, after them removals in the reverse order. Types outside xds.ServedTypes are not served. The resources must not be
+// order of xds.Types, after them removals in the reverse order. Other types are not served. The resources must not be
 // changed afterwards.
 func (c *Cache) Set(name string, r xds.Resources) {
 	sorted := make(xds.Resources, len(r))
-	for _, t := range xds.ServedTypes {
+	for _, t := range xds.Types {
 		sorted[t] = xds.Sorted(slices.Clone(r[t]))
 	}
 	c.SetAll(map[string]xds.Layers{name: {sorted}})
@@ -176,7 +176,7 @@ func (d differences) between(prev, next xds.Resources) map[string][]change {
 		return d[key]
 	}
 	changes := map[string][]change{}
-	for _, t := range xds.ServedTypes {
+	for _, t := range xds.Types {
 		xds.Differing(prev[t], next[t], func(r *xds.Resource) string { return r.Name }, func(was, is *xds.Resource) {
 			if was == nil || is == nil || was.Version != is.Version {
 				changes[t] = append(changes[t], change{cmp.Or(was, is).Name, was})

@@ -47,10 +47,12 @@ func (p *pacer) delays(u *subscription, name string) bool {
 	return p.until(u.waiting[name])
 }
 
-// collects reports whether changes of listeners are merged until the last response is answered. A gateway's listener has a filter chain for each service, and
-// for any change Envoy goes through them all: with a thousand that takes its main thread a second. Routes overtake them, as the present listeners need these.
+// collects reports whether changes of listeners or routes are merged until the last response of their type is answered.
+// For any change, Envoy goes through all filter chains of a listener, or all hosts of a route configuration: a second
+// for a gateway with 1,000 services, and 90 ms for 3,000 hosts. Routes overtake listeners, whose present versions need
+// them.
 func (p *pacer) collects(u *subscription) bool {
-	collects := p.paced && u.typeURL == xds.ListenerType && len(u.unanswered) > 0
+	collects := p.paced && refersToClusters(u) && len(u.unanswered) > 0
 	p.held = p.held || collects
 	return collects
 }
@@ -59,10 +61,6 @@ func (p *pacer) collects(u *subscription) bool {
 // would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
 // route's, a mirror's, an authorizer's or a TCP proxy's. Other resources, such as the routes with a port's policies, do not wait.
 func (p *pacer) waits(u *subscription, r *xds.Resource, warming []string) bool {
-	if u.typeURL == xds.ScopeType {
-		// A scope may lead to routes that are held back.
-		return p.held && p.delays(u, r.Name)
-	}
 	waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
 	waits = waits && p.delays(u, r.Name)
 	p.held = p.held || waits

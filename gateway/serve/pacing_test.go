@@ -42,23 +42,32 @@ func TestARouteWaitsForItsClusterAndARemovalForTheRoute(t *testing.T) {
 	c.expect("Cluster -old")
 }
 
-func TestAScopeWaitsForItsRoutes(t *testing.T) {
+func TestRouteChangesAreMergedWhileEnvoyLoadsOne(t *testing.T) {
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{rds: set(rds, "all=empty"), xds.ScopeType: set(xds.ScopeType, "key=shard")})
+	r.cache.Set("w", xds.Resources{rds: set(rds, "hosts=1")})
 	c := r.open(t, "w")
-	c.subscribe(xds.ScopeType)
-	c.expect("ScopedRouteConfiguration key=shard")
-	c.subscribe(rds, "all")
-	c.expect("RouteConfiguration all=empty")
-	c.subscribe(cds)
-	c.expect("Cluster")
-	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1"), rds: set(rds, "all=new"), xds.ScopeType: set(xds.ScopeType, "key=all")})
-	c.expectNoAck("Cluster new=1")
-	warm := c.last
-	c.silent()
-	c.last = warm
+	c.subscribe(rds, "hosts")
+	c.expectNoAck("RouteConfiguration hosts=1")
+	loading := c.last
+	for _, next := range []string{"hosts=2", "hosts=3"} {
+		r.cache.Set("w", xds.Resources{rds: set(rds, next)})
+		c.silent()
+	}
+	c.last = loading
 	c.ack()
-	c.expect("RouteConfiguration all=new", "ScopedRouteConfiguration key=all")
+	c.expect("RouteConfiguration hosts=3")
+}
+
+func TestResourcesOfAnUnservedTypeAreNotRemoved(t *testing.T) {
+	r := newEnvoyRig(t)
+	r.cache.Set("w", nil)
+	c := r.open(t, "w")
+	c.send(&discovery.DeltaDiscoveryRequest{
+		TypeUrl:                 "type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration",
+		InitialResourceVersions: map[string]string{"scope": "1"},
+	})
+	c.expect("ScopedRouteConfiguration")
+	c.silent()
 }
 
 func TestAClusterThatStaysColdDelaysARouteOnly(t *testing.T) {

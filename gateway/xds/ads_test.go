@@ -159,7 +159,7 @@ func (a *ads) DeltaAggregatedResources(stream discoveryv3.AggregatedDiscoverySer
 	open := map[string]*discoveryv3.DeltaDiscoveryResponse{}
 	for n := 0; ; {
 		set, changed := a.current()
-		for _, typeURL := range ServedTypes {
+		for _, typeURL := range Types {
 			if sent[typeURL] == nil {
 				continue
 			}
@@ -202,7 +202,7 @@ func (a *ads) DeltaAggregatedResources(stream discoveryv3.AggregatedDiscoverySer
 
 func delta(typeURL string, set []*Resource, sent map[string]string) *discoveryv3.DeltaDiscoveryResponse {
 	out := &discoveryv3.DeltaDiscoveryResponse{TypeUrl: typeURL}
-	wildcard := typeURL == ClusterType || typeURL == ListenerType || typeURL == ScopeType
+	wildcard := typeURL == ClusterType || typeURL == ListenerType
 	for _, r := range set {
 		if version, subscribed := sent[r.Name]; version != r.Version && (subscribed || wildcard) {
 			sent[r.Name] = r.Version

@@ -24,7 +24,6 @@ type edge struct {
 	in        snapshot.Inputs
 	memory    snapshot.Memory
 	generator Generator
-	shards    Shards
 	envoy     *process
 	ca        *authority
 	documents policy.Set
@@ -84,7 +83,7 @@ func (e *edge) apply(documents ...string) {
 	for _, secret := range e.secrets {
 		set[SecretType] = append(slices.Clip(set[SecretType]), secret)
 	}
-	if set = e.sharded(set); e.envoy == nil {
+	if e.envoy == nil {
 		e.envoy = startEnvoy(e.T, findEnvoy(e.T), "edge", set)
 	} else {
 		e.envoy.Set(set)

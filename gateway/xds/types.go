@@ -7,8 +7,6 @@
 package xds
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -25,12 +23,6 @@ const (
 
 // Types lists the resource types in sending order.
 var Types = []string{SecretType, ClusterType, EndpointType, ListenerType, RouteType}
-
-// ScopeType is the type of scoped routes. Only a proxy makes them: see Shards.
-const ScopeType = "type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration"
-
-// ServedTypes lists the types that an Envoy can get, in sending order.
-var ServedTypes = slices.Concat(Types, []string{ScopeType})
 
 // Target identifies the Envoy that resources are for. It is derived from the client's certificate, never from what its Envoy says of itself.
 type Target struct {

@@ -101,22 +101,8 @@ func (p *Supervisor) envoyStarts(text []byte, release string) {
 		untraced = "the Envoy was started without --traces: no requests are traced until it is restarted"
 	}
 	p.core.SetProblem("untraced", untraced)
-	if p.workload.Ingress != nil {
-		p.core.SetScopes(p.runningScopes())
-	}
 	p.core.Client.SetBootstrap(version)
 	p.core.SetBootstrap(version, traced, release)
-}
-
-// runningScopes returns the scoped routes of an Envoy that is adopted or hot-restarted; nil if none is running.
-func (p *Supervisor) runningScopes() []byte {
-	ctx, cancel := context.WithTimeout(context.Background(), busyTime)
-	defer cancel()
-	dump, err := p.admin.Get(ctx, xds.ScopesDump)
-	if err != nil {
-		return nil
-	}
-	return dump
 }
 
 // envoyChanged records and reports that the Envoy has become live, or no longer is. Its release is unknown until it has been asked again.
