@@ -7,41 +7,23 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
-// Envoy loads a whole route configuration for each change, and an ingress may have thousands of rules in one. Then the default retries have no second route
-// for GET and HEAD: the virtual host has their policy, and a request header that Envoy's router consumes adds the condition for these methods. That makes
-// each request 4% more expensive, so a Gateway with up to fewRules keeps the route.
+// Envoy loads a whole route configuration for each change, and an ingress may have thousands of rules in one. So the
+// default retries have no second route for GET and HEAD: the virtual host has their policy, and a request header that
+// Envoy's router consumes adds the condition for these methods.
 const (
 	retryOnHeader = "x-envoy-retry-on"
 	retryOnIfSafe = "%CEL(request.method == 'GET' || request.method == 'HEAD' ? 'reset' : '')%"
-	fewRules      = 200
 )
 
-// manyRules reports whether a Gateway has more than fewRules.
-type manyRules struct{ gateway model.ServiceKey }
-
-func (m manyRules) build(b *builder) bool {
-	rules := 0
-	for _, l := range use(b, ingressInput(m)).Listeners {
-		key := listenerKey{m.gateway, l.ID()}
-		for _, name := range use(b, hostNamesInput{key}) {
-			if rules += len(use(b, hostInput{key, name}).Rules); rules > fewRules {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // compact removes from the routes of a rulePort what their virtual host and route configuration provide.
-func compact(routes []*routev3.Route, sp *snapshot.ServicePort, large bool) []*routev3.Route {
+func compact(routes []*routev3.Route, sp *snapshot.ServicePort) []*routev3.Route {
 	rule, safe := sp.Rules[0].Rule, safeMethod()
 	// A match of headers cannot name :method, so only methodRoutes has added it.
 	ofSafe := func(h *routev3.HeaderMatcher) bool { return proto.Equal(h, safe) }
-	defaults := large && rule.Retry == nil && (sp.Traffic == nil || sp.Traffic.Retry == nil)
+	defaults := rule.Retry == nil && (sp.Traffic == nil || sp.Traffic.Retry == nil)
 	routes = slices.DeleteFunc(routes, func(r *routev3.Route) bool { return defaults && slices.ContainsFunc(r.GetMatch().GetHeaders(), ofSafe) })
 	for _, r := range routes {
 		to := r.GetRoute()

@@ -35,12 +35,8 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 	in := use(b, ingressInput{r.gateway})
 	c := &routev3.RouteConfiguration{
 		Name: r.name(), IgnorePortInHostMatching: true, MostSpecificHeaderMutationsWins: true,
-		RequestHeadersToAdd:     append(addressHeaders(), websocketKey()),
+		RequestHeadersToAdd:     append(addressHeaders(), websocketKey(), setHeader(retryOnHeader, retryOnIfSafe)),
 		ResponseHeadersToRemove: []string{notReachedHeader, "x-envoy-upstream-service-time"},
-	}
-	large := use(b, manyRules{r.gateway})
-	if large {
-		c.RequestHeadersToAdd = append(c.RequestHeadersToAdd, setHeader(retryOnHeader, retryOnIfSafe))
 	}
 	var hosts []*Resource
 	var misdirected []string
@@ -56,7 +52,15 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 		default:
 			access, verified = in.Access[i], l.ClientCA != "" && !l.ClientOptional
 			for _, name := range use(b, hostNamesInput{key}) {
-				host := ingressHost{hostInput{key, name}, r.port, in.Gateway.BackendCertificate, routesByVouched(use(b, hostInput{key, name}), access), large, verified, in.Gateway.Requests.ForwardClientCertificate, r.client}
+				host := ingressHost{
+					host:        hostInput{key, name},
+					port:        r.port,
+					certificate: in.Gateway.BackendCertificate,
+					rerouted:    routesByVouched(use(b, hostInput{key, name}), access),
+					verified:    verified,
+					forwarded:   in.Gateway.Requests.ForwardClientCertificate,
+					client:      r.client,
+				}
 				hosts, rerouted = append(hosts, use(b, host)), rerouted || host.rerouted
 			}
 		}
@@ -101,8 +105,6 @@ type ingressHost struct {
 	certificate string
 	// rerouted is the result of routesByVouched.
 	rerouted bool
-	// large is the result of manyRules.
-	large bool
 	// verified is set if clients need a certificate, and forwarded if the Gateway passes that on.
 	verified, forwarded bool
 	client
@@ -116,7 +118,7 @@ func (h ingressHost) build(b *builder) *Resource {
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
 			sp.Port.Protocol = model.ProtocolHTTP
 		}
-		for _, route := range compact(steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule), sp, h.large) {
+		for _, route := range compact(steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule), sp) {
 			// Logs and counters attribute a request to the service that its route is named after.
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)

@@ -177,23 +177,10 @@ func TestIngressRetriesOnlySafeMethods(t *testing.T) {
 	e.in.Workloads = slices.Clone(e.in.Workloads)
 	e.in.Workloads[1].Ports = []model.WorkloadPort{{Port: httpPort(80), Target: app.Listener.Addr().String()}}
 	e.apply(edgeRoute("HTTPRoute", "once", "", "rules: [{matches: [{path: {value: /once}}], retry: {attempts: 0}, backendRefs: [{name: cart, port: 80}]}]"))
-	for _, large := range []bool{false, true} {
-		if large {
-			var more []string
-			for i := range fewRules {
-				more = append(more, edgeRoute("HTTPRoute", fmt.Sprint("r", i), "", fmt.Sprintf("hostnames: [h%d.example], rules: [{backendRefs: [{name: next, port: 80}]}]", i)))
-			}
-			e.apply(more...)
-		}
-		eventually(t, "the routes", e.envoy.waits)
-		set, _ := e.envoy.current()
-		if uses := slices.ContainsFunc(set[RouteType], func(r *Resource) bool { return strings.Contains(string(r.Body.GetValue()), retryOnIfSafe) }); uses != large {
-			t.Errorf("many rules: %t, but a CEL expression: %t", large, uses)
-		}
-		e.want(e.get, visit{}, "200 retried.")
-		e.want(e.get, visit{path: "/once"}, "503")
-		eventually(t, "a POST", expect(http.DefaultClient, "POST", "http://"+loopback(e.plain), 503, ""))
-	}
+	eventually(t, "the routes", e.envoy.waits)
+	e.want(e.get, visit{}, "200 retried.")
+	e.want(e.get, visit{path: "/once"}, "503")
+	eventually(t, "a POST", expect(http.DefaultClient, "POST", "http://"+loopback(e.plain), 503, ""))
 }
 
 // A browser that opens a websocket over HTTP/2 sends a version, but no key.
