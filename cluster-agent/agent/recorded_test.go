@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -28,7 +29,7 @@ func TestAReleasesAgentStartsWithAllItsData(t *testing.T) {
 			given := a.resourcesOf(t, "web-eu")
 			for kind, names := range r.Resources {
 				for _, name := range names {
-					if !slices.ContainsFunc(given[kind], func(r *xds.Resource) bool { return r.Name == name }) {
+					if !slices.ContainsFunc(given[kind], func(r *resource.Resource) bool { return r.Name == name }) {
 						t.Errorf("it leaves %s %s out of its proxy's configuration", kind, name)
 					}
 				}
@@ -74,7 +75,7 @@ func assembleRecorded(t *testing.T, r recorded.Recording) *agentParts {
 }
 
 // resourcesOf is what the agent would configure a proxy's Envoy with, which follows from all that it has: registrations, imports, policies, bundles.
-func (a *agentParts) resourcesOf(t *testing.T, proxy string) xds.Resources {
+func (a *agentParts) resourcesOf(t *testing.T, proxy string) resource.Set {
 	t.Helper()
 	defer fixture.Start(t.Context(), t, a.runSource)()
 	for range 1000 {

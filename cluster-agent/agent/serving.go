@@ -16,7 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/publish"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
@@ -88,7 +88,7 @@ const derivedPoll = 10 * time.Millisecond
 
 // noStepBack returns when the served configuration is at least as new as the one that the client of a stream has seen.
 func (v *serving) noStepBack(ctx context.Context) error {
-	index, err := v.core.Reaches(strings.Join(metadata.ValueFromIncomingContext(ctx, xds.StateHeader), ""))
+	index, err := v.core.Reaches(strings.Join(metadata.ValueFromIncomingContext(ctx, resource.StateHeader), ""))
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}

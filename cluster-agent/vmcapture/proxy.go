@@ -19,7 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -132,7 +132,7 @@ func (p Proxy) followHost(ctx context.Context, exchange Exchange, s Settings) er
 }
 
 // namesOf returns the sorted names of a directory; never nil.
-func namesOf(set xds.Resources) []Name {
+func namesOf(set resource.Set) []Name {
 	names := []Name{}
 	for e := range set.Directory() {
 		if model.VIPRange.Contains(e.Address.Addr()) && e.Service.Validate() == nil {

@@ -289,7 +289,7 @@ var packageGroups = []struct{ heading, directories string }{
 	{"Build tools", "deploy/image deploy/openapi deploy/released deploy/style deploy/testreport"},
 	{"Tests", "e2e cluster-agent/site/coretest cluster-agent/site/sitetest deploy/install/fakecluster gateway/keypair/keypairtest " +
 		"internal/archtest internal/fixture internal/gitopstest internal/kubeclient/kubetest internal/netnstest internal/process/processtest internal/recorded " +
-		"cluster-agent/store/storetest " +
+		"cluster-agent/store/storetest gateway/envoytest " +
 		"trust/foreign/foreigntest trust/identity/identitytest trust/jwt/jwttest trust/proof/prooftest"},
 }
 

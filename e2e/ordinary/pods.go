@@ -20,11 +20,13 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
@@ -165,7 +167,11 @@ func (p *podSites) envoyOf(cluster, region, id, account string) error {
 	if err != nil {
 		return err
 	}
-	set[xds.SecretType] = append(set[xds.SecretType], secret)
+	facts := adapt.Facts{Bootstrap: model.BootstrapVersion, Cluster: model.ClusterName(cluster), Region: region}
+	set, undecodable := new(adapt.Adapter).Apply(set, resource.Set{resource.SecretType: {secret}}, facts)
+	if len(undecodable) > 0 {
+		return fmt.Errorf("%s: %v", id, undecodable)
+	}
 	dir := p.Data(id)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -186,7 +192,7 @@ func (p *podSites) envoyOf(cluster, region, id, account string) error {
 }
 
 // serveResources serves one Envoy until the process ends.
-func serveResources(socket string, set xds.Resources) error {
+func serveResources(socket string, set resource.Set) error {
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		return err
@@ -202,7 +208,7 @@ func serveResources(socket string, set xds.Resources) error {
 	return nil
 }
 
-func (p *podSites) certificate(cluster, account string) (*xds.Resource, error) {
+func (p *podSites) certificate(cluster, account string) (*resource.Resource, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/xdsclient"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
@@ -89,7 +89,9 @@ func endpointsResponse(cluster string, ready int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return proto.Marshal(&discovery.DeltaDiscoveryResponse{TypeUrl: xds.EndpointType, Nonce: "1", Resources: []*discovery.Resource{{Name: cluster, Resource: body}}})
+	return proto.Marshal(&discovery.DeltaDiscoveryResponse{
+		TypeUrl: resource.EndpointType, Nonce: "1", Resources: []*discovery.Resource{{Name: cluster, Resource: body}},
+	})
 }
 
 // bareServer sends the body of each POST to all its streams, and discards their acknowledgements.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/recorded"
 )
 
@@ -126,10 +126,10 @@ func (w *world) configured(ctx context.Context, proxy string) (map[string][]stri
 	out := map[string][]string{}
 	for _, c := range dump.Configs {
 		for _, cluster := range c.Clusters {
-			out[xds.ClusterType] = append(out[xds.ClusterType], cluster.Cluster.Name)
+			out[resource.ClusterType] = append(out[resource.ClusterType], cluster.Cluster.Name)
 		}
 		for _, listener := range c.Listeners {
-			out[xds.ListenerType] = append(out[xds.ListenerType], listener.Name)
+			out[resource.ListenerType] = append(out[resource.ListenerType], listener.Name)
 		}
 	}
 	if len(out) != 2 {

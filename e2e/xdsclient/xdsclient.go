@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // patience bounds every wait.
@@ -70,7 +70,7 @@ func (e *Expectation) metBy(body *anypb.Any) (bool, error) {
 
 // ReadyEndpoints expects a cluster to have n healthy endpoints.
 func ReadyEndpoints(name string, n int) *Expectation {
-	return &Expectation{typeURL: xds.EndpointType, name: name, matches: func(body *anypb.Any) (bool, error) {
+	return &Expectation{typeURL: resource.EndpointType, name: name, matches: func(body *anypb.Any) (bool, error) {
 		var list endpointv3.ClusterLoadAssignment
 		err, ready := body.UnmarshalTo(&list), 0
 		for _, l := range list.GetEndpoints() {
@@ -86,7 +86,7 @@ func ReadyEndpoints(name string, n int) *Expectation {
 
 // MaxRequests expects a cluster to have a circuit breaker.
 func MaxRequests(name string, requests uint32) *Expectation {
-	return &Expectation{typeURL: xds.ClusterType, name: name, matches: func(body *anypb.Any) (bool, error) {
+	return &Expectation{typeURL: resource.ClusterType, name: name, matches: func(body *anypb.Any) (bool, error) {
 		var c clusterv3.Cluster
 		err := body.UnmarshalTo(&c)
 		return slices.ContainsFunc(c.GetCircuitBreakers().GetThresholds(), func(t *clusterv3.CircuitBreakers_Thresholds) bool { return t.GetMaxRequests().GetValue() == requests }), err
@@ -173,8 +173,8 @@ func (c Client) follow(ctx context.Context, a *Audience, synced func(time.Time))
 		missing[typeURL] = true
 		_ = stream.Send(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL, ResourceNamesSubscribe: names, Node: c.Node})
 	}
-	for _, t := range xds.Types {
-		if !c.ByName || t == xds.ClusterType || t == xds.ListenerType {
+	for _, t := range resource.Types {
+		if !c.ByName || t == resource.ClusterType || t == resource.ListenerType {
 			subscribe(t, "*")
 		}
 	}
@@ -187,13 +187,13 @@ func (c Client) follow(ctx context.Context, a *Audience, synced func(time.Time))
 		now, typeURL, expected := time.Now(), resp.GetTypeUrl(), a.expected.Load()
 		a.Responses.Add(1)
 		_ = stream.Send(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL, ResponseNonce: resp.GetNonce()})
-		if c.ByName && typeURL == xds.ClusterType && missing[typeURL] {
-			subscribe(xds.EndpointType, outboundClusters(resp)...)
-			subscribe(xds.RouteType, "80")
+		if c.ByName && typeURL == resource.ClusterType && missing[typeURL] {
+			subscribe(resource.EndpointType, outboundClusters(resp)...)
+			subscribe(resource.RouteType, "80")
 		}
 		delete(missing, typeURL)
 		for _, r := range resp.GetResources() {
-			if assigned != nil && typeURL == xds.EndpointType {
+			if assigned != nil && typeURL == resource.EndpointType {
 				assigned[r.GetName()] = true
 			}
 			if expected == nil || expected == met || typeURL != expected.typeURL || r.GetName() != expected.name {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // answer fills Output.Answers and Output.Next, and reports whether no further host can be answered. current is set if Envoy has the capture listener with
@@ -19,7 +20,7 @@ func (l *Learner) answer(w World, current bool, out *Output) (full bool) {
 	hosts := 0
 	for name, r := range l.requests {
 		d := l.destinations[r.to]
-		delivered := r.answer != nil && (r.done || w.Holds(xds.ClusterType, name))
+		delivered := r.answer != nil && (r.done || w.Holds(resource.ClusterType, name))
 		if d == nil || w.Now.After(r.until) && (delivered || w.Now.After(r.since.Add(xds.FirstTimeout))) {
 			if delete(l.requests, name); d != nil {
 				d.requests--
@@ -54,14 +55,16 @@ func (l *Learner) answer(w World, current bool, out *Output) (full bool) {
 }
 
 // decide returns the answer to a request; nil to keep the present one, or to let its connections wait until some time at most.
-func (l *Learner) decide(w World, r *request) (*xds.DirectoryEntry, time.Time) {
+func (l *Learner) decide(w World, r *request) (*resource.DirectoryEntry, time.Time) {
 	d, deadline := l.destinations[r.to], r.since.Add(agentTimeout)
 	switch e := d.entry; {
 	case e == nil:
 		if !w.Connected {
 			deadline = r.since
 		}
-	case e == r.answer || !e.Listener || w.Holds(xds.ListenerType, xds.ListenerFor(r.to)) && (e.Routes == "" || w.Holds(xds.RouteType, e.Routes)):
+	case e == r.answer || !e.Listener ||
+		w.Holds(resource.ListenerType, xds.ListenerFor(r.to)) &&
+			(e.Routes == "" || w.Holds(resource.RouteType, e.Routes)):
 		// An earlier answer would lead the connections to a listener that is not there yet.
 		return e, time.Time{}
 	default:
@@ -85,9 +88,9 @@ func (l *Learner) decide(w World, r *request) (*xds.DirectoryEntry, time.Time) {
 }
 
 // lookUp returns the entry for a destination without the agent's help. A strict pod sends no plain text to an address that may lead to a sidecar.
-func (l *Learner) lookUp(w World, to netip.AddrPort) xds.DirectoryEntry {
+func (l *Learner) lookUp(w World, to netip.AddrPort) resource.DirectoryEntry {
 	ports := w.Directory(to.Addr())
-	if i := slices.IndexFunc(ports, func(e xds.DirectoryEntry) bool { return e.Address == to }); i >= 0 {
+	if i := slices.IndexFunc(ports, func(e resource.DirectoryEntry) bool { return e.Address == to }); i >= 0 {
 		e := ports[i]
 		e.Closed = e.Closed || l.strict && e.Downgraded
 		return e

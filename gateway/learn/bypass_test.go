@@ -7,6 +7,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestAStrictPodTrustsTheExtentLess(t *testing.T) {
@@ -24,7 +25,11 @@ func TestAStrictPodTrustsTheExtentLess(t *testing.T) {
 		{true, false, extent, "map[10.1.0.7:true] [10.1.0.0/24 10.1.0.0/16]"},
 		{true, true, nil, "map[10.1.0.7:true] []"},
 	} {
-		p, table := newProxy(), xds.Table{Strict: c.strict, Entries: []xds.DirectoryEntry{xds.Unknown(neighbor), {Address: web, Host: true, ServerName: "80"}}}
+		p := newProxy()
+		table := resource.Table{
+			Strict:  c.strict,
+			Entries: []resource.DirectoryEntry{xds.Unknown(neighbor), {Address: web, Host: true, ServerName: "80"}},
+		}
 		if c.strict {
 			table.Neighbourhoods = []netip.Prefix{capture.Neighbourhood(neighbor.Addr())}
 		}

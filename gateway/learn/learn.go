@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
@@ -39,7 +40,7 @@ type Learner struct {
 	forgotten map[netip.AddrPort]bool
 	requests  map[string]*request
 	// hosts is the last Output.Hosts, and promoted has its addresses.
-	hosts    []xds.DirectoryEntry
+	hosts    []resource.DirectoryEntry
 	promoted map[netip.Addr]bool
 	// servers, strict and neighbourhoods are those of the table.
 	servers        uint64
@@ -52,7 +53,7 @@ type Learner struct {
 
 type destination struct {
 	// entry is the agent's or, for a host, the proxy's own guess; nil without either.
-	entry *xds.DirectoryEntry
+	entry *resource.DirectoryEntry
 	// used is the last time at which it is known to have had a connection, and connections the count of its listener then.
 	used        time.Time
 	connections uint64
@@ -65,7 +66,7 @@ type request struct {
 	to           netip.AddrPort
 	since, until time.Time
 	// answer is nil while connections wait. done is set once the capture listener has made the cluster unnecessary.
-	answer *xds.DirectoryEntry
+	answer *resource.DirectoryEntry
 	done   bool
 }
 
@@ -104,7 +105,7 @@ func (l *Learner) add(to netip.AddrPort) *destination {
 
 // SetTable takes the agent's table. Destinations that are new to the proxy come from its own cache, or from other pods of its workload; they are forgotten
 // soon, unless they are used.
-func (l *Learner) SetTable(t xds.Table, now time.Time) {
+func (l *Learner) SetTable(t resource.Table, now time.Time) {
 	still := map[netip.AddrPort]bool{}
 	for _, e := range t.Entries {
 		if l.forgotten[e.Address] {
@@ -121,7 +122,7 @@ func (l *Learner) SetTable(t xds.Table, now time.Time) {
 	l.forgotten, l.servers, l.strict, l.neighbourhoods = still, t.Servers, t.Strict, t.Neighbourhoods
 }
 
-func (l *Learner) setEntry(d *destination, e xds.DirectoryEntry) {
+func (l *Learner) setEntry(d *destination, e resource.DirectoryEntry) {
 	switch {
 	case d.entry == nil:
 		d.entry, l.hostsAdded = &e, l.hostsAdded || e.Host
@@ -140,7 +141,7 @@ type World struct {
 	// Holds reports whether Envoy has accepted the present version of a resource.
 	Holds func(typeURL, name string) bool
 	// Directory returns the directory's entries for an address.
-	Directory func(netip.Addr) []xds.DirectoryEntry
+	Directory func(netip.Addr) []resource.DirectoryEntry
 	// PodIPs are the addresses of the proxy's pod.
 	PodIPs []netip.Addr
 }
@@ -149,9 +150,9 @@ type World struct {
 type Output struct {
 	// Destinations and Hosts are nil unless they have changed. Both are sorted.
 	Destinations []netip.AddrPort
-	Hosts        []xds.DirectoryEntry
+	Hosts        []resource.DirectoryEntry
 	// Answers are the on-demand clusters, by name. An entry keeps its pointer while it is unchanged, so that steps are cheap to compare.
-	Answers map[string]*xds.DirectoryEntry
+	Answers map[string]*resource.DirectoryEntry
 	// Next is the time at which the next Step is due; zero if none is.
 	Next time.Time
 }
@@ -165,8 +166,8 @@ func (o *Output) due(now, at time.Time) {
 
 // Step decides what follows from all changes. Its output must have reached the xDS cache before the next one.
 func (l *Learner) Step(w World) Output {
-	out := Output{Answers: make(map[string]*xds.DirectoryEntry, len(l.requests))}
-	current := w.Holds(xds.ListenerType, xds.CaptureListener)
+	out := Output{Answers: make(map[string]*resource.DirectoryEntry, len(l.requests))}
+	current := w.Holds(resource.ListenerType, xds.CaptureListener)
 	full := l.answer(w, current, &out)
 	// One version at a time, so that Holds tells which hosts the listener has.
 	if l.hosts == nil || current && (l.hostsChanged || l.hostsAdded && (full || !w.Now.Before(l.rested))) {
@@ -185,13 +186,13 @@ func (l *Learner) Step(w World) Output {
 }
 
 // promote returns the entries for the capture listener.
-func (l *Learner) promote() []xds.DirectoryEntry {
-	l.hosts, l.promoted, l.hostsAdded, l.hostsChanged = []xds.DirectoryEntry{}, map[netip.Addr]bool{}, false, false
+func (l *Learner) promote() []resource.DirectoryEntry {
+	l.hosts, l.promoted, l.hostsAdded, l.hostsChanged = []resource.DirectoryEntry{}, map[netip.Addr]bool{}, false, false
 	for _, d := range l.destinations {
 		if d.isHost() {
 			l.hosts, l.promoted[d.entry.Address.Addr()] = append(l.hosts, *d.entry), true
 		}
 	}
-	slices.SortFunc(l.hosts, func(a, b xds.DirectoryEntry) int { return a.Address.Compare(b.Address) })
+	slices.SortFunc(l.hosts, func(a, b resource.DirectoryEntry) int { return a.Address.Compare(b.Address) })
 	return l.hosts
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 var (
@@ -28,17 +29,17 @@ type proxy struct {
 func newProxy() *proxy {
 	p := &proxy{World: World{Now: noon, Connected: true, PodIPs: []netip.Addr{netip.MustParseAddr("10.1.0.2")}}}
 	p.Holds = func(_, name string) bool { return !slices.Contains(p.pending, name) }
-	p.Directory = func(ip netip.Addr) []xds.DirectoryEntry {
+	p.Directory = func(ip netip.Addr) []resource.DirectoryEntry {
 		if ip != web.Addr() {
 			return nil
 		}
-		return []xds.DirectoryEntry{{Address: web, ServerName: "web"}, {Address: mixed, Downgraded: true}}
+		return []resource.DirectoryEntry{{Address: web, ServerName: "web"}, {Address: mixed, Downgraded: true}}
 	}
 	return p
 }
 
 func (p *proxy) connect(to netip.AddrPort) string {
-	name := xds.FirstPrefix + p.Now.Format("200601021504") + "|" + to.String()
+	name := resource.FirstPrefix + p.Now.Format("200601021504") + "|" + to.String()
 	p.Request(name, p.Now)
 	return name
 }
@@ -58,7 +59,9 @@ func TestAConnectionWaitsForItsListenerAndRoutes(t *testing.T) {
 	if out := p.step(0); len(out.Answers) > 0 || !slices.Equal(p.destinations, []netip.AddrPort{web}) || out.Next != noon.Add(agentTimeout) {
 		t.Fatalf("before the agent's table: %+v", out)
 	}
-	p.SetTable(xds.Table{Entries: []xds.DirectoryEntry{{Address: web, Listener: true, Routes: "routes"}}}, p.Now)
+	p.SetTable(resource.Table{
+		Entries: []resource.DirectoryEntry{{Address: web, Listener: true, Routes: "routes"}},
+	}, p.Now)
 	for _, p.pending = range [][]string{{xds.ListenerFor(web)}, {"routes"}} {
 		if out := p.step(agentTimeout); len(out.Answers) > 0 {
 			t.Errorf("answered while Envoy lacks %s", p.pending)
@@ -78,7 +81,7 @@ func TestAConnectionWaitsForItsListenerAndRoutes(t *testing.T) {
 
 func TestAConnectionCannotResumeForever(t *testing.T) {
 	p := newProxy()
-	p.SetTable(xds.Table{Entries: []xds.DirectoryEntry{{Address: web, Listener: true}}}, p.Now)
+	p.SetTable(resource.Table{Entries: []resource.DirectoryEntry{{Address: web, Listener: true}}}, p.Now)
 	for range 2 {
 		name := p.connect(web)
 		for i := range 2 * maxRequests {
@@ -96,7 +99,9 @@ func TestWithoutTheAgentTheDirectoryAnswers(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		p := newProxy()
 		p.Connected = false
-		p.SetTable(xds.Table{Strict: strict, Neighbourhoods: []netip.Prefix{netip.MustParsePrefix("10.7.0.0/16")}}, p.Now)
+		p.SetTable(resource.Table{
+			Strict: strict, Neighbourhoods: []netip.Prefix{netip.MustParsePrefix("10.7.0.0/16")},
+		}, p.Now)
 		for to, closed := range map[netip.AddrPort]bool{web: false, mixed: strict, neighbor: strict, distantPod: strict, far: false} {
 			name := p.connect(to)
 			if got := p.step(0).Answers[name]; got.Closed != closed || (got.ServerName == "web") != (to == web) {
@@ -109,7 +114,7 @@ func TestWithoutTheAgentTheDirectoryAnswers(t *testing.T) {
 func TestASlowAgentCausesNoPlainTextInStrictMode(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		p := newProxy()
-		p.SetTable(xds.Table{Strict: strict}, p.Now)
+		p.SetTable(resource.Table{Strict: strict}, p.Now)
 		known, unknown := p.connect(web), p.connect(netip.MustParseAddrPort("10.96.0.2:80"))
 		if got := p.step(agentTimeout).Answers; got[known].ServerName != "web" || (got[unknown] == nil) != strict {
 			t.Errorf("strict %v: %+v", strict, got)
@@ -142,10 +147,12 @@ func TestAScraperHoldsFewClusters(t *testing.T) {
 }
 
 func TestALargeListenerCollectsNewHostsButNotChanges(t *testing.T) {
-	p, table := newProxy(), xds.Table{}
+	p, table := newProxy(), resource.Table{}
 	add := func() {
 		i := len(table.Entries)
-		table.Entries = append(table.Entries, xds.DirectoryEntry{Address: netip.MustParseAddrPort(fmt.Sprintf("10.2.%d.%d:9090", i/256, i%256)), Host: true})
+		table.Entries = append(table.Entries, resource.DirectoryEntry{
+			Address: netip.MustParseAddrPort(fmt.Sprintf("10.2.%d.%d:9090", i/256, i%256)), Host: true,
+		})
 	}
 	step := func(after time.Duration) Output { p.SetTable(table, p.Now); return p.step(after) }
 	for range 1000 {
@@ -186,7 +193,11 @@ func TestIdleDestinationsAreForgotten(t *testing.T) {
 	inherited, kept := netip.MustParseAddrPort("10.96.0.2:80"), netip.MustParseAddrPort("10.96.0.3:80")
 	p := newProxy()
 	p.connect(web)
-	table := xds.Table{Entries: []xds.DirectoryEntry{{Address: web, Listener: true}, {Address: inherited, Listener: true}, {Address: kept, Listener: true}}}
+	table := resource.Table{
+		Entries: []resource.DirectoryEntry{
+			{Address: web, Listener: true}, {Address: inherited, Listener: true}, {Address: kept, Listener: true},
+		},
+	}
 	p.SetTable(table, p.Now)
 	open := map[string]uint64{"listener.learned_10_96_0_3_80.downstream_cx_active": 1}
 	for _, c := range []struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/learn"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -44,13 +45,13 @@ type Capture struct {
 	learner   learn.Learner
 	resources xds.Interception
 	// table is the destinations table that the learner has, and answers are those of its last step.
-	table            *xds.Resource
-	answers          map[string]*xds.DirectoryEntry
+	table            *resource.Resource
+	answers          map[string]*resource.DirectoryEntry
 	ready, connected bool
 	// detect is that of the table.
 	detect []uint16
 	// extent is that of extentTable.
-	extentTable *xds.Resource
+	extentTable *resource.Resource
 	extent      *capture.Extent
 }
 
@@ -112,13 +113,13 @@ func (c *Capture) Step() time.Time {
 	defer c.mu.Unlock()
 	set, now := c.cfg.State.Relayed(), c.cfg.Clock.Now()
 	if table := set.Destinations(); table != c.table {
-		t := xds.ReadTable(table)
+		t := resource.ReadTable(table)
 		c.table, c.detect, c.resources.Servers = table, t.Detect, t.Servers
 		c.learner.SetTable(t, now)
 		run.Signal(c.bypassChanged)
 	}
 	if table := set.Extent(); table != c.extentTable {
-		c.extentTable, c.extent = table, xds.ReadTable(table).Extent
+		c.extentTable, c.extent = table, resource.ReadTable(table).Extent
 		run.Signal(c.bypassChanged)
 	}
 	if connected := c.cfg.Connected(); connected != c.connected {
@@ -167,9 +168,9 @@ func (c *Capture) takeRequests(now time.Time) {
 }
 
 // reportReadiness keeps the proxy unready until the agent has configured capture, and Envoy has accepted the capture listener once.
-func (c *Capture) reportReadiness(set xds.Resources) {
+func (c *Capture) reportReadiness(set resource.Set) {
 	reason := ""
-	c.ready = c.ready || c.cfg.Holds(xds.ListenerType, xds.CaptureListener)
+	c.ready = c.ready || c.cfg.Holds(resource.ListenerType, xds.CaptureListener)
 	switch {
 	case set != nil && c.table == nil:
 		reason = "the agent does not support --capture: upgrade it"

@@ -22,6 +22,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/ttl"
 )
@@ -115,7 +116,7 @@ func TestCapturedPodsReachEverything(t *testing.T) {
 		"the plain listener's port":          {s.plain.banner, s.server.at(capture.PlainPort), closed},
 	})
 	suite.Eventually(s.t, "the removal of the clusters for hosts", func() error {
-		for _, c := range s.client.state.snapshot().own[xds.ClusterType] {
+		for _, c := range s.client.state.snapshot().own[resource.ClusterType] {
 			if to, _, ok := xds.ParseFirst(c.Name); ok && to.Addr() == s.server.v4 {
 				return fmt.Errorf("%s is left", c.Name)
 			}
@@ -347,7 +348,8 @@ func TestARevocationClosesConnectionsToPodAddresses(t *testing.T) {
 	s.await(map[string]exchange{"the server's listeners": {s.plain.get, web, fromPlain + " as="}})
 	first, _ := s.client.open(s.server.at(9100))
 	suite.Eventually(t, "the removal of the first connection's cluster", func() error {
-		return suite.Expect(!slices.ContainsFunc(s.client.state.snapshot().own[xds.ClusterType], func(c *xds.Resource) bool { return strings.HasPrefix(c.Name, xds.FirstPrefix) }), "it is left")
+		return suite.Expect(!slices.ContainsFunc(s.client.state.snapshot().own[resource.ClusterType],
+			func(c *resource.Resource) bool { return strings.HasPrefix(c.Name, resource.FirstPrefix) }), "it is left")
 	})
 	s.settle()
 	later, _ := s.client.open(s.server.at(9100))

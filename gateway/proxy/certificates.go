@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -88,22 +89,24 @@ type certificates struct {
 	served  []xds.ServedHosts
 	digest  string
 	held    map[string]heldCertificate
-	secrets []*xds.Resource
+	secrets []*resource.Resource
 }
 
 type heldCertificate struct {
 	keypair.Slot
-	secret *xds.Resource
+	secret *resource.Resource
 }
 
 // refresh also reads the pairs that are not needed yet, and forgets those that are neither needed nor present. It returns what is wrong with the needed ones.
 func (f *certificates) refresh(now time.Time) string {
 	if digest := f.state.Digest(); digest == "" || digest != f.digest {
 		relayed := f.state.Relayed()
-		f.digest, f.needed, f.served = digest, relayed.NamedCertificates(), relayed.ServedHosts()
+		f.digest = digest
+		f.needed = relayed.NamedCertificates()
+		f.served = xds.ReadServedHosts(relayed)
 	}
 	var problems []string
-	var secrets []*xds.Resource
+	var secrets []*resource.Resource
 	next := map[string]heldCertificate{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(f.dir.Names(), f.needed...)))) {
 		held := f.held[name]

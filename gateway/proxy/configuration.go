@@ -4,78 +4,44 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/keypair"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
 // Configuration is Envoy's configuration: the agent's resources, and the workload's certificate with its key, which the agent never sees.
 type Configuration struct {
 	// Relayed are the agent's resources, and digest is theirs.
-	Relayed     xds.Resources
+	Relayed     resource.Set
 	digest      string
-	certificate *xds.Resource
+	certificate *resource.Resource
 	// clientSecrets are the certificates for external services and listeners, with their keys.
-	clientSecrets []*xds.Resource
+	clientSecrets []*resource.Resource
 	// own are the resources that a capturing proxy makes itself.
-	own xds.Resources
-	// bootstrap is the version of the bootstrap configuration that Envoy was started with; 0 while unknown.
-	bootstrap uint32
-	// traced is true if Envoy was started with tracing.
-	traced bool
-	// minor is Envoy's minor release.
-	minor int
-	// ingress is the Gateway that Envoy serves, if any.
-	ingress model.ServiceKey
-	// inClusterName makes an egress gateway use the cluster's identity for all pods, whatever their addresses.
-	inClusterName bool
-	ports         *xds.OwnListeners
-	windows       *xds.Windows
-	zones         *xds.Zones
-	roots         *xds.SharedRoots
-	proxied       *xds.Proxied
-	closures      xds.Closures
-	// maxConnections is Envoy's limit for all listeners together.
-	maxConnections uint64
+	own resource.Set
+	// facts has a zero Bootstrap until it is known how Envoy was started.
+	facts adapt.Facts
+
+	// Adapted are the resources to serve to Envoy, and problems name the agent's resources that are not among them.
+	Adapted  resource.Set
+	problems []model.SiteProblem
 }
 
 func (c Configuration) complete() bool {
-	return c.Relayed != nil && c.certificate != nil && c.bootstrap != 0
+	return c.Relayed != nil && c.certificate != nil && c.facts.Bootstrap != 0
 }
 
-// Resources returns the resources to serve to Envoy.
-func (c Configuration) Resources() xds.Resources {
-	out := maps.Clone(c.Relayed)
-	c.proxied.Apply(out)
-	if c.inClusterName {
-		xds.InClusterName(out)
-	}
-	secrets := append(slices.Concat(out[xds.SecretType], c.clientSecrets), c.certificate)
-	slices.SortFunc(secrets, func(a, b *xds.Resource) int { return strings.Compare(a.Name, b.Name) })
-	out[xds.SecretType] = secrets
-	if c.bootstrap > 1 {
-		// The agent does not know how Envoy was started, and Envoy rejects listeners whose socket options differ from those of its first ones.
-		out[xds.ListenerType] = c.ports.Of(out[xds.ListenerType], xds.Started{
-			Bootstrap: c.bootstrap, Minor: c.minor, Traced: c.traced, Ingress: c.ingress, MaxConnections: c.maxConnections,
-		})
-		c.zones.Apply(out, c.windows.Cluster)
-	}
-	if c.bootstrap >= xds.BootstrapWithLimits {
-		c.windows.Apply(out)
-	}
-	for typeURL, list := range c.own {
-		if typeURL == xds.ListenerType && c.bootstrap >= xds.BootstrapWithPacing {
-			list = xds.Paced(list)
-		}
-		out[typeURL] = xds.Sorted(slices.Concat(out[typeURL], list))
-	}
-	out = xds.ForEnvoy(out, c.minor)
-	c.roots.Apply(out)
-	return c.closures.Apply(out)
+// local returns all resources that the proxy supplies.
+func (c Configuration) local() resource.Set {
+	out := resource.Set{}
+	maps.Copy(out, c.own)
+	out[resource.SecretType] = append(slices.Concat(out[resource.SecretType], c.clientSecrets), c.certificate)
+	return out
 }
 
 // OnConfiguration subscribes to every complete configuration from now on. The subscriber runs with the state locked, and must not call its methods.
@@ -88,9 +54,12 @@ func (s *State) OnConfiguration(subscriber func(Configuration)) {
 func (s *State) change(edit func(*Configuration)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if edit(&s.current); !s.current.complete() {
+	c := &s.current
+	edit(c)
+	if !c.complete() {
 		return
 	}
+	c.Adapted, c.problems = s.adapter.Apply(c.Relayed, c.local(), c.facts)
 	delete(s.unready, "configuration")
 	for _, subscriber := range s.subscribers {
 		subscriber(s.current)
@@ -98,13 +67,13 @@ func (s *State) change(edit func(*Configuration)) {
 }
 
 // SetRelayed takes a complete resource set from the agent, or from the cache of its last one.
-func (s *State) SetRelayed(r xds.Resources) {
+func (s *State) SetRelayed(r resource.Set) {
 	digest := r.Digest()
 	s.change(func(c *Configuration) { c.Relayed, c.digest = r, digest })
 }
 
 // SetSecret takes the SDS secret with the workload's certificate.
-func (s *State) SetSecret(r *xds.Resource) {
+func (s *State) SetSecret(r *resource.Resource) {
 	s.change(func(c *Configuration) { c.certificate = r })
 }
 
@@ -121,16 +90,21 @@ func (s *State) setCredentials(c identity.Credentials) error {
 // SetBootstrap records how Envoy was started: the version of its bootstrap configuration, whether it traces, and its release.
 func (s *State) SetBootstrap(version uint32, traced bool, release string) {
 	s.change(func(c *Configuration) {
-		c.bootstrap, c.traced, c.minor = version, traced, envoy.Minor(release)
+		c.facts.Bootstrap = version
+		c.facts.Traced = traced
+		c.facts.Minor = envoy.Minor(release)
 		// Another binary may accept what the last one rejected.
-		clear(c.closures)
+		s.adapter.Reopen()
 	})
 }
 
 // SetSite records where Envoy runs, and its limits of memory and connections. It must precede the first configuration.
 func (s *State) SetSite(cluster model.ClusterName, region string, memory, maxConnections uint64) {
 	s.change(func(c *Configuration) {
-		c.windows.Cluster, c.windows.Region, c.windows.Memory, c.maxConnections = cluster, region, memory, maxConnections
+		c.facts.Cluster = cluster
+		c.facts.Region = region
+		c.facts.Memory = memory
+		c.facts.MaxConnections = maxConnections
 	})
 }
 
@@ -138,7 +112,7 @@ func (s *State) SetSite(cluster model.ClusterName, region string, memory, maxCon
 func (s *State) Outdated() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.current.bootstrap != 0 && s.current.bootstrap < xds.BootstrapWithOutcomes
+	return s.current.facts.Bootstrap != 0 && s.current.facts.Bootstrap < adapt.BootstrapWithOutcomes
 }
 
 // Digest returns the digest of the agent's resource set that Envoy is offered; empty before there is one.
@@ -152,7 +126,7 @@ func (s *State) Digest() string {
 }
 
 // Relayed returns the agent's last resource set; nil before there is one.
-func (s *State) Relayed() xds.Resources {
+func (s *State) Relayed() resource.Set {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.current.Relayed
@@ -169,29 +143,39 @@ func (s *State) Binds() []netip.AddrPort {
 // UseClusterIdentity sets whether an egress gateway ignores the addresses of pods. It reports whether that changes the identity of any requests.
 func (s *State) UseClusterIdentity(on bool) bool {
 	s.mu.Lock()
-	unchanged, relayed := s.current.inClusterName == on, s.current.Relayed
+	unchanged, relayed := s.current.facts.ClusterIdentity == on, s.current.Relayed
 	s.mu.Unlock()
 	if !unchanged {
-		s.change(func(c *Configuration) { c.inClusterName = on })
+		s.change(func(c *Configuration) { c.facts.ClusterIdentity = on })
 	}
 	return on && relayed.KnowsCallers()
 }
 
-// Rejected closes what a rejected resource guards: see xds.Closures.
+// Rejected closes what a rejected resource guards.
 func (s *State) Rejected(name, version string, nack model.Nack) {
-	if ref := (xds.Ref{TypeURL: nack.TypeURL, Name: name}); ref.Guard() {
-		s.change(func(c *Configuration) { c.closures[ref] = xds.Closure{Version: version, Nack: nack} })
+	s.mu.Lock()
+	changed := s.adapter.Rejected(name, version, nack)
+	s.mu.Unlock()
+	if changed {
+		s.change(func(*Configuration) {})
 	}
 }
 
 // Reopen offers the rejected guards to Envoy again, because the cause may be gone.
 func (s *State) Reopen() {
-	s.change(func(c *Configuration) { clear(c.closures) })
+	s.change(func(*Configuration) { s.adapter.Reopen() })
 }
 
 // Closures returns the rejections of the guards that are closed.
 func (s *State) Closures() []model.Nack {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.current.closures.Nacks()
+	return s.adapter.Closures()
+}
+
+// OffersAll reports whether Envoy is offered all of the agent's resources, and no substitutes.
+func (s *State) OffersAll() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.current.problems) == 0 && len(s.adapter.Closures()) == 0
 }

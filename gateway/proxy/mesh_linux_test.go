@@ -19,7 +19,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -34,14 +33,15 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/capture/nft"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/netnstest"
@@ -53,7 +53,6 @@ const testDomain = "eu.example.org"
 // mesh is a cluster of network namespaces behind a router, with real Envoys and rules. Its agent is the real derivation without the network in between.
 type mesh struct {
 	t      *testing.T
-	envoy  string
 	router *netnstest.Namespace
 	root   *x509.Certificate
 	key    *ecdsa.PrivateKey
@@ -81,7 +80,8 @@ type testPod struct {
 }
 
 func newMesh(t *testing.T) *mesh {
-	m := &mesh{t: t, envoy: fixture.Envoy(t), sidecars: map[string]*testPod{}}
+	fixture.Envoy(t)
+	m := &mesh{t: t, sidecars: map[string]*testPod{}}
 	t.Parallel()
 	m.router = netnstest.New(t)
 	m.router.Run("echo 1 >/proc/sys/net/ipv4/ip_forward", "echo 1 >/proc/sys/net/ipv6/conf/all/forwarding")
@@ -179,12 +179,16 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 		},
 	})
 	p.cache.ForEnvoy, p.cache.OnDemand, p.wake = true, c.Request, c.Wake
-	p.state.OnConfiguration(func(r Configuration) { p.cache.Set("", r.Resources()); c.Wake() })
+	p.state.OnConfiguration(func(r Configuration) {
+		p.cache.Set("", r.Adapted)
+		c.Wake()
+	})
+	p.state.SetSite("eu", "", 0, 0)
 	leaf, key := m.issue(&x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature}, model.WorkloadID(testDomain, "shop", p.name))
 	if err := p.state.setCredentials(identity.Credentials{Chain: [][]byte{leaf.Raw}, Key: key}); err != nil {
 		m.t.Fatal(err)
 	}
-	p.state.SetBootstrap(model.BootstrapVersion, false, m.release())
+	p.state.SetBootstrap(model.BootstrapVersion, false, envoytest.Release(m.t))
 	server := grpc.NewServer()
 	serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "", nil }, Events: events{m.t, c}, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
@@ -192,54 +196,33 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	telemetry.ServeLogs(server, func(logs *logsv1.LogsData) { p.rejections.Take(logs, time.Time{}) })
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.KeepBypass(m.t.Context(), &Bypass{File: in("bypassed"), Signal: p.signalRules}) })
-	socket := fixture.Must(net.Listen("unix", in("xds")))
-	running.Go(func() { _ = server.Serve(socket) })
 	running.Go(func() { _ = c.Run(m.t.Context()) })
-	m.t.Cleanup(func() { server.Stop(); running.Wait() })
-	m.startEnvoy(p, dir)
-	p.admin = envoy.NewAdmin(in("admin"))
+	m.t.Cleanup(running.Wait)
+	unprivileged := []string{
+		"setpriv", "--regid", fmt.Sprint(capture.Group), "--clear-groups", "--inh-caps", "-all", "--bounding-set",
+		"-all",
+	}
+	if _, err := exec.LookPath(unprivileged[0]); err != nil {
+		m.t.Skipf("needs the program setpriv: %v", err)
+	}
+	process := envoytest.Launch(m.t, envoytest.Options{Name: p.name, Wrapper: unprivileged, Within: p.Do}, server)
+	p.envoy = process.Process
+	p.admin = process.Admin
 	suite.Eventually(m.t, p.name+" to listen", func() error {
 		if reasons := p.state.Unready(); slices.ContainsFunc(reasons, func(r string) bool { return strings.Contains(r, "capture") }) {
 			return fmt.Errorf("unready: %q", reasons)
 		}
-		if active, err := p.admin.Listeners(m.t.Context()); err != nil || !slices.Contains(active, xds.InboundListener) || !slices.Contains(active, xds.CaptureListener) {
+		active, err := p.admin.Listeners(m.t.Context())
+		if err != nil || !slices.Contains(active, resource.InboundListener) ||
+			!slices.Contains(active, xds.CaptureListener) {
 			return fmt.Errorf("has %q: %w", active, err)
 		}
 		return nil
 	})
 }
 
-// envoyRelease caches the release of the Envoy under test, because asking takes half as long as a start.
-var envoyRelease struct {
-	sync.Once
-	name string
-}
-
-func (m *mesh) release() string {
-	envoyRelease.Do(func() { envoyRelease.name = fixture.Must(envoy.CheckRelease(m.t.Context(), m.envoy)) })
-	return envoyRelease.name
-}
-
 func (p *testPod) signalRules(ctx context.Context, ip netip.Addr, signal capture.Signal) error {
 	return p.Do(func() error { return errors.Join(syscall.Setfsgid(capture.Group), SignalRules(ctx, ip, signal)) })
-}
-
-func (m *mesh) startEnvoy(p *testPod, dir string) {
-	config := fixture.Must(bootstrap.Build(bootstrap.Config{NodeID: p.name, Cluster: "test", XDSSocket: filepath.Join(dir, "xds"), AdminSocket: filepath.Join(dir, "admin")}))
-	var log strings.Builder
-	cmd := exec.Command("setpriv", "--regid", fmt.Sprint(capture.Group), "--clear-groups", "--inh-caps", "-all", "--bounding-set", "-all",
-		m.envoy, "--config-yaml", string(config), "--disable-hot-restart", "--concurrency", "2", "--drain-time-s", "1", "--log-level", "warning")
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := p.Do(cmd.Start); err != nil {
-		m.t.Skipf("needs the program setpriv: %v", err)
-	}
-	p.envoy = cmd.Process
-	m.t.Cleanup(func() {
-		_, _ = cmd.Process.Kill(), cmd.Wait()
-		if m.t.Failed() {
-			m.t.Logf("the Envoy of %s logged:\n%s", p.name, regexp.MustCompile(`.*work-in-progress.*\n`).ReplaceAllString(log.String(), ""))
-		}
-	})
 }
 
 // settle waits until all Envoys have accepted their configuration.

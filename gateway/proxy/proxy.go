@@ -88,12 +88,14 @@ type Core struct {
 func New(cfg Config) *Core {
 	c := &Core{State: newState(), Identity: identity.NewSource(cfg.Clock), Registry: problems.New(cfg.Clock, cfg.Logger), cfg: cfg}
 	c.certificates = &certificates{dir: cfg.TLSDir, state: c.State, ingress: cfg.Ingress != ""}
-	c.current.ingress, _ = model.ParseGateway(cfg.Ingress) // Zero for other roles.
-	c.current.roots.Store = c.storeRoots(filepath.Join(cfg.Dir, EnvoyDirectory, "roots"))
+	c.current.facts.Ingress, _ = model.ParseGateway(cfg.Ingress) // Zero for other roles.
+	c.adapter.StoreRoots = c.storeRoots(filepath.Join(cfg.Dir, EnvoyDirectory, "roots"))
 	c.Shared = &rpc.Shared{Identity: c.Identity, Connect: c.Connect}
 	c.loadAgents()
 	c.Registry.Changed = c.reportProblems
 	c.OnCredentials(c.setCredentials)
+	undecodable := c.Topic("resources")
+	c.OnConfiguration(func(next Configuration) { undecodable.Set(next.problems) })
 	return c
 }
 

@@ -9,7 +9,7 @@ import (
 	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // rejectionMemory is the time for which a client is reported after its last rejected connection.
@@ -33,7 +33,7 @@ func (r *Rejections) Take(logs *logsv1.LogsData, now time.Time) {
 	for _, resource := range logs.GetResourceLogs() {
 		for _, scope := range resource.GetScopeLogs() {
 			scope.LogRecords = slices.DeleteFunc(scope.GetLogRecords(), func(record *logsv1.LogRecord) bool {
-				one, ok := xds.ParseRejection(record.GetBody().GetStringValue())
+				one, ok := conf.ParseRejection(record.GetBody().GetStringValue())
 				if ok {
 					r.add(one, now)
 				}

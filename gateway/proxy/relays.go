@@ -11,7 +11,7 @@ func (s *State) SetRelaySocket(path string) {
 	s.change(func(c *Configuration) { c.own = xds.RelayResources(path) })
 }
 
-// SetForwarder records the xds.Proxied.Forward of the proxy. It runs with the state locked.
+// SetForwarder records the adapt.Adapter.Forward of the proxy. It runs with the state locked.
 func (s *State) SetForwarder(forward func([]netip.AddrPort) map[netip.AddrPort]netip.AddrPort) {
-	s.change(func(c *Configuration) { c.proxied = &xds.Proxied{Forward: forward} })
+	s.change(func(*Configuration) { s.adapter.Forward = forward })
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 )
 
-// storeRoots returns a function for xds.SharedRoots.Store. It keeps the previous file, which Envoy may not have read yet, and removes the others.
+// storeRoots returns a function for adapt.Adapter.StoreRoots. It keeps the previous file, which Envoy may not have read
+// yet, and removes the others.
 func (c *Core) storeRoots(dir string) func(string, []byte) (string, error) {
 	previous := ""
 	return func(version string, content []byte) (string, error) {

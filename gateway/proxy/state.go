@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 )
 
 // State holds a proxy's readiness and Envoy configuration. Its methods are safe for concurrent use.
@@ -23,11 +23,12 @@ type State struct {
 	// release is the running Envoy's; empty while unknown.
 	release     string
 	current     Configuration
+	adapter     adapt.Adapter
 	subscribers []func(Configuration)
 }
 
 func newState() *State {
-	return &State{current: Configuration{ports: &xds.OwnListeners{}, windows: &xds.Windows{}, zones: &xds.Zones{}, roots: &xds.SharedRoots{}, closures: xds.Closures{}}, unready: map[string]string{
+	return &State{unready: map[string]string{
 		"configuration": "no configuration from the agent yet",
 		"envoy":         "Envoy is not live yet",
 		"workload":      "the workload has not been health-checked yet",
@@ -110,7 +111,7 @@ func (s *State) Settled(cached bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, down := s.unready["envoy"]
-	return s.checked && s.current.bootstrap != 0 && (!cached && s.current.Relayed == nil || !down)
+	return s.checked && s.current.facts.Bootstrap != 0 && (!cached && s.current.Relayed == nil || !down)
 }
 
 // Health returns the health to report to the agent, or false before the first health check. A workload whose Envoy is down or lacks its listener is

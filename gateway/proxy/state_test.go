@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
@@ -31,8 +31,8 @@ func TestReadyTakesEverything(t *testing.T) {
 	}{
 		{"configuration", func() {
 			s.SetBootstrap(1, false, "1.40.0")
-			s.SetRelayed(xds.Resources{})
-			s.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
+			s.SetRelayed(resource.Set{})
+			s.SetSecret(&resource.Resource{Name: resource.DefaultSecret})
 		}, "no configuration"},
 		{"envoy", func() { s.SetUnready("envoy", "") }, "Envoy is not live"},
 		{"workload", func() { s.SetCheckResult(true, "") }, "has not been health-checked"},
@@ -78,39 +78,39 @@ func TestWhoeverLooksIsToldOfTroubles(t *testing.T) {
 
 func TestAnEnvoyIsGivenCompleteConfigurationsOnly(t *testing.T) {
 	s := ofNewEnvoy()
-	var given []xds.Resources
-	s.OnConfiguration(func(c Configuration) { given = append(given, c.Resources()) })
-	relayed := xds.Resources{
-		xds.SecretType:  {{Name: "zebra"}},
-		xds.ClusterType: {{Name: "c"}},
+	var given []resource.Set
+	s.OnConfiguration(func(c Configuration) { given = append(given, c.Adapted) })
+	relayed := resource.Set{
+		resource.SecretType:  {{Name: "zebra"}},
+		resource.ClusterType: {{Name: "c"}},
 	}
 	s.SetRelayed(relayed)
 	if len(given) != 0 {
 		t.Fatal("given without the proxy's own certificate")
 	}
-	s.SetSecret(&xds.Resource{Name: "own", Version: "1"})
-	s.SetSecret(&xds.Resource{Name: "own", Version: "2"})
-	s.SetRelayed(xds.Resources{})
+	s.SetSecret(&resource.Resource{Name: "own", Version: "1"})
+	s.SetSecret(&resource.Resource{Name: "own", Version: "2"})
+	s.SetRelayed(resource.Set{})
 	if len(given) != 3 {
 		t.Fatalf("given %d times", len(given))
 	}
 	for i, want := range []string{"own@1 zebra@", "own@2 zebra@", "own@2"} {
 		var got []string
-		for _, r := range given[i][xds.SecretType] {
+		for _, r := range given[i][resource.SecretType] {
 			got = append(got, r.Name+"@"+r.Version)
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("secrets %d: %v, want %s", i, got, want)
 		}
 	}
-	if len(given[1][xds.ClusterType]) != 1 {
+	if len(given[1][resource.ClusterType]) != 1 {
 		t.Error("the rest of the set is lost")
 	}
-	if len(relayed[xds.SecretType]) != 1 {
+	if len(relayed[resource.SecretType]) != 1 {
 		t.Error("the agent's set was changed in place")
 	}
 	early := ofNewEnvoy()
-	early.SetSecret(&xds.Resource{Name: "own"})
+	early.SetSecret(&resource.Resource{Name: "own"})
 	if early.SetRelayed(relayed); strings.Contains(reasonsOf(early), "configuration") {
 		t.Errorf("complete before anybody listens, and not noticed: %s", reasonsOf(early))
 	}
@@ -118,18 +118,18 @@ func TestAnEnvoyIsGivenCompleteConfigurationsOnly(t *testing.T) {
 
 // An Envoy refuses listeners whose socket differs from the one that it has, so nothing is given before it is known how it was started.
 func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
-	listener := xds.NewResource("l", "1", &anypb.Any{})
+	listener := resource.New("l", "1", &anypb.Any{})
 	for bootstrap, shared := range map[uint32]bool{1: true, model.BootstrapVersion: false} {
 		s := newState()
-		var given []xds.Resources
-		s.OnConfiguration(func(c Configuration) { given = append(given, c.Resources()) })
-		s.SetRelayed(xds.Resources{xds.ListenerType: {listener}})
-		s.SetSecret(&xds.Resource{Name: "own"})
+		var given []resource.Set
+		s.OnConfiguration(func(c Configuration) { given = append(given, c.Adapted) })
+		s.SetRelayed(resource.Set{resource.ListenerType: {listener}})
+		s.SetSecret(&resource.Resource{Name: "own"})
 		if s.SetCheckResult(true, ""); len(given) != 0 || s.Settled(false) {
 			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled(false))
 		}
 		s.SetBootstrap(bootstrap, false, "1.40.0")
-		if len(given) != 1 || (given[0][xds.ListenerType][0] == listener) != shared {
+		if len(given) != 1 || (given[0][resource.ListenerType][0] == listener) != shared {
 			t.Errorf("bootstrap %d: %v", bootstrap, given)
 		}
 		if s.Outdated() != shared {
@@ -141,7 +141,7 @@ func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
 func TestSettled(t *testing.T) {
 	checked := func(s *State) { s.SetCheckResult(false, "x") }
 	live := func(s *State) { s.SetUnready("envoy", "") }
-	configured := func(s *State) { s.SetRelayed(xds.Resources{}) }
+	configured := func(s *State) { s.SetRelayed(resource.Set{}) }
 	for name, c := range map[string]struct {
 		cached bool
 		did    []func(*State)
@@ -197,7 +197,7 @@ func TestHealthThatTheSiteIsTold(t *testing.T) {
 
 func TestNobodyIsToldOfCallersThatNoNamespaceHas(t *testing.T) {
 	s := ofNewEnvoy()
-	s.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
+	s.SetSecret(&resource.Resource{Name: resource.DefaultSecret})
 	offered := 0
 	s.OnConfiguration(func(Configuration) { offered++ })
 	for _, c := range []struct {
@@ -205,9 +205,23 @@ func TestNobodyIsToldOfCallersThatNoNamespaceHas(t *testing.T) {
 		on, other bool
 		offered   int
 	}{{"p.80.cart", true, false, 2}, {"egress|shop", true, true, 3}, {"egress|shop", false, false, 5}} {
-		s.SetRelayed(xds.Resources{xds.ClusterType: {{Name: c.cluster}}})
+		s.SetRelayed(resource.Set{resource.ClusterType: {{Name: c.cluster}}})
 		if got := s.UseClusterIdentity(c.on); got != c.other || offered != c.offered {
 			t.Errorf("%+v: calls go out in another name: %v; the Envoy was offered %d configurations", c, got, offered)
 		}
+	}
+}
+
+func TestAnUndecodableResourceIsReportedAndNotInForce(t *testing.T) {
+	c := New(Config{Dir: t.TempDir(), Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler)})
+	c.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
+	c.SetSecret(&resource.Resource{Name: resource.DefaultSecret})
+	c.SetRelayed(resource.Set{resource.ClusterType: {resource.New("cart", "1", &anypb.Any{Value: []byte{0xff}})}})
+	if list := c.Registry.List(); c.OffersAll() || len(list) != 1 || list[0].Code != model.ProblemConfigUndecodable {
+		t.Errorf("offers all: %t; problems: %v", c.OffersAll(), list)
+	}
+	c.SetRelayed(resource.Set{})
+	if !c.OffersAll() || len(c.Problems()) > 0 {
+		t.Errorf("after a good set: %q", c.Problems())
 	}
 }

@@ -24,11 +24,11 @@ const (
 	rescan   = 30 * time.Second
 )
 
-// SizeWindows keeps Envoy's HTTP/2 windows fitted to its endpoints and readers until ctx ends: see xds.Windows. untilTick returns the time until the next
-// tick of an interval.
+// SizeWindows keeps Envoy's HTTP/2 windows fitted to its endpoints and readers until ctx ends: see
+// adapt.Adapter.Advance. untilTick returns the time until the next tick of an interval.
 func (s *State) SizeWindows(ctx context.Context, admin *envoy.Admin, clk clock.Clock, untilTick func(time.Duration) time.Duration, logger *slog.Logger) error {
 	s.mu.Lock()
-	readers := slowReaders{admin: admin, large: min(largeHeap, cmp.Or(s.current.windows.Memory/6, largeHeap))}
+	readers := slowReaders{admin: admin, large: min(largeHeap, cmp.Or(s.current.facts.Memory/6, largeHeap))}
 	s.mu.Unlock()
 	for far := false; ; {
 		interval := model.CountPause
@@ -39,14 +39,14 @@ func (s *State) SizeWindows(ctx context.Context, admin *envoy.Admin, clk clock.C
 			return err
 		}
 		s.mu.Lock()
-		far = s.current.windows.AnyFar()
+		far = s.adapter.AnyFar()
 		s.mu.Unlock()
 		var slow map[string]bool
 		if far {
 			slow = readers.find(ctx, clk.Now())
 		}
 		s.mu.Lock()
-		changed := s.current.windows.Advance(clk.Now(), slow)
+		changed := s.adapter.Advance(clk.Now(), slow)
 		s.mu.Unlock()
 		if !changed {
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/milestones"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -18,7 +19,7 @@ import (
 
 // Cache holds the resources that are served to clients. Its methods must not call the Publisher.
 type Cache interface {
-	SetAll(sets map[string]xds.Layers)
+	SetAll(sets map[string]resource.Layers)
 	Drop(class string)
 }
 
@@ -122,7 +123,8 @@ func (p *Publisher) Derived() uint64 { return p.derived.Load() }
 func (p *Publisher) Revision() uint64 { return p.revision.Load() }
 
 // Acknowledged returns the newest index of the federation's state whose whole configuration a client has, given the class and the
-// xds.Resources.Digest of the set that the client holds. It returns false when the set is not one of the class's last ones.
+// resource.Set.Digest of the set that the client holds. It returns false when the set is not one of the class's last
+// ones.
 func (p *Publisher) Acknowledged(class, digest string) (index uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -286,7 +288,7 @@ func (p *Publisher) deliver(configs map[string]xds.Configuration) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.revision.Add(1)
-	sets, now := make(map[string]xds.Layers, len(configs)), p.cfg.Clock.Now()
+	sets, now := make(map[string]resource.Layers, len(configs)), p.cfg.Clock.Now()
 	for class, c := range configs {
 		w, ok := p.watched[class]
 		if !ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -29,9 +30,10 @@ const patience = 20 * time.Second
 // fakeCache reports every call in words.
 type fakeCache struct{ calls chan string }
 
-func (c fakeCache) SetAll(sets map[string]xds.Layers) {
+func (c fakeCache) SetAll(sets map[string]resource.Layers) {
 	for _, class := range slices.Sorted(maps.Keys(sets)) {
-		c.calls <- fmt.Sprintf("set %s %s", class, strings.TrimPrefix(sets[class].Of(xds.ListenerType)[0].Name, "upstream|:"))
+		c.calls <- fmt.Sprintf("set %s %s", class,
+			strings.TrimPrefix(sets[class].Of(resource.ListenerType)[0].Name, "upstream|:"))
 	}
 }
 

@@ -11,11 +11,12 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/protobuf/encoding/protodelim"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 )
 
-// The file is a magic, the SHA-256 of what follows it, and one length-delimited DeltaDiscoveryResponse for each of xds.Types.
+// The file is a magic, the SHA-256 of what follows it, and one length-delimited DeltaDiscoveryResponse for each of
+// resource.Types.
 const (
 	fileName = "xds.cache"
 	magic    = "hanse-xds-1\n"
@@ -26,7 +27,7 @@ const (
 var errDamaged = errors.New("the file is damaged")
 
 // save replaces the file by a complete set.
-func save(path string, set xds.Resources) error {
+func save(path string, set resource.Set) error {
 	data, err := encode(set)
 	if err != nil {
 		return fmt.Errorf("save the last configuration: %w", err)
@@ -37,9 +38,9 @@ func save(path string, set xds.Resources) error {
 	return nil
 }
 
-func encode(set xds.Resources) ([]byte, error) {
+func encode(set resource.Set) ([]byte, error) {
 	var payload bytes.Buffer
-	for _, t := range xds.Types {
+	for _, t := range resource.Types {
 		resp := &discovery.DeltaDiscoveryResponse{TypeUrl: t}
 		for _, r := range set[t] {
 			resp.Resources = append(resp.Resources, &discovery.Resource{Name: r.Name, Version: r.Version, Resource: r.Body})

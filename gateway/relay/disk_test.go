@@ -12,7 +12,7 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"pgregory.net/rapid"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -24,7 +24,7 @@ func TestFileRoundTripAndDamage(t *testing.T) {
 		chosen := rapid.SliceOfDistinct(word, func(w string) string { return w[:len(w)-len(w[indexOf(w, '='):])] }).Draw(t, "words")
 		h := newHeld()
 		in := set(chosen...)
-		for _, ty := range xds.Types {
+		for _, ty := range resource.Types {
 			resp := &discovery.DeltaDiscoveryResponse{TypeUrl: ty}
 			for _, r := range in[ty] {
 				resp.Resources = append(resp.Resources, &discovery.Resource{Name: r.Name, Version: r.Version, Resource: r.Body})
@@ -67,17 +67,17 @@ func TestIncompleteFileIsNotServed(t *testing.T) {
 	if err != nil || !h.complete() {
 		t.Fatalf("an empty complete set was refused: %v", err)
 	}
-	types := xds.Types
-	defer func() { xds.Types = types }()
-	xds.Types = types[:4]
+	types := resource.Types
+	defer func() { resource.Types = types }()
+	resource.Types = types[:4]
 	data := must(t, nil)
-	xds.Types = types
+	resource.Types = types
 	if _, err := decode(data); err == nil {
 		t.Fatal("a set without routes was taken for complete")
 	}
 }
 
-func must(t *testing.T, r xds.Resources) []byte {
+func must(t *testing.T, r resource.Set) []byte {
 	t.Helper()
 	data, err := encode(r)
 	if err != nil {
@@ -134,7 +134,7 @@ func TestAFailedWriteIsReportedUntilARetrySucceeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := New(Config{Problems: problems.Standalone(clock.Real{}), Dir: filepath.Join(t.TempDir(), "missing"), Clock: clock.Real{}})
 		known := r.cfg.Problems.Registry()
-		r.queue(xds.Resources{})
+		r.queue(resource.Set{})
 		go func() { _ = r.write(t.Context()) }()
 		if time.Sleep(time.Second); len(known.List()) != 1 || os.Mkdir(r.cfg.Dir, 0o700) != nil {
 			t.Fatalf("problems: %v", known.List())

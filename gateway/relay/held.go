@@ -9,7 +9,7 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // maxResources is the largest number of resources of one type that is held, whatever an agent sends.
@@ -17,9 +17,9 @@ const maxResources = 200_000
 
 // held is the configuration received from agents so far, by type and name. Only Run's goroutine uses it.
 type held struct {
-	resources map[string]map[string]*xds.Resource
+	resources map[string]map[string]*resource.Resource
 	// sorted caches the lists of the last set by type; a type that has changed since has none.
-	sorted xds.Resources
+	sorted resource.Set
 	// answered are the types for which an agent has sent a response, to this process or to the one that wrote the file.
 	answered map[string]bool
 	// changed is set while the Sink lacks a change.
@@ -29,15 +29,17 @@ type held struct {
 }
 
 func newHeld() *held {
-	h := &held{resources: map[string]map[string]*xds.Resource{}, sorted: xds.Resources{}, answered: map[string]bool{}}
-	for _, t := range xds.Types {
-		h.resources[t] = map[string]*xds.Resource{}
+	h := &held{
+		resources: map[string]map[string]*resource.Resource{}, sorted: resource.Set{}, answered: map[string]bool{},
+	}
+	for _, t := range resource.Types {
+		h.resources[t] = map[string]*resource.Resource{}
 	}
 	return h
 }
 
 // complete reports whether every type was answered: less is never served.
-func (h *held) complete() bool { return len(h.answered) == len(xds.Types) }
+func (h *held) complete() bool { return len(h.answered) == len(resource.Types) }
 
 // versions returns the versions of a type's resources by name, which the agent is told when a stream begins.
 func (h *held) versions(typeURL string) map[string]string {
@@ -68,7 +70,7 @@ func (h *held) apply(resp *discovery.DeltaDiscoveryResponse) (changed bool, err 
 		if old, ok := byName[r.GetName()]; ok && old.Version == r.GetVersion() {
 			continue
 		}
-		byName[r.GetName()] = xds.NewResource(r.GetName(), r.GetVersion(), r.GetResource())
+		byName[r.GetName()] = resource.New(r.GetName(), r.GetVersion(), r.GetResource())
 		changed = true
 	}
 	for _, n := range resp.GetRemovedResources() {
@@ -105,8 +107,8 @@ func check(resp *discovery.DeltaDiscoveryResponse, have int) error {
 }
 
 // set returns the present complete set, sorted. Types that did not change share their list with the set before.
-func (h *held) set() xds.Resources {
-	byName := func(a, b *xds.Resource) int { return strings.Compare(a.Name, b.Name) }
+func (h *held) set() resource.Set {
+	byName := func(a, b *resource.Resource) int { return strings.Compare(a.Name, b.Name) }
 	for t, all := range h.resources {
 		if _, ok := h.sorted[t]; !ok {
 			h.sorted[t] = slices.SortedFunc(maps.Values(all), byName)

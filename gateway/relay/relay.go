@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -44,7 +44,7 @@ type Config struct {
 	// Dir is an existing folder for the file with the last complete set.
 	Dir string
 	// Sink takes complete sets, in order, from one goroutine. It must not change them.
-	Sink   func(xds.Resources)
+	Sink   func(resource.Set)
 	Clock  clock.Clock
 	Logger *slog.Logger
 	// ConnectedChanged, if set, is called after Connected has changed. It must not block.
@@ -58,7 +58,7 @@ type Relay struct {
 	cfg       Config
 	path      string
 	connected atomic.Bool
-	unsaved   chan xds.Resources
+	unsaved   chan resource.Set
 	// seen is the agent's newest mark; savedSeen, which belongs to the writer, is the one on disk.
 	seen      atomic.Pointer[string]
 	savedSeen string
@@ -66,7 +66,7 @@ type Relay struct {
 
 // New returns a Relay that does nothing until Run.
 func New(cfg Config) *Relay {
-	return &Relay{cfg: cfg, path: filepath.Join(cfg.Dir, fileName), unsaved: make(chan xds.Resources, 1)}
+	return &Relay{cfg: cfg, path: filepath.Join(cfg.Dir, fileName), unsaved: make(chan resource.Set, 1)}
 }
 
 // Cached reports whether there is a file with a set of an earlier run.
@@ -170,8 +170,8 @@ type stream = discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesClien
 
 // subscribe asks for all resources of every type, and tells the agent which versions are held already.
 func subscribe(s stream, h *held) error {
-	h.awaited = slices.Clone(xds.Types)
-	for i, t := range xds.Types {
+	h.awaited = slices.Clone(resource.Types)
+	for i, t := range resource.Types {
 		req := &discovery.DeltaDiscoveryRequest{
 			TypeUrl: t, ResourceNamesSubscribe: []string{"*"}, InitialResourceVersions: h.versions(t),
 		}
@@ -196,7 +196,8 @@ func (r *Relay) answer(s stream, h *held, resp *discovery.DeltaDiscoveryResponse
 	if err != nil {
 		req.ErrorDetail = &rpcstatus.Status{Code: int32(codes.InvalidArgument), Message: err.Error()}
 	}
-	if h.changed = h.changed || changed; h.changed && h.complete() && len(h.awaited) == 0 && resp.GetSystemVersionInfo() != xds.Partial {
+	h.changed = h.changed || changed
+	if h.changed && h.complete() && len(h.awaited) == 0 && resp.GetSystemVersionInfo() != resource.Partial {
 		h.changed = false
 		set := h.set()
 		r.cfg.Sink(set)

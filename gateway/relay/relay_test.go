@@ -23,7 +23,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/gateway/serve"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -36,14 +36,16 @@ const patience = 20 * time.Second
 func logger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
 // set builds a complete set out of "letter:name=version" words; the letters are the first ones of the types' names.
-func set(words ...string) xds.Resources {
-	out := xds.Resources{}
+func set(words ...string) resource.Set {
+	out := resource.Set{}
 	for _, w := range words {
 		letter, rest, _ := strings.Cut(w, ":")
 		name, version, _ := strings.Cut(rest, "=")
-		for _, t := range xds.Types {
+		for _, t := range resource.Types {
 			if strings.HasPrefix(shortType(t), letter) {
-				out[t] = append(out[t], &xds.Resource{Name: name, Version: version, Body: &anypb.Any{TypeUrl: t, Value: []byte(w)}})
+				out[t] = append(out[t], &resource.Resource{
+					Name: name, Version: version, Body: &anypb.Any{TypeUrl: t, Value: []byte(w)},
+				})
 			}
 		}
 	}
@@ -58,10 +60,10 @@ func shortType(t string) string {
 	return t
 }
 
-// words is the inverse of set, in the order of xds.Types.
-func words(r xds.Resources) string {
+// words is the inverse of set, in the order of resource.Types.
+func words(r resource.Set) string {
 	var out []string
-	for _, t := range xds.Types {
+	for _, t := range resource.Types {
 		for _, x := range r[t] {
 			out = append(out, shortType(t)[:1]+":"+x.Name+"="+x.Version)
 			if got, want := string(x.Body.GetValue()), out[len(out)-1]; got != want {
@@ -88,7 +90,7 @@ func newAgent(t *testing.T) *agent {
 	serve.NewServer(a.cache, serve.Config{
 		ClassOf: func(ctx context.Context) (string, error) {
 			select {
-			case a.presented <- strings.Join(metadata.ValueFromIncomingContext(ctx, xds.StateHeader), ""):
+			case a.presented <- strings.Join(metadata.ValueFromIncomingContext(ctx, resource.StateHeader), ""):
 			default:
 			}
 			return "w", nil
@@ -144,7 +146,8 @@ func newProxy(t *testing.T, n *network, dir string, log io.Writer) *proxy {
 	t.Helper()
 	p := &proxy{t: t, sets: make(chan string, 1000)}
 	p.relay = New(Config{
-		Problems: problems.Standalone(clock.Real{}), Connect: n.connect, Dir: dir, Sink: func(r xds.Resources) { p.sets <- words(r) }, Clock: clock.Real{}, Logger: logger(log),
+		Problems: problems.Standalone(clock.Real{}), Connect: n.connect, Dir: dir,
+		Sink: func(r resource.Set) { p.sets <- words(r) }, Clock: clock.Real{}, Logger: logger(log),
 	})
 	p.stop = fixture.Run(context.Background(), t, p.relay.Run)
 	return p
@@ -316,19 +319,26 @@ func TestNonsenseIsRefusedAndChangesNothing(t *testing.T) {
 		return &discovery.Resource{Name: n, Version: "1", Resource: body(t)}
 	}
 	good := []*discovery.DeltaDiscoveryResponse{}
-	for _, ty := range xds.Types {
+	for _, ty := range resource.Types {
 		good = append(good, &discovery.DeltaDiscoveryResponse{TypeUrl: ty, Nonce: "n"})
 	}
 	tests := map[string]*discovery.DeltaDiscoveryResponse{
 		"not subscribed": {TypeUrl: "type.googleapis.com/other"},
-		"no name":        {TypeUrl: xds.ClusterType, Resources: []*discovery.Resource{named(xds.ClusterType, "")}},
-		"twice":          {TypeUrl: xds.ClusterType, Resources: []*discovery.Resource{named(xds.ClusterType, "a"), named(xds.ClusterType, "a")}},
-		"has type":       {TypeUrl: xds.ClusterType, Resources: []*discovery.Resource{named(xds.RouteType, "a")}},
+		"no name": {
+			TypeUrl: resource.ClusterType, Resources: []*discovery.Resource{named(resource.ClusterType, "")},
+		},
+		"twice": {
+			TypeUrl:   resource.ClusterType,
+			Resources: []*discovery.Resource{named(resource.ClusterType, "a"), named(resource.ClusterType, "a")},
+		},
+		"has type": {
+			TypeUrl: resource.ClusterType, Resources: []*discovery.Resource{named(resource.RouteType, "a")},
+		},
 	}
 	for reason, bad := range tests {
 		t.Run(reason, func(t *testing.T) {
-			after := &discovery.DeltaDiscoveryResponse{TypeUrl: xds.ClusterType, Resources: []*discovery.Resource{
-				{Name: "z", Version: "1", Resource: &anypb.Any{TypeUrl: xds.ClusterType, Value: []byte("C:z=1")}},
+			after := &discovery.DeltaDiscoveryResponse{TypeUrl: resource.ClusterType, Resources: []*discovery.Resource{
+				{Name: "z", Version: "1", Resource: &anypb.Any{TypeUrl: resource.ClusterType, Value: []byte("C:z=1")}},
 			}}
 			l := &liar{send: append(append([]*discovery.DeltaDiscoveryResponse{}, good...), bad, after), refusals: make(chan string, 9)}
 			g := grpc.NewServer()

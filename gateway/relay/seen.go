@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 )
 
@@ -33,7 +33,7 @@ func (r *Relay) see(mark string) {
 
 func (r *Relay) withSeen(ctx context.Context) context.Context {
 	if mark := r.seen.Load(); mark != nil {
-		return metadata.AppendToOutgoingContext(ctx, xds.StateHeader, *mark)
+		return metadata.AppendToOutgoingContext(ctx, resource.StateHeader, *mark)
 	}
 	return ctx
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
@@ -18,7 +18,7 @@ const saveDelay = 500 * time.Millisecond
 func (r *Relay) write(ctx context.Context) error {
 	delay := saveDelay
 	for {
-		var set xds.Resources
+		var set resource.Set
 		select {
 		case set = <-r.unsaved:
 		case <-ctx.Done():
@@ -39,7 +39,7 @@ func (r *Relay) write(ctx context.Context) error {
 const saveRetry = 5 * time.Second
 
 // collect waits for further sets during the delay, and returns the newest one.
-func (r *Relay) collect(ctx context.Context, set xds.Resources, delay time.Duration) xds.Resources {
+func (r *Relay) collect(ctx context.Context, set resource.Set, delay time.Duration) resource.Set {
 	_ = clock.Sleep(ctx, r.cfg.Clock, delay)
 	select {
 	case set = <-r.unsaved:
@@ -57,14 +57,14 @@ func (r *Relay) flush() {
 	}
 }
 
-func (r *Relay) save(set xds.Resources) (saved bool) {
+func (r *Relay) save(set resource.Set) (saved bool) {
 	err := errors.Join(r.saveSeen(), save(r.path, set))
 	r.cfg.Problems.ReportAs("disk", "a restart without the agent would serve an older configuration", err)
 	return err == nil
 }
 
 // queue replaces the set that waits to be written. Only Run's following goroutine calls it.
-func (r *Relay) queue(set xds.Resources) {
+func (r *Relay) queue(set resource.Set) {
 	select {
 	case <-r.unsaved:
 	default:

@@ -4,16 +4,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestRefusalIsKeptUntilTheResourceIsAccepted(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1", "b=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1", "b=1")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster a=1 b=1")
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=2", "b=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=2", "b=1")})
 	c.expectNoAck("Cluster a=2")
 	c.nack("a=2 is bad")
 	r.events.wait(t, "nacked w Cluster a=2 is bad", 1)
@@ -24,14 +24,14 @@ func TestRefusalIsKeptUntilTheResourceIsAccepted(t *testing.T) {
 		t.Fatalf("refusals are %+v, want the one of a=2", n)
 	}
 	// Another resource of the type being accepted does not make it good.
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=2", "b=2")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=2", "b=2")})
 	c.expect("Cluster b=2")
 	r.events.wait(t, "acked w Cluster", 2)
 	equal(t, "number of refusals", len(r.cache.Nacks("w")), 1)
 	if r.cache.Settled("w") {
 		t.Fatal("a class with a refusal is said to be settled")
 	}
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=3", "b=2")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=3", "b=2")})
 	c.expect("Cluster a=3")
 	r.events.wait(t, "acked w Cluster", 3)
 	equal(t, "number of refusals", len(r.cache.Nacks("w")), 0)
@@ -43,15 +43,15 @@ func TestRefusalIsKeptUntilTheResourceIsAccepted(t *testing.T) {
 // After a refusal the client still holds the old version: going back to it must be sent, because only a response can end the refusal.
 func TestGoingBackAfterARefusal(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c := r.open(t, "w")
 	c.subscribe(lds)
 	c.expect("Listener l=1")
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=2")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=2")})
 	c.expectNoAck("Listener l=2")
 	c.nack("bad")
 	c.silent()
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c.expect("Listener l=1")
 	r.events.wait(t, "acked w Listener", 2)
 	equal(t, "number of refusals", len(r.cache.Nacks("w")), 0)
@@ -59,7 +59,7 @@ func TestGoingBackAfterARefusal(t *testing.T) {
 
 func TestRemovalOfARefusedResourceClearsIt(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c := r.open(t, "w")
 	c.subscribe(lds)
 	c.expectNoAck("Listener l=1")
@@ -74,7 +74,7 @@ func TestRemovalOfARefusedResourceClearsIt(t *testing.T) {
 // A client may drop a whole response for one bad resource. The others must reach it, and the bad one must end up alone.
 func TestOneBadResourceIsIsolated(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=1", "b=1", "c=1", "d=1", "e=1")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=1", "b=1", "c=1", "d=1", "e=1")})
 	c := r.open(t, "w")
 	c.subscribe(eds, "a", "b", "c", "d", "e")
 	accepted, responses := map[string]bool{}, 0
@@ -96,7 +96,7 @@ func TestOneBadResourceIsIsolated(t *testing.T) {
 	for len(r.cache.Nacks("w")) != 1 {
 		c.silent()
 	}
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=1", "b=1", "c=1", "d=2", "e=1")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=1", "b=1", "c=1", "d=2", "e=1")})
 	c.expect("ClusterLoadAssignment d=2")
 	c.silent()
 	equal(t, "number of refusals", len(r.cache.Nacks("w")), 0)
@@ -104,7 +104,7 @@ func TestOneBadResourceIsIsolated(t *testing.T) {
 
 func TestReasonIsBounded(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c := r.open(t, "w")
 	c.subscribe(lds)
 	c.expectNoAck("Listener l=1")
@@ -118,7 +118,7 @@ func TestReasonIsBounded(t *testing.T) {
 
 func TestRefusalsEndWithTheStream(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c := r.open(t, "w")
 	c.subscribe(lds)
 	c.expectNoAck("Listener l=1")
@@ -132,7 +132,7 @@ func TestRefusalsEndWithTheStream(t *testing.T) {
 
 func TestForgedNonceIsNoAcknowledgement(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	c := r.open(t, "w")
 	c.subscribe(lds)
 	c.expectNoAck("Listener l=1")

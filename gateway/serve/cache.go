@@ -14,7 +14,7 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -23,8 +23,9 @@ import (
 type Cache struct {
 	// ForEnvoy paces the responses as an Envoy needs it: see pacing.go. It must be set before the first stream. A relay gets each change at once and as a whole.
 	ForEnvoy bool
-	// OnDemand, if set, is called with each cluster that a client asks for by a name with xds.FirstPrefix. Such a cluster is not reported as missing, which
-	// would close the connections that wait for it: it is sent when the set has it. OnDemand must be set before the first stream, and must not block.
+	// OnDemand, if set, is called with each cluster that a client asks for by a name with resource.FirstPrefix. Such a
+	// cluster is not reported as missing, which would close the connections that wait for it: it is sent when the set
+	// has it. OnDemand must be set before the first stream, and must not block.
 	OnDemand func(name string)
 
 	senders run.Pool
@@ -36,7 +37,7 @@ type Cache struct {
 // class is one set and the streams that receive it.
 type class struct {
 	// set is what the streams' states refer to. It is not served before the first Set, or after Drop.
-	set      xds.Layers
+	set      resource.Layers
 	served   bool
 	sessions []*session
 }
@@ -45,18 +46,18 @@ type class struct {
 func NewCache() *Cache { return &Cache{classes: map[string]*class{}} }
 
 // Set replaces the complete set of a class and sends what changed, by version, to the streams that asked for it: additions in the
-// order of xds.Types, after them removals in the reverse order. Other types are not served. The resources must not be
-// changed afterwards.
-func (c *Cache) Set(name string, r xds.Resources) {
-	sorted := make(xds.Resources, len(r))
-	for _, t := range xds.Types {
-		sorted[t] = xds.Sorted(slices.Clone(r[t]))
+// order of resource.Types, after them removals in the reverse order. Other types are not served. The resources must not
+// be changed afterwards.
+func (c *Cache) Set(name string, r resource.Set) {
+	sorted := make(resource.Set, len(r))
+	for _, t := range resource.Types {
+		sorted[t] = resource.Sorted(slices.Clone(r[t]))
 	}
-	c.SetAll(map[string]xds.Layers{name: {sorted}})
+	c.SetAll(map[string]resource.Layers{name: {sorted}})
 }
 
 // SetAll is Set for several classes, whose layers are sorted. Layers that they share are compared once.
-func (c *Cache) SetAll(sets map[string]xds.Layers) {
+func (c *Cache) SetAll(sets map[string]resource.Layers) {
 	// A stream that is woken takes the lock at once.
 	for _, s := range c.replace(sets) {
 		c.wake(s)
@@ -64,7 +65,7 @@ func (c *Cache) SetAll(sets map[string]xds.Layers) {
 }
 
 // replace stores the sets, and returns the streams that have something to send.
-func (c *Cache) replace(sets map[string]xds.Layers) []*session {
+func (c *Cache) replace(sets map[string]resource.Layers) []*session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	pending := make([]*session, 0, len(sets))
@@ -104,11 +105,11 @@ func (c *Cache) Drop(name string) {
 
 // takeOnDemand takes the names of on-demand clusters out of a request. Envoy's wildcard subscription covers them.
 func (c *Cache) takeOnDemand(req *discovery.DeltaDiscoveryRequest) {
-	if c.OnDemand == nil || req.GetTypeUrl() != xds.ClusterType {
+	if c.OnDemand == nil || req.GetTypeUrl() != resource.ClusterType {
 		return
 	}
 	req.ResourceNamesSubscribe = slices.DeleteFunc(req.GetResourceNamesSubscribe(), func(name string) bool {
-		first := strings.HasPrefix(name, xds.FirstPrefix)
+		first := strings.HasPrefix(name, resource.FirstPrefix)
 		if first {
 			c.OnDemand(name)
 		}
@@ -154,7 +155,7 @@ func (c *Cache) release(name string, cl *class) {
 	}
 }
 
-func layerOf(l xds.Layers, i int) xds.Resources {
+func layerOf(l resource.Layers, i int) resource.Set {
 	if i >= len(l) {
 		return nil
 	}
@@ -164,20 +165,22 @@ func layerOf(l xds.Layers, i int) xds.Resources {
 // change is a resource that differs between two layers. was is nil if the earlier layer does not have it.
 type change struct {
 	name string
-	was  *xds.Resource
+	was  *resource.Resource
 }
 
 // differences caches the changes between two layers by type. Its keys are the layers' addresses.
 type differences map[[2]uintptr]map[string][]change
 
-func (d differences) between(prev, next xds.Resources) map[string][]change {
+func (d differences) between(prev, next resource.Set) map[string][]change {
 	key := [2]uintptr{reflect.ValueOf(prev).Pointer(), reflect.ValueOf(next).Pointer()}
 	if key[0] == key[1] || d[key] != nil {
 		return d[key]
 	}
 	changes := map[string][]change{}
-	for _, t := range xds.Types {
-		xds.Differing(prev[t], next[t], func(r *xds.Resource) string { return r.Name }, func(was, is *xds.Resource) {
+	for _, t := range resource.Types {
+		resource.Differing(prev[t], next[t], func(r *resource.Resource) string {
+			return r.Name
+		}, func(was, is *resource.Resource) {
 			if was == nil || is == nil || was.Version != is.Version {
 				changes[t] = append(changes[t], change{cmp.Or(was, is).Name, was})
 			}

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // abort is a message that codec fails to encode. Only that ends a stream whose handler is waiting for a request.
@@ -49,7 +49,7 @@ func (r *response) head() []byte {
 		text(removedField, name)
 	}
 	if r.more {
-		text(versionField, xds.Partial)
+		text(versionField, resource.Partial)
 	}
 	if r.identifier != "" {
 		size := protowire.SizeTag(identifierField) + protowire.SizeBytes(len(r.identifier))

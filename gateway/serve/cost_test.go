@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // tap opens a stream on the cache without a server.
@@ -40,8 +40,8 @@ func drain(t rapid.TB, s *session) []response {
 }
 
 func TestAResponseCopiesNoResource(t *testing.T) {
-	shared := xds.NewResource("shared", "1", &anypb.Any{TypeUrl: cds, Value: []byte("body")})
-	parts, err := encoding.GetCodecV2("proto").Marshal(&response{typeURL: cds, resources: []*xds.Resource{shared}})
+	shared := resource.New("shared", "1", &anypb.Any{TypeUrl: cds, Value: []byte("body")})
+	parts, err := encoding.GetCodecV2("proto").Marshal(&response{typeURL: cds, resources: []*resource.Resource{shared}})
 	if err != nil || &parts[len(parts)-1].ReadOnlyData()[0] != &shared.Encoded()[0] {
 		t.Fatalf("the response has a copy of the resource, or failed: %v", err)
 	}
@@ -53,7 +53,7 @@ func TestAResponseIsADeltaDiscoveryResponse(t *testing.T) {
 		r := response{typeURL: text.Draw(t, "type"), nonce: text.Draw(t, "nonce"), removed: rapid.SliceOf(text).Draw(t, "removed"), identifier: text.Draw(t, "identifier")}
 		got, want := &discovery.DeltaDiscoveryResponse{}, &discovery.DeltaDiscoveryResponse{TypeUrl: r.typeURL, Nonce: r.nonce, RemovedResources: r.removed}
 		if r.more = rapid.Bool().Draw(t, "more"); r.more {
-			want.SystemVersionInfo = xds.Partial
+			want.SystemVersionInfo = resource.Partial
 		}
 		if r.identifier != "" {
 			want.ControlPlane = &corev3.ControlPlane{Identifier: r.identifier}
@@ -66,14 +66,14 @@ func TestAResponseIsADeltaDiscoveryResponse(t *testing.T) {
 
 func TestUnrelatedChangeWakesNobody(t *testing.T) {
 	c := NewCache()
-	first := xds.Resources{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=1", "b=1")}
+	first := resource.Set{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=1", "b=1")}
 	c.Set("x", first)
 	c.Set("y", first)
 	a, b, other, all := tap(t, c, "x", eds, "a"), tap(t, c, "x", eds, "b"), tap(t, c, "y", eds, "a"), tap(t, c, "x", cds)
 	for _, s := range []*session{a, b, other, all} {
 		drain(t, s)
 	}
-	woken := c.replace(map[string]xds.Layers{"x": {{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=2", "b=1")}}})
+	woken := c.replace(map[string]resource.Layers{"x": {{cds: set(cds, "a=1", "b=1"), eds: set(eds, "a=2", "b=1")}}})
 	if !slices.Equal(woken, []*session{a}) {
 		t.Errorf("%d streams are woken, want only the one that has asked for the changed resource", len(woken))
 	}
@@ -83,15 +83,15 @@ func TestAClientThatNeverAnswersLosesItsStream(t *testing.T) {
 	r := newRig(t)
 	c := r.open(t, "w")
 	c.subscribe(cds)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1", "b=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1", "b=1")})
 	c.expectNoAck("Cluster a=1 b=1")
 	// Room is left for two responses of two resources. To send all the others would take seconds.
 	r.cache.mu.Lock()
 	r.cache.classes["w"].sessions[0].subscription(cds).owed += maxOwed - 2*(1+2)
 	r.cache.mu.Unlock()
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=2", "b=2")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=2", "b=2")})
 	c.expectNoAck("Cluster a=2 b=2")
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=3", "b=2")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=3", "b=2")})
 	if _, err := c.stream.Recv(); !strings.Contains(fmt.Sprint(err), "not acknowledged") {
 		t.Fatalf("a response past the limit gives %v", err)
 	}
@@ -117,7 +117,7 @@ func TestClientConverges(t *testing.T) {
 			if rapid.IntRange(0, 4).Draw(t, "dropped") == 0 {
 				c.Drop("w")
 			}
-			want, layers := map[string]string{}, xds.Layers{{}, {}}[:rapid.IntRange(1, 2).Draw(t, "layers")]
+			want, layers := map[string]string{}, resource.Layers{{}, {}}[:rapid.IntRange(1, 2).Draw(t, "layers")]
 			for _, n := range all {
 				version := fmt.Sprint(rapid.IntRange(1, 2).Draw(t, "version"))
 				for _, l := range layers {
@@ -129,7 +129,8 @@ func TestClientConverges(t *testing.T) {
 					}
 				}
 			}
-			if c.SetAll(map[string]xds.Layers{"w": layers}); rapid.Bool().Draw(t, "read") {
+			c.SetAll(map[string]resource.Layers{"w": layers})
+			if rapid.Bool().Draw(t, "read") {
 				if apply(t, held, drain(t, s)); !maps.Equal(held, want) || !s.settled() || s.ordered[0].stale != nil {
 					t.Fatalf("the client holds %v, want %v; settled: %v", held, want, s.settled())
 				}

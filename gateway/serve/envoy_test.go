@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
@@ -40,13 +40,13 @@ func startEnvoy(t *testing.T, binary, xdsSocket string) {
 	fixture.Command(t, cmd)
 }
 
-func message(t *testing.T, name, version string, m proto.Message) *xds.Resource {
+func message(t *testing.T, name, version string, m proto.Message) *resource.Resource {
 	t.Helper()
 	body, err := anypb.New(m)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &xds.Resource{Name: name, Version: version, Body: body}
+	return &resource.Resource{Name: name, Version: version, Body: body}
 }
 
 func address(host string, port uint32) *corev3.Address {
@@ -56,7 +56,7 @@ func address(host string, port uint32) *corev3.Address {
 }
 
 // edsCluster's timeout grows with the version, so that each version is a real change.
-func edsCluster(t *testing.T, name string, version int) *xds.Resource {
+func edsCluster(t *testing.T, name string, version int) *resource.Resource {
 	return message(t, name, fmt.Sprint(version), &clusterv3.Cluster{
 		Name: name, ConnectTimeout: durationpb.New(time.Duration(version) * time.Second),
 		ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_EDS},
@@ -67,7 +67,7 @@ func edsCluster(t *testing.T, name string, version int) *xds.Resource {
 	})
 }
 
-func assignment(t *testing.T, name, version, host string) *xds.Resource {
+func assignment(t *testing.T, name, version, host string) *resource.Resource {
 	return message(t, name, version, &endpointv3.ClusterLoadAssignment{
 		ClusterName: name,
 		Endpoints: []*endpointv3.LocalityLbEndpoints{{LbEndpoints: []*endpointv3.LbEndpoint{{
@@ -76,7 +76,7 @@ func assignment(t *testing.T, name, version, host string) *xds.Resource {
 	})
 }
 
-func tcpListener(t *testing.T, version, host string) *xds.Resource {
+func tcpListener(t *testing.T, version, host string) *resource.Resource {
 	proxy, err := anypb.New(&tcpv3.TcpProxy{
 		StatPrefix: "t", ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: "a"},
 	})
@@ -149,19 +149,19 @@ func refusedNames(c *Cache) (names []string, idle bool) {
 
 func TestEnvoyAcceptsAndRefuses(t *testing.T) {
 	c, events := envoyRig(t)
-	good := xds.Resources{
+	good := resource.Set{
 		cds: {edsCluster(t, "a", 1)}, eds: {assignment(t, "a", "1", "127.0.0.1")}, lds: {tcpListener(t, "1", "127.0.0.1")},
 	}
 	c.Set("w", good)
 	events.wait(t, "acked w Listener", 1)
 	settle(t, c, events)
 
-	c.Set("w", xds.Resources{cds: good[cds], eds: good[eds], lds: {tcpListener(t, "2", "no-address")}})
+	c.Set("w", resource.Set{cds: good[cds], eds: good[eds], lds: {tcpListener(t, "2", "no-address")}})
 	until(t, c, events, "a refusal", func() bool { return len(c.Nacks("w")) > 0 })
 	if n := c.Nacks("w")[0]; n.TypeURL != lds || !strings.Contains(n.Reason, "no-address") {
 		t.Fatalf("the refusal is %+v, want the listener's with its address", n)
 	}
-	c.Set("w", xds.Resources{cds: good[cds], eds: good[eds], lds: {tcpListener(t, "3", "127.0.0.1")}})
+	c.Set("w", resource.Set{cds: good[cds], eds: good[eds], lds: {tcpListener(t, "3", "127.0.0.1")}})
 	settle(t, c, events)
 }
 
@@ -170,12 +170,12 @@ func TestEnvoyAcceptsAndRefuses(t *testing.T) {
 func TestEnvoyWarmsChangedClusters(t *testing.T) {
 	c, events := envoyRig(t)
 	for v := 1; v <= 30; v++ {
-		var clusters, endpoints []*xds.Resource
+		var clusters, endpoints []*resource.Resource
 		for _, n := range []string{"a", "b", "c"} {
 			clusters = append(clusters, edsCluster(t, n, v))
 			endpoints = append(endpoints, assignment(t, n, fmt.Sprint(v), "127.0.0.1"))
 		}
-		c.Set("w", xds.Resources{cds: clusters, eds: endpoints, lds: {tcpListener(t, "1", "127.0.0.1")}})
+		c.Set("w", resource.Set{cds: clusters, eds: endpoints, lds: {tcpListener(t, "1", "127.0.0.1")}})
 		if v == 1 {
 			events.wait(t, "acked w Listener", 1)
 		}
@@ -187,9 +187,9 @@ func TestEnvoyWarmsChangedClusters(t *testing.T) {
 func TestEnvoyGetsTheGoodBesidesTheBad(t *testing.T) {
 	c, events := envoyRig(t)
 	names := []string{"a", "b", "c", "d"}
-	at := func(v int, bad string) xds.Resources {
-		var out []*xds.Resource
-		var clusters []*xds.Resource
+	at := func(v int, bad string) resource.Set {
+		var out []*resource.Resource
+		var clusters []*resource.Resource
 		for _, n := range names {
 			host := fmt.Sprintf("127.0.0.%d", v)
 			if n == bad {
@@ -198,7 +198,7 @@ func TestEnvoyGetsTheGoodBesidesTheBad(t *testing.T) {
 			out = append(out, assignment(t, n, fmt.Sprint(v), host))
 			clusters = append(clusters, edsCluster(t, n, 1))
 		}
-		return xds.Resources{cds: clusters, eds: out, lds: {tcpListener(t, "1", "127.0.0.1")}}
+		return resource.Set{cds: clusters, eds: out, lds: {tcpListener(t, "1", "127.0.0.1")}}
 	}
 	c.Set("w", at(1, ""))
 	events.wait(t, "acked w Listener", 1)

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
@@ -32,13 +32,15 @@ const timeout = 20 * time.Second
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
 // res is a resource whose body says its version.
-func res(typeURL, name, version string) *xds.Resource {
-	return &xds.Resource{Name: name, Version: version, Body: &anypb.Any{TypeUrl: typeURL, Value: []byte(name + version)}}
+func res(typeURL, name, version string) *resource.Resource {
+	return &resource.Resource{
+		Name: name, Version: version, Body: &anypb.Any{TypeUrl: typeURL, Value: []byte(name + version)},
+	}
 }
 
 // set builds resources of one type out of name=version words.
-func set(typeURL string, words ...string) []*xds.Resource {
-	var out []*xds.Resource
+func set(typeURL string, words ...string) []*resource.Resource {
+	var out []*resource.Resource
 	for _, w := range words {
 		name, version, _ := strings.Cut(w, "=")
 		out = append(out, res(typeURL, name, version))

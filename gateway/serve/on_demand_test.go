@@ -3,26 +3,26 @@ package serve
 import (
 	"testing"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestOnDemandClusterIsNotReportedMissing(t *testing.T) {
 	r := newRig(t)
 	r.cache.OnDemand = func(name string) { r.events.add("asked %s", name) }
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster a=1")
 	c.subscribe(cds, "first|x")
 	r.events.wait(t, "asked first|x", 1)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1", "first|x=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1", "first|x=1")})
 	c.expect("Cluster first|x=1")
 }
 
 func TestHoldsOnlyAnAcceptedVersion(t *testing.T) {
 	r := newRig(t)
 	holds := func(when string, want bool) { t.Helper(); equal(t, when, r.cache.Holds("w", lds, "l"), want) }
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 	holds("without a client", false)
 	c := r.open(t, "w")
 	c.subscribe(lds)
@@ -31,7 +31,7 @@ func TestHoldsOnlyAnAcceptedVersion(t *testing.T) {
 	c.ack()
 	r.events.wait(t, "acked w Listener", 1)
 	holds("after the ACK", true)
-	r.cache.Set("w", xds.Resources{lds: set(lds, "l=2")})
+	r.cache.Set("w", resource.Set{lds: set(lds, "l=2")})
 	holds("after a change", false)
 	c.expectNoAck("Listener l=2")
 	c.nack("bad")

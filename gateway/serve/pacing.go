@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
@@ -60,7 +60,7 @@ func (p *pacer) collects(u *subscription) bool {
 // waits reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
 // would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
 // route's, a mirror's, an authorizer's or a TCP proxy's. Other resources, such as the routes with a port's policies, do not wait.
-func (p *pacer) waits(u *subscription, r *xds.Resource, warming []string) bool {
+func (p *pacer) waits(u *subscription, r *resource.Resource, warming []string) bool {
 	waits := len(warming) > maxScanned || slices.ContainsFunc(warming, func(name string) bool { return bytes.Contains(r.Body.GetValue(), []byte(name)) })
 	waits = waits && p.delays(u, r.Name)
 	p.held = p.held || waits
@@ -69,7 +69,7 @@ func (p *pacer) waits(u *subscription, r *xds.Resource, warming []string) bool {
 
 // warming returns the names of the clusters for which the resources of a subscription may have to wait.
 func (p *pacer) warming(u *subscription) (names []string) {
-	if clusters := p.subscription(xds.ClusterType); p.paced && clusters != nil && refersToClusters(u) {
+	if clusters := p.subscription(resource.ClusterType); p.paced && clusters != nil && refersToClusters(u) {
 		for _, r := range clusters.unanswered {
 			if len(r.warming) > 0 && p.until(r.sent) {
 				names = append(names, r.warming...)
@@ -80,7 +80,7 @@ func (p *pacer) warming(u *subscription) (names []string) {
 }
 
 func refersToClusters(u *subscription) bool {
-	return u.typeURL == xds.ListenerType || u.typeURL == xds.RouteType
+	return u.typeURL == resource.ListenerType || u.typeURL == resource.RouteType
 }
 
 // keeps reports whether the removals of a type must wait: for all additions, and those of clusters and what these use until Envoy has answered for its new
@@ -89,10 +89,11 @@ func (p *pacer) keeps(u *subscription) bool {
 	if p.held || !p.paced || refersToClusters(u) {
 		return p.held
 	}
-	for _, t := range []string{xds.ListenerType, xds.RouteType} {
+	for _, t := range []string{resource.ListenerType, resource.RouteType} {
 		switch referring := p.subscription(t); {
 		case referring == nil:
-			if slices.ContainsFunc(p.class.set, func(l xds.Resources) bool { return len(l[t]) > 0 }) && p.until(p.began) {
+			if slices.ContainsFunc(p.class.set, func(l resource.Set) bool { return len(l[t]) > 0 }) &&
+				p.until(p.began) {
 				return true
 			}
 		case len(referring.unanswered) > 0:
@@ -105,14 +106,14 @@ func (p *pacer) keeps(u *subscription) bool {
 // lingers reports whether the removal of a resource waits for as long as it may. Envoy resets the checks in flight to an authorizer when it removes the cluster,
 // and does not report when the last one has ended.
 func (p *pacer) lingers(u *subscription, name string) bool {
-	return p.paced && u.typeURL == xds.ClusterType && strings.HasPrefix(name, xds.AuthorizerPrefix)
+	return p.paced && u.typeURL == resource.ClusterType && strings.HasPrefix(name, resource.AuthorizerPrefix)
 }
 
 // split gives each secret a response of its own. Envoy acknowledges a rejected secret when it is sent again, so the halves of a rejected response would all
 // pass for accepted.
 func (p *pacer) split(r response) iter.Seq[response] {
 	return func(yield func(response) bool) {
-		for ; p.paced && r.typeURL == xds.SecretType && len(r.resources) > 1; r.resources = r.resources[1:] {
+		for ; p.paced && r.typeURL == resource.SecretType && len(r.resources) > 1; r.resources = r.resources[1:] {
 			if !yield(response{typeURL: r.typeURL, resources: r.resources[:1]}) {
 				return
 			}

@@ -6,7 +6,7 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // switching returns a client that stands for an Envoy. It has routes to the cluster "old" and for its own port, and has just been sent the cluster "new" for
@@ -14,14 +14,14 @@ import (
 func switching(t *testing.T) (*rig, *client) {
 	t.Helper()
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "old=1"), rds: set(rds, "own=1", "to=old")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "old=1"), rds: set(rds, "own=1", "to=old")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster old=1")
 	c.subscribe(rds, "own", "to")
 	c.expect("RouteConfiguration own=1 to=old")
 	c.silent()
-	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1"), rds: set(rds, "own=2", "to=new")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "new=1"), rds: set(rds, "own=2", "to=new")})
 	c.expectNoAck("Cluster new=1")
 	return r, c
 }
@@ -44,13 +44,13 @@ func TestARouteWaitsForItsClusterAndARemovalForTheRoute(t *testing.T) {
 
 func TestRouteChangesAreMergedWhileEnvoyLoadsOne(t *testing.T) {
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{rds: set(rds, "hosts=1")})
+	r.cache.Set("w", resource.Set{rds: set(rds, "hosts=1")})
 	c := r.open(t, "w")
 	c.subscribe(rds, "hosts")
 	c.expectNoAck("RouteConfiguration hosts=1")
 	loading := c.last
 	for _, next := range []string{"hosts=2", "hosts=3"} {
-		r.cache.Set("w", xds.Resources{rds: set(rds, next)})
+		r.cache.Set("w", resource.Set{rds: set(rds, next)})
 		c.silent()
 	}
 	c.last = loading
@@ -85,7 +85,7 @@ func TestClustersThatKeepComingDelayARouteOnlyOnce(t *testing.T) {
 	c.expect("RouteConfiguration own=2")
 	c.silent()
 	r.clock.Advance(patience - time.Second)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1", "newer=1"), rds: set(rds, "own=2", "to=newer")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "new=1", "newer=1"), rds: set(rds, "own=2", "to=newer")})
 	c.expectNoAck("Cluster newer=1")
 	c.silent()
 	r.clock.Advance(time.Second)
@@ -95,7 +95,7 @@ func TestClustersThatKeepComingDelayARouteOnlyOnce(t *testing.T) {
 
 func TestAClusterStaysUntilAnEnvoyThatReconnectsHasItsRoutes(t *testing.T) {
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "new=1"), rds: set(rds, "to=new")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "new=1"), rds: set(rds, "to=new")})
 	c := r.open(t, "w")
 	c.send(&discovery.DeltaDiscoveryRequest{TypeUrl: cds, InitialResourceVersions: map[string]string{"old": "1"}})
 	c.expect("Cluster new=1")
@@ -105,13 +105,13 @@ func TestAClusterStaysUntilAnEnvoyThatReconnectsHasItsRoutes(t *testing.T) {
 }
 
 func TestAnAuthorizerStaysForTheChecksInFlight(t *testing.T) {
-	const authorizer = xds.AuthorizerPrefix + "opa"
+	const authorizer = resource.AuthorizerPrefix + "opa"
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, authorizer+"=1", "old=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, authorizer+"=1", "old=1")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster " + authorizer + "=1 old=1")
-	r.cache.Set("w", xds.Resources{})
+	r.cache.Set("w", resource.Set{})
 	c.expect("Cluster -old")
 	c.silent()
 	r.clock.Advance(patience)
@@ -121,7 +121,7 @@ func TestAnAuthorizerStaysForTheChecksInFlight(t *testing.T) {
 
 func TestAnEnvoyGetsSecretsOneByOne(t *testing.T) {
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{sds: set(sds, "default=1", "trust=1")})
+	r.cache.Set("w", resource.Set{sds: set(sds, "default=1", "trust=1")})
 	c := r.open(t, "w")
 	c.subscribe(sds, "default", "trust")
 	c.expect("Secret default=1", "Secret trust=1")

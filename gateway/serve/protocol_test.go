@@ -10,36 +10,36 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
-	cds = xds.ClusterType
-	eds = xds.EndpointType
-	lds = xds.ListenerType
-	rds = xds.RouteType
-	sds = xds.SecretType
+	cds = resource.ClusterType
+	eds = resource.EndpointType
+	lds = resource.ListenerType
+	rds = resource.RouteType
+	sds = resource.SecretType
 )
 
 func TestNamedSubscriptionReceivesOnlyWhatChanged(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=1", "b=1", "c=1", "d=1")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=1", "b=1", "c=1", "d=1")})
 	c := r.open(t, "w")
 	c.subscribe(eds, "a", "c")
 	c.expect("ClusterLoadAssignment a=1 c=1")
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=1", "b=2", "c=2", "d=1")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=1", "b=2", "c=2", "d=1")})
 	c.expect("ClusterLoadAssignment c=2")
 	c.subscribe(eds, "d")
 	c.expect("ClusterLoadAssignment d=1")
 	c.send(&discovery.DeltaDiscoveryRequest{TypeUrl: eds, ResourceNamesUnsubscribe: []string{"c"}})
 	c.silent()
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=1", "b=2", "c=3", "d=2")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=1", "b=2", "c=3", "d=2")})
 	c.expect("ClusterLoadAssignment d=2")
 }
 
 func TestNameSubscribedAgainIsSentAgain(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{sds: set(sds, "default=1", "trust=1")})
+	r.cache.Set("w", resource.Set{sds: set(sds, "default=1", "trust=1")})
 	c := r.open(t, "w")
 	c.subscribe(sds, "default", "trust")
 	c.expect("Secret default=1 trust=1")
@@ -50,14 +50,14 @@ func TestNameSubscribedAgainIsSentAgain(t *testing.T) {
 
 func TestMissingNameIsAnsweredOnceAndSentWhenItAppears(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{rds: set(rds, "x=1")})
+	r.cache.Set("w", resource.Set{rds: set(rds, "x=1")})
 	c := r.open(t, "w")
 	c.subscribe(rds, "x", "y")
 	c.expect("RouteConfiguration x=1 -y")
 	c.silent()
-	r.cache.Set("w", xds.Resources{rds: set(rds, "x=1", "y=1")})
+	r.cache.Set("w", resource.Set{rds: set(rds, "x=1", "y=1")})
 	c.expect("RouteConfiguration y=1")
-	r.cache.Set("w", xds.Resources{})
+	r.cache.Set("w", resource.Set{})
 	c.expect("RouteConfiguration -x -y")
 }
 
@@ -67,12 +67,12 @@ func TestUnknownClassIsNotAnsweredUntilItIsSet(t *testing.T) {
 	c.subscribe(cds)
 	c.subscribe(eds, "a")
 	r.events.wait(t, "opened w", 1)
-	r.cache.Set("other", xds.Resources{cds: set(cds, "a=1")})
+	r.cache.Set("other", resource.Set{cds: set(cds, "a=1")})
 	equal(t, "being settled without a set", r.cache.Settled("w"), false)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1"), eds: set(eds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1"), eds: set(eds, "a=1")})
 	c.expect("Cluster a=1", "ClusterLoadAssignment a=1")
 	r.cache.Drop("w")
-	r.cache.Set("w", xds.Resources{cds: set(cds, "b=1"), eds: set(eds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "b=1"), eds: set(eds, "a=1")})
 	c.expect("Cluster b=1", "Cluster -a")
 	c.silent()
 }
@@ -85,7 +85,7 @@ func TestEmptySetAnswersAWildcard(t *testing.T) {
 			c := r.open(t, "w")
 			c.subscribe(lds, names...)
 			c.expect("Listener")
-			r.cache.Set("w", xds.Resources{lds: set(lds, "l=1")})
+			r.cache.Set("w", resource.Set{lds: set(lds, "l=1")})
 			c.expect("Listener l=1")
 			r.cache.Set("w", nil)
 			c.expect("Listener -l")
@@ -95,19 +95,21 @@ func TestEmptySetAnswersAWildcard(t *testing.T) {
 
 func TestExplicitWildcardOfEveryType(t *testing.T) {
 	r := newRig(t)
-	all := xds.Resources{}
-	for _, ty := range xds.Types {
+	all := resource.Set{}
+	for _, ty := range resource.Types {
 		all[ty] = set(ty, "n=1")
 	}
 	r.cache.Set("w", all)
 	c := r.open(t, "w")
-	for _, ty := range xds.Types {
+	for _, ty := range resource.Types {
 		c.subscribe(ty, "*")
 		c.expect(short(ty) + " n=1")
 	}
 	c.send(&discovery.DeltaDiscoveryRequest{TypeUrl: eds, ResourceNamesUnsubscribe: []string{"*"}})
 	c.silent()
-	all = xds.Resources{cds: set(cds, "n=2"), eds: set(eds, "n=2"), sds: set(sds, "n=1"), lds: set(lds, "n=1"), rds: set(rds, "n=1")}
+	all = resource.Set{
+		cds: set(cds, "n=2"), eds: set(eds, "n=2"), sds: set(sds, "n=1"), lds: set(lds, "n=1"), rds: set(rds, "n=1"),
+	}
 	r.cache.Set("w", all)
 	c.expect("Cluster n=2")
 	c.silent()
@@ -115,7 +117,7 @@ func TestExplicitWildcardOfEveryType(t *testing.T) {
 
 func TestNameLeavesButWildcardStaysIsAnswered(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1")})
 	c := r.open(t, "w")
 	c.subscribe(cds, "*", "a", "gone")
 	c.expect("Cluster a=1 -gone")
@@ -125,14 +127,14 @@ func TestNameLeavesButWildcardStaysIsAnswered(t *testing.T) {
 
 func TestAdditionsInOrderThenRemovalsInReverse(t *testing.T) {
 	r := newRig(t)
-	before, after := xds.Resources{}, xds.Resources{}
-	for _, ty := range xds.Types {
+	before, after := resource.Set{}, resource.Set{}
+	for _, ty := range resource.Types {
 		before[ty], after[ty] = set(ty, "keep=1", "old=1"), set(ty, "keep=2", "new=1")
 	}
 	r.cache.Set("w", before)
 	c := r.open(t, "w")
-	for i := range xds.Types {
-		ty := xds.Types[len(xds.Types)-1-i]
+	for i := range resource.Types {
+		ty := resource.Types[len(resource.Types)-1-i]
 		c.subscribe(ty, "*")
 		c.expect(short(ty) + " keep=1 old=1")
 	}
@@ -145,16 +147,16 @@ func TestAdditionsInOrderThenRemovalsInReverse(t *testing.T) {
 // Endpoints must never overtake a change of their cluster, not even when the client has yet to acknowledge an earlier one.
 func TestEndpointsDoNotOvertakeAClusterThatIsNotAcknowledged(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1"), eds: set(eds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1"), eds: set(eds, "a=1")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster a=1")
 	c.subscribe(eds, "a")
 	c.expect("ClusterLoadAssignment a=1")
 	r.events.wait(t, "acked w ClusterLoadAssignment", 1)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=2"), eds: set(eds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=2"), eds: set(eds, "a=1")})
 	c.expectNoAck("Cluster a=2")
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=3"), eds: set(eds, "a=3")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=3"), eds: set(eds, "a=3")})
 	c.expectNoAck("Cluster a=3")
 	c.expect("ClusterLoadAssignment a=3")
 }
@@ -162,7 +164,7 @@ func TestEndpointsDoNotOvertakeAClusterThatIsNotAcknowledged(t *testing.T) {
 // An Envoy takes a second for a change of a listener with a thousand filter chains: it must not find ten of them waiting.
 func TestChangesOfListenersCollectUntilTheLastIsAnswered(t *testing.T) {
 	r := newEnvoyRig(t)
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=0"), lds: set(lds, "gateway=0")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=0"), lds: set(lds, "gateway=0")})
 	c := r.open(t, "w")
 	c.subscribe(eds, "a")
 	c.expect("ClusterLoadAssignment a=0")
@@ -170,14 +172,14 @@ func TestChangesOfListenersCollectUntilTheLastIsAnswered(t *testing.T) {
 	c.expectNoAck("Listener gateway=0")
 	listener := c.last
 	for _, v := range []string{"1", "2", "3"} {
-		r.cache.Set("w", xds.Resources{eds: set(eds, "a="+v), lds: set(lds, "gateway="+v)})
+		r.cache.Set("w", resource.Set{eds: set(eds, "a="+v), lds: set(lds, "gateway="+v)})
 		c.expect("ClusterLoadAssignment a=" + v)
 	}
 	c.silent()
 	c.last = listener
 	c.ack()
 	c.expectNoAck("Listener gateway=3")
-	r.cache.Set("w", xds.Resources{eds: set(eds, "a=3"), lds: set(lds, "gateway=4")})
+	r.cache.Set("w", resource.Set{eds: set(eds, "a=3"), lds: set(lds, "gateway=4")})
 	c.nack("no")
 	c.expect("Listener gateway=4")
 }
@@ -185,7 +187,7 @@ func TestChangesOfListenersCollectUntilTheLastIsAnswered(t *testing.T) {
 // A client that acknowledges nothing holds up nobody and grows no queue; when it comes back it gets the newest, in order.
 func TestSlowClientGetsTheNewest(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=0"), eds: set(eds, "a=0")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=0"), eds: set(eds, "a=0")})
 	c := r.open(t, "w")
 	c.subscribe(cds)
 	c.expect("Cluster a=0")
@@ -194,7 +196,7 @@ func TestSlowClientGetsTheNewest(t *testing.T) {
 	const last = 20000
 	for i := 1; i <= last; i++ {
 		v := fmt.Sprintf("a=%d", i)
-		r.cache.Set("w", xds.Resources{cds: set(cds, v), eds: set(eds, v)})
+		r.cache.Set("w", resource.Set{cds: set(cds, v), eds: set(eds, v)})
 	}
 	cluster, end := "", fmt.Sprintf("a=%d", last)
 	for {
@@ -212,7 +214,7 @@ func TestSlowClientGetsTheNewest(t *testing.T) {
 
 func TestReconnectSendsOnlyTheDifference(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("w", xds.Resources{
+	r.cache.Set("w", resource.Set{
 		cds: set(cds, "changed=2", "new=1", "same=1"), eds: set(eds, "changed=2", "new=1", "same=1"),
 	})
 	brought := map[string]string{"changed": "1", "gone": "1", "same": "1"}
@@ -233,15 +235,15 @@ func TestReconnectToAServerThatKnowsNothingYetLosesNothing(t *testing.T) {
 		TypeUrl: cds, ResourceNamesSubscribe: []string{"*"}, InitialResourceVersions: map[string]string{"a": "1", "b": "1"},
 	})
 	r.events.wait(t, "opened w", 1)
-	r.cache.Set("w", xds.Resources{cds: set(cds, "a=1")})
+	r.cache.Set("w", resource.Set{cds: set(cds, "a=1")})
 	// The first word on a wildcard is additions, even if there are none.
 	c.expect("Cluster", "Cluster -b")
 }
 
 func TestClassComesFromThePeerAlone(t *testing.T) {
 	r := newRig(t)
-	r.cache.Set("mine", xds.Resources{cds: set(cds, "m=1")})
-	r.cache.Set("someone-else", xds.Resources{cds: set(cds, "secret=1")})
+	r.cache.Set("mine", resource.Set{cds: set(cds, "m=1")})
+	r.cache.Set("someone-else", resource.Set{cds: set(cds, "secret=1")})
 	c := r.open(t, "mine")
 	c.subscribe(cds)
 	c.expect("Cluster m=1")

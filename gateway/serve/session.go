@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -37,7 +37,7 @@ type session struct {
 	again  time.Time
 	// began is the time of the first request.
 	began time.Time
-	// ordered are the subscriptions in the order of xds.Types, others after them.
+	// ordered are the subscriptions in the order of resource.Types, others after them.
 	ordered []*subscription
 	nonces  uint64
 	nacks   rejections
@@ -79,10 +79,10 @@ func (s *session) request(req *discovery.DeltaDiscoveryRequest, now time.Time) e
 }
 
 func rank(typeURL string) int {
-	if i := slices.Index(xds.Types, typeURL); i >= 0 {
+	if i := slices.Index(resource.Types, typeURL); i >= 0 {
 		return i
 	}
-	return len(xds.Types)
+	return len(resource.Types)
 }
 
 func (s *session) pending() bool { return slices.ContainsFunc(s.ordered, (*subscription).pending) }
@@ -109,7 +109,7 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 			continue
 		}
 		warming := p.warming(u)
-		first, due := u.additions(s.class.set, func(r *xds.Resource) bool { return p.waits(u, r, warming) })
+		first, due := u.additions(s.class.set, func(r *resource.Resource) bool { return p.waits(u, r, warming) })
 		if due {
 			send(u, first)
 		}

@@ -8,7 +8,7 @@ import (
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // everything is the name that subscribes to all resources of a type.
@@ -46,7 +46,7 @@ type subscription struct {
 // response is the content of a DeltaDiscoveryResponse.
 type response struct {
 	typeURL, nonce string
-	resources      []*xds.Resource
+	resources      []*resource.Resource
 	removed        []string
 	// warming are the names of the clusters among resources that are new to the client.
 	warming []string
@@ -86,7 +86,7 @@ func newSubscription(req *discovery.DeltaDiscoveryRequest) *subscription {
 		typeURL: req.GetTypeUrl(), wildcard: len(named) == 0 || slices.Contains(named, everything), fresh: true,
 		names: map[string]struct{}{}, stale: req.GetInitialResourceVersions(),
 	}
-	if !slices.Contains(xds.Types, u.typeURL) {
+	if !slices.Contains(resource.Types, u.typeURL) {
 		// The client keeps what another release has sent. The draining connections of an ingress that 0.4.0 has started
 		// still need their scoped routes.
 		u.stale = nil
@@ -104,7 +104,7 @@ func newSubscription(req *discovery.DeltaDiscoveryRequest) *subscription {
 }
 
 // change handles a later request: names that are subscribed again are sent again, because the client may have dropped them.
-func (u *subscription) change(req *discovery.DeltaDiscoveryRequest, set xds.Layers) {
+func (u *subscription) change(req *discovery.DeltaDiscoveryRequest, set resource.Layers) {
 	for _, n := range req.GetResourceNamesSubscribe() {
 		switch {
 		case n != everything:
@@ -153,7 +153,7 @@ func (u *subscription) wants(name string) bool {
 }
 
 // mark notes that some resources are about to differ from their versions in a set.
-func (u *subscription) mark(changes []change, before xds.Layers) {
+func (u *subscription) mark(changes []change, before resource.Layers) {
 	for _, c := range changes {
 		if _, stale := u.stale[c.name]; stale || !u.wants(c.name) {
 			continue
@@ -173,14 +173,15 @@ func (u *subscription) pending() bool { return u.fresh || len(u.stale) > 0 || le
 
 // additions returns what must be sent before any removal: changed resources, and the newly subscribed names that do not exist. It reports whether a response is
 // due, which may be empty. The names that stay in stale are to be removed, or are held back by wait.
-func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) (out response, due bool) {
+func (u *subscription) additions(set resource.Layers, wait func(*resource.Resource) bool) (out response, due bool) {
 	out.typeURL, due = u.typeURL, u.fresh && u.wildcard
-	add := func(r *xds.Resource, held string) {
+	add := func(r *resource.Resource, held string) {
 		if wait(r) {
 			u.hold(r.Name, held)
 			return
 		}
-		if out.resources = append(out.resources, r); held == missing && u.typeURL == xds.ClusterType {
+		out.resources = append(out.resources, r)
+		if held == missing && u.typeURL == resource.ClusterType {
 			out.warming = append(out.warming, r.Name)
 		}
 	}
@@ -204,7 +205,7 @@ func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) 
 		}
 	}
 	if len(stale) > 0 {
-		out.resources = xds.Sorted(out.resources)
+		out.resources = resource.Sorted(out.resources)
 		slices.Sort(out.removed)
 	}
 	if len(stale) == 1 {
@@ -215,7 +216,7 @@ func (u *subscription) additions(set xds.Layers, wait func(*xds.Resource) bool) 
 }
 
 // removals takes the names out of stale that the set does not have, unless they are held back by wait.
-func (u *subscription) removals(set xds.Layers, wait func(name string) bool) response {
+func (u *subscription) removals(set resource.Layers, wait func(name string) bool) response {
 	out := response{typeURL: u.typeURL}
 	for _, n := range slices.Sorted(maps.Keys(u.stale)) {
 		if set.Find(u.typeURL, n) == nil && !wait(n) {
@@ -238,7 +239,7 @@ func (u *subscription) rejected(r receipt) {
 }
 
 // retries returns the groups to send again, without the resources that have vanished since, or that are about to be sent anyway.
-func (u *subscription) retries(set xds.Layers, sent []*xds.Resource) (out []response) {
+func (u *subscription) retries(set resource.Layers, sent []*resource.Resource) (out []response) {
 	for _, group := range u.retry {
 		again := response{typeURL: u.typeURL}
 		for _, n := range group {

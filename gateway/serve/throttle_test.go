@@ -4,15 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // crowded returns a rig in which clients that have not acknowledged their first response hold all slots, and one client that is synced.
 func crowded(t *testing.T) (r *rig, synced *client, slow []*client) {
 	t.Helper()
 	r = newRig(t)
-	r.cache.Set("synced", xds.Resources{cds: set(cds, "a=1")})
-	r.cache.Set("slow", xds.Resources{cds: set(cds, "a=1")})
+	r.cache.Set("synced", resource.Set{cds: set(cds, "a=1")})
+	r.cache.Set("slow", resource.Set{cds: set(cds, "a=1")})
 	synced = r.open(t, "synced")
 	synced.subscribe(cds)
 	synced.expect("Cluster a=1")
@@ -45,7 +45,7 @@ func TestAStreamGetsTheSlotOfAnother(t *testing.T) {
 
 func TestOnlyALargeChangeNeedsASlot(t *testing.T) {
 	r, synced, slow := crowded(t)
-	r.cache.Set("synced", xds.Resources{cds: set(cds, "a=2")})
+	r.cache.Set("synced", resource.Set{cds: set(cds, "a=2")})
 	synced.expect("Cluster a=2")
 	for _, c := range slow {
 		c.ack()
@@ -53,7 +53,7 @@ func TestOnlyALargeChangeNeedsASlot(t *testing.T) {
 	r.events.wait(t, "acked slow Cluster", maxTransfers)
 	r.events.wait(t, "acked synced Cluster", 2)
 	large := "a=" + strings.Repeat("3", largeTransfer)
-	r.cache.Set("synced", xds.Resources{cds: set(cds, large)})
+	r.cache.Set("synced", resource.Set{cds: set(cds, large)})
 	synced.expectNoAck("Cluster " + large)
 	equal(t, "the number of slots in use", len(r.server.slots), 1)
 }

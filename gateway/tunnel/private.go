@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/connect"
@@ -45,7 +45,7 @@ type Private struct {
 	Logger     *slog.Logger
 
 	mu      sync.Mutex
-	keepers map[xds.RelayAddress]context.CancelFunc
+	keepers map[resource.RelayAddress]context.CancelFunc
 	tasks   sync.WaitGroup
 }
 
@@ -59,11 +59,11 @@ type link struct {
 }
 
 // Set replaces the table. The tunnels end with ctx.
-func (p *Private) Set(ctx context.Context, table xds.RelayTable) {
+func (p *Private) Set(ctx context.Context, table resource.RelayTable) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.table.Store(&table)
-	next := map[xds.RelayAddress]context.CancelFunc{}
+	next := map[resource.RelayAddress]context.CancelFunc{}
 	for address, stop := range p.keepers {
 		if slices.Contains(table.Relays, address) {
 			next[address] = stop
@@ -85,7 +85,7 @@ func (p *Private) Set(ctx context.Context, table xds.RelayTable) {
 func (p *Private) Wait() { p.tasks.Wait() }
 
 // keep has a tunnel to an address for as long as that is listed. A tunnel that needs replacing serves until its successor is open.
-func (p *Private) keep(ctx, listed context.Context, to xds.RelayAddress) {
+func (p *Private) keep(ctx, listed context.Context, to resource.RelayAddress) {
 	trouble, pauses := p.Problems.Part(to.Address), backoff.Backoff{Min: minPause, Max: maxPause}
 	defer trouble.Report(nil)
 	current, worked := new(link), p.Clock.Now()
@@ -142,7 +142,7 @@ func (p *Private) run(ctx context.Context, l *link) {
 	defer l.close()
 	go l.follow()
 	go p.serveStreams(ctx, l)
-	var verifiedBy *xds.RelayTable
+	var verifiedBy *resource.RelayTable
 	for {
 		if table := p.table.Load(); table != verifiedBy {
 			err := p.verify(l.chain)
@@ -190,7 +190,7 @@ func (p *Private) serveStreams(ctx context.Context, l *link) {
 }
 
 // open returns a tunnel that the relay has accepted.
-func (p *Private) open(ctx context.Context, to xds.RelayAddress) (*link, error) {
+func (p *Private) open(ctx context.Context, to resource.RelayAddress) (*link, error) {
 	config, err := p.tlsConfig(to.Cluster)
 	if err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/connect"
 )
 
@@ -69,7 +69,7 @@ func (r *Relay) Serve(ctx context.Context, l net.Listener) error {
 }
 
 // Set replaces the table, and ends the tunnels of removed clusters and revoked gateways.
-func (r *Relay) Set(table xds.RelayTable) {
+func (r *Relay) Set(table resource.RelayTable) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.table.Store(&table)

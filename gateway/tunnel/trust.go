@@ -14,7 +14,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
@@ -32,15 +32,15 @@ type End struct {
 	Credentials func() (identity.Credentials, bool)
 	Clock       clock.Clock
 
-	table   atomic.Pointer[xds.RelayTable]
+	table   atomic.Pointer[resource.RelayTable]
 	windows atomic.Int64
 }
 
-func (e *End) known() xds.RelayTable {
+func (e *End) known() resource.RelayTable {
 	if t := e.table.Load(); t != nil {
 		return *t
 	}
-	return xds.RelayTable{}
+	return resource.RelayTable{}
 }
 
 // tlsConfig returns the configuration of either end. It accepts the gateways of one cluster, or of any member if that is empty.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/fixture"
@@ -54,10 +54,10 @@ func (s site) issue(account string) (identity.Credentials, []byte) {
 	return identity.Credentials{Chain: [][]byte{leaf.Cert.Raw, s.ca.Cert.Raw}, Key: leaf.Key}, leaf.Cert.SerialNumber.Bytes()
 }
 
-func trusting(sites ...site) xds.RelayTable {
-	t := xds.RelayTable{Members: map[model.ClusterName]xds.RelayMember{}}
+func trusting(sites ...site) resource.RelayTable {
+	t := resource.RelayTable{Members: map[model.ClusterName]resource.RelayMember{}}
 	for _, s := range sites {
-		t.Members[s.name] = xds.RelayMember{TrustDomain: s.domain(), Roots: [][]byte{s.ca.Cert.Raw}}
+		t.Members[s.name] = resource.RelayMember{TrustDomain: s.domain(), Roots: [][]byte{s.ca.Cert.Raw}}
 	}
 	return t
 }
@@ -106,7 +106,7 @@ func (r *rig) private(of site, account, name, relay string) *testGateway {
 		fixture.Echo(conn)
 	})
 	table := trusting(r.cloud)
-	table.Relays = []xds.RelayAddress{{Cluster: "cloud", Address: relay}}
+	table.Relays = []resource.RelayAddress{{Cluster: "cloud", Address: relay}}
 	g.Set(r.t.Context(), table)
 	r.t.Cleanup(g.Wait)
 	return g
@@ -250,7 +250,8 @@ func TestAnHTTPProxyThatBlocksATunnelIsNamed(t *testing.T) {
 	own, _ := r.plant.issue(model.GatewayServiceAccount)
 	p := &Private{Proxies: func(string) *url.URL { return proxy }}
 	p.Credentials = func() (identity.Credentials, bool) { return own, true }
-	if _, err := p.open(t.Context(), xds.RelayAddress{Cluster: "cloud", Address: "127.0.0.1:0"}); err == nil || !strings.Contains(err.Error(), proxy.Host+" (HTTPS_PROXY)") {
+	_, err := p.open(t.Context(), resource.RelayAddress{Cluster: "cloud", Address: "127.0.0.1:0"})
+	if err == nil || !strings.Contains(err.Error(), proxy.Host+" (HTTPS_PROXY)") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -81,19 +81,17 @@ func (f *federation) logged(id, own string, p *policy.TrafficLog) *lines {
 	}
 	f.far.Services = f.site.Services
 	f.push(s, id)
-	set, _ := f.envoys[id].current()
+	set := f.envoys[id].Given()
 	out := &lines{}
 	clusterAt := func(name, host string) (string, string) {
-		set, _ := f.envoys[id].current()
+		set := f.envoys[id].Given()
 		return set.ClusterAt(name, host)
 	}
 	log := telemetry.NewLog(telemetry.LogConfig{Own: own, To: out, ClusterAt: clusterAt, Trouble: func(string) {}, Clock: clock.Real{}})
-	log.Follow(set.Observed().Logged)
-	f.envoys[id].mu.Lock()
-	f.envoys[id].told = log.Take
-	f.envoys[id].mu.Unlock()
+	log.Follow(ReadObserved(set).Logged)
+	f.envoys[id].OnLogs(log.Take)
 	fixture.Start(context.Background(), f.t, log.Run)
-	f.switches(id, set.Observed().Switches())
+	f.switches(id, ReadObserved(set).Switches())
 	return out
 }
 
@@ -103,7 +101,8 @@ func (f *federation) switches(id string, values map[string]string) {
 	for key, value := range values {
 		query.Set(key, value)
 	}
-	if a, err := call(f.envoys[id].admin, "POST", "http://admin/runtime_modify?"+query.Encode(), ""); err != nil || a.status != 200 {
+	a, err := call(f.envoys[id].AdminHTTP, "POST", "http://admin/runtime_modify?"+query.Encode(), "")
+	if err != nil || a.status != 200 {
 		f.t.Fatalf("%+v, %v", a, err)
 	}
 }
@@ -153,7 +152,7 @@ func TestBothEndsLogCalls(t *testing.T) {
 	f.testBrokenAttempt(client, answered)
 
 	f.reach(endpoint("127.0.0.1", freePort(t)), endpoint("127.0.0.1", freePort(t)))
-	eventually(t, "new endpoints", f.envoys["web"].waits)
+	eventually(t, "new endpoints", f.envoys["web"].Settled)
 	a, err = call(client, "GET", f.url()+"lost", "")
 	if err != nil || a.status != 503 {
 		t.Fatalf("%+v, %v", a, err)
@@ -180,8 +179,8 @@ func (f *federation) testBrokenAttempt(client *http.Client, log *lines) {
 // testSwitch switches the log off and on again under an open connection.
 func (f *federation) testSwitch(client *http.Client, log *lines) {
 	f.t.Helper()
-	set, _ := f.envoys["web"].current()
-	on, off := set.Observed().Switches(), map[string]string{}
+	set := f.envoys["web"].Given()
+	on, off := ReadObserved(set).Switches(), map[string]string{}
 	for key := range on {
 		off[key] = ""
 	}

@@ -10,19 +10,21 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // admitting is a cluster "beta" with one real Envoy, whose TCP port some clusters may call.
 type admitting struct {
 	in           snapshot.Inputs
 	admissions   snapshot.Admissions
-	envoy        *process
+	envoy        *envoytest.Envoy
 	address, sni string
 }
 
 // admit permits these clusters to call the port, and no others.
-func (a *admitting) admit(t *testing.T, id string, to ...string) Resources {
+func (a *admitting) admit(t *testing.T, id string, to ...string) resource.Set {
 	t.Helper()
 	a.in.Exports = []policy.ExportRule{{Name: "shop", Spec: policy.ExportRuleSpec{From: []string{"*"}, Namespaces: []string{"shop"}, To: to}}}
 	a.in.Index++
@@ -30,8 +32,9 @@ func (a *admitting) admit(t *testing.T, id string, to ...string) Resources {
 	a.in.Withdrawn = a.admissions.Withdrawn()
 	set := generate(t, snapshot.Build(a.in), id)
 	if a.envoy != nil {
-		held, _ := a.envoy.current()
-		set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+		held := a.envoy.Given()
+		set[resource.SecretType] = append(set[resource.SecretType],
+			find(held[resource.SecretType], resource.DefaultSecret))
 		a.envoy.Set(set)
 	}
 	return set
@@ -54,7 +57,7 @@ func (a *admitting) open(config *tls.Config) (*tls.Conn, *bufio.Reader, error) {
 
 // TestSessionsOutliveAddedCallers shows that open TCP sessions go on when a caller is added, and end when one is withdrawn.
 func TestSessionsOutliveAddedCallers(t *testing.T) {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha, beta, gamma := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme"), newAuthority(t, "gamma.acme")
 	members := map[model.ClusterName]model.Cluster{}
 	var bundles []model.Bundle
@@ -78,8 +81,8 @@ func TestSessionsOutliveAddedCallers(t *testing.T) {
 			}
 			a.in.Workloads = append(a.in.Workloads, w)
 			set := a.admit(t, id, "alpha")
-			set[SecretType] = append(set[SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
-			a.envoy = startEnvoy(t, binary, id, set)
+			set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
+			a.envoy = startEnvoy(t, id, set)
 			testAdmissions(t, a, id, alpha.dialer(t, sni, webID), gamma.dialer(t, sni, "spiffe://gamma.acme/ns/shop/sa/web"))
 		})
 	}
@@ -98,7 +101,7 @@ func testAdmissions(t *testing.T, a *admitting, id string, first, second *tls.Co
 	a.admit(t, id, "alpha", "gamma")
 	eventually(t, "the added caller's session", opened(second, &added, &heard))
 	admin := func(stat string) func() error {
-		return expect(a.envoy.admin, "GET", "http://admin/stats?filter="+stat, 200, stat+": 0\n")
+		return expect(a.envoy.AdminHTTP, "GET", "http://admin/stats?filter="+stat, 200, stat+": 0\n")
 	}
 	for _, stat := range []string{"listener_manager.listener_in_place_updated", "listener_manager.listener_modified"} {
 		if err := admin(stat)(); err != nil {
@@ -109,7 +112,7 @@ func testAdmissions(t *testing.T, a *admitting, id string, first, second *tls.Co
 
 	eventually(t, "another session", opened(first, &kept, &said))
 	a.admit(t, id, "alpha")
-	eventually(t, "the change", a.envoy.waits)
+	eventually(t, "the change", a.envoy.Settled)
 	eventually(t, "refusal", func() error {
 		conn, _, err := a.open(second)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 const (
@@ -29,12 +30,16 @@ const (
 
 // ownCaller returns the network filter that notes who calls at an Envoy beside a workload.
 func ownCaller() *listenerv3.Filter {
-	return networkFilter("envoy.filters.network.set_filter_state", &sessionstatev3.Config{OnNewConnection: callerIs(ownCallerName)})
+	return conf.NetworkFilter("envoy.filters.network.set_filter_state", &sessionstatev3.Config{
+		OnNewConnection: callerIs(ownCallerName),
+	})
 }
 
 // withCaller has a gateway note who calls from another cluster.
 func withCaller(m *hcmv3.HttpConnectionManager) {
-	note := httpFilter("envoy.filters.http.set_filter_state", &callstatev3.Config{OnRequestHeaders: callerIs("%REQ(" + affinityHeader + ")%")})
+	note := conf.HTTPFilter("envoy.filters.http.set_filter_state", &callstatev3.Config{
+		OnRequestHeaders: callerIs("%REQ(" + affinityHeader + ")%"),
+	})
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, note)
 }
 
@@ -43,7 +48,10 @@ func callerIs(format string) []*filterstatev3.FilterStateValue {
 		Key:        &filterstatev3.FilterStateValue_ObjectKey{ObjectKey: callerKey},
 		FactoryKey: "envoy.hashable_string",
 		Value: &filterstatev3.FilterStateValue_FormatString{FormatString: &corev3.SubstitutionFormatString{
-			Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: inlineString(format)}, OmitEmptyValues: true,
+			Format: &corev3.SubstitutionFormatString_TextFormatSource{
+				TextFormatSource: conf.InlineString(format),
+			},
+			OmitEmptyValues: true,
 		}},
 		SkipIfEmpty: true,
 	}}

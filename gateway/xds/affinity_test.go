@@ -105,7 +105,7 @@ func testFarAffinity(t *testing.T, p *pods) {
 	p.push(p.near, "egress")
 	// The gateway's filter chain has changed, and closes its connections after the second that the tests' Envoys drain.
 	eventually(t, "the old connections are closed", func() error {
-		if err := p.envoys["gate"].waits(); err != nil {
+		if err := p.envoys["gate"].Settled(); err != nil {
 			return err
 		}
 		if n := statistics(t, p.envoys["gate"], `listener_manager\.total_(?:filter_chains_draining|listeners_warming)`); n > 0 {

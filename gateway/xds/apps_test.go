@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -21,7 +22,7 @@ import (
 func httpApp(t *testing.T, name string) *webApp {
 	s := &webApp{}
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(notReachedHeader, "forged")
+		w.Header().Set(conf.NotReachedHeader, "forged")
 		w.Header().Set("Server", "app")
 		if name == "first" && r.URL.Path == "/crash" {
 			panic(http.ErrAbortHandler)

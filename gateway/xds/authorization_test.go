@@ -15,7 +15,9 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -26,7 +28,7 @@ var judgedSets = flag.Int("judged-sets", 12, "the number of sets of policies und
 type guarded struct {
 	id      string
 	in      snapshot.Inputs
-	envoy   *process
+	envoy   *envoytest.Envoy
 	address string
 	callers map[string]*guardedCaller
 	alpha   *authority
@@ -44,7 +46,7 @@ func startGuarded(t *testing.T, id string) *guarded {
 
 // startGuardedOf starts an Envoy whose listeners fit a version of the bootstrap.
 func startGuardedOf(t *testing.T, id string, bootstrap uint32) *guarded {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	members := map[model.ClusterName]model.Cluster{
 		"alpha": {Name: "alpha", Incarnation: 1, TrustDomain: "alpha.acme", ExportNamespaces: []string{"*"}},
@@ -65,8 +67,8 @@ func startGuardedOf(t *testing.T, id string, bootstrap uint32) *guarded {
 		g.in.Workloads = append(g.in.Workloads, model.Workload{ID: id, Locality: here, Bootstrap: bootstrap, Gateway: &model.WorkloadGateway{Bind: g.address}})
 	}
 	set := generate(t, snapshot.Build(g.in), id)
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
-	g.envoy = startEnvoy(t, binary, id, set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
+	g.envoy = startEnvoy(t, id, set)
 	for _, a := range []*authority{alpha, beta} {
 		for _, who := range []string{"shop/sa/web", "shop/sa/web-2", "bank/sa/web", "bank/sa/till"} {
 			id := "spiffe://" + a.domain + "/ns/" + who
@@ -125,10 +127,10 @@ func (g *guarded) enforce(t *testing.T, policies ...policy.AuthorizationPolicy) 
 func (g *guarded) push(t *testing.T) {
 	t.Helper()
 	set := generate(t, snapshot.Build(g.in), g.id)
-	held, _ := g.envoy.current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := g.envoy.Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	g.envoy.Set(set)
-	eventually(t, "the policies to be acknowledged", g.envoy.waits)
+	eventually(t, "the policies to be acknowledged", g.envoy.Settled)
 }
 
 // call sends a request and returns its status.
@@ -297,7 +299,7 @@ func TestDryRunCountsWhatEnforcementRefuses(t *testing.T) {
 	if n := replay(); n != 0 {
 		t.Errorf("a dry run refuses %d calls", n)
 	}
-	stats, err := call(g.envoy.admin, "GET", "http://admin/stats?filter=rbac", "")
+	stats, err := call(g.envoy.AdminHTTP, "GET", "http://admin/stats?filter=rbac", "")
 	if err != nil {
 		t.Fatal(err)
 	}

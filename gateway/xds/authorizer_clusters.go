@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // offerAuthorizers adds the clusters of one port's external authorizers. An unknown service gets none, so that its checks fail.
@@ -41,8 +42,8 @@ func (u authorizerUpstream) build(b *builder) none {
 // be repeated once.
 func askAgain(c *clusterv3.Cluster) {
 	for _, options := range c.GetTypedExtensionProtocolOptions() {
-		rewrite(options, &upstreamhttpv3.HttpProtocolOptions{}, func(o *upstreamhttpv3.HttpProtocolOptions) {
-			o.RetryPolicy = retryPolicy("5xx,unavailable,retriable-headers")
+		conf.Rewrite(options, &upstreamhttpv3.HttpProtocolOptions{}, func(o *upstreamhttpv3.HttpProtocolOptions) {
+			o.RetryPolicy = conf.RetryPolicy("5xx,unavailable,retriable-headers")
 			o.HttpFilters = limitCheckRepeats(o.GetHttpFilters())
 		})
 	}

@@ -20,15 +20,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 const (
-	// askFilter runs the filters of routes that ask external authorizers, and before them further rate limits. It is the last one before the router, so
-	// that nobody is asked about a call that is refused anyway.
-	askFilter = "hanse.authorizers"
-	// AuthorizerPrefix begins the names of the Envoy clusters by which authorizers are asked. A gateway has other clusters for the same services.
-	AuthorizerPrefix = "asks|"
 	// principalHeader tells an authorizer over HTTP who calls, as a SPIFFE ID. In identityHeader, its own Envoy writes who asks.
 	principalHeader = "x-hanse-principal"
 	peerIdentity    = "%DOWNSTREAM_PEER_URI_SAN%"
@@ -65,22 +62,27 @@ func questions(a snapshot.Access) []question {
 
 // withAuthorizers adds the filter by which authorizers are asked. Callers are told when one does not answer: he has not refused them.
 func withAuthorizers(m *hcmv3.HttpConnectionManager) {
-	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, httpFilter(askFilter, &filterchainv3.FilterChainConfig{}))
+	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1,
+		conf.HTTPFilter(conf.AskFilter, &filterchainv3.FilterChainConfig{}))
 	m.LocalReplyConfig.Mappers = append(m.LocalReplyConfig.Mappers, &hcmv3.ResponseMapper{
 		Filter: codeDetails("ext_authz_error"),
-		Body:   inlineString("hanse: the service that decides about this call does not answer\n"),
+		Body:   conf.InlineString("hanse: the service that decides about this call does not answer\n"),
 	})
 }
 
 // asking returns the filters that call the authorizers of a port. Headers are removed once, so that no policy removes what another one's authorizer has set.
 func asking(sni string, a snapshot.Access) (chain []*corev3.TypedExtensionConfig) {
 	if names := authorizerHeaders(a); len(names) > 0 {
-		chain = append(chain, &corev3.TypedExtensionConfig{Name: "hanse.authorizer_headers", TypedConfig: pack(without(names))})
+		chain = append(chain, &corev3.TypedExtensionConfig{
+			Name: "hanse.authorizer_headers", TypedConfig: conf.Pack(without(names)),
+		})
 	}
 	for _, q := range questions(a) {
 		chain = append(chain,
-			&corev3.TypedExtensionConfig{Name: "rules/" + q.Policy, TypedConfig: pack(selection(q.notes(), q.Rules...))},
-			&corev3.TypedExtensionConfig{Name: q.Policy, TypedConfig: pack(q.filter(sni))})
+			&corev3.TypedExtensionConfig{
+				Name: "rules/" + q.Policy, TypedConfig: conf.Pack(selection(q.notes(), q.Rules...)),
+			},
+			&corev3.TypedExtensionConfig{Name: q.Policy, TypedConfig: conf.Pack(q.filter(sni))})
 	}
 	return chain
 }
@@ -96,11 +98,13 @@ func without(headers []string) *headermutationv3.HeaderMutation {
 
 // selection returns a filter that refuses nothing, and notes whether a call matches some rules. The filter that asks cannot look at callers itself.
 func selection(notes string, rules ...authz.Rule) *rbacfilterv3.RBAC {
-	var list []*fieldRule
+	var list []*conf.FieldRule
 	for _, r := range rules {
 		list = append(list, decision(ruleMatches(r, authz.Possibly), matched, rbacv3.RBAC_ALLOW))
 	}
-	return &rbacfilterv3.RBAC{ShadowRulesStatPrefix: notes, ShadowMatcher: firstOf(list, rbacAction(unmatched, rbacv3.RBAC_ALLOW))}
+	return &rbacfilterv3.RBAC{
+		ShadowRulesStatPrefix: notes, ShadowMatcher: conf.FirstOf(list, rbacAction(unmatched, rbacv3.RBAC_ALLOW)),
+	}
 }
 
 // notes begins the names under which selection leaves its findings.
@@ -117,7 +121,7 @@ func (q question) filter(sni string) *extauthzv3.ExtAuthz {
 		ValidateMutations:   true,
 		ShadowMode:          q.trial,
 		FilterEnabledMetadata: &matcherv3.MetadataMatcher{
-			Filter: rbacFilter,
+			Filter: conf.RBACFilter,
 			Path:   []*matcherv3.MetadataMatcher_PathSegment{{Segment: &matcherv3.MetadataMatcher_PathSegment_Key{Key: q.notes() + selectionNote}}},
 			Value:  textValue(matched),
 		},
@@ -192,5 +196,5 @@ func headersNamed(names []string) *matcherv3.ListStringMatcher {
 
 // askedBy returns the name of the Envoy cluster by which an authorizer is asked.
 func askedBy(s policy.ExternalAuthorizerSpec) string {
-	return AuthorizerPrefix + s.Service.String() + "|" + s.Protocol
+	return resource.AuthorizerPrefix + s.Service.String() + "|" + s.Protocol
 }

@@ -35,7 +35,7 @@ func testCancelledCalls(t *testing.T, m meter.Meter) {
 	defer newer.CloseIdleConnections()
 	// Calls while the Envoys were starting may have failed. What no cluster accounts for is told by the second reading.
 	for range 2 {
-		if _, err := f.envoys["web"].read(&m); err != nil {
+		if _, err := readMeter(f.envoys["web"], &m); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,7 +65,7 @@ func testCancelledCalls(t *testing.T, m meter.Meter) {
 		}
 		var got model.Calls
 		eventually(t, c.what, func() error {
-			d, err := f.envoys["web"].read(&m)
+			d, err := readMeter(f.envoys["web"], &m)
 			for _, p := range d.Calls {
 				if p.Service != "shop/payments" || p.ServingCluster != "beta" {
 					t.Errorf("%s: counted for %+v", c.what, p.CallPair)
@@ -96,13 +96,13 @@ func testCancelledCopies(t *testing.T, s *split) {
 	// This Envoy has the agent's listeners, without counters of outcomes.
 	m := meter.Meter{Outdated: true}
 	for range 2 {
-		if _, err := s.envoy.read(&m); err != nil {
+		if _, err := readMeter(s.envoy, &m); err != nil {
 			t.Fatal(err)
 		}
 	}
 	leave(t, s.client, s.url+"/late", "", func() int64 { return s.lateOnes(http.MethodPost) })
 	eventually(t, "the cancelled call", func() error {
-		d, err := s.envoy.read(&m)
+		d, err := readMeter(s.envoy, &m)
 		// Envoy merges its histograms in the background, so the latencies of earlier requests may come only now.
 		for i := range d.Calls {
 			d.Calls[i].Latency, d.Calls[i].Durations = model.Latency{}, ""

@@ -15,6 +15,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // The input sections for a snapshot.SharedIngress. Only HTTP listeners have challenges.
@@ -65,11 +67,11 @@ func (b *builder) challengeRoutes(host hostInput) (out []*routev3.Route) {
 		}
 		out = append(out, &routev3.Route{
 			Match: &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Path{Path: c.Path}, Headers: []*routev3.HeaderMatcher{
-				safeMethod(),
+				conf.SafeMethod(),
 				headerIs(policy.HTTPValueMatch{Name: ":authority", Type: policy.MatchRegularExpression, Value: regexp.QuoteMeta(c.Host) + "(:[0-9]+)?"}),
 				{Name: forwardedChallenge, HeaderMatchSpecifier: &routev3.HeaderMatcher_PresentMatch{}},
 			}},
-			RequestHeadersToAdd: []*corev3.HeaderValueOption{setHeader(forwardedChallenge, "true")},
+			RequestHeadersToAdd: []*corev3.HeaderValueOption{conf.SetHeader(forwardedChallenge, "true")},
 			Action: &routev3.Route_Route{Route: &routev3.RouteAction{
 				ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: use(b, challengeCluster{strings.Join(to, ",")})},
 				Timeout:          duration(challengeTimeout), RetryPolicy: &routev3.RetryPolicy{RetryOn: "connect-failure,reset", NumRetries: u32(3)},
@@ -90,7 +92,7 @@ func (c challengeCluster) build(b *builder) string {
 	}
 	cluster := staticCluster("challenge|"+c.addresses, at...)
 	cluster.AltStatName, cluster.ConnectTimeout = "challenge", duration(challengeTimeout/4)
-	b.add(ClusterType, resource(cluster.GetName(), cluster))
+	b.add(resource.ClusterType, resource.Encode(cluster.GetName(), cluster))
 	return cluster.GetName()
 }
 
@@ -99,11 +101,12 @@ const closingFilter = "hanse.closing"
 // closesConnections returns a filter that ends a connection after its response, with GOAWAY or "Connection: close". Unlike closing an idle connection,
 // this cannot race with a request.
 func closesConnections() *hcmv3.HttpFilter {
-	return httpFilter(closingFilter, &luav3.Lua{DefaultSourceCode: inlineString(`function envoy_on_response(response)
+	const script = `function envoy_on_response(response)
   if response:headers():get(":status") ~= "101" then
     response:streamInfo():drainConnectionUponCompletion()
   end
-end`)})
+end`
+	return conf.HTTPFilter(closingFilter, &luav3.Lua{DefaultSourceCode: conf.InlineString(script)})
 }
 
 // closeWhenDrained enables that filter in the routes of a drained cluster's ingress.
@@ -114,5 +117,5 @@ func (b *builder) closeWhenDrained(c *routev3.RouteConfiguration, gateway model.
 	if c.TypedPerFilterConfig == nil {
 		c.TypedPerFilterConfig = map[string]*anypb.Any{}
 	}
-	c.TypedPerFilterConfig[closingFilter] = pack(&routev3.FilterConfig{Config: &anypb.Any{}})
+	c.TypedPerFilterConfig[closingFilter] = conf.Pack(&routev3.FilterConfig{Config: &anypb.Any{}})
 }

@@ -3,6 +3,9 @@ package xds
 import (
 	"errors"
 	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // Every resource that carries a port's authorization is a guard, and Envoy accepts the replacements.
@@ -12,20 +15,17 @@ func TestClosedGuardsAdmitNobody(t *testing.T) {
 			g := startGuarded(t, target)
 			client, url := g.callers[anyCaller].http, "https://"+g.address+"/"
 			eventually(t, "an open port", expect(client, "GET", url, 200, ""))
-			set, _ := g.envoy.current()
+			g.envoy.MayReject = true
 			closeAll := func(typeURL string) {
-				c := Closures{}
-				for _, r := range set[typeURL] {
-					if ref := (Ref{typeURL, r.Name}); ref.Guard() {
-						c[ref] = Closure{Version: r.Version}
-					}
+				for _, r := range g.envoy.Adapted()[typeURL] {
+					g.envoy.Reject(r.Name, r.Version, model.Nack{TypeURL: typeURL})
 				}
-				g.envoy.Set(c.Apply(set))
 			}
-			closeAll(RouteType)
+			closeAll(resource.RouteType)
 			eventually(t, "closed routes", expect(client, "GET", url, 503, "this port is closed"))
-			for _, typeURL := range []string{SecretType, ListenerType} {
-				g.envoy.Set(set)
+			for _, typeURL := range []string{resource.SecretType, resource.ListenerType} {
+				eventually(t, "the replacements", g.envoy.Settled)
+				g.envoy.Reopen()
 				eventually(t, "an open port", expect(client, "GET", url, 200, ""))
 				closeAll(typeURL)
 				eventually(t, "no connection without "+typeURL, func() error {

@@ -15,6 +15,8 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
@@ -43,7 +45,7 @@ const (
 // hardly any workload has a connection. Connections of other protocols live long and end at any time: there the workload with the fewest is picked.
 // That alone would draw all of them to a workload that is frozen, which accepts and loses them, so these workloads get health checks.
 // These trust only the site's own domain: Envoy parses the roots again for each cluster.
-func (b *builder) passthroughCluster(p *snapshot.Passthrough, slots bool) *Resource {
+func (b *builder) passthroughCluster(p *snapshot.Passthrough, slots bool) *resource.Resource {
 	c := remoteCluster(p.SNI, 1, siteConnectTimeout)
 	if p.Protocol.IsHTTP() {
 		c.LbPolicy = clusterv3.Cluster_ROUND_ROBIN
@@ -57,7 +59,7 @@ func (b *builder) passthroughCluster(p *snapshot.Passthrough, slots bool) *Resou
 	if p.Marked {
 		withTTL(c, capture.MarkTTL)
 	}
-	return resource(p.SNI, c)
+	return resource.Encode(p.SNI, c)
 }
 
 // remoteCluster returns the settings that all clusters of hosts on other machines share. A host is ejected after the given number of local-origin
@@ -79,7 +81,7 @@ func remoteCluster(name string, failures uint32, timeout time.Duration) *cluster
 		OutlierDetection:          ejection(failures),
 		IgnoreHealthOnHostRemoval: true,
 		// A small buffer, because HTTP/2 pings wait behind the data that an Envoy has buffered for sending.
-		PerConnectionBufferLimitBytes: u32(sendBuffer),
+		PerConnectionBufferLimitBytes: u32(conf.SendBuffer),
 		// A machine that is gone ends its idle sessions within 20 s, whatever else is known of it.
 		UpstreamConnectionOptions: &clusterv3.UpstreamConnectionOptions{TcpKeepalive: &corev3.TcpKeepalive{
 			KeepaliveTime: u32(10), KeepaliveInterval: u32(3), KeepaliveProbes: u32(3),
@@ -160,7 +162,7 @@ func toApplication(p model.Protocol) *upstreamhttpv3.HttpProtocolOptions {
 	common.IdleTimeout = duration(appIdleTimeout)
 	options := &upstreamhttpv3.HttpProtocolOptions{CommonHttpProtocolOptions: common, UpstreamProtocolOptions: explicitHTTP1()}
 	if p != model.ProtocolHTTP {
-		options.UpstreamProtocolOptions = explicitHTTP2(http2(downloadWindow))
+		options.UpstreamProtocolOptions = explicitHTTP2(http2(conf.DownloadWindow))
 	}
 	return options
 }
@@ -175,7 +177,7 @@ func orElseAt(c *clusterv3.Cluster, alternative string) *clusterv3.Cluster {
 }
 
 func httpOptions(o *upstreamhttpv3.HttpProtocolOptions) map[string]*anypb.Any {
-	return map[string]*anypb.Any{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": pack(o)}
+	return map[string]*anypb.Any{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": conf.Pack(o)}
 }
 
 // statName returns the name of an SNI in statistics.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 const (
@@ -34,7 +35,7 @@ func withCORS(routes []*routev3.Route, r *snapshot.CallRule) []*routev3.Route {
 	for _, other := range append([]*routev3.Route{first}, routes...) {
 		// The application's own headers would allow origins that the filter does not.
 		other.ResponseHeadersToRemove = slices.Concat(other.GetResponseHeadersToRemove(), []string{corsOrigin, corsCredentials})
-		other.ResponseHeadersToAdd = append(other.ResponseHeadersToAdd, addHeader("vary", "Origin"))
+		other.ResponseHeadersToAdd = append(other.ResponseHeadersToAdd, conf.AddHeader("vary", "Origin"))
 		if len(f.AllowOrigins) > 0 {
 			allowed := proto.CloneOf(other)
 			allowed.Match.Headers = append(allowed.Match.Headers, originIn(f.AllowOrigins))
@@ -84,15 +85,18 @@ func corsHeaders(f *policy.HTTPCORSFilter, preflight bool) []*corev3.HeaderValue
 		}
 		return strings.Join(values, ", ")
 	}
-	out := []*corev3.HeaderValueOption{setHeader(corsOrigin, "%REQ(origin)%"), setHeader("access-control-expose-headers", strings.Join(f.ExposeHeaders, ", "))}
+	out := []*corev3.HeaderValueOption{
+		conf.SetHeader(corsOrigin, "%REQ(origin)%"),
+		conf.SetHeader("access-control-expose-headers", strings.Join(f.ExposeHeaders, ", ")),
+	}
 	if f.AllowCredentials {
-		out = append(out, setHeader(corsCredentials, "true"))
+		out = append(out, conf.SetHeader(corsCredentials, "true"))
 	}
 	if preflight {
 		out = append(out,
-			setHeader("access-control-allow-methods", list(f.AllowMethods, corsRequestMethod)),
-			setHeader("access-control-allow-headers", list(f.AllowHeaders, corsRequestHeaders)),
-			setHeader("access-control-max-age", fmt.Sprint(cmp.Or(f.MaxAge, 5))))
+			conf.SetHeader("access-control-allow-methods", list(f.AllowMethods, corsRequestMethod)),
+			conf.SetHeader("access-control-allow-headers", list(f.AllowHeaders, corsRequestHeaders)),
+			conf.SetHeader("access-control-max-age", fmt.Sprint(cmp.Or(f.MaxAge, 5))))
 	}
 	return out
 }

@@ -22,6 +22,8 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
@@ -51,7 +53,8 @@ type coveredSite struct {
 
 func newCoveredSite(t *testing.T, entry, port string) *coveredSite {
 	s := &coveredSite{in: snapshot.Inputs{
-		Federation: "acme", Cluster: "beta", TrustDomain: "beta.acme", System: noRoot, Members: map[model.ClusterName]model.Cluster{},
+		Federation: "acme", Cluster: "beta", TrustDomain: "beta.acme", System: snapshot.SystemRoots(anyRoot),
+		Members:  map[model.ClusterName]model.Cluster{},
 		Gateways: map[model.ClusterName][]route.GatewayPoint{"alpha": {{Address: "192.0.2.1", Port: 1}}, "gamma": {{Address: "192.0.2.2", Port: 1}}},
 		Bundles:  []model.Bundle{{TrustDomain: "partner.example", Roots: [][]byte{{1}}}}, EgressPorts: map[snapshot.EgressPort]uint16{},
 	}}
@@ -65,7 +68,8 @@ func newCoveredSite(t *testing.T, entry, port string) *coveredSite {
 	}
 	client := s.deploy(entry)
 	text, err := os.ReadFile("testdata/coverage.yaml")
-	filled := strings.NewReplacer("$TARGET", target, "$PARENT", parent, "$PORT", strconv.Quote(port), "$ROOTS", strconv.Quote(noRoot), "$CLIENT", strconv.Quote(client))
+	filled := strings.NewReplacer("$TARGET", target, "$PARENT", parent, "$PORT", strconv.Quote(port), "$ROOTS",
+		strconv.Quote(anyRoot), "$CLIENT", strconv.Quote(client))
 	if err := cmp.Or(err, yaml.Unmarshal([]byte(filled.Replace(string(text))), s)); err != nil {
 		t.Fatal(err)
 	}
@@ -393,3 +397,5 @@ func TestAnUnreachableAuthorizerIsReportedAtEveryEntry(t *testing.T) {
 		}
 	}
 }
+
+var anyRoot = string(pemtext.Encode(fixture.SelfSigned(fixture.Root("any")).Cert.Raw))

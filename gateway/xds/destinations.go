@@ -14,6 +14,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // learnedUpstreams adds the directory of a capturing proxy, and the resources for each address that its application has connected to. An Envoy's memory so
@@ -22,7 +24,7 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 	if w.Capture == nil {
 		return
 	}
-	var t Table
+	var t resource.Table
 	pod := w.CapturesPod()
 	if p := use(b, podInput{w.ID}); pod && p != nil {
 		if t.Strict, t.Detect, t.Servers = p.Strict, p.Detect, b.withdrawn(snapshot.PodServers); p.Strict {
@@ -35,7 +37,7 @@ func learnedUpstreams(b *builder, w *snapshot.Workload, c client) {
 			t.Entries = append(t.Entries, b.entryFor(w, destination{to, pod, c}))
 		}
 	}
-	b.addTable(destinationsTable, t)
+	b.addTable(resource.DestinationsTable, t)
 	share(b, directory{pod, c.from})
 	// An ExternalService can match any address.
 	if pod && len(use(b, externalMatches{w.Namespace})) == 0 {
@@ -48,7 +50,7 @@ type extent struct{}
 
 func (extent) build(b *builder) none {
 	if e := use(b, extentInput{}); e != nil {
-		b.addTable(extentTable, Table{Extent: e})
+		b.addTable(resource.ExtentTable, resource.Table{Extent: e})
 	}
 	return none{}
 }
@@ -60,19 +62,19 @@ type destination struct {
 	client
 }
 
-func (d destination) build(b *builder) DirectoryEntry {
+func (d destination) build(b *builder) resource.DirectoryEntry {
 	switch a := use(b, addressInput{d.pod, capture.Key(d.to.Addr())}); {
 	case a == nil:
 		return d.forwarded(b)
 	case !a.Service.IsZero():
 		return d.service(b, a, d.to.Port())
 	default:
-		return b.toPod(DirectoryEntry{Address: d.to, Host: true}, a, d.to.Port())
+		return b.toPod(resource.DirectoryEntry{Address: d.to, Host: true}, a, d.to.Port())
 	}
 }
 
 // toPod completes an entry that leads to a port of a captured pod.
-func (b *builder) toPod(e DirectoryEntry, a *capture.Address, port uint16) DirectoryEntry {
+func (b *builder) toPod(e resource.DirectoryEntry, a *capture.Address, port uint16) resource.DirectoryEntry {
 	if e.Stat = b.connectionsStat(a.CountedAs); a.Dedicated {
 		e.Endpoints = []netip.AddrPort{netip.AddrPortFrom(a.IP, capture.TLSPort)}
 	}
@@ -89,7 +91,7 @@ func (b *builder) connectionsStat(k model.ServiceKey) string {
 
 // forwarded returns the entry for an address of neither a service nor a captured pod. At a node port, host port or load balancer, the connection keeps its
 // destination, so that traffic policies keep their meaning, and only gains mTLS. An egress gateway's port is what a socket load balancer makes of an import.
-func (d destination) forwarded(b *builder) DirectoryEntry {
+func (d destination) forwarded(b *builder) resource.DirectoryEntry {
 	e := Unknown(d.to)
 	if !d.pod {
 		return e
@@ -102,9 +104,9 @@ func (d destination) forwarded(b *builder) DirectoryEntry {
 	}
 	switch a := use(b, addressInput{true, capture.Key(to.Addr())}); {
 	case a == nil:
-		return DirectoryEntry{Address: d.to}
+		return resource.DirectoryEntry{Address: d.to}
 	case a.Service.IsZero():
-		return d.listen(b, d.asTCP(b, b.toPod(DirectoryEntry{Address: d.to}, a, to.Port())), "")
+		return d.listen(b, d.asTCP(b, b.toPod(resource.DirectoryEntry{Address: d.to}, a, to.Port())), "")
 	default:
 		return d.service(b, &capture.Address{Service: a.Service, Ports: a.Ports, Federated: a.Federated, NodeLocal: !a.Federated}, to.Port())
 	}
@@ -112,18 +114,18 @@ func (d destination) forwarded(b *builder) DirectoryEntry {
 
 // Unknown returns the entry for an address outside the mesh, whose connections pass through. Loopback is closed: a virtual address
 // without a service would reach a local server, and the capture port itself.
-func Unknown(to netip.AddrPort) DirectoryEntry {
-	return DirectoryEntry{Address: to, Host: true, Closed: to.Addr().IsLoopback()}
+func Unknown(to netip.AddrPort) resource.DirectoryEntry {
+	return resource.DirectoryEntry{Address: to, Host: true, Closed: to.Addr().IsLoopback()}
 }
 
 // service adds the listener for a port of a service's address. It is that of a declared upstream, but binds nothing: the capture listener hands it its
 // connections. If the port cannot be offered, the listener closes them.
-func (d destination) service(b *builder, a *capture.Address, port uint16) DirectoryEntry {
+func (d destination) service(b *builder, a *capture.Address, port uint16) resource.DirectoryEntry {
 	listener, routes := outboundListener(ListenerFor(d.to), d.at(), 0), ""
 	switch sp := b.port(keyAt(a, port)).From(d.consumer); {
 	case sp == nil || !slices.Contains(a.Ports, port):
 	case a.NodeLocal:
-		e := b.throughKubeProxy(DirectoryEntry{Address: d.to, Stat: b.connectionsStat(a.Service)}, sp)
+		e := b.throughKubeProxy(resource.DirectoryEntry{Address: d.to, Stat: b.connectionsStat(a.Service)}, sp)
 		// kube-proxy may still, or already, have a pod with a sidecar, which must get no plain text.
 		e.Closed = e.Closed || sp.NoPods
 		listener = d.asTCP(b, e)
@@ -140,9 +142,9 @@ func (d destination) service(b *builder, a *capture.Address, port uint16) Direct
 func (d destination) at() address { return address{host: d.to.Addr().String(), port: d.to.Port()} }
 
 // asTCP adds the cluster of an entry, and returns a listener that forwards connections to it.
-func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
+func (d destination) asTCP(b *builder, e resource.DirectoryEntry) *resource.Resource {
 	name := ListenerFor(d.to)
-	b.add(ClusterType, resource(name, e.cluster(name)))
+	b.add(resource.ClusterType, resource.Encode(name, entryCluster(e, name)))
 	proxy := tcpProxyConfig(passStat, name)
 	if d.transparent {
 		// kube-proxy may pick a pod before its sidecar knows that the Service selects it.
@@ -156,18 +158,16 @@ func (d destination) asTCP(b *builder, e DirectoryEntry) *Resource {
 }
 
 // listen adds the destination's listener, and returns its entry.
-func (d destination) listen(b *builder, listener *Resource, routes string) DirectoryEntry {
+func (d destination) listen(b *builder, listener *resource.Resource, routes string) resource.DirectoryEntry {
 	body := listener.Body
 	body.Value = slices.Clone(body.GetValue())
-	extend(body, &listenerv3.Listener{BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to)})
-	b.add(ListenerType, packed(listener.Name, body))
-	return DirectoryEntry{Address: d.to, Listener: true, Routes: routes}
+	conf.Extend(body, &listenerv3.Listener{BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to)})
+	b.add(resource.ListenerType, resource.Versioned(listener.Name, body))
+	return resource.DirectoryEntry{Address: d.to, Listener: true, Routes: routes}
 }
 
-const learnedPrefix = "to|"
-
 // ListenerFor returns the name of the listener for a destination.
-func ListenerFor(to netip.AddrPort) string { return learnedPrefix + to.String() }
+func ListenerFor(to netip.AddrPort) string { return resource.LearnedPrefix + to.String() }
 
 func listenerStat(to netip.AddrPort) string {
 	return "learned_" + strings.NewReplacer(".", "_", ":", "_", "[", "", "]", "").Replace(to.String())

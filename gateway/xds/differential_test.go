@@ -44,7 +44,7 @@ type operation struct{ method, path, tenant, host string }
 // Whichever way a request is spelt, and whichever server reads it, the handler of an operation that the policies deny does not run. The servers themselves
 // say what they have read, and the policies are compared with that letter by letter.
 func TestDifferentialAuthorization(t *testing.T) {
-	findEnvoy(t)
+	needEnvoy(t)
 	for _, server := range []string{"go", "tomcat", "flask", "express", "nginx"} {
 		t.Run(server, func(t *testing.T) {
 			d := startDifferential(t, startServer(t, server))

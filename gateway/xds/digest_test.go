@@ -8,24 +8,28 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
+
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestDigestTellsSetsApart(t *testing.T) {
-	one := func(typeURL, name, version string) *Resource {
-		return NewResource(name, version, &anypb.Any{TypeUrl: typeURL})
+	one := func(typeURL, name, version string) *resource.Resource {
+		return resource.New(name, version, &anypb.Any{TypeUrl: typeURL})
 	}
-	set := func(list ...*Resource) Resources {
-		out := Resources{}
+	set := func(list ...*resource.Resource) resource.Set {
+		out := resource.Set{}
 		for _, r := range list {
 			out[r.Body.GetTypeUrl()] = append(out[r.Body.GetTypeUrl()], r)
 		}
 		return out
 	}
-	a, b := one(ClusterType, "a", "1"), one(ClusterType, "b", "2")
-	sets := map[string]Resources{
-		"none": {}, "a": set(a), "a and b": set(a, b), "versions swapped": set(one(ClusterType, "a", "2"), one(ClusterType, "b", "1")),
-		"another type": set(one(EndpointType, "a", "1")), "another version": set(one(ClusterType, "a", "2")),
-		"another name": set(one(ClusterType, "a1", "")), "twice": set(a, a),
+	a, b := one(resource.ClusterType, "a", "1"), one(resource.ClusterType, "b", "2")
+	sets := map[string]resource.Set{
+		"none": {}, "a": set(a), "a and b": set(a, b),
+		"versions swapped": set(one(resource.ClusterType, "a", "2"), one(resource.ClusterType, "b", "1")),
+		"another type":     set(one(resource.EndpointType, "a", "1")),
+		"another version":  set(one(resource.ClusterType, "a", "2")),
+		"another name":     set(one(resource.ClusterType, "a1", "")), "twice": set(a, a),
 	}
 	seen := map[string]string{}
 	for name, r := range sets {
@@ -34,7 +38,7 @@ func TestDigestTellsSetsApart(t *testing.T) {
 		}
 		seen[r.Digest()] = name
 	}
-	bare := &Resource{Name: b.Name, Version: b.Version, Body: b.Body}
+	bare := &resource.Resource{Name: b.Name, Version: b.Version, Body: b.Body}
 	if got := set(bare, a).Digest(); got != sets["a and b"].Digest() {
 		t.Error("the order, or how a resource was made, changes the digest")
 	}
@@ -48,8 +52,11 @@ func TestEncodedIsAnEntryOfAResponse(t *testing.T) {
 		var wire []byte
 		want := &discoveryv3.DeltaDiscoveryResponse{}
 		for range rapid.IntRange(1, 3).Draw(t, "resources") {
-			body := &anypb.Any{TypeUrl: rapid.SampledFrom(Types).Draw(t, "type"), Value: bytes.Repeat([]byte{7}, rapid.IntRange(0, 20000).Draw(t, "size"))}
-			r := NewResource(rapid.String().Draw(t, "name"), rapid.String().Draw(t, "version"), body)
+			body := &anypb.Any{
+				TypeUrl: rapid.SampledFrom(resource.Types).Draw(t, "type"),
+				Value:   bytes.Repeat([]byte{7}, rapid.IntRange(0, 20000).Draw(t, "size")),
+			}
+			r := resource.New(rapid.String().Draw(t, "name"), rapid.String().Draw(t, "version"), body)
 			if !proto.Equal(r.Body, body) {
 				t.Fatalf("the body has become %v", r.Body)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
@@ -15,7 +16,8 @@ import (
 // A service that no gateway serves keeps its connections and runs no Lua. Its clients still avoid a workload whose application is down.
 func TestDirectRequestsSkipTheWorkForGateways(t *testing.T) {
 	const localID = "spiffe://alpha.acme/ns/shop/sa/payments"
-	binary, alpha, bind := findEnvoy(t), newAuthority(t, "alpha.acme"), loopback(freePort(t))
+	needEnvoy(t)
+	alpha, bind := newAuthority(t, "alpha.acme"), loopback(freePort(t))
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
 	t.Cleanup(app.Close)
 	s := &snapshot.Snapshot{Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Trust: &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle()}}}
@@ -31,12 +33,12 @@ func TestDirectRequestsSkipTheWorkForGateways(t *testing.T) {
 	s.Workloads = append(s.Workloads, &snapshot.Workload{
 		Workload: model.Workload{ID: "web", Locality: here}, Calls: []snapshot.Call{{Bind: bind, SNI: s.Services[0].SNI}},
 	})
-	server := startMember(t, binary, seal(s), "server-0", alpha, localID)
-	startMember(t, binary, s, "server-1", alpha, localID)
+	server := startMember(t, seal(s), "server-0", alpha, localID)
+	startMember(t, s, "server-1", alpha, localID)
 	for _, e := range endpoints {
 		awaitListener(t, e.Port)
 	}
-	client := startMember(t, binary, s, "web", alpha, webID)
+	client := startMember(t, s, "web", alpha, webID)
 
 	request := expect(http.DefaultClient, "POST", "http://"+bind+"/", 200, "ok")
 	eventually(t, "the first request", request)
@@ -45,8 +47,10 @@ func TestDirectRequestsSkipTheWorkForGateways(t *testing.T) {
 			t.Fatalf("request %d: %v", i, err)
 		}
 	}
-	for stat, envoy := range map[string]*process{"p_8080_payments_shop.upstream_cx_max_requests": client, "lua.executions": server} {
-		if err := expect(envoy.admin, "GET", "http://admin/stats?filter="+stat, 200, stat+": 0\n")(); err != nil {
+	for stat, envoy := range map[string]*envoytest.Envoy{
+		"p_8080_payments_shop.upstream_cx_max_requests": client, "lua.executions": server,
+	} {
+		if err := expect(envoy.AdminHTTP, "GET", "http://admin/stats?filter="+stat, 200, stat+": 0\n")(); err != nil {
 			t.Error(err)
 		}
 	}

@@ -4,18 +4,17 @@ import (
 	"strconv"
 	"strings"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	networkinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
 	sslinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/ssl/v3"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -27,30 +26,38 @@ const chainKey = "hanse.roots_withdrawn"
 
 // distrusted returns the rule, if any, that denies the revoked workloads of some trust domains, and their connections from before the withdrawal of a root.
 // It looks the domain up, as admission does. Envoy continues with the next rule if nothing matches.
-func (b *builder) distrusted(domains []string) []*fieldRule {
-	byDomain := map[string]*onMatch{}
+func (b *builder) distrusted(domains []string) []*conf.FieldRule {
+	byDomain := map[string]*conf.OnMatch{}
 	for _, d := range domains {
-		var reasons []*predicate
+		var reasons []*conf.Predicate
 		if lost := b.withdrawn(snapshot.RootOf(d)); lost > 0 {
-			newer := inputMatches("envoy.matching.inputs.filter_state", &networkinputsv3.FilterStateInput{Key: chainKey},
+			newer := conf.InputMatches("envoy.matching.inputs.filter_state",
+				&networkinputsv3.FilterStateInput{Key: chainKey},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: unary(lost)}})
-			reasons = append(reasons, &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: newer}})
+			reasons = append(reasons, &conf.Predicate{
+				MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: newer},
+			})
 		}
 		for _, w := range use(b, revokedIn{d}) {
-			reasons = append(reasons, inputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
+			reasons = append(reasons, conf.InputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: w.Subject()}}))
 			serial := "serialNumber=" + model.SubjectSerial(w.Workload, w.Generation) + ","
-			reasons = append(reasons, inputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
+			reasons = append(reasons, conf.InputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: serial}}))
 		}
 		if len(reasons) > 0 {
-			byDomain[spiffeScheme+d+"/"] = nested(firstOf([]*fieldRule{decision(anyOf(reasons...), model.ReasonRevoked, rbacv3.RBAC_DENY)}, nil))
+			byDomain[spiffeScheme+d+"/"] = conf.Nested(conf.FirstOf([]*conf.FieldRule{
+				decision(conf.AnyOf(reasons...), model.ReasonRevoked, rbacv3.RBAC_DENY),
+			}, nil))
 		}
 	}
 	if len(byDomain) == 0 {
 		return nil
 	}
-	return []*fieldRule{{Predicate: anyClient(false, authz.Caller{}), OnMatch: nested(prefixMap(&sslinputsv3.UriSanInput{}, byDomain, nil))}}
+	return []*conf.FieldRule{{
+		Predicate: anyClient(false, authz.Caller{}),
+		OnMatch:   conf.Nested(prefixMap(&sslinputsv3.UriSanInput{}, byDomain, nil)),
+	}}
 }
 
 // numbered gives a filter chain a number of Snapshot.Withdrawn. A new one replaces the chain, whose connections Envoy drains and then closes.
@@ -81,15 +88,6 @@ func (b *builder) streams(p guardedPort) (n uint64) {
 
 func (b *builder) serversOf(sp *snapshot.ServicePort) uint64 {
 	return b.withdrawn(snapshot.ServersOf(sp.SNI))
-}
-
-func inputMatches(name string, input proto.Message, m *xdsmatcherv3.StringMatcher) *predicate {
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{
-		SinglePredicate: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
-			Input:   &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: pack(input)},
-			Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_ValueMatch{ValueMatch: m},
-		},
-	}}
 }
 
 // unary writes a number so that "at least n" is a prefix match.

@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 	"github.com/hanse-mesh/hanse/trust/ca"
@@ -185,13 +186,13 @@ func startDistrusting(t *testing.T, id string) (*distrustingEnvoy, siteCA) {
 		d.in.Workloads = append(d.in.Workloads, model.Workload{ID: id, Locality: here, Gateway: &model.WorkloadGateway{Bind: d.address}})
 	}
 	set := d.admit(t, id, "alpha")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
-	d.envoy = startEnvoy(t, findEnvoy(t), id, set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))
+	d.envoy = startEnvoy(t, id, set)
 	return d, alpha
 }
 
 func TestDistrustedPeersAreRejectedOnOpenConnections(t *testing.T) {
-	findEnvoy(t)
+	needEnvoy(t)
 	for _, id := range []string{"payments", "gate"} {
 		t.Run(id, func(t *testing.T) {
 			d, alpha := startDistrusting(t, id)
@@ -212,9 +213,9 @@ func (d *distrustingEnvoy) trustMany() {
 
 func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 	d, alpha := startDistrusting(t, "gate")
-	webChain := func(set Resources) *listenerv3.FilterChain {
+	webChain := func(set resource.Set) *listenerv3.FilterChain {
 		var l listenerv3.Listener
-		suite.Must(t, find(set[ListenerType], GatewayListener).Body.UnmarshalTo(&l))
+		suite.Must(t, find(set[resource.ListenerType], resource.GatewayListener).Body.UnmarshalTo(&l))
 		return l.FilterChains[slices.IndexFunc(l.FilterChains, func(c *listenerv3.FilterChain) bool { return c.GetName() == d.webSNI })]
 	}
 	few := d.admit(t, d.id, "alpha")
@@ -222,7 +223,9 @@ func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 	many, victim := d.admit(t, d.id, "alpha"), alpha.enrol(t, "web-2", 0)
 	d.in.Revoked = alpha.revoke(t, victim.entry)
 	revoked := d.admit(t, d.id, "alpha")
-	if !proto.Equal(webChain(few), webChain(revoked)) || find(many[SecretType], TrustSecret).Version != find(revoked[SecretType], TrustSecret).Version {
+	if !proto.Equal(webChain(few), webChain(revoked)) ||
+		find(many[resource.SecretType], resource.TrustSecret).Version != find(revoked[resource.SecretType],
+			resource.TrustSecret).Version {
 		t.Error("the port's filter chain or validation context has changed")
 	}
 	d.expectRejected(victim, model.GatewaySNI("beta", "acme"), d.sni)
@@ -257,10 +260,10 @@ func testRevoked(t *testing.T, d *distrustingEnvoy, alpha siteCA) {
 
 // admitRoutes gives Envoy only the new routes, so that no filter chain drains yet.
 func (d *distrustingEnvoy) admitRoutes() {
-	held, _ := d.envoy.current()
+	held := d.envoy.Given()
 	envoy, routes := d.envoy, maps.Clone(held)
 	d.envoy = nil
-	routes[RouteType] = d.admit(d.t, d.id, "alpha")[RouteType]
+	routes[resource.RouteType] = d.admit(d.t, d.id, "alpha")[resource.RouteType]
 	d.envoy = envoy
 	envoy.Set(routes)
 }

@@ -121,7 +121,7 @@ func (l *load) more(n int) func() error {
 
 // underWay reads an Envoy's unfinished calls from its statistics.
 func (f *federation) underWay(s *snapshot.Snapshot, id string) (UnderWay, error) {
-	a, err := call(f.envoys[id].admin, "GET", "http://admin/stats", "")
+	a, err := call(f.envoys[id].AdminHTTP, "GET", "http://admin/stats", "")
 	stats := map[string]uint64{}
 	for line := range strings.Lines(a.body) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
@@ -149,7 +149,7 @@ func (f *federation) addGateway(id string) route.Endpoint {
 	f.far.Workloads = append(f.far.Workloads, &snapshot.Workload{
 		Workload: model.Workload{ID: id, Gateway: &model.WorkloadGateway{Bind: loopback(port)}},
 	})
-	f.start(findEnvoy(f.t), seal(f.far), id, f.beta, paymentsID)
+	f.start(seal(f.far), id, f.beta, paymentsID)
 	// Unless it is marked, health checks ask for a workload's name. They fail, which closes the connections to it.
 	gate := endpoint("127.0.0.1", port)
 	gate.Gateway = true
@@ -181,7 +181,7 @@ func TestDrainsLoseNoCall(t *testing.T) {
 	eventually(t, "all by the first", calls.by("first"))
 	t.Run("workload", func(t *testing.T) {
 		first, second := endpoint("127.0.0.1", f.inbound[0]), endpoint("127.0.0.1", f.inbound[1])
-		if _, err := call(f.envoys["server-0"].admin, "POST", "http://admin/healthcheck/fail", ""); err != nil {
+		if _, err := call(f.envoys["server-0"].AdminHTTP, "POST", "http://admin/healthcheck/fail", ""); err != nil {
 			t.Fatal(err)
 		}
 		first.Healthy = false
@@ -193,7 +193,7 @@ func TestDrainsLoseNoCall(t *testing.T) {
 		talk(t, open, said)
 		eventually(t, "nothing under way", f.idle(f.far, "server-0"))
 		f.behind(second)
-		if err := f.envoys["server-0"].run.Kill(); err != nil {
+		if err := f.envoys["server-0"].Kill(); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -206,7 +206,7 @@ func TestDrainsLoseNoCall(t *testing.T) {
 		}
 		f.push(f.site, "web")
 		eventually(t, "no connection left", f.idle(f.far, "gate"))
-		if err := f.envoys["gate"].run.Kill(); err != nil {
+		if err := f.envoys["gate"].Kill(); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "calls without it", calls.more(50))

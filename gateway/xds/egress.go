@@ -11,10 +11,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
-
-// egressNames begins the names of an egress gateway's listeners, and of the clusters of namespaces' egress gateways.
-const egressNames = "egress|"
 
 // clusterEgress adds the resources of one of the cluster's egress gateways.
 func clusterEgress(b *builder, w *snapshot.Workload, c client) {
@@ -74,10 +73,10 @@ type egressListener struct {
 	bootstrap1 bootstrap1
 }
 
-func (l egressListener) name() string { return egressNames + strconv.Itoa(int(l.at.port)) }
+func (l egressListener) name() string { return resource.EgressPrefix + strconv.Itoa(int(l.at.port)) }
 
 func (l egressListener) build(b *builder) none {
-	var r *Resource
+	var r *resource.Resource
 	switch sp := b.port(l.sni); {
 	case l.at.udp:
 		r = datagramListener(l.name(), l.at, l.sni, b.clientsOf(sp))
@@ -86,19 +85,19 @@ func (l egressListener) build(b *builder) none {
 	default:
 		r = sessionsListener(l.name(), l.at, sp, use(b, handOverCallers{}), b.clientsOf(sp), b.serversOf(sp))
 	}
-	b.add(ListenerType, l.bootstrap1.listener(r))
+	b.add(resource.ListenerType, l.bootstrap1.listener(r))
 	return none{}
 }
 
 // callsListener returns the listener for calls to one HTTP port. All HTTP ports share one resource of routes: see egressConfig.
-func callsListener(name string, at address, sp *snapshot.ServicePort, number uint64) *Resource {
-	m := callsManager(egressPrefix + statName(sp.SNI))
+func callsListener(name string, at address, sp *snapshot.ServicePort, number uint64) *resource.Resource {
+	m := callsManager(resource.OutboundStat + statName(sp.SNI))
 	m.EarlyHeaderMutationExtensions = labelled(sp)
-	m.RouteSpecifier = rds(egressRoutes)
+	m.RouteSpecifier = rds(resource.EgressRoutes)
 	if filtered(sp) {
 		withSteering(m)
 	}
-	return outboundListener(name, at, number, managerFilter(m))
+	return outboundListener(name, at, number, conf.ManagerFilter(m))
 }
 
 // sessionsListener returns the listener for TCP sessions to one port of another protocol. The filter chain that accepts a session settles which
@@ -106,13 +105,13 @@ func callsListener(name string, at address, sp *snapshot.ServicePort, number uin
 // their sessions.
 func sessionsListener(
 	name string, at address, sp *snapshot.ServicePort, own handOver, clients []capture.Clients, number uint64,
-) *Resource {
+) *resource.Resource {
 	l := &listenerv3.Listener{
 		Name:                          name,
 		Address:                       at.proto(),
 		TrafficDirection:              corev3.TrafficDirection_OUTBOUND,
 		DrainType:                     listenerv3.Listener_MODIFY_ONLY,
-		PerConnectionBufferLimitBytes: u32(sendBuffer),
+		PerConnectionBufferLimitBytes: u32(conf.SendBuffer),
 		FilterChains:                  []*listenerv3.FilterChain{{Name: everybody, Filters: []*listenerv3.Filter{egressSessions(sp, sp.SNI, sp.Affinity)}}},
 	}
 	if len(own.callers)+len(clients) > 0 {
@@ -127,11 +126,11 @@ func sessionsListener(
 	for _, chain := range l.GetFilterChains() {
 		numbered(number, chain)
 	}
-	return resource(name, l)
+	return resource.Encode(name, l)
 }
 
 func egressSessions(sp *snapshot.ServicePort, cluster string, affinity bool) *listenerv3.Filter {
-	p := sessionsTo(tcpProxyConfig(egressPrefix+statName(sp.SNI), cluster), sp)
+	p := sessionsTo(tcpProxyConfig(resource.OutboundStat+statName(sp.SNI), cluster), sp)
 	if cluster == sp.SNI {
 		divided(p, sp)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 const (
@@ -78,9 +79,9 @@ func (b *builder) callersIn(namespace string) []netip.Addr {
 }
 
 // deniedConnections returns the rules that apply an action to the clients that may not use a TCP or UDP port.
-func deniedConnections(sets []capture.Clients, deny *onMatch) (rules []*fieldRule) {
+func deniedConnections(sets []capture.Clients, deny *conf.OnMatch) (rules []*conf.FieldRule) {
 	for _, c := range sets {
-		rules = append(rules, &fieldRule{Predicate: outsideOf(c, &networkinputsv3.SourceIPInput{}), OnMatch: deny})
+		rules = append(rules, &conf.FieldRule{Predicate: outsideOf(c, &networkinputsv3.SourceIPInput{}), OnMatch: deny})
 	}
 	return rules
 }
@@ -88,9 +89,9 @@ func deniedConnections(sets []capture.Clients, deny *onMatch) (rules []*fieldRul
 // deniedRequests returns the rules for all HTTP ports of an egress gateway. Ports with the same clients share one.
 type deniedRequests struct{}
 
-func (deniedRequests) build(b *builder) (rules []*fieldRule) {
+func (deniedRequests) build(b *builder) (rules []*conf.FieldRule) {
 	var sets []capture.Clients
-	ports := map[int][]*predicate{}
+	ports := map[int][]*conf.Predicate{}
 	for _, sni := range use(b, portsInput{}) {
 		sp := b.port(sni)
 		if sp.EgressPort == 0 || !sp.Port.Protocol.IsHTTP() {
@@ -105,51 +106,45 @@ func (deniedRequests) build(b *builder) (rules []*fieldRule) {
 			ports[i] = append(ports[i], forPort(sni))
 		}
 	}
-	deny := routeList([]*routev3.Route{answered(anyPath(), 403, isolatedText)})
+	deny := conf.RouteList([]*routev3.Route{conf.DirectResponse(conf.AnyPath(), 403, isolatedText)})
 	for i, c := range sets {
 		denied := outsideOf(c, &matcherv3.HttpRequestHeaderMatchInput{HeaderName: callerHeader})
-		rules = append(rules, &fieldRule{Predicate: all(anyOf(ports[i]...), denied), OnMatch: deny})
+		rules = append(rules, &conf.FieldRule{Predicate: all(conf.AnyOf(ports[i]...), denied), OnMatch: deny})
 	}
 	return rules
 }
 
-func forPort(sni string) *predicate {
-	input := &matcherv3.HttpRequestHeaderMatchInput{HeaderName: portHeader}
+func forPort(sni string) *conf.Predicate {
+	input := &matcherv3.HttpRequestHeaderMatchInput{HeaderName: conf.PortHeader}
 	exact := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: sni}}
-	return inputMatches("port", input, exact)
+	return conf.InputMatches("port", input, exact)
 }
 
 // outsideOf matches if the address that an input provides is not in a set.
-func outsideOf(c capture.Clients, address proto.Message) *predicate {
+func outsideOf(c capture.Clients, address proto.Message) *conf.Predicate {
 	if len(c.Except) == 0 {
 		// Envoy rejects an empty list. No client has this address.
 		c.Except = []netip.Addr{netip.IPv6Unspecified()}
 	}
-	listed := predicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
-		Input:   &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: pack(address)},
+	listed := conf.PredicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
+		Input:   &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: conf.Pack(address)},
 		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: among(c.Except)},
 	})
 	if c.DefaultDeny {
-		return not(listed)
+		return conf.Not(listed)
 	}
 	return listed
 }
 
-func predicateOf(p *xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate) *predicate {
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{SinglePredicate: p}}
-}
-
 // isolatingMatcher is matcher with rules that deny clients first. It repeats them below the top-level list, because
-// InClusterName removes that list, also in the proxies of older releases.
+// proxies remove that list: see adapt.Facts.ClusterIdentity.
 func (h handOver) isolatingMatcher(
-	denied []*fieldRule, address proto.Message, others *onMatch, of func(cluster string) *onMatch,
+	denied []*conf.FieldRule, address proto.Message, others *conf.OnMatch, of func(cluster string) *conf.OnMatch,
 ) *xdsmatcherv3.Matcher {
-	if len(denied) > 0 {
-		others = nested(firstOf(denied, others))
-	}
+	others = firstMatch(denied, others)
 	if len(h.callers) == 0 {
-		return firstOf(nil, others)
+		return conf.FirstOf(nil, others)
 	}
 	handedOver := h.matcher(address, others, of).GetMatcherList().GetMatchers()
-	return firstOf(slices.Concat(denied, handedOver), others)
+	return conf.FirstOf(slices.Concat(denied, handedOver), others)
 }

@@ -2,7 +2,6 @@ package xds
 
 import (
 	"errors"
-	"maps"
 	"net"
 	"net/netip"
 	"reflect"
@@ -68,10 +67,7 @@ func TestEgressGatewaysDenyIsolatedClients(t *testing.T) {
 	p.callers("127.0.0.1", "127.0.0.2")
 	eventually(t, "handed over", expect(allowed, "GET", p.url(), 503, ""))
 	p.wantDenied("127.0.0.2")
-	confirmed, _ := p.envoys["egress"].current()
-	unconfirmed := maps.Clone(confirmed)
-	InClusterName(unconfirmed)
-	p.envoys["egress"].Set(unconfirmed)
+	p.envoys["egress"].UseClusterIdentity(true)
 	eventually(t, "as the cluster", expect(allowed, "GET", p.url(), 200, ""))
 	p.wantDenied("127.0.0.2")
 	talk(t, open, said)

@@ -9,6 +9,8 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // egressRouteConfig is the route configuration of an egress gateway; handedOver is set for that of a namespace.
@@ -26,9 +28,9 @@ func ruledOf(ports []*snapshot.ServicePort) list {
 func (c egressRouteConfig) build(b *builder) none {
 	ruled := b.ports(c.ruled, c.consumer)
 	if c.handedOver {
-		b.add(RouteType, handedOverConfig(ruled))
+		b.add(resource.RouteType, handedOverConfig(ruled))
 	} else {
-		b.add(RouteType, egressConfig(use(b, handOverCallers{}), use(b, deniedRequests{}), ruled))
+		b.add(resource.RouteType, egressConfig(use(b, handOverCallers{}), use(b, deniedRequests{}), ruled))
 	}
 	return none{}
 }
@@ -43,24 +45,27 @@ func routePorts(host *routev3.VirtualHost, services []*snapshot.ServicePort, dir
 }
 
 // portsMatched returns the same as an action of a matcher.
-func portsMatched(services []*snapshot.ServicePort, direct bool) *onMatch {
+func portsMatched(services []*snapshot.ServicePort, direct bool) *conf.OnMatch {
 	if len(services) == 0 {
-		return routeList(portRoutes(direct))
+		return conf.RouteList(portRoutes(direct))
 	}
-	return &onMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: portMatcher(services, direct)}}
+	return &conf.OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: portMatcher(services, direct)}}
 }
 
-// portMatcher picks the routes of a port with HTTPRoutes by portHeader, and for all others those that they share.
+// portMatcher picks the routes of a port with HTTPRoutes by conf.PortHeader, and for all others those that they share.
 func portMatcher(services []*snapshot.ServicePort, direct bool) *xdsmatcherv3.Matcher {
-	ports := map[string]*onMatch{}
+	ports := map[string]*conf.OnMatch{}
 	for _, sp := range services {
-		ports[sp.SNI] = routeList(leaving(routesTo(sp), direct))
+		ports[sp.SNI] = conf.RouteList(leaving(routesTo(sp), direct))
 	}
 	return &xdsmatcherv3.Matcher{
 		MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: &xdsmatcherv3.Matcher_MatcherTree{
-			Input:    &xdscorev3.TypedExtensionConfig{Name: "port", TypedConfig: pack(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: portHeader})},
+			Input: &xdscorev3.TypedExtensionConfig{
+				Name:        "port",
+				TypedConfig: conf.Pack(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: conf.PortHeader}),
+			},
 			TreeType: &xdsmatcherv3.Matcher_MatcherTree_ExactMatchMap{ExactMatchMap: &xdsmatcherv3.Matcher_MatcherTree_MatchMap{Map: ports}},
 		}},
-		OnNoMatch: routeList(portRoutes(direct)),
+		OnNoMatch: conf.RouteList(portRoutes(direct)),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // assignmentResource returns a service port's endpoints for callers in one locality. An assignment without endpoints gives a resource, too: a cluster
@@ -15,7 +16,9 @@ import (
 //
 // The cluster is part of the locality: Envoy would merge two clusters in one zone, and their weights with them. It takes the place of the zone, because
 // Envoy counts calls by zones.
-func assignmentResource(sni, clusterVersion string, a route.Assignment, name func(model.ClusterName, route.Endpoint) string) *Resource {
+func assignmentResource(
+	sni, clusterVersion string, a route.Assignment, name func(model.ClusterName, route.Endpoint) string,
+) *resource.Resource {
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: sni}
 	for i, priority := range a.Priorities {
 		for _, g := range priority.Groups {
@@ -27,7 +30,7 @@ func assignmentResource(sni, clusterVersion string, a route.Assignment, name fun
 			})
 		}
 	}
-	return resource(sni, out, clusterVersion)
+	return resource.Encode(sni, out, clusterVersion)
 }
 
 // terminatedSuffix ends the sub-zone of gateways that terminate TLS. When a service's pods gain or lose their sidecars, a gateway keeps its address, and only
@@ -42,16 +45,16 @@ func subZone(g route.Group) string {
 }
 
 // siteEndpoints returns the endpoints of a cluster whose hosts are all in this site.
-func siteEndpoints(cluster *Resource, list []route.Endpoint) *Resource {
+func siteEndpoints(cluster *resource.Resource, list []route.Endpoint) *resource.Resource {
 	return siteAssignment(cluster, lbEndpoints(list))
 }
 
-func siteAssignment(cluster *Resource, list []*endpointv3.LbEndpoint) *Resource {
+func siteAssignment(cluster *resource.Resource, list []*endpointv3.LbEndpoint) *resource.Resource {
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: cluster.Name}
 	if len(list) > 0 {
 		out.Endpoints = []*endpointv3.LocalityLbEndpoints{{Locality: &corev3.Locality{}, LbEndpoints: list}}
 	}
-	return resource(cluster.Name, out, cluster.Version)
+	return resource.Encode(cluster.Name, out, cluster.Version)
 }
 
 func withHostnames(list []*endpointv3.LbEndpoint, g route.Group, name func(model.ClusterName, route.Endpoint) string) []*endpointv3.LbEndpoint {

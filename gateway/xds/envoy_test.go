@@ -17,8 +17,12 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
@@ -37,26 +41,23 @@ type federation struct {
 	inbound               [2]uint16
 	gate, http, tcp, open uint16
 	vip                   netip.AddrPort
-	envoys                map[string]*process
-	ports                 map[string]*OwnListeners
-	// traced tells that the Envoys are started to trace calls.
-	traced bool
-	// uncounted leaves out the counters of outcomes, as for Envoys of an older release.
-	uncounted bool
+	envoys                map[string]*envoytest.Envoy
+	// facts are those of all Envoys.
+	facts adapt.Facts
 }
 
 func startFederation(t *testing.T) *federation { return startFederationOf(t, model.BootstrapVersion) }
 
 // startFederationOf starts Envoys as proxies do whose cache is of the release that had the given version of the bootstrap.
 func startFederationOf(t *testing.T, bootstrap uint32, changes ...func(*federation)) *federation {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	f := &federation{
 		t: t, alpha: newAuthority(t, "alpha.acme"), beta: newAuthority(t, "beta.acme"), gamma: newAuthority(t, "gamma.acme"),
 		apps:    [2]*webApp{httpApp(t, "first"), httpApp(t, "second")},
 		inbound: [2]uint16{freePort(t), freePort(t)},
 		gate:    freePort(t), http: freePort(t), tcp: freePort(t), open: freePort(t),
 		vip:    netip.AddrPortFrom(freeVIP(t), 8080),
-		envoys: map[string]*process{}, ports: map[string]*OwnListeners{},
+		envoys: map[string]*envoytest.Envoy{},
 	}
 	f.describe(tcpApp(t))
 	f.configuredFor(bootstrap)
@@ -64,9 +65,9 @@ func startFederationOf(t *testing.T, bootstrap uint32, changes ...func(*federati
 		change(f)
 	}
 	for _, w := range f.far.Workloads {
-		f.start(binary, f.far, w.ID, f.beta, paymentsID)
+		f.start(f.far, w.ID, f.beta, paymentsID)
 	}
-	f.start(binary, f.site, "web", f.alpha, webID)
+	f.start(f.site, "web", f.alpha, webID)
 	return f
 }
 
@@ -109,21 +110,18 @@ func (f *federation) describe(tcpTarget string) {
 	seal(f.far)
 }
 
-func (f *federation) start(binary string, s *snapshot.Snapshot, id string, a *authority, uri string) {
+func (f *federation) start(s *snapshot.Snapshot, id string, a *authority, uri string) {
 	set := generate(f.t, s, id)
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(a.issue(f.t, uri)))
-	f.ports[id] = &OwnListeners{}
-	set[ListenerType] = f.ports[id].Of(set[ListenerType], f.started())
-	f.envoys[id] = startEnvoy(f.t, binary, id, set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(a.issue(f.t, uri)))
+	f.envoys[id] = startEnvoyWith(f.t, id, set, f.facts)
 }
 
 // push generates an Envoy's resources from its present snapshot and sends them. Its certificate stays.
 func (f *federation) push(s *snapshot.Snapshot, id string) {
 	f.t.Helper()
 	set := generate(f.t, seal(s), id)
-	held, _ := f.envoys[id].current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
-	set[ListenerType] = f.ports[id].Of(set[ListenerType], f.started())
+	held := f.envoys[id].Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	f.envoys[id].Set(set)
 }
 
@@ -164,7 +162,7 @@ func TestEnvoys(t *testing.T) {
 		if err != nil || !strings.Contains(a.body, "URI="+webID) || !strings.Contains(a.body, "host=payments ") {
 			t.Errorf("%+v, %v", a, err)
 		}
-		if a.header.Get(notReachedHeader) != "" || a.header.Get("Server") != "app" {
+		if a.header.Get(conf.NotReachedHeader) != "" || a.header.Get("Server") != "app" {
 			t.Errorf("headers: %v", a.header)
 		}
 	})
@@ -201,7 +199,7 @@ func TestEnvoys(t *testing.T) {
 
 // testDrainingCaller tells the caller's Envoy that its workload drains: clients must not be told to open a connection for each call.
 func testDrainingCaller(t *testing.T, f *federation, client *http.Client) {
-	admin := f.envoys["web"].admin
+	admin := f.envoys["web"].AdminHTTP
 	for _, order := range []string{"fail", "ok"} {
 		if a, err := call(admin, "POST", "http://admin/healthcheck/"+order, ""); err != nil || a.status != 200 {
 			t.Fatalf("%+v, %v", a, err)
@@ -233,7 +231,7 @@ func TestNewEnvoysTakeListenersOfBothReleases(t *testing.T) {
 		f.push(f.far, w.ID)
 	}
 	for name, envoy := range f.envoys {
-		eventually(t, name+" has the listeners of this release", envoy.waits)
+		eventually(t, name+" has the listeners of this release", envoy.Settled)
 	}
 	for range 50 {
 		if err := expect(client, "GET", f.url(), 200, "first")(); err != nil {
@@ -407,15 +405,7 @@ func testNotReached(t *testing.T, f *federation, client *http.Client) {
 	}
 	f.apps[1].Close()
 	eventually(t, "nobody left", expect(client, "POST", f.url(), 503, "connection"))
-	if a, err := call(client, "POST", f.url(), ""); err != nil || a.header.Get(notReachedHeader) != "" {
+	if a, err := call(client, "POST", f.url(), ""); err != nil || a.header.Get(conf.NotReachedHeader) != "" {
 		t.Errorf("the mesh's header leaves the mesh: %+v, %v", a, err)
 	}
-}
-
-// started returns how the federation's Envoys are started.
-func (f *federation) started() Started {
-	if f.uncounted {
-		return Started{Bootstrap: BootstrapWithOutcomes - 1}
-	}
-	return Started{Bootstrap: model.BootstrapVersion, Minor: minorOf(f.t, findEnvoy(f.t)), Traced: f.traced}
 }

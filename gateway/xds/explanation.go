@@ -8,6 +8,7 @@ import (
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -36,7 +37,7 @@ end`,
 		", and an authorization policy depends on how it is read: send it without dot segments, repeated slashes, parameters or needless escapes, and in the usual letter case",
 	model.ReasonAmbiguousRequest, "hanse: "+model.ReasonText(model.ReasonAmbiguousRequest)+", and an authorization policy denies one of its readings",
 	model.ReasonUnverifiableToken, "hanse: "+model.ReasonText(model.ReasonUnverifiableToken),
-	rbacFilter)
+	conf.RBACFilter)
 
 // explanation returns the filter with explainRejection if the guard can reject a request for one of its reasons.
 func explanation(g authz.Guard) []*corev3.TypedExtensionConfig {
@@ -44,5 +45,8 @@ func explanation(g authz.Guard) []*corev3.TypedExtensionConfig {
 		!slices.ContainsFunc(g.Providers, func(p authz.Provider) bool { return p.Keys == "" }) {
 		return nil
 	}
-	return []*corev3.TypedExtensionConfig{{Name: "hanse.explanation", TypedConfig: pack(&luav3.Lua{DefaultSourceCode: inlineString(explainRejection)})}}
+	return []*corev3.TypedExtensionConfig{{
+		Name:        "hanse.explanation",
+		TypedConfig: conf.Pack(&luav3.Lua{DefaultSourceCode: conf.InlineString(explainRejection)}),
+	}}
 }

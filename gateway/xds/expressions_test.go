@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // genExpression draws regular expressions of all constructs, most of them short enough for Envoy.
@@ -32,7 +33,7 @@ var genExpression = rapid.Custom(func(t *rapid.T) string {
 
 // Law: Envoy takes every regular expression that a route may have. One that it refuses would hold up all other routes.
 func TestLawEnvoyTakesValidExpressions(t *testing.T) {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	s := example()
 	web, valid, drawn := service(s, payments, 8080), 0, 0
 	web.Routed = true
@@ -51,8 +52,8 @@ func TestLawEnvoyTakesValidExpressions(t *testing.T) {
 	caller.Calls = caller.Calls[:1]
 	caller.Calls[0].Bind = loopback(freePort(t))
 	set := generate(t, seal(s), "web-1")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	startEnvoy(t, binary, "web", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+	startEnvoy(t, "web", set)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	eventually(t, "the routes to be taken", expect(client, "GET", "http://"+caller.Calls[0].Bind, 404, "no rule of a route"))
 	t.Logf("%d of %d drawn expressions are valid", valid, drawn)

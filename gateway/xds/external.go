@@ -21,6 +21,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
 
@@ -44,12 +46,12 @@ const clientScript = `function envoy_on_request(request)
   headers:replace(":authority", headers:get("` + serverHeader + `"))
   headers:replace(":scheme", "%s")
   headers:remove("` + serverHeader + `")
-  headers:remove("` + attemptHeader + `")
+  headers:remove("` + conf.AttemptHeader + `")
   headers:remove("x-envoy-expected-rq-timeout-ms")
   headers:remove("x-forwarded-proto")
 end
 function envoy_on_response(response)
-  response:headers():remove("` + notReachedHeader + `")
+  response:headers():remove("` + conf.NotReachedHeader + `")
 end`
 
 // denies reports whether a port is outside the federation, and the client must not reach it.
@@ -92,7 +94,7 @@ func (u externalUpstream) build(b *builder) bool {
 		c.Name = u.authorizer
 		askAgain(c)
 	}
-	b.add(ClusterType, resource(c.GetName(), c))
+	b.add(resource.ClusterType, resource.Encode(c.GetName(), c))
 	return true
 }
 
@@ -102,9 +104,10 @@ type systemTrust struct{}
 func (systemTrust) build(b *builder) bool {
 	roots := b.trusted().System
 	if roots != "" {
-		b.add(SecretType, resource(systemRoots, &tlsv3.Secret{Name: systemRoots, Type: &tlsv3.Secret_ValidationContext{
-			ValidationContext: &tlsv3.CertificateValidationContext{TrustedCa: inlineString(string(roots))},
-		}}))
+		b.add(resource.SecretType,
+			resource.Encode(systemRoots, &tlsv3.Secret{Name: systemRoots, Type: &tlsv3.Secret_ValidationContext{
+				ValidationContext: &tlsv3.CertificateValidationContext{TrustedCa: conf.InlineString(string(roots))},
+			}}))
 	}
 	return roots != ""
 }
@@ -121,7 +124,11 @@ func deadServers() *clusterv3.UpstreamConnectionOptions {
 func externalCluster(sp *snapshot.ServicePort, steps [][]policy.ExternalAddress, trust string) *clusterv3.Cluster {
 	c := remoteCluster(sp.SNI, externalFailures, externalConnectTimeout)
 	c.EdsClusterConfig, c.PerConnectionBufferLimitBytes = nil, u32(connectionBuffer)
-	c.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{Name: "envoy.clusters.dns", TypedConfig: pack(resolved())}}
+	c.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{
+		ClusterType: &clusterv3.Cluster_CustomClusterType{
+			Name: "envoy.clusters.dns", TypedConfig: conf.Pack(resolved()),
+		},
+	}
 	c.UpstreamConnectionOptions = deadServers()
 	if sp.Port.Protocol.IsHTTP() {
 		options := toApplication(sp.Port.Protocol)
@@ -161,11 +168,12 @@ func resolved() *dnsv3.DnsCluster {
 		DnsFailureRefreshRate: &dnsv3.DnsCluster_RefreshRate{BaseInterval: seconds(1), MaxInterval: seconds(5)},
 		DnsMinRefreshRate:     seconds(1),
 		DnsLookupFamily:       commondnsv3.DnsLookupFamily_ALL,
-		TypedDnsResolverConfig: &corev3.TypedExtensionConfig{Name: "envoy.network.dns_resolver.cares", TypedConfig: pack(&caresv3.CaresDnsResolverConfig{
-			FilterUnroutableFamilies: true,
-			DnsResolverOptions:       &corev3.DnsResolverOptions{NoDefaultSearchDomain: true},
-			QueryTimeoutSeconds:      wrapperspb.UInt64(lookupTimeout), QueryTries: u32(1),
-		})},
+		TypedDnsResolverConfig: &corev3.TypedExtensionConfig{Name: "envoy.network.dns_resolver.cares",
+			TypedConfig: conf.Pack(&caresv3.CaresDnsResolverConfig{
+				FilterUnroutableFamilies: true,
+				DnsResolverOptions:       &corev3.DnsResolverOptions{NoDefaultSearchDomain: true},
+				QueryTimeoutSeconds:      wrapperspb.UInt64(lookupTimeout), QueryTries: u32(1),
+			})},
 	}
 }
 
@@ -226,10 +234,12 @@ func asClient(s *policy.ExternalServiceSpec) []*hcmv3.HttpFilter {
 	}
 	// Only Lua may change Host, and it does not know the endpoint.
 	return []*hcmv3.HttpFilter{
-		repeatFilter(false), // A cluster's filters replace the router's.
-		httpFilter("envoy.filters.http.header_mutation", settingHeaders(setHeader(serverHeader, host))),
-		httpFilter("envoy.filters.http.lua", &luav3.Lua{DefaultSourceCode: inlineString(fmt.Sprintf(clientScript, scheme))}),
-		upstreamCodec(),
+		conf.RepeatFilter(false), // A cluster's filters replace the router's.
+		conf.HTTPFilter("envoy.filters.http.header_mutation", conf.SettingHeaders(conf.SetHeader(serverHeader, host))),
+		conf.HTTPFilter("envoy.filters.http.lua", &luav3.Lua{
+			DefaultSourceCode: conf.InlineString(fmt.Sprintf(clientScript, scheme)),
+		}),
+		conf.UpstreamCodec(),
 	}
 }
 
@@ -241,11 +251,11 @@ func externalPause() *corev3.BackoffStrategy {
 // unconnected tells HTTP callers why a service outside the federation was not reached: nobody else can see it from where they are.
 func unconnected(sp *snapshot.ServicePort) *hcmv3.LocalReplyConfig {
 	service := "hanse: external service " + sp.Service.String()
+	const reason = ": no connection to %UPSTREAM_HOST_NAME% at %UPSTREAM_HOST%: %UPSTREAM_TRANSPORT_FAILURE_REASON%\n"
+	failed := &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: conf.InlineString(service + reason)}
 	return &hcmv3.LocalReplyConfig{Mappers: []*hcmv3.ResponseMapper{
 		// Addresses that did not answer before are tried all the same, so there are none at all.
-		{Filter: responseFlags("UH"), Body: inlineString(service + ": no host name can be resolved\n")},
-		{Filter: responseFlags("UF"), BodyFormatOverride: &corev3.SubstitutionFormatString{Format: &corev3.SubstitutionFormatString_TextFormatSource{
-			TextFormatSource: inlineString(service + ": no connection to %UPSTREAM_HOST_NAME% at %UPSTREAM_HOST%: %UPSTREAM_TRANSPORT_FAILURE_REASON%\n"),
-		}}},
+		{Filter: conf.ResponseFlags("UH"), Body: conf.InlineString(service + ": no host name can be resolved\n")},
+		{Filter: conf.ResponseFlags("UF"), BodyFormatOverride: &corev3.SubstitutionFormatString{Format: failed}},
 	}}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // externalMatches lists the ports of the external services whose spec.match applies to a namespace's pods.
@@ -28,7 +30,7 @@ func (m externalMatches) build(b *builder) (out []*snapshot.ServicePort) {
 }
 
 // entryFor adds the resources for a destination of a workload, and returns its entry.
-func (b *builder) entryFor(w *snapshot.Workload, d destination) DirectoryEntry {
+func (b *builder) entryFor(w *snapshot.Workload, d destination) resource.DirectoryEntry {
 	if d.pod && len(use(b, externalMatches{w.Namespace})) > 0 && use(b, addressInput{true, capture.Key(d.to.Addr())}) == nil {
 		return use(b, matchedDestination{d, w.Namespace, w.ServiceAccount})
 	}
@@ -41,7 +43,7 @@ type matchedDestination struct {
 	namespace, account string
 }
 
-func (d matchedDestination) build(b *builder) DirectoryEntry {
+func (d matchedDestination) build(b *builder) resource.DirectoryEntry {
 	ports := d.covering(b)
 	if len(ports) == 0 {
 		return d.forwarded(b)
@@ -82,13 +84,14 @@ func (d matchedDestination) deniedAmong(b *builder, ports []*snapshot.ServicePor
 }
 
 // byServerName adds a listener that picks the service by SNI. Other connections pass through; those whose server speaks first, after a second.
-func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePort) DirectoryEntry {
+func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePort) resource.DirectoryEntry {
 	name := ListenerFor(d.to)
 	l := &listenerv3.Listener{
 		Name: name, Address: d.at().proto(), BindToPort: wrapperspb.Bool(false), StatPrefix: listenerStat(d.to),
-		TrafficDirection: corev3.TrafficDirection_OUTBOUND, DrainType: listenerv3.Listener_MODIFY_ONLY, PerConnectionBufferLimitBytes: u32(sendBuffer),
-		ListenerFilters:        []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.listener.tls_inspector", &tlsinspectorv3.TlsInspector{})},
-		ListenerFiltersTimeout: seconds(1), ContinueOnListenerFiltersTimeout: true,
+		TrafficDirection: corev3.TrafficDirection_OUTBOUND, DrainType: listenerv3.Listener_MODIFY_ONLY,
+		PerConnectionBufferLimitBytes: u32(conf.SendBuffer),
+		ListenerFilters:               []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.listener.tls_inspector", &tlsinspectorv3.TlsInspector{})},
+		ListenerFiltersTimeout:        seconds(1), ContinueOnListenerFiltersTimeout: true,
 		FilterChains: []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{tcpProxyFilter(once(tcpProxyConfig(passStat, use(b, unmatchedCluster{}))))}}},
 	}
 	taken := map[string]bool{}
@@ -96,7 +99,11 @@ func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePo
 		var filters []*listenerv3.Filter
 		if !d.denies(sp) && b.offer(sp, d.client) {
 			b.offerBackends(sp, d.client)
-			filters = append(filters, tcpProxyFilter(once(divided(sessionsTo(tcpProxyConfig(egressPrefix+statName(sp.ServerName()), sp.SNI), sp), sp))))
+			filters = append(filters,
+				tcpProxyFilter(
+					once(divided(sessionsTo(tcpProxyConfig(resource.OutboundStat+statName(sp.ServerName()), sp.SNI),
+						sp), sp)),
+				))
 		}
 		// A chain for each host, so that a change of the list closes only the connections of a removed one.
 		for _, host := range sp.External.Spec.Match.Hosts {
@@ -106,8 +113,8 @@ func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePo
 			taken[host] = true
 		}
 	}
-	b.add(ListenerType, resource(name, l))
-	return DirectoryEntry{Address: d.to, Listener: true}
+	b.add(resource.ListenerType, resource.Encode(name, l))
+	return resource.DirectoryEntry{Address: d.to, Listener: true}
 }
 
 // unmatchedCluster is the cluster for connections whose server name belongs to no service. It returns its name.
@@ -115,6 +122,6 @@ type unmatchedCluster struct{}
 
 func (unmatchedCluster) build(b *builder) string {
 	const name = "unmatched"
-	b.add(ClusterType, resource(name, DirectoryEntry{}.hostCluster(name)))
+	b.add(resource.ClusterType, resource.Encode(name, hostCluster(resource.DirectoryEntry{}, name)))
 	return name
 }

@@ -33,7 +33,10 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // externalGoldens is a workload that calls services outside the federation.
@@ -66,7 +69,7 @@ func drawExternal(t *rapid.T) *policy.ExternalService {
 
 // checkKeptOut verifies that a target has no way to a service outside the federation that it may not call, and no way at all without the roots to
 // verify who answers.
-func checkKeptOut(t failer, s *snapshot.Snapshot, r Resources) {
+func checkKeptOut(t failer, s *snapshot.Snapshot, r resource.Set) {
 	t.Helper()
 	if s.Workloads[0].Gateway != nil {
 		// Its clusters are this site's workloads, whatever their names.
@@ -74,9 +77,11 @@ func checkKeptOut(t failer, s *snapshot.Snapshot, r Resources) {
 	}
 	for _, sp := range s.Services {
 		unverified := sp.External != nil && sp.External.Spec.TLS != nil && string(s.Trust.System) == ""
-		if sp.External != nil && (sp.External.Spec.From[0].Clusters[0] != "alpha" || unverified) && slices.ContainsFunc(r[ClusterType], func(c *Resource) bool {
-			return strings.HasPrefix(c.Name, sp.SNI) || strings.HasPrefix(c.Name, AuthorizerPrefix+sp.Service.String())
-		}) {
+		if sp.External != nil && (sp.External.Spec.From[0].Clusters[0] != "alpha" || unverified) &&
+			slices.ContainsFunc(r[resource.ClusterType], func(c *resource.Resource) bool {
+				return strings.HasPrefix(c.Name, sp.SNI) ||
+					strings.HasPrefix(c.Name, resource.AuthorizerPrefix+sp.Service.String())
+			}) {
 			t.Fatalf("there is a way to %s for %+v", sp.SNI, sp.External.Spec.From)
 		}
 	}
@@ -86,16 +91,16 @@ func checkKeptOut(t failer, s *snapshot.Snapshot, r Resources) {
 type abroad struct {
 	in      snapshot.Inputs
 	names   *nameServer
-	caller  *process
+	caller  *envoytest.Envoy
 	client  *http.Client
-	secrets []*Resource
+	secrets []*resource.Resource
 	// literal has IP addresses that stand in the place of host names: documents cannot name a server on loopback.
 	literal map[string]string
 	public  *authority
 }
 
 func startAbroad(t *testing.T) *abroad {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha := newAuthority(t, "alpha.acme")
 	a := &abroad{names: serveNames(t), client: &http.Client{Transport: &http.Transport{}}, public: newAuthority(t, "public")}
 	t.Cleanup(a.client.CloseIdleConnections)
@@ -104,17 +109,17 @@ func startAbroad(t *testing.T) *abroad {
 		Members:   map[model.ClusterName]model.Cluster{"alpha": {Name: "alpha", Incarnation: 1, TrustDomain: "alpha.acme", ExportNamespaces: []string{"*"}}},
 		Workloads: []model.Workload{{ID: "web", Namespace: "shop", ServiceAccount: "web", Locality: here, Address: "127.0.0.1", InboundPort: freePort(t), Bootstrap: model.BootstrapVersion}},
 	}
-	a.secrets = []*Resource{NewDefaultSecret(alpha.issue(t, webID))}
-	a.caller = startEnvoy(t, binary, "web", a.set(t))
+	a.secrets = []*resource.Resource{NewDefaultSecret(alpha.issue(t, webID))}
+	a.caller = startEnvoy(t, "web", a.set(t))
 	return a
 }
 
 // set returns the caller's resources, which resolve names at the test's name server.
-func (a *abroad) set(t *testing.T) Resources {
+func (a *abroad) set(t *testing.T) resource.Set {
 	t.Helper()
 	set := generate(t, snapshot.Build(a.in), "web")
-	set[SecretType] = append(set[SecretType], a.secrets...)
-	for i, r := range set[ClusterType] {
+	set[resource.SecretType] = append(set[resource.SecretType], a.secrets...)
+	for i, r := range set[resource.ClusterType] {
 		var c clusterv3.Cluster
 		if err := r.Body.UnmarshalTo(&c); err != nil {
 			t.Fatal(err)
@@ -122,10 +127,11 @@ func (a *abroad) set(t *testing.T) Resources {
 		if c.GetClusterType() == nil {
 			continue
 		}
-		rewrite(c.GetClusterType().GetTypedConfig(), &dnsv3.DnsCluster{}, func(d *dnsv3.DnsCluster) {
-			rewrite(d.GetTypedDnsResolverConfig().GetTypedConfig(), &caresv3.CaresDnsResolverConfig{}, func(c *caresv3.CaresDnsResolverConfig) {
-				c.Resolvers = []*corev3.Address{address{host: "127.0.0.1", port: a.names.port()}.proto()}
-			})
+		conf.Rewrite(c.GetClusterType().GetTypedConfig(), &dnsv3.DnsCluster{}, func(d *dnsv3.DnsCluster) {
+			conf.Rewrite(d.GetTypedDnsResolverConfig().GetTypedConfig(), &caresv3.CaresDnsResolverConfig{},
+				func(c *caresv3.CaresDnsResolverConfig) {
+					c.Resolvers = []*corev3.Address{address{host: "127.0.0.1", port: a.names.port()}.proto()}
+				})
 		})
 		for _, group := range c.GetLoadAssignment().GetEndpoints() {
 			for _, e := range group.GetLbEndpoints() {
@@ -133,8 +139,8 @@ func (a *abroad) set(t *testing.T) Resources {
 				at.Address = cmp.Or(a.literal[at.GetAddress()], at.GetAddress())
 			}
 		}
-		set[ClusterType] = slices.Clone(set[ClusterType])
-		set[ClusterType][i] = resource(r.Name, proto.Message(&c))
+		set[resource.ClusterType] = slices.Clone(set[resource.ClusterType])
+		set[resource.ClusterType][i] = resource.Encode(r.Name, proto.Message(&c))
 	}
 	return set
 }
@@ -160,7 +166,7 @@ func (a *abroad) calls(t *testing.T, service, protocol, lines string) string {
 		at, w.Upstreams = len(w.Upstreams), append(w.Upstreams, model.Upstream{Service: key, Bind: loopback(freePort(t))})
 	}
 	a.caller.Set(a.set(t))
-	eventually(t, service+" is configured", a.caller.waits)
+	eventually(t, service+" is configured", a.caller.Settled)
 	return w.Upstreams[at].Bind
 }
 
@@ -203,7 +209,7 @@ func unusualRoots(t *testing.T) string {
 
 // tellHeaders answers with what it was asked by.
 var tellHeaders = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set(notReachedHeader, "true")
+	w.Header().Set(conf.NotReachedHeader, "true")
 	name := "none"
 	if r.TLS != nil {
 		name = r.TLS.ServerName
@@ -466,7 +472,7 @@ func testChangedCluster(t *testing.T, a *abroad) {
 		}}}
 		a.in.Policies = &next
 		a.caller.Set(a.set(t))
-		for a.caller.waits() != nil {
+		for a.caller.Settled() != nil {
 			all++
 			if err := expect(a.client, "GET", url, 200, "found")(); err != nil {
 				failed++
@@ -511,7 +517,7 @@ func TestSilentNameServers(t *testing.T) {
 		silent := a.calls(t, fmt.Sprint("silent-", i), "http", fmt.Sprintf("steps: [{addresses: [silent-%d.example.com]}]", i))
 		eventually(t, "a clear error", expect(a.client, "GET", "http://"+silent+"/", 503, "no host name can be resolved"))
 	}
-	_ = a.caller.run.Kill()
-	a.caller = startEnvoy(t, findEnvoy(t), "web", a.set(t))
+	_ = a.caller.Kill()
+	a.caller = startEnvoy(t, "web", a.set(t))
 	eventually(t, "a session", func() error { return echo(db) })
 }

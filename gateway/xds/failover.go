@@ -14,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 const (
@@ -33,9 +34,6 @@ const (
 	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. A GET's retry needs a
 	// handshake with another region, so the sum exceeds connectTimeout only by the time that the slots take to fill.
 	distantSilence = 650 * time.Millisecond
-	// sendBuffer limits the unsent bytes that an Envoy, and its kernel, each hold for a connection to another machine. A ping waits behind them: at 2
-	// Mbit/s for half a second.
-	sendBuffer = 64 << 10
 	// Health checks: two that fail in a row are noticed within 2.75 s. checkTimeout leaves time for an answer that is lost once and sent again at a
 	// round trip of 300 ms.
 	checkInterval = 500 * time.Millisecond
@@ -120,7 +118,7 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	if k.onlySlots(sp) {
 		c.OutlierDetection.BaseEjectionTime = duration(slotEjection)
 	}
-	c.UpstreamBindConfig = &corev3.BindConfig{SocketOptions: []*corev3.SocketOption{unsentLimit(sendBuffer)}}
+	c.UpstreamBindConfig = &corev3.BindConfig{SocketOptions: []*corev3.SocketOption{conf.UnsentLimit(conf.SendBuffer)}}
 	if sp.Plain && sp.Port.Protocol != model.ProtocolUDP {
 		beside(c, sp, k)
 		return
@@ -162,7 +160,7 @@ func (k kinds) limited(sp *snapshot.ServicePort, options *corev3.Http2ProtocolOp
 }
 
 func pinged(timeout time.Duration) *corev3.Http2ProtocolOptions {
-	options := http2(downloadWindow)
+	options := http2(conf.DownloadWindow)
 	options.ConnectionKeepalive = &corev3.KeepaliveSettings{Interval: duration(pingInterval), Timeout: duration(timeout)}
 	return options
 }
@@ -177,7 +175,7 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	options.CommonHttpProtocolOptions.MaxRequestsPerConnection = u32(requestsPerConnection)
 	switch {
 	case sp.Port.Protocol != model.ProtocolHTTP:
-		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(sp, http2(downloadWindow)))
+		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(sp, http2(conf.DownloadWindow)))
 		if k.check != "" {
 			checked(c, sp.ServerName(), k.check)
 		}
@@ -220,21 +218,7 @@ func sessions(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 // long. An application that pauses does the second, so this is for connections to other Envoys alone: those always read.
 func userTimeout(d time.Duration) *corev3.SocketOption {
 	const tcpUserTimeout = 18
-	return tcpOption("TCP_USER_TIMEOUT", tcpUserTimeout, d.Milliseconds())
-}
-
-// unsentLimit returns the socket option that limits the unsent bytes in the kernel's buffer.
-func unsentLimit(bytes int64) *corev3.SocketOption {
-	const tcpNotsentLowat = 25
-	return tcpOption("TCP_NOTSENT_LOWAT", tcpNotsentLowat, bytes)
-}
-
-func tcpOption(description string, name, value int64) *corev3.SocketOption {
-	const tcp = 6
-	return &corev3.SocketOption{
-		Description: description, Level: tcp, Name: name, State: corev3.SocketOption_STATE_PREBIND,
-		Value: &corev3.SocketOption_IntValue{IntValue: value},
-	}
+	return conf.TCPOption("TCP_USER_TIMEOUT", tcpUserTimeout, d.Milliseconds())
 }
 
 // checkedAs returns a function that gives the endpoints of a service port the server names of their health checks; an empty name means no check.

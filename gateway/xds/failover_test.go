@@ -87,7 +87,7 @@ func testNewExporter(t *testing.T, f *federation) {
 		if f.stat("web", updated) == before {
 			return errors.New("not there")
 		}
-		return f.envoys["web"].waits()
+		return f.envoys["web"].Settled()
 	})
 	eventually(t, "new session", func() error { return echo(loopback(f.tcp)) })
 	talk(t, open, said)
@@ -104,9 +104,11 @@ func testFrozen(t *testing.T, f *federation, client *http.Client) {
 	f.well("web", 2, gate, second)
 	eventually(t, "call through the gateway", expect(client, "GET", f.url(), 200, "first"))
 	// Until the cluster with health checks is warm, a session would get the one without.
-	eventually(t, "the new cluster", expect(f.envoys["web"].admin, "GET", "http://admin/stats?filter=cluster_manager.warming_clusters", 200, ": 0"))
+	eventually(t, "the new cluster",
+		expect(f.envoys["web"].AdminHTTP, "GET", "http://admin/stats?filter=cluster_manager.warming_clusters", 200,
+			": 0"))
 	_, open := session(t, loopback(f.tcp))
-	thaw := f.envoys["gate"].freeze(t)
+	thaw := freeze(t, f.envoys["gate"])
 	for range 200 {
 		if err := expect(client, "GET", f.url(), 200, "")(); err != nil {
 			t.Fatalf("a call while the gateway is frozen: %v", err)
@@ -125,7 +127,7 @@ func testFrozen(t *testing.T, f *federation, client *http.Client) {
 func testUnready(t *testing.T, f *federation, client *http.Client) {
 	set := func(id, value string) {
 		t.Helper()
-		a, err := call(f.envoys[id].admin, "POST", "http://admin/runtime_modify?"+UnreadyKey+"="+value, "")
+		a, err := call(f.envoys[id].AdminHTTP, "POST", "http://admin/runtime_modify?"+UnreadyKey+"="+value, "")
 		if err != nil || a.status != 200 {
 			t.Fatalf("%s is told %s: %+v, %v", id, value, a, err)
 		}
@@ -180,7 +182,7 @@ func testFrozenWorkload(t *testing.T, f *federation) {
 		p.Endpoints = append(p.Endpoints, endpoint("127.0.0.1", f.inbound[1]))
 	}
 	f.push(f.far, "gate")
-	f.envoys["server-1"].freeze(t)
+	freeze(t, f.envoys["server-1"])
 	passed := f.stat("web", "cluster.p_5432_payments_shop.health_check.success")
 	eventually(t, "six more checks pass", func() error {
 		if n := f.stat("web", "cluster.p_5432_payments_shop.health_check.success") - passed; n < 6 {
@@ -212,7 +214,7 @@ func testFrozenWorkload(t *testing.T, f *federation) {
 // stat reads one of an Envoy's statistics.
 func (f *federation) stat(id, name string) int {
 	f.t.Helper()
-	a, err := call(f.envoys[id].admin, "GET", "http://admin/stats?filter=^"+name+"$", "")
+	a, err := call(f.envoys[id].AdminHTTP, "GET", "http://admin/stats?filter=^"+name+"$", "")
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -228,7 +230,7 @@ func (f *federation) stat(id, name string) int {
 func (f *federation) well(id string, clusters int, endpoints ...route.Endpoint) {
 	f.t.Helper()
 	eventually(f.t, id+" finds its endpoints well", func() error {
-		a, err := call(f.envoys[id].admin, "GET", "http://admin/clusters", "")
+		a, err := call(f.envoys[id].AdminHTTP, "GET", "http://admin/clusters", "")
 		for _, e := range endpoints {
 			at := address{host: e.Address, port: e.Port}.String()
 			if n := strings.Count(a.body, "::"+at+"::health_flags::healthy"); err == nil && n != clusters {

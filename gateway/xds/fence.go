@@ -16,6 +16,7 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // fence is the part of a filter chain that enforces a snapshot.Fence.
@@ -46,7 +47,8 @@ func (b *builder) fence(p guardedPort) fence {
 	if f.closed && p.routes != nil {
 		// Connections that are older than the policy have no key, but they follow the routes.
 		for _, r := range p.routes.VirtualHosts[0].Routes {
-			r.Action = answered(nil, 503, "hanse: the workload is not active and ready: see FailoverPolicy "+p.access.Fence.Policy+"\n").Action
+			r.Action = conf.DirectResponse(nil, 503,
+				"hanse: the workload is not active and ready: see FailoverPolicy "+p.access.Fence.Policy+"\n").Action
 		}
 	}
 	return f
@@ -76,20 +78,21 @@ func (f fence) around(filters []*listenerv3.Filter) []*listenerv3.Filter {
 	closed := runtimeSet(f.key, 0)
 	if f.checked {
 		// A new Envoy stays closed until its proxy has a result.
-		closed = anyOf(closed, runtimeSet(UnreadyKey, 100))
+		closed = conf.AnyOf(closed, runtimeSet(UnreadyKey, 100))
 	}
-	return slices.Insert(filters, 0, networkFilter("envoy.filters.network.rbac", &networkrbacv3.RBAC{
+	return slices.Insert(filters, 0, conf.NetworkFilter("envoy.filters.network.rbac", &networkrbacv3.RBAC{
 		StatPrefix: "fence", EnforcementType: networkrbacv3.RBAC_CONTINUOUS,
-		Matcher: firstOf([]*fieldRule{decision(closed, "fenced", rbacv3.RBAC_DENY)}, rbacAction(admitted, rbacv3.RBAC_ALLOW)),
+		Matcher: conf.FirstOf([]*conf.FieldRule{decision(closed, "fenced", rbacv3.RBAC_DENY)},
+			rbacAction(admitted, rbacv3.RBAC_ALLOW)),
 	}))
 }
 
 // runtimeSet matches while a runtime key is 100. unset is its default.
-func runtimeSet(key string, unset uint32) *predicate {
+func runtimeSet(key string, unset uint32) *conf.Predicate {
 	p := always()
 	p.GetSinglePredicate().Matcher = &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: &xdscorev3.TypedExtensionConfig{
 		Name: "envoy.matching.matchers.runtime_fraction",
-		TypedConfig: pack(&runtimefractionv3.RuntimeFraction{
+		TypedConfig: conf.Pack(&runtimefractionv3.RuntimeFraction{
 			RuntimeFraction: &corev3.RuntimeFractionalPercent{RuntimeKey: key, DefaultValue: &typev3.FractionalPercent{Numerator: unset}},
 		}),
 	}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestEveryServerOfASingleWriterHasAFence(t *testing.T) {
@@ -34,12 +35,12 @@ func TestEveryServerOfASingleWriterHasAFence(t *testing.T) {
 		g.Update(snapshot.Build(in))
 		set := g.Configuration(c.server).Layers.Merged()
 		keys, chains := 0, 0
-		for _, closed := range set.Observed().Fences {
+		for _, closed := range ReadObserved(set).Fences {
 			if closed == c.closed {
 				keys++
 			}
 		}
-		for _, r := range set[ListenerType] {
+		for _, r := range set[resource.ListenerType] {
 			var l listenerv3.Listener
 			if err := r.Body.UnmarshalTo(&l); err != nil {
 				t.Fatal(err)

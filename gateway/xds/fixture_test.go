@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 var (
@@ -142,7 +143,7 @@ func namespaceExample() *snapshot.Snapshot {
 }
 
 // generate returns what an Envoy of this release gets.
-func generate(t *testing.T, s *snapshot.Snapshot, id string) Resources {
+func generate(t *testing.T, s *snapshot.Snapshot, id string) resource.Set {
 	t.Helper()
 	if w := workload(s, id); w != nil {
 		w.Bootstrap = model.BootstrapVersion

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -20,7 +21,8 @@ func (b *builder) foreignTrust(domain string) (string, bool) {
 	if !slices.Contains(use(b, foreignDomains{}), domain) {
 		return "", false
 	}
-	return b.trust(fmt.Sprintf("%s|%s|%d", TrustSecret, domain, b.withdrawn(snapshot.RootOf(domain))), b.knownOf([]string{domain}))
+	return b.trust(fmt.Sprintf("%s|%s|%d", resource.TrustSecret, domain, b.withdrawn(snapshot.RootOf(domain))),
+		b.knownOf([]string{domain}))
 }
 
 // withoutDenied removes the foreign trust domains from which a guard admits no session. Their CA could otherwise pass the handshake with a second URI, see trustOf.

@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -120,9 +121,10 @@ func TestAGatewaysHealthChecksTrustOnlyItsOwnDomain(t *testing.T) {
 		cluster clusterv3.Cluster
 		context tlsv3.UpstreamTlsContext
 	)
-	suite.Must(t, find(set[ClusterType], s.Passthrough[0].SNI).Body.UnmarshalTo(&cluster))
+	suite.Must(t, find(set[resource.ClusterType], s.Passthrough[0].SNI).Body.UnmarshalTo(&cluster))
 	suite.Must(t, cluster.GetTransportSocketMatches()[0].GetTransportSocket().GetTypedConfig().UnmarshalTo(&context))
-	roots := string(find(set[SecretType], context.GetCommonTlsContext().GetValidationContextSdsSecretConfig().GetName()).Body.GetValue())
+	roots := string(find(set[resource.SecretType],
+		context.GetCommonTlsContext().GetValidationContextSdsSecretConfig().GetName()).Body.GetValue())
 	if !strings.Contains(roots, "alpha.acme") || strings.Contains(roots, "beta.acme") {
 		t.Errorf("the checks of a gateway in alpha trust %q", roots)
 	}

@@ -11,15 +11,13 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
-	// gatewayConnections is the limit of connections for one SNI at a gateway, so that one service can not use up all of it.
-	gatewayConnections = 20000
 	// gatewayRefusal is the delay before a connection over the limit is closed, so that the client does not try again at once.
 	gatewayRefusal = 100 * time.Millisecond
-	// probeStat names the filter chain of probes and health checks in statistics.
-	probeStat = "probe"
 )
 
 // eastWest adds the resources of an east-west gateway.
@@ -61,15 +59,16 @@ func (l gatewayListener) build(b *builder) none {
 			chains = append(chains, t.chain(sni))
 		}
 	}
-	b.add(ListenerType, l.bootstrap1.listener(resource(GatewayListener, l.envoy(chains))))
+	b.add(resource.ListenerType, l.bootstrap1.listener(resource.Encode(resource.GatewayListener, l.envoy(chains))))
 	return none{}
 }
 
 // envoy returns the listener with its chains. A relay's holds little data, because new connections' handshakes wait behind that in a tunnel.
 func (l gatewayListener) envoy(chains []*listenerv3.FilterChain) *listenerv3.Listener {
-	out := tlsListener(GatewayListener, l.at, chains)
+	out := tlsListener(resource.GatewayListener, l.at, chains)
 	if l.relay {
-		out.PerConnectionBufferLimitBytes, out.SocketOptions = u32(sendBuffer), append(out.SocketOptions, unsentLimit(sendBuffer/4))
+		out.PerConnectionBufferLimitBytes = u32(conf.SendBuffer)
+		out.SocketOptions = append(out.SocketOptions, conf.UnsentLimit(conf.SendBuffer/4))
 	}
 	return out
 }
@@ -84,29 +83,29 @@ func (u passthroughUpstream) build(b *builder) uint32 {
 	p := use(b, passthroughInput{u.sni})
 	slots := gatewaySlots(p, u.bootstrap)
 	cluster := b.passthroughCluster(p, slots > 0)
-	b.add(ClusterType, cluster)
+	b.add(resource.ClusterType, cluster)
 	workloads := lbEndpoints(p.Endpoints)
 	if slots > 0 {
 		assignSlots(workloads, slots)
 	}
-	b.add(EndpointType, siteAssignment(cluster, workloads))
+	b.add(resource.EndpointType, siteAssignment(cluster, workloads))
 	return slots
 }
 
 func passthroughChain(sni string) *listenerv3.FilterChain {
 	chain := tlsChain(sni)
-	stat := passthroughPrefix + statName(sni)
+	stat := resource.PassthroughStat + statName(sni)
 	chain.Filters = []*listenerv3.Filter{connectionLimit(stat), tcpProxy(stat, sni)}
 	return chain
 }
 
 // probeChain returns the filter chain that answers health checks and probes with "ok", if the client proves an identity of a trusted domain.
 func probeChain(sni, trust string) *listenerv3.FilterChain {
-	m := httpManager(probeStat)
-	m.RouteSpecifier = inlineRoutes(&routev3.RouteConfiguration{
+	m := httpManager(resource.ProbeStat)
+	m.RouteSpecifier = conf.InlineRoutes(&routev3.RouteConfiguration{
 		Name: "probe",
 		VirtualHosts: []*routev3.VirtualHost{{Name: "probe", Domains: []string{"*"}, Routes: []*routev3.Route{{
-			Match: anyPath(),
+			Match: conf.AnyPath(),
 			Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{
 				Status: 200,
 				Body:   &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: "ok\n"}},
@@ -115,14 +114,14 @@ func probeChain(sni, trust string) *listenerv3.FilterChain {
 	})
 	chain := tlsChain(sni)
 	chain.TransportSocket = serverTLS(trust, "h2", "http/1.1")
-	chain.Filters = []*listenerv3.Filter{connectionLimit(probeStat), managerFilter(m)}
+	chain.Filters = []*listenerv3.Filter{connectionLimit(resource.ProbeStat), conf.ManagerFilter(m)}
 	return chain
 }
 
 func connectionLimit(stat string) *listenerv3.Filter {
-	return networkFilter("envoy.filters.network.connection_limit", &connectionlimitv3.ConnectionLimit{
+	return conf.NetworkFilter("envoy.filters.network.connection_limit", &connectionlimitv3.ConnectionLimit{
 		StatPrefix:     stat,
-		MaxConnections: wrapperspb.UInt64(gatewayConnections),
+		MaxConnections: wrapperspb.UInt64(conf.GatewayConnections),
 		Delay:          duration(gatewayRefusal),
 	})
 }

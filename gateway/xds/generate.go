@@ -5,6 +5,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // Generator keeps the configurations of a site's Envoys up to date. A new snapshot costs what has changed in it. The zero value needs Update first. A Generator
@@ -46,7 +47,7 @@ func (g *Generator) Configuration(workload string) Configuration {
 	sum := c.layers[0].sum
 	for i, l := range c.layers {
 		if i > 0 {
-			sum = sum.plus(l.resources.sum(c.Layers))
+			sum = sum.Plus(l.resources.Sum(c.Layers))
 		}
 		c.Layers = append(c.Layers, l.resources)
 	}
@@ -65,7 +66,7 @@ func (g *Generator) Release(workload string) {
 // Configuration is the complete set of resources of an Envoy, apart from the secret "default", its own certificate, which its proxy adds.
 type Configuration struct {
 	// Layers is nil for a workload that the snapshot does not know. That is not an empty set: its Envoy should keep what it has.
-	Layers Layers
+	Layers resource.Layers
 	// Digest is the Resources.Digest of the set.
 	Digest string
 
@@ -90,7 +91,7 @@ func (c Configuration) Problems() (out []Problem) {
 }
 
 // Generate returns the Configuration of one workload as a single layer, with its problems. The same snapshot and target give the same bytes.
-func Generate(s *snapshot.Snapshot, t Target) (Resources, []Problem) {
+func Generate(s *snapshot.Snapshot, t Target) (resource.Set, []Problem) {
 	var g Generator
 	g.Update(s)
 	c := g.Configuration(t.Workload)
@@ -109,7 +110,7 @@ type builder struct {
 	listeners, reserved map[address]string
 }
 
-func (b *builder) add(typeURL string, r *Resource) {
+func (b *builder) add(typeURL string, r *resource.Resource) {
 	b.resources = append(b.resources, typed{typeURL, r})
 }
 

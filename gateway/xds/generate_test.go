@@ -10,11 +10,12 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
 // text shows a set as JSON, by the last part of the type's name.
-func text(t *testing.T, r Resources, problems []Problem) []byte {
+func text(t *testing.T, r resource.Set, problems []Problem) []byte {
 	t.Helper()
 	all := map[string]any{}
 	for typeURL, list := range r {
@@ -97,7 +98,8 @@ func TestSetsAreOfTheirTargetOnly(t *testing.T) {
 		"payments-1": {3, 1}, "web-1": {2, 2}, "open-1": {3, 3}, "gateway-1": {1, 1},
 	} {
 		r := generate(t, s, id)
-		if c, l := len(r[ClusterType]), len(r[ListenerType]); c != want.clusters || l != want.listeners {
+		c, l := len(r[resource.ClusterType]), len(r[resource.ListenerType])
+		if c != want.clusters || l != want.listeners {
 			t.Errorf("%s: %d clusters and %d listeners, want %+v", id, c, l, want)
 		}
 	}

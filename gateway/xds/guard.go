@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // enforcer is the kind of Envoy that enforces a port's policies.
@@ -64,7 +65,7 @@ func (b *builder) guard(p guardedPort, c client) chainGuard {
 	a, old := p.access, c.bootstrap1 && p.at != atPod
 	g := chainGuard{http: p.routes != nil, filters: filtersFor(a, old), closing: a.Closing(), fence: b.fence(p)}
 	b.offerAuthorizers(a, c)
-	var distrusted []*fieldRule
+	var distrusted []*conf.FieldRule
 	switch {
 	case p.at == atIngress:
 		g.open = true // See bySource for TCP.
@@ -95,22 +96,25 @@ func (b *builder) guard(p guardedPort, c client) chainGuard {
 }
 
 // guardRoutes configures the policy filters. The routes below the level that holds a rate limit share its buckets.
-func (p guardedPort) guardRoutes(distrusted []*fieldRule) {
+func (p guardedPort) guardRoutes(distrusted []*conf.FieldRule) {
 	a, c := p.access, p.routes
 	if p.at == atIngress && a.Open() && a.Trial == nil && a.Limits.None() && !p.rerouted {
 		return
 	}
-	rbac := pack(permit(p.callers, a, distrusted))
+	rbac := conf.Pack(permit(p.callers, a, distrusted))
 	before, after, removed, name := &c.TypedPerFilterConfig, &c.TypedPerFilterConfig, &c.RequestHeadersToRemove, p.sni
 	if p.at == atIngress {
 		// Policies and authorizers that read the address headers come before the router, which sets them otherwise.
-		address := &corev3.TypedExtensionConfig{Name: "hanse.client_address", TypedConfig: pack(settingHeaders(addressHeaders()...))}
-		*before = chained(map[string]*anypb.Any{rbacFilter: rbac}, chainFilter, []*corev3.TypedExtensionConfig{address})
+		address := &corev3.TypedExtensionConfig{
+			Name: "hanse.client_address", TypedConfig: conf.Pack(conf.SettingHeaders(addressHeaders()...)),
+		}
+		*before = conf.Chained(map[string]*anypb.Any{conf.RBACFilter: rbac}, conf.ChainFilter,
+			[]*corev3.TypedExtensionConfig{address})
 	} else {
 		host := c.VirtualHosts[0]
 		before, after, removed, name = &host.TypedPerFilterConfig, &host.TypedPerFilterConfig, &host.RequestHeadersToRemove, c.GetName()
 		for _, r := range host.Routes {
-			r.TypedPerFilterConfig = map[string]*anypb.Any{rbacFilter: rbac}
+			r.TypedPerFilterConfig = map[string]*anypb.Any{conf.RBACFilter: rbac}
 		}
 		if p.at != atGateway {
 			after = &host.Routes[len(host.Routes)-1].TypedPerFilterConfig
@@ -119,7 +123,7 @@ func (p guardedPort) guardRoutes(distrusted []*fieldRule) {
 	}
 	*before, *removed = verified(*before, a), append(removedTokens(a), *removed...)
 	if *after = afterPermit(*after, name, p.sni, p.callers, a); p.rerouted {
-		*after = chained(*after, askFilter, reroute())
+		*after = conf.Chained(*after, conf.AskFilter, reroute())
 	}
 }
 
@@ -167,12 +171,15 @@ func (f policyFilters) add(m *hcmv3.HttpConnectionManager) {
 }
 
 // disabledFilter is the route configuration that leaves a filter out of a request's filter chain.
-var disabledFilter = pack(&routev3.FilterConfig{Disabled: true})
+var disabledFilter = conf.Pack(&routev3.FilterConfig{Disabled: true})
 
 // disableIdle disables the policy filters that nothing in a route configuration uses: Envoy would create them for each request. A filter that one route uses
 // stays enabled for all, because Envoy picks the filters by a request's first route and keeps them if the route changes.
 func disableIdle(c *routev3.RouteConfiguration) {
-	idle := map[string]*anypb.Any{chainFilter: disabledFilter, limitFilter: disabledFilter, trialLimitFilter: disabledFilter, askFilter: disabledFilter}
+	idle := map[string]*anypb.Any{
+		conf.ChainFilter: disabledFilter, limitFilter: disabledFilter, trialLimitFilter: disabledFilter,
+		conf.AskFilter: disabledFilter,
+	}
 	keep := func(used map[string]*anypb.Any) {
 		maps.DeleteFunc(idle, func(name string, _ *anypb.Any) bool { return used[name] != nil })
 	}

@@ -17,14 +17,14 @@ func TestPoliciesHoldWithinTheClusterOfPods(t *testing.T) {
 	in := p.far
 	in.EgressPorts, in.Workloads = p.egress, append(in.Workloads, p.near.Workloads[0])
 	in.Workloads[0].Health.Ready = true
-	if err := p.envoys["egress"].run.Kill(); err != nil {
+	if err := p.envoys["egress"].Kill(); err != nil {
 		t.Fatal(err)
 	}
 	for port := range p.egress {
 		p.egress[port] = freePort(t)
 	}
 	in.Workloads[3].InboundPort = freePort(t)
-	p.start(findEnvoy(t), in, "egress", p.beta, model.WorkloadID("beta.acme", model.SystemNamespace, model.EgressServiceAccount))
+	p.start(in, "egress", p.beta, model.WorkloadID("beta.acme", model.SystemNamespace, model.EgressServiceAccount))
 	enforce := func(action string, rule policy.AuthorizationRule) {
 		in.Policies = &policy.Enforced{Authorization: []policy.AuthorizationPolicy{{Name: "p", Spec: policy.AuthorizationPolicySpec{
 			Target: policy.Target{Namespaces: []string{"shop"}}, Action: action, Rules: []policy.AuthorizationRule{rule},

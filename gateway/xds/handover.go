@@ -14,12 +14,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // everybody is the name of the filter chain for callers whose namespace has no egress of its own.
 const everybody = "everybody"
-
-type onMatch = xdsmatcherv3.Matcher_OnMatch
 
 // handOver lists the workloads whose calls the cluster's egress gateways forward to an egress gateway of their namespace.
 type handOver struct {
@@ -40,7 +40,7 @@ type handOverCallers struct{}
 func (handOverCallers) build(b *builder) (out handOver) {
 	for _, n := range use(b, namespacesInput{}) {
 		if len(n.Callers) > 0 {
-			out.callers = append(out.callers, callers{egressNames + n.Namespace, among(n.Callers)})
+			out.callers = append(out.callers, callers{resource.EgressPrefix + n.Namespace, among(n.Callers)})
 		}
 	}
 	return out
@@ -60,7 +60,7 @@ func (handOverClusters) build(b *builder) none {
 
 // handOverTo adds the cluster of a namespace's egress gateways. It has no endpoints when they could not be verified.
 func (b *builder) handOverTo(n *snapshot.NamespaceEgress) {
-	name, s := egressNames+n.Namespace, b.site()
+	name, s := resource.EgressPrefix+n.Namespace, b.site()
 	c := remoteCluster(name, sessionFailures, connectTimeout)
 	c.AltStatName = namespacePrefix + n.Namespace
 	c.TypedExtensionProtocolOptions = httpOptions(calls(pinged(pingPatience)))
@@ -70,15 +70,17 @@ func (b *builder) handOverTo(n *snapshot.NamespaceEgress) {
 		checked(c, s.envoySNI(), trust)
 		endpoints = n.Endpoints
 	}
-	cluster := resource(name, c)
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, siteEndpoints(cluster, endpoints))
+	cluster := resource.Encode(name, c)
+	b.add(resource.ClusterType, cluster)
+	b.add(resource.EndpointType, siteEndpoints(cluster, endpoints))
 }
 
 // matcher returns the rule that picks an action by the caller's address, which the input address provides: of(cluster) for workloads of a namespace
 // with egress gateways, others for all other callers.
-func (h handOver) matcher(address proto.Message, others *onMatch, of func(cluster string) *onMatch) *xdsmatcherv3.Matcher {
-	input := &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: pack(address)}
+func (h handOver) matcher(
+	address proto.Message, others *conf.OnMatch, of func(cluster string) *conf.OnMatch,
+) *xdsmatcherv3.Matcher {
+	input := &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: conf.Pack(address)}
 	list := &xdsmatcherv3.Matcher_MatcherList{}
 	for _, c := range h.callers {
 		one := &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
@@ -97,15 +99,13 @@ func among(list []netip.Addr) *xdscorev3.TypedExtensionConfig {
 	for i, a := range list {
 		ranges[i] = &corev3.CidrRange{AddressPrefix: a.String(), PrefixLen: u32(uint32(a.BitLen()))}
 	}
-	return &xdscorev3.TypedExtensionConfig{Name: "envoy.matching.matchers.ip", TypedConfig: pack(&ipv3.Ip{StatPrefix: "callers", CidrRanges: ranges})}
+	return &xdscorev3.TypedExtensionConfig{
+		Name: "envoy.matching.matchers.ip", TypedConfig: conf.Pack(&ipv3.Ip{StatPrefix: "callers", CidrRanges: ranges}),
+	}
 }
 
-func action(a *xdscorev3.TypedExtensionConfig) *onMatch {
-	return &onMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{Action: a}}
-}
-
-func chainNamed(name string) *onMatch {
-	return action(&xdscorev3.TypedExtensionConfig{Name: "chain", TypedConfig: pack(wrapperspb.String(name))})
+func chainNamed(name string) *conf.OnMatch {
+	return conf.Action(&xdscorev3.TypedExtensionConfig{Name: "chain", TypedConfig: conf.Pack(wrapperspb.String(name))})
 }
 
 // askFor returns the filter that sets the SNI of the connection to the next Envoy to a service port's, in place of the cluster's SNI for calls.

@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // counted is a connection that knows how many bytes were read from it.
@@ -31,7 +34,7 @@ func (c *counted) Read(p []byte) (int, error) {
 
 // TestHandshakesWithManyTrustDomains has clients of several kinds prove who they are to an Envoy that believes 1,500 trust domains.
 func TestHandshakesWithManyTrustDomains(t *testing.T) {
-	if minorOf(t, findEnvoy(t)) < 39 {
+	if envoy.Minor(envoytest.Release(t)) < 39 {
 		t.Skip("this Envoy names all roots in each handshake")
 	}
 	alpha := newAuthority(t, "alpha.acme")
@@ -48,8 +51,8 @@ func TestHandshakesWithManyTrustDomains(t *testing.T) {
 	s.Workloads = []*snapshot.Workload{server}
 	set := generate(t, seal(s), "db")
 	certificate, key := alpha.issue(t, webID)
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(certificate, key))
-	startEnvoy(t, findEnvoy(t), "db", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(certificate, key))
+	startEnvoy(t, "db", set)
 
 	eventually(t, "Go's handshake", func() error {
 		plain, err := net.Dial("tcp", loopback(at))

@@ -9,6 +9,7 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // pathCase matches paths, and has what replaces the part that matched; empty is nothing.
@@ -40,7 +41,7 @@ const below = "below"
 
 // matchOf returns Envoy's match for one case of a rule's match.
 func matchOf(c pathCase, m policy.HTTPRouteMatch) *routev3.RouteMatch {
-	out := anyPath()
+	out := conf.AnyPath()
 	switch {
 	case c.kind == policy.MatchExact:
 		out.PathSpecifier = &routev3.RouteMatch_Path{Path: c.path}
@@ -125,14 +126,4 @@ func changeOf(f *policy.HTTPHeaderFilter) headerChange {
 	add(f.Set, corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD)
 	add(f.Add, corev3.HeaderValueOption_APPEND_IF_EXISTS_OR_ADD)
 	return c
-}
-
-// setHeader replaces a header. The value may have Envoy's variables; if it turns out empty, nothing is set.
-func setHeader(name, format string) *corev3.HeaderValueOption {
-	return &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: name, Value: format}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD}
-}
-
-// addHeader is like setHeader, but keeps present values.
-func addHeader(name, format string) *corev3.HeaderValueOption {
-	return &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: name, Value: format}}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // nowhere is the name of no cluster. Requests to it get 500, or UNAVAILABLE.
@@ -21,14 +22,16 @@ const nowhere = "nowhere"
 // routesTo returns the routes for calls to a service port: those of HTTPRoutes, or without any, those to its own cluster.
 func routesTo(sp *snapshot.ServicePort) []*routev3.Route {
 	if len(sp.Rules) == 0 {
-		return steerRoutes(callRoutes(sp.SNI), sp, policy.HTTPRouteRule{})
+		return steerRoutes(conf.DefaultRoutes(sp.SNI), sp, policy.HTTPRouteRule{})
 	}
 	var out []*routev3.Route
 	for i := range sp.Rules {
 		r := &sp.Rules[i]
 		out = append(out, steerRoutes(ruleRoutes(sp, r), sp, r.Rule)...)
 	}
-	return append(out, answered(anyPath(), 404, "hanse: no rule of a route to "+sp.Service.String()+" covers this call\n"))
+	return append(out,
+		conf.DirectResponse(conf.AnyPath(), 404,
+			"hanse: no rule of a route to "+sp.Service.String()+" covers this call\n"))
 }
 
 // hostTo is callHost by HTTPRoutes.
@@ -39,7 +42,7 @@ func hostTo(sp *snapshot.ServicePort, domains ...string) *routev3.VirtualHost {
 	}
 	if sp.Affinity {
 		host.Routes = callsByCaller(host.Routes)
-		host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, setHeader(affinityHeader, ownCallerName))
+		host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, conf.SetHeader(affinityHeader, ownCallerName))
 	}
 	return host
 }
@@ -84,7 +87,9 @@ func ruleRoutes(sp *snapshot.ServicePort, r *snapshot.CallRule) []*routev3.Route
 		case r.Rule.Filter(policy.FilterRedirect) != nil:
 			out = append(out, redirect(sp, r, path, match()))
 		case len(shares) == 0:
-			out = append(out, answered(match(), 500, "hanse: "+string(r.Kind)+" "+r.Route+" sends this call to no backend\n"))
+			out = append(out,
+				conf.DirectResponse(match(), 500,
+					"hanse: "+string(r.Kind)+" "+r.Route+" sends this call to no backend\n"))
 		default:
 			for _, to := range methodRoutes(r.Match.Method, match) {
 				forward(r, path, shares, to)
@@ -99,17 +104,20 @@ func ruleRoutes(sp *snapshot.ServicePort, r *snapshot.CallRule) []*routev3.Route
 	return withCORS(out, r)
 }
 
-// methodRoutes is callRoutes for the calls that a match covers: those with a safe method are repeated more readily.
+// methodRoutes is conf.DefaultRoutes for the calls that a match covers: those with a safe method are repeated more
+// readily.
 func methodRoutes(method string, match func() *routev3.RouteMatch) []*routev3.Route {
 	switch method {
 	case "GET", "HEAD":
-		return []*routev3.Route{callRoute(nowhere, match(), callRetrySafe)}
+		return []*routev3.Route{conf.RouteTo(nowhere, match(), conf.DefaultSafeRetry)}
 	case "":
 		safe := match()
-		safe.Headers = append(safe.Headers, safeMethod())
-		return []*routev3.Route{callRoute(nowhere, safe, callRetrySafe), callRoute(nowhere, match(), callRetry)}
+		safe.Headers = append(safe.Headers, conf.SafeMethod())
+		return []*routev3.Route{
+			conf.RouteTo(nowhere, safe, conf.DefaultSafeRetry), conf.RouteTo(nowhere, match(), conf.DefaultRetry),
+		}
 	}
-	return []*routev3.Route{callRoute(nowhere, match(), callRetry)}
+	return []*routev3.Route{conf.RouteTo(nowhere, match(), conf.DefaultRetry)}
 }
 
 // forward completes the route of a rule whose calls are sent on.
@@ -141,7 +149,7 @@ func forward(r *snapshot.CallRule, path pathCase, shares []*routev3.WeightedClus
 
 // retryAs sets the further attempts that a rule has for its calls.
 func retryAs(a *routev3.RouteAction, r *policy.HTTPRouteRetry) {
-	safe := a.GetRetryPolicy().GetRetryOn() == retrySafeOn
+	safe := a.GetRetryPolicy().GetRetryOn() == conf.RetrySafeOn
 	p := retries(&policy.TrafficRetry{Attempts: r.Attempts}, safe)
 	if a.RetryPolicy = p; p == nil {
 		return
@@ -165,7 +173,7 @@ func limitTime(to *routev3.Route, r policy.HTTPRouteRule) {
 	}
 	a := to.GetRoute()
 	request, attempt := r.Limits()
-	if attempt > 0 && to.GetMetadata().GetFilterMetadata()[repeatsKey] == nil {
+	if attempt > 0 && to.GetMetadata().GetFilterMetadata()[conf.RepeatsKey] == nil {
 		markRetries(to, "timed")
 	}
 	if r.Timeouts.Request != "" {
@@ -176,7 +184,7 @@ func limitTime(to *routev3.Route, r policy.HTTPRouteRule) {
 		a.RetryPolicy = proto.CloneOf(cmp.Or(a.GetRetryPolicy(), &routev3.RetryPolicy{}))
 		if a.RetryPolicy.PerTryTimeout = duration(attempt); attempt > 0 && a.GetRetryPolicy().GetRetryPriority() != nil {
 			// See throttleRetries.
-			a.RetryPolicy.RetryPriority = nextPriorityAfter(1)
+			a.RetryPolicy.RetryPriority = conf.NextPriorityAfter(1)
 		}
 	}
 }
@@ -230,7 +238,7 @@ func redirect(sp *snapshot.ServicePort, r *snapshot.CallRule, path pathCase, mat
 	}
 	_, responses := headerChanges(r.Rule.Filters)
 	if port := a.GetPortRedirect(); port == defaultPorts["http"] || port == defaultPorts["https"] {
-		responses.add = slices.Insert(responses.add, 0, setHeader("location", locationWithoutPort))
+		responses.add = slices.Insert(responses.add, 0, conf.SetHeader("location", locationWithoutPort))
 	}
 	return &routev3.Route{
 		Match: match, Action: &routev3.Route_Redirect{Redirect: a}, ResponseHeadersToAdd: responses.add, ResponseHeadersToRemove: responses.remove,
@@ -262,9 +270,4 @@ func redirectPort(sp *snapshot.ServicePort, f *policy.HTTPRequestRedirectFilter)
 		return 0
 	}
 	return port
-}
-
-// answered returns a route that Envoy answers itself.
-func answered(match *routev3.RouteMatch, status uint32, text string) *routev3.Route {
-	return &routev3.Route{Match: match, Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: status, Body: inlineString(text)}}}
 }

@@ -22,8 +22,11 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -31,7 +34,7 @@ import (
 // "beta" serves payments, too.
 type split struct {
 	in     snapshot.Inputs
-	envoy  *process
+	envoy  *envoytest.Envoy
 	client *http.Client
 	// url is the declared upstream, open the port for all services by Host.
 	url, open string
@@ -51,7 +54,7 @@ type heard struct {
 func inShop(name string) model.ServiceKey { return model.ServiceKey{Namespace: "shop", Name: name} }
 
 func startSplit(t *testing.T) *split {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	upstream, open := loopback(freePort(t)), loopback(freePort(t))
 	s := &split{url: "http://" + upstream, open: "http://" + open, heard: map[string]chan heard{}, late: map[string]int{}}
@@ -86,8 +89,8 @@ func startSplit(t *testing.T) *split {
 	}}}
 	s.in.Gateways = map[model.ClusterName][]route.GatewayPoint{"beta": {{Address: "127.0.0.1", Port: uint16(far.Listener.Addr().(*net.TCPAddr).Port)}}}
 	set := generate(t, snapshot.Build(s.in), "web")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	s.envoy = startEnvoy(t, binary, "web", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+	s.envoy = startEnvoy(t, "web", set)
 	eventually(t, "a call without a route", expect(s.client, "GET", s.url+"/", 200, "payments"))
 	return s
 }
@@ -155,10 +158,10 @@ func (s *split) follow(t *testing.T, rules ...policy.HTTPRouteRule) {
 func (s *split) push(t *testing.T) {
 	t.Helper()
 	set := generate(t, snapshot.Build(s.in), "web")
-	held, _ := s.envoy.current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := s.envoy.Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	s.envoy.Set(set)
-	eventually(t, "the routes to be acknowledged", s.envoy.waits)
+	eventually(t, "the routes to be acknowledged", s.envoy.Settled)
 }
 
 // call sends a request with headers, given as "name: value", and returns what the service heard.
@@ -509,7 +512,7 @@ func testTimeLimits(t *testing.T, s *split) {
 			return suite.Expect(n == want, "%d attempts, want %d", n, want)
 		})
 	}
-	for method, most := range map[string]int64{"GET": 5, "POST": 1} {
+	for method, most := range map[string]int64{"GET": 2, "POST": 1} {
 		attempts(method, policy.HTTPRouteTimeouts{Request: "300ms"}, nil, 1)
 		attempts(method, policy.HTTPRouteTimeouts{BackendRequest: "100ms"}, nil, most)
 		attempts(method, policy.HTTPRouteTimeouts{BackendRequest: "100ms"}, &policy.HTTPRouteRetry{Attempts: new(int32)}, 1)
@@ -630,8 +633,8 @@ func TestRoutesAtAnEgressGateway(t *testing.T) {
 	}}}}
 	for _, id := range []string{"egress", "other-egress"} {
 		set := generate(t, snapshot.Build(s.in), id)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(authority.issue(t, clusterID)))
-		eventually(t, id+" takes its configuration", startEnvoy(t, findEnvoy(t), id, set).waits)
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(authority.issue(t, clusterID)))
+		eventually(t, id+" takes its configuration", startEnvoy(t, id, set).Settled)
 	}
 	for path, who := range map[string]string{"/v2/x": "next", "/": "payments"} {
 		eventually(t, path, expect(s.client, "GET", "http://"+loopback(at)+path, 200, `"By":"`+who+`"`))
@@ -639,7 +642,7 @@ func TestRoutesAtAnEgressGateway(t *testing.T) {
 		for h.URI != path {
 			h = <-s.heard[who]
 		}
-		if h.Header.Get(portHeader) != "" || h.Header.Get(callerHeader) != "" {
+		if h.Header.Get(conf.PortHeader) != "" || h.Header.Get(callerHeader) != "" {
 			t.Errorf("headers of the gateway reach the service: %v", h.Header)
 		}
 	}
@@ -675,7 +678,8 @@ func routedExample(s *snapshot.Snapshot) *snapshot.Snapshot {
 
 // What the golden files of routes hold is accepted by a real Envoy.
 func TestEnvoyTakesTheRoutesOfTheGoldenFiles(t *testing.T) {
-	binary, alpha, beta := findEnvoy(t), newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
+	needEnvoy(t)
+	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	for _, c := range routedGoldens() {
 		c.s.Trust.Bundles = []model.Bundle{alpha.bundle(), beta.bundle()}
 		w, at := workload(c.s, c.workload), freePort(t)
@@ -697,8 +701,8 @@ func TestEnvoyTakesTheRoutesOfTheGoldenFiles(t *testing.T) {
 			w.Calls[0].Bind = loopback(at)
 		}
 		set := generate(t, seal(c.s), c.workload)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-		startEnvoy(t, binary, c.name, set)
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+		startEnvoy(t, c.name, set)
 		eventually(t, c.name+" to be taken", func() error {
 			a, err := call(http.DefaultClient, "GET", "http://"+loopback(at), "payments.shop:8080")
 			if err == nil && (a.status != 500 || !strings.Contains(a.body, "HTTPRoute canary sends this call to no backend")) {

@@ -8,6 +8,7 @@ import (
 	headermutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // identityHeader tells an application who calls. Envoy writes it anew for each call.
@@ -20,11 +21,7 @@ func withoutImitations() []*corev3.TypedExtensionConfig {
 	for _, name := range identityImitations() {
 		m.Mutations = append(m.Mutations, &mutationrulesv3.HeaderMutation{Action: &mutationrulesv3.HeaderMutation_Remove{Remove: name}})
 	}
-	return []*corev3.TypedExtensionConfig{earlyMutation(m)}
-}
-
-func earlyMutation(m *headermutationv3.HeaderMutation) *corev3.TypedExtensionConfig {
-	return &corev3.TypedExtensionConfig{Name: "envoy.http.early_header_mutation.header_mutation", TypedConfig: pack(m)}
+	return []*corev3.TypedExtensionConfig{conf.EarlyMutation(m)}
 }
 
 // identityImitations returns the other spellings of identityHeader. Their order must stay, because a changed listener closes connections.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
@@ -16,10 +15,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
-
-// IngressPrefix begins the names of an ingress's listeners and route configurations. The port follows.
-const IngressPrefix = "ingress|"
 
 // ingress adds the resources of a proxy that serves a Gateway.
 func ingress(b *builder, w *snapshot.Workload, c client) {
@@ -85,10 +83,10 @@ func (p ingressPort) build(b *builder) none {
 	for _, chain := range chains {
 		numbered(b.withdrawn(snapshot.IngressServers(p.gateway, p.port)), chain)
 	}
-	name := fmt.Sprint(IngressPrefix, p.port)
+	name := fmt.Sprint(resource.IngressPrefix, p.port)
 	listener := edgeListener(name, address{host: p.bind, port: uint16(p.port)}, chains, encrypted, in.Gateway.Clients)
 	listener.FilterChainMatcher = groups.matcher(chains)
-	b.add(ListenerType, resource(name, listener))
+	b.add(resource.ListenerType, resource.Encode(name, listener))
 	return none{}
 }
 
@@ -122,7 +120,7 @@ func (p ingressPort) terminating(b *builder, l *snapshot.IngressListener, host s
 		context.RequireClientCertificate, context.DisableStatefulSessionResumption = wrapperspb.Bool(!l.ClientOptional), true
 		context.SessionTicketKeysType = &tlsv3.DownstreamTlsContext_DisableStatelessSessionResumption{DisableStatelessSessionResumption: true}
 	}
-	chain.TransportSocket = tlsSocket(pack(context))
+	chain.TransportSocket = tlsSocket(conf.Pack(context))
 	return chain
 }
 
@@ -132,11 +130,13 @@ type clientRoots struct{ listenerKey }
 func (c clientRoots) build(b *builder) string {
 	l := firstOfChain(use(b, ingressInput{gateway: c.gateway}), c.id)
 	name := "client-roots|" + c.id
-	roots := &tlsv3.CertificateValidationContext{TrustedCa: inlineString(l.ClientCA)}
+	roots := &tlsv3.CertificateValidationContext{TrustedCa: conf.InlineString(l.ClientCA)}
 	if l.ClientOptional {
 		roots.TrustChainVerification = tlsv3.CertificateValidationContext_ACCEPT_UNTRUSTED
 	}
-	b.add(SecretType, resource(name, &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_ValidationContext{ValidationContext: roots}}))
+	b.add(resource.SecretType, resource.Encode(name, &tlsv3.Secret{
+		Name: name, Type: &tlsv3.Secret_ValidationContext{ValidationContext: roots},
+	}))
 	return name
 }
 
@@ -151,7 +151,7 @@ func (p ingressPort) httpChains(b *builder, g *policy.GatewayObject, routes ingr
 		if m.MergeSlashes = g.Requests.MergeSlashes; g.Requests.ForwardClientCertificate {
 			m.EarlyHeaderMutationExtensions = append(m.EarlyHeaderMutationExtensions, withoutHeaders(certificateHeaders)...)
 		}
-		return managerFilter(m)
+		return conf.ManagerFilter(m)
 	})
 }
 
@@ -174,7 +174,8 @@ func (p ingressPort) connectionChains(b *builder, in *snapshot.Ingress, at int) 
 		}
 		sp := b.rulePort(rule, in.Gateway.BackendCertificate, p.client)
 		out = append(out, bySource(in.Access[at], byPeer(g.complete(p.terminating(b, l, host)), clients, func(trusted bool) *listenerv3.Filter {
-			proxy := divided(sessionsTo(edgeProxy(egressPrefix+statName(sp.ServerName()), clients.ProxyProtocol && !trusted), sp), sp)
+			proxy := divided(sessionsTo(edgeProxy(resource.OutboundStat+statName(sp.ServerName()),
+				clients.ProxyProtocol && !trusted), sp), sp)
 			if sp.Affinity {
 				proxy.HashPolicy = []*typev3.HashPolicy{{PolicySpecifier: &typev3.HashPolicy_SourceIp_{SourceIp: &typev3.HashPolicy_SourceIp{}}}}
 			}
@@ -202,5 +203,3 @@ func bySource(a snapshot.Access, chains []*listenerv3.FilterChain) (out []*liste
 	}
 	return out
 }
-
-func (r Ref) ofIngress() bool { return strings.HasPrefix(r.Name, IngressPrefix) }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -72,9 +73,11 @@ const loginPassed = "hanse.route_login_passed"
 // routeGuardFilters returns the filters that withRouteGuards and reservePaths turn on.
 func routeGuardFilters() []*hcmv3.HttpFilter {
 	script := func(name, text string) *hcmv3.HttpFilter {
-		return httpFilter(name, &luav3.Lua{DefaultSourceCode: inlineString(text), ClearRouteCache: wrapperspb.Bool(false)})
+		return conf.HTTPFilter(name, &luav3.Lua{
+			DefaultSourceCode: conf.InlineString(text), ClearRouteCache: wrapperspb.Bool(false),
+		})
 	}
-	denying := func(name string) *hcmv3.HttpFilter { return httpFilter(name, &rbacfilterv3.RBAC{}) }
+	denying := func(name string) *hcmv3.HttpFilter { return conf.HTTPFilter(name, &rbacfilterv3.RBAC{}) }
 	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
   if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
 end`)}
@@ -86,16 +89,23 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 	if !s.Guards() {
 		return r
 	} else if !enforceable {
-		return answered(r.GetMatch(), 503, "hanse: the guards of this Ingress cannot be enforced: restart an outdated proxy, or move routes that match an authorizer's headers to another host\n")
+		return conf.DirectResponse(r.GetMatch(), 503,
+			"hanse: the guards of this Ingress cannot be enforced: restart an outdated proxy, "+
+				"or move routes that match an authorizer's headers to another host\n")
 	}
 	filters := map[string]*anypb.Any{}
 	if len(s.Allowed)+len(s.Denied) > 0 {
 		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
-		filters[sourcesFilter] = pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Matcher: firstOf([]*fieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY))}})
+		filters[sourcesFilter] = conf.Pack(&rbacfilterv3.RBACPerRoute{
+			Rbac: &rbacfilterv3.RBAC{
+				Matcher: conf.FirstOf([]*conf.FieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY)),
+			},
+		})
 	}
 	// Redirects to HTTPS and responses to preflight requests need no login.
 	if s.Login != nil && r.GetRoute() != nil {
-		filters[loginFilter], filters[loginPassed] = pack(&luav3.LuaPerRoute{FilterContext: loginSettings(s.Login, rule.Login)}), enabledFilter
+		filters[loginFilter] = conf.Pack(&luav3.LuaPerRoute{FilterContext: loginSettings(s.Login, rule.Login)})
+		filters[loginPassed] = enabledFilter
 	}
 	maps.Copy(filters, r.GetTypedPerFilterConfig())
 	r.TypedPerFilterConfig = filters
@@ -117,8 +127,10 @@ func guardHeaders(host *routev3.VirtualHost, verified bool) {
 func reservePaths(host *routev3.VirtualHost, reserved []policy.RequestMatch) {
 	if len(reserved) > 0 {
 		denied := decision(holds(authz.Possibly.Matches(reserved)), "ambiguous-path", rbacv3.RBAC_DENY)
-		matcher := firstOf([]*fieldRule{denied}, rbacAction(admitted, rbacv3.RBAC_ALLOW))
-		host.TypedPerFilterConfig = map[string]*anypb.Any{spellingsFilter: pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Matcher: matcher}})}
+		matcher := conf.FirstOf([]*conf.FieldRule{denied}, rbacAction(admitted, rbacv3.RBAC_ALLOW))
+		host.TypedPerFilterConfig = map[string]*anypb.Any{
+			spellingsFilter: conf.Pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Matcher: matcher}}),
+		}
 	}
 }
 

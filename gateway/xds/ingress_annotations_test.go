@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/ingressv1"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
 
@@ -164,7 +165,7 @@ func TestAnnotationsGuardOnlyTheirOwnIngress(t *testing.T) {
 	} {
 		e.want(e.get, c.visit, c.want)
 	}
-	e.envoy.refuses = true // The script's failure without a cluster is logged.
+	e.envoy.MayReject = true // The script's failure without a cluster is logged.
 	e.apply(edgePolicy("AuthorizationPolicy", "action: Deny, rules: [{from: [{addresses: [127.0.0.2]}]}]"))
 	e.want(e.get, visit{path: "/office", from: "127.0.0.2"}, "403")
 	// Without the login proxy's Ingress, the application at / must not be asked.
@@ -212,7 +213,7 @@ func TestAnOlderEnvoyClosesGuardedIngresses(t *testing.T) {
 	e.serveIngresses(ingressObject("shop.example", "whitelist-source-range: 192.0.2.1", "", "Prefix / cart"))
 	e.in.Workloads[0].Bootstrap = bootstrapWithRouteFilters - 1
 	set, _ := Generate(snapshot.Build(e.in), Target{Workload: "edge"})
-	set[SecretType] = append(set[SecretType], e.secrets[""])
+	set[resource.SecretType] = append(set[resource.SecretType], e.secrets[""])
 	e.envoy.Set(set)
 	e.want(e.get, visit{}, "503 hanse: the guards")
 }

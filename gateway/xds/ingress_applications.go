@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // This file has what applications and browsers expect of an ingress beyond routing. The headers have the names that ingress-nginx gives them.
@@ -33,7 +34,9 @@ func originHeaders(clients policy.GatewayClients, port int32, encrypted bool) []
 		// The load balancer may have terminated TLS, and applications would build URLs such as https://host:80.
 		value = fmt.Sprintf("%%CEL(request.headers['x-forwarded-proto'] == 'https' ? '443' : '%d')%%", port)
 	}
-	out := []*corev3.HeaderValueOption{setHeader(forwardedHost, "%REQ(:authority)%"), setHeader(forwardedPort, value)}
+	out := []*corev3.HeaderValueOption{
+		conf.SetHeader(forwardedHost, "%REQ(:authority)%"), conf.SetHeader(forwardedPort, value),
+	}
 	for _, h := range out {
 		h.AppendAction = corev3.HeaderValueOption_ADD_IF_ABSENT
 	}
@@ -43,13 +46,15 @@ func originHeaders(clients policy.GatewayClients, port int32, encrypted bool) []
 // clientCertificateHeaders returns the headers with a verified client certificate, which is URL-encoded PEM. A backend's sidecar replaces identityHeader.
 func clientCertificateHeaders() []*corev3.HeaderValueOption {
 	return []*corev3.HeaderValueOption{
-		setHeader("ssl-client-cert", "%DOWNSTREAM_PEER_CERT%"), setHeader("ssl-client-subject-dn", "%DOWNSTREAM_PEER_SUBJECT%"),
-		setHeader("ssl-client-issuer-dn", "%DOWNSTREAM_PEER_ISSUER%"), setHeader("ssl-client-verify", "SUCCESS"),
+		conf.SetHeader("ssl-client-cert", "%DOWNSTREAM_PEER_CERT%"),
+		conf.SetHeader("ssl-client-subject-dn", "%DOWNSTREAM_PEER_SUBJECT%"),
+		conf.SetHeader("ssl-client-issuer-dn", "%DOWNSTREAM_PEER_ISSUER%"),
+		conf.SetHeader("ssl-client-verify", "SUCCESS"),
 	}
 }
 
 // enabledFilter turns a disabled filter on. An Envoy without that filter ignores it.
-var enabledFilter = pack(&routev3.FilterConfig{Config: &anypb.Any{}, IsOptional: true})
+var enabledFilter = conf.Pack(&routev3.FilterConfig{Config: &anypb.Any{}, IsOptional: true})
 
 // forBackend completes a route of a rule at an ingress. sp is the result of rulePort.
 func forBackend(r *routev3.Route, sp *snapshot.ServicePort, rule snapshot.CallRule) *routev3.Route {

@@ -91,7 +91,8 @@ func TestGRPCWebIsTranslatedOnlyForGRPCBackends(t *testing.T) {
 func TestServedHostsAreThoseOfListenersAndTheirRoutes(t *testing.T) {
 	e := startEdge(t, gatewayWith("clients: {trustedAddresses: [127.0.0.2]}", plainListener, httpsListener("all", "*.example", "site"), httpsListener("admin", "admin.example", "site")),
 		edgeRoute("HTTPRoute", "cart", "all", "hostnames: [shop.example], rules: [{backendRefs: [{name: cart, port: 80}]}]"))
-	if got := fmt.Sprint(generate(t, snapshot.Build(e.in), "edge").ServedHosts()); got != "[{[shop/site] [shop.example]} {[shop/site] [admin.example]}]" {
+	got := fmt.Sprint(ReadServedHosts(generate(t, snapshot.Build(e.in), "edge")))
+	if got != "[{[shop/site] [shop.example]} {[shop/site] [admin.example]}]" {
 		t.Error(got)
 	}
 }

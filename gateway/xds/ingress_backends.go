@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // rulePort adds the clusters of a rule at an ingress. It returns a port with only that rule, and with the settings of its primary backend.
@@ -58,7 +59,8 @@ func (u adaptedUpstream) build(b *builder) none {
 			c.TransportSocket, c.TransportSocketMatches, c.HealthChecks, c.UpstreamBindConfig = u.tls.socket(protocol), nil, nil, nil
 		}
 		if u.unverified {
-			rewrite(c.GetTransportSocket().GetTypedConfig(), &tlsv3.UpstreamTlsContext{}, func(t *tlsv3.UpstreamTlsContext) { t.CommonTlsContext.ValidationContextType = nil })
+			conf.Rewrite(c.GetTransportSocket().GetTypedConfig(), &tlsv3.UpstreamTlsContext{},
+				func(t *tlsv3.UpstreamTlsContext) { t.CommonTlsContext.ValidationContextType = nil })
 		}
 	}, func(a route.Assignment) route.Assignment {
 		if u.clusters != "" {

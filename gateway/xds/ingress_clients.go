@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -53,13 +54,15 @@ func byPeer(chain *listenerv3.FilterChain, clients policy.GatewayClients, last f
 
 // ownAddressOnly returns the filters that close a connection whose PROXY header states another address. Envoy's listener filter accepts one from any peer.
 func ownAddressOnly() []*listenerv3.Filter {
-	genuine := matches("envoy.matching.inputs.filter_state", &networkinputsv3.FilterStateInput{Key: "hanse.genuine"}, "true")
+	genuine := conf.Matches("envoy.matching.inputs.filter_state",
+		&networkinputsv3.FilterStateInput{Key: "hanse.genuine"}, "true")
 	return []*listenerv3.Filter{
 		setText("hanse.peer", "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS%"),
 		setText("hanse.genuine", "%CEL(filter_state['hanse.peer'] == bytes(source.address))%"),
-		networkFilter("envoy.filters.network.rbac", &networkrbacv3.RBAC{
+		conf.NetworkFilter("envoy.filters.network.rbac", &networkrbacv3.RBAC{
 			StatPrefix: "proxy_protocol",
-			Matcher:    firstOf([]*fieldRule{decision(genuine, admitted, rbacv3.RBAC_ALLOW)}, rbacAction("untrusted-proxy-header", rbacv3.RBAC_DENY)),
+			Matcher: conf.FirstOf([]*conf.FieldRule{decision(genuine, admitted, rbacv3.RBAC_ALLOW)},
+				rbacAction("untrusted-proxy-header", rbacv3.RBAC_DENY)),
 		}),
 	}
 }
@@ -77,28 +80,27 @@ func facingClients(m *hcmv3.HttpConnectionManager, encrypted bool) {
 // behindBalancer takes a client's scheme from X-Forwarded-Proto, and its address from the last entry of X-Forwarded-For that is no load balancer's.
 func behindBalancer(m *hcmv3.HttpConnectionManager, clients policy.GatewayClients) {
 	trusted := &xffv3.XffConfig{XffTrustedCidrs: &xffv3.XffTrustedCidrs{Cidrs: cidrRanges(policy.AddressRanges(clients.TrustedAddresses))}}
-	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.original_ip_detection.xff", TypedConfig: pack(trusted)}}
-	bare := earlyMutation(&headermutationv3.HeaderMutation{Mutations: appending(setHeader(forwardedFor, bareLastAddress))})
+	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{
+		Name: "envoy.http.original_ip_detection.xff", TypedConfig: conf.Pack(trusted),
+	}}
+	bare := conf.EarlyMutation(&headermutationv3.HeaderMutation{
+		Mutations: conf.Appending(conf.SetHeader(forwardedFor, bareLastAddress)),
+	})
 	m.EarlyHeaderMutationExtensions = append(withoutHeaders(reservedHeaders), bare)
 }
 
 func withoutHeaders(pattern string) []*corev3.TypedExtensionConfig {
 	names := &mutationrulesv3.HeaderMutation_RemoveOnMatch{KeyMatcher: valueIs(policy.HTTPValueMatch{Type: policy.MatchRegularExpression, Value: pattern})}
-	return []*corev3.TypedExtensionConfig{earlyMutation(&headermutationv3.HeaderMutation{
+	return []*corev3.TypedExtensionConfig{conf.EarlyMutation(&headermutationv3.HeaderMutation{
 		Mutations: []*mutationrulesv3.HeaderMutation{{Action: &mutationrulesv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: names}}},
 	})}
 }
 
 // addressHeaders returns the headers that tell backends and authorizers the client's address.
 func addressHeaders() []*corev3.HeaderValueOption {
-	return []*corev3.HeaderValueOption{setHeader(forwardedFor, clientAddress), setHeader("x-real-ip", clientAddress)}
-}
-
-func appending(headers ...*corev3.HeaderValueOption) (out []*mutationrulesv3.HeaderMutation) {
-	for _, h := range headers {
-		out = append(out, &mutationrulesv3.HeaderMutation{Action: &mutationrulesv3.HeaderMutation_Append{Append: h}})
+	return []*corev3.HeaderValueOption{
+		conf.SetHeader(forwardedFor, clientAddress), conf.SetHeader("x-real-ip", clientAddress),
 	}
-	return out
 }
 
 func cidrRanges(list []netip.Prefix) (out []*corev3.CidrRange) {
@@ -109,20 +111,21 @@ func cidrRanges(list []netip.Prefix) (out []*corev3.CidrRange) {
 }
 
 // sourceMatches matches the requests whose clientAddress fits a pattern.
-func sourceMatches(s authz.Source) *predicate {
-	within := func(ranges []netip.Prefix) *predicate {
+func sourceMatches(s authz.Source) *conf.Predicate {
+	within := func(ranges []netip.Prefix) *conf.Predicate {
 		p := always()
 		p.GetSinglePredicate().Matcher = &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: &xdscorev3.TypedExtensionConfig{
-			Name: "envoy.matching.matchers.ip", TypedConfig: pack(&ipmatcherv3.Ip{CidrRanges: cidrRanges(ranges), StatPrefix: "client_address"}),
+			Name:        "envoy.matching.matchers.ip",
+			TypedConfig: conf.Pack(&ipmatcherv3.Ip{CidrRanges: cidrRanges(ranges), StatPrefix: "client_address"}),
 		}}
 		return p
 	}
-	var parts []*predicate
+	var parts []*conf.Predicate
 	if len(s.In) > 0 {
 		parts = append(parts, within(s.In))
 	}
 	if len(s.NotIn) > 0 {
-		parts = append(parts, not(within(s.NotIn)))
+		parts = append(parts, conf.Not(within(s.NotIn)))
 	}
 	return all(parts...)
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // Envoy loads a whole route configuration for each change, and an ingress may have thousands of rules in one. So the
@@ -20,7 +21,7 @@ const (
 
 // compact removes from the routes of a rulePort what their virtual host and route configuration provide.
 func compact(routes []*routev3.Route, sp *snapshot.ServicePort) []*routev3.Route {
-	rule, safe := sp.Rules[0].Rule, safeMethod()
+	rule, safe := sp.Rules[0].Rule, conf.SafeMethod()
 	// A match of headers cannot name :method, so only methodRoutes has added it.
 	ofSafe := func(h *routev3.HeaderMatcher) bool { return proto.Equal(h, safe) }
 	defaults := rule.Retry == nil && (sp.Traffic == nil || sp.Traffic.Retry == nil)
@@ -30,11 +31,13 @@ func compact(routes []*routev3.Route, sp *snapshot.ServicePort) []*routev3.Route
 		if to == nil {
 			continue
 		}
-		r.ResponseHeadersToRemove = slices.DeleteFunc(slices.Clone(r.ResponseHeadersToRemove), func(name string) bool { return name == notReachedHeader })
+		r.ResponseHeadersToRemove = slices.DeleteFunc(slices.Clone(r.ResponseHeadersToRemove), func(name string) bool {
+			return name == conf.NotReachedHeader
+		})
 		if shares := to.GetWeightedClusters().GetClusters(); len(rule.BackendRefs) == 1 && len(rule.BackendRefs[0].Filters) == 0 && rule.SessionPersistence == nil {
 			to.ClusterSpecifier = &routev3.RouteAction_Cluster{Cluster: shares[0].GetName()}
 		}
-		if to.GetRetryPolicy() == callRetry {
+		if to.GetRetryPolicy() == conf.DefaultRetry {
 			to.RetryPolicy = nil
 		} else if to.GetRetryPolicy().GetRetryOn() == "" {
 			to.RetryPolicy, r.RequestHeadersToRemove = cmp.Or(to.GetRetryPolicy(), &routev3.RetryPolicy{}), append(slices.Clip(r.RequestHeadersToRemove), retryOnHeader)

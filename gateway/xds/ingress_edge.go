@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // The limits for clients on the internet.
@@ -27,9 +29,7 @@ const (
 	edgeHeaderCount    = 200
 	edgeStreams        = 100
 	// edgeWindow is the flow-control window of an HTTP/2 stream: 10 MB/s at a round trip of 100 ms.
-	edgeWindow = 1 << 20
-	// edgeStat names the HTTP listeners of an ingress in statistics.
-	edgeStat    = "edge"
+	edgeWindow  = 1 << 20
 	noRouteText = "hanse: no route matches this request\n"
 )
 
@@ -49,7 +49,7 @@ func edgeListener(name string, at address, chains []*listenerv3.FilterChain, enc
 // edgeManager returns the settings of an ingress's HTTP listeners. It has all filters, disabled until a route configures them.
 func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager {
 	// Not callsManager: its custom methods are outside Envoy's threat model.
-	m := withSteering(httpManager(edgeStat))
+	m := withSteering(httpManager(resource.EdgeStat))
 	m.RouteSpecifier = rds(routes)
 	m.RequestHeadersTimeout, m.StreamIdleTimeout, m.MaxRequestHeadersKb = duration(edgeHeadersTimeout), duration(edgeStreamIdle), u32(edgeHeadersKB)
 	m.CommonHttpProtocolOptions = &corev3.HttpProtocolOptions{MaxHeadersCount: u32(edgeHeaderCount), IdleTimeout: duration(edgeConnectionIdle)}
@@ -58,15 +58,18 @@ func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager 
 	}
 	m.NormalizePath, m.PathWithEscapedSlashesAction, m.StripTrailingHostDot = wrapperspb.Bool(true), hcmv3.HttpConnectionManager_KEEP_UNCHANGED, true
 	m.LocalReplyConfig = &hcmv3.LocalReplyConfig{Mappers: []*hcmv3.ResponseMapper{
-		{Filter: responseFlags("NR"), Body: inlineString(noRouteText)},
-		{Filter: responseFlags("NC"), Body: inlineString("hanse: the route's backend is unknown, invalid or without workloads\n")},
+		{Filter: conf.ResponseFlags("NR"), Body: conf.InlineString(noRouteText)},
+		{
+			Filter: conf.ResponseFlags("NC"),
+			Body:   conf.InlineString("hanse: the route's backend is unknown, invalid or without workloads\n"),
+		},
 	}}
-	m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(rbacFilter, &rbacfilterv3.RBAC{}))
+	m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(conf.RBACFilter, &rbacfilterv3.RBAC{}))
 	policyFilters{true, true, true}.add(m)
 	if routeFilters {
 		m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters()...)
 		// This one comes before the policies, whose denials it then translates too.
-		m.HttpFilters = slices.Insert(m.HttpFilters, 0, httpFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
+		m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
 	}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, closesConnections())
 	for _, f := range m.HttpFilters[:len(m.HttpFilters)-1] {
@@ -78,7 +81,9 @@ func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager 
 // websocketKey adds the header that an HTTP/1.1 server requires to a websocket that a browser opens over HTTP/2 (RFC 8441), which has none. The value can be
 // constant, because no client verifies the server's response to it.
 func websocketKey() *corev3.HeaderValueOption {
-	key := addHeader("sec-websocket-key", "%CEL(request.protocol == 'HTTP/2' && 'sec-websocket-version' in request.headers ? 'aGFuc2Utd2Vic29ja2V0cw==' : '')%")
+	key := conf.AddHeader("sec-websocket-key",
+		"%CEL(request.protocol == 'HTTP/2' && 'sec-websocket-version' in request.headers "+
+			"? 'aGFuc2Utd2Vic29ja2V0cw==' : '')%")
 	key.AppendAction = corev3.HeaderValueOption_ADD_IF_ABSENT
 	return key
 }
@@ -87,7 +92,8 @@ func websocketKey() *corev3.HeaderValueOption {
 func edgeProxy(stat string, clientFirst bool) *tcpproxyv3.TcpProxy {
 	p := tcpProxyConfig(stat, nowhere)
 	if p.IdleTimeout = duration(edgeTCPIdle); clientFirst {
-		p.UpstreamConnectMode, p.MaxEarlyDataBytes = tcpproxyv3.UpstreamConnectMode_ON_DOWNSTREAM_DATA, u32(sendBuffer)
+		p.UpstreamConnectMode = tcpproxyv3.UpstreamConnectMode_ON_DOWNSTREAM_DATA
+		p.MaxEarlyDataBytes = u32(conf.SendBuffer)
 	}
 	return p
 }

@@ -15,7 +15,10 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // edge is an ingress of the Gateway shop/public, in front of the services cart and next.
@@ -24,19 +27,19 @@ type edge struct {
 	in        snapshot.Inputs
 	memory    snapshot.Memory
 	generator Generator
-	envoy     *process
+	envoy     *envoytest.Envoy
 	ca        *authority
 	documents policy.Set
 	keys      map[string]string
-	secrets   map[string]*Resource
+	secrets   map[string]*resource.Resource
 	// The ports for which documents write $PLAIN, $SECURE and $RAW.
 	plain, secure, raw uint16
 }
 
 func startEdge(t *testing.T, documents ...string) *edge {
-	findEnvoy(t)
+	needEnvoy(t)
 	e := &edge{T: t, ca: newAuthority(t, "beta.acme"), plain: freePort(t), secure: freePort(t), raw: freePort(t)}
-	e.secrets = map[string]*Resource{"": NewDefaultSecret(e.ca.issue(t, paymentsID))}
+	e.secrets = map[string]*resource.Resource{"": NewDefaultSecret(e.ca.issue(t, paymentsID))}
 	e.renew("shop/site")
 	e.in = snapshot.Inputs{Federation: "acme", Cluster: "beta", TrustDomain: "beta.acme", Bundles: []model.Bundle{e.ca.bundle()}, Workloads: []model.Workload{{
 		ID: "edge", Namespace: "shop", Locality: here, Bootstrap: model.BootstrapVersion, Ingress: &model.WorkloadIngress{Gateway: "public", Bind: "127.0.0.1"},
@@ -81,10 +84,10 @@ func (e *edge) apply(documents ...string) {
 		e.Fatal("the incremental configuration differs from a fresh one")
 	}
 	for _, secret := range e.secrets {
-		set[SecretType] = append(slices.Clip(set[SecretType]), secret)
+		set[resource.SecretType] = append(slices.Clip(set[resource.SecretType]), secret)
 	}
 	if e.envoy == nil {
-		e.envoy = startEnvoy(e.T, findEnvoy(e.T), "edge", set)
+		e.envoy = startEnvoyWith(e.T, "edge", set, adapt.Facts{Ingress: publicGateway})
 	} else {
 		e.envoy.Set(set)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // The listeners of a group share their filter chains, each of which costs memory in every thread. A chain that listed
@@ -55,8 +56,8 @@ func (g groupHosts) matcher(chains []*listenerv3.FilterChain) *xdsmatcherv3.Matc
 		byName[name] = append(byName[name], chain)
 	}
 	longestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) }
-	exact := map[string]*onMatch{}
-	var wildcards []*fieldRule
+	exact := map[string]*conf.OnMatch{}
+	var wildcards []*conf.FieldRule
 	for _, name := range slices.SortedFunc(maps.Keys(byName), longestFirst) {
 		selected := chainByPeer(byName[name])
 		switch suffix, wildcard := strings.CutPrefix(name, policy.Any); {
@@ -65,7 +66,7 @@ func (g groupHosts) matcher(chains []*listenerv3.FilterChain) *xdsmatcherv3.Matc
 				exact[host] = selected
 			}
 		case wildcard:
-			wildcards = append(wildcards, &fieldRule{Predicate: serverNameEndsWith(suffix), OnMatch: selected})
+			wildcards = append(wildcards, &conf.FieldRule{Predicate: serverNameEndsWith(suffix), OnMatch: selected})
 		case name != "":
 			exact[name] = selected
 		}
@@ -74,7 +75,7 @@ func (g groupHosts) matcher(chains []*listenerv3.FilterChain) *xdsmatcherv3.Matc
 }
 
 // chainByPeer selects one of the filter chains of a server name: see byPeer.
-func chainByPeer(chains []*listenerv3.FilterChain) *onMatch {
+func chainByPeer(chains []*listenerv3.FilterChain) *conf.OnMatch {
 	var trusted, others []*listenerv3.FilterChain
 	for _, chain := range chains {
 		if len(chain.GetFilterChainMatch().GetDirectSourcePrefixRanges()) > 0 {
@@ -88,14 +89,14 @@ func chainByPeer(chains []*listenerv3.FilterChain) *onMatch {
 	}
 	peers := trusted[0].GetFilterChainMatch().GetDirectSourcePrefixRanges()
 	rule := addressRule(&networkinputsv3.DirectSourceIPInput{}, peers, chainBySource(trusted))
-	return firstMatch([]*fieldRule{rule}, chainBySource(others))
+	return firstMatch([]*conf.FieldRule{rule}, chainBySource(others))
 }
 
 // chainBySource selects the filter chain with the longest prefix of the client's address: see bySource.
-func chainBySource(chains []*listenerv3.FilterChain) *onMatch {
+func chainBySource(chains []*listenerv3.FilterChain) *conf.OnMatch {
 	// No chain has this name, so Envoy closes the connection.
 	otherwise := chainNamed("|closed")
-	byLength := map[uint32][]*fieldRule{}
+	byLength := map[uint32][]*conf.FieldRule{}
 	for _, chain := range chains {
 		selected := chainNamed(chain.GetName())
 		ranges := chain.GetFilterChainMatch().GetSourcePrefixRanges()
@@ -108,32 +109,32 @@ func chainBySource(chains []*listenerv3.FilterChain) *onMatch {
 			byLength[length] = append(byLength[length], rule)
 		}
 	}
-	var rules []*fieldRule
+	var rules []*conf.FieldRule
 	for _, length := range slices.Backward(slices.Sorted(maps.Keys(byLength))) {
 		rules = append(rules, byLength[length]...)
 	}
 	return firstMatch(rules, otherwise)
 }
 
-func firstMatch(rules []*fieldRule, otherwise *onMatch) *onMatch {
+func firstMatch(rules []*conf.FieldRule, otherwise *conf.OnMatch) *conf.OnMatch {
 	if len(rules) == 0 {
 		return otherwise
 	}
-	return nested(firstOf(rules, otherwise))
+	return conf.Nested(conf.FirstOf(rules, otherwise))
 }
 
-func serverNameEndsWith(suffix string) *predicate {
+func serverNameEndsWith(suffix string) *conf.Predicate {
 	pattern := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Suffix{Suffix: suffix}}
-	return inputMatches("server_name", &networkinputsv3.ServerNameInput{}, pattern)
+	return conf.InputMatches("server_name", &networkinputsv3.ServerNameInput{}, pattern)
 }
 
-func addressRule(input proto.Message, ranges []*corev3.CidrRange, selected *onMatch) *fieldRule {
-	p := inputMatches("address", input, nil)
+func addressRule(input proto.Message, ranges []*corev3.CidrRange, selected *conf.OnMatch) *conf.FieldRule {
+	p := conf.InputMatches("address", input, nil)
 	p.GetSinglePredicate().Matcher = &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
 		CustomMatch: &xdscorev3.TypedExtensionConfig{
 			Name:        "envoy.matching.matchers.ip",
-			TypedConfig: pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "client_address"}),
+			TypedConfig: conf.Pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "client_address"}),
 		},
 	}
-	return &fieldRule{Predicate: p, OnMatch: selected}
+	return &conf.FieldRule{Predicate: p, OnMatch: selected}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func underWildcard(host, annotations string) string {
@@ -19,7 +20,7 @@ func underWildcard(host, annotations string) string {
 func (e *edge) secureChains() []*listenerv3.FilterChain {
 	var l listenerv3.Listener
 	set := generate(e.T, snapshot.Build(e.in), "edge")
-	suite.Must(e.T, find(set[ListenerType], fmt.Sprint(IngressPrefix, e.secure)).Body.UnmarshalTo(&l))
+	suite.Must(e.T, find(set[resource.ListenerType], fmt.Sprint(resource.IngressPrefix, e.secure)).Body.UnmarshalTo(&l))
 	return l.GetFilterChains()
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // The input sections of an ingress. They are separate, so that a changed route rebuilds only its own hosts.
@@ -66,7 +67,7 @@ func changedIngresses(prev, next *snapshot.Snapshot, out map[any]bool) {
 		out[ingressInput{gateway}] = true
 		for _, l := range in.Listeners {
 			k := listenerKey{gateway, l.ID()}
-			Differing(k.hosts(prev), k.hosts(next), ingressHostName, func(was, is *snapshot.IngressHost) {
+			resource.Differing(k.hosts(prev), k.hosts(next), ingressHostName, func(was, is *snapshot.IngressHost) {
 				out[hostNamesInput{k}], out[hostInput{k, cmp.Or(was, is).Name}] = true, true
 			})
 		}

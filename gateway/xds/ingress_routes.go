@@ -11,6 +11,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // misdirectedHost names the virtual host for the host names of other listeners.
@@ -28,17 +30,17 @@ type ingressRoutes struct {
 }
 
 func (r ingressRoutes) name() string {
-	return strings.TrimSuffix(fmt.Sprint(IngressPrefix, r.port, "|", r.listener), "|")
+	return strings.TrimSuffix(fmt.Sprint(resource.IngressPrefix, r.port, "|", r.listener), "|")
 }
 
 func (r ingressRoutes) build(b *builder) chainGuard {
 	in := use(b, ingressInput{r.gateway})
 	c := &routev3.RouteConfiguration{
 		Name: r.name(), IgnorePortInHostMatching: true, MostSpecificHeaderMutationsWins: true,
-		RequestHeadersToAdd:     append(addressHeaders(), websocketKey(), setHeader(retryOnHeader, retryOnIfSafe)),
-		ResponseHeadersToRemove: []string{notReachedHeader, "x-envoy-upstream-service-time"},
+		RequestHeadersToAdd:     append(addressHeaders(), websocketKey(), conf.SetHeader(retryOnHeader, retryOnIfSafe)),
+		ResponseHeadersToRemove: []string{conf.NotReachedHeader, "x-envoy-upstream-service-time"},
 	}
-	var hosts []*Resource
+	var hosts []*resource.Resource
 	var misdirected []string
 	var access snapshot.Access
 	rerouted, verified := false, false
@@ -74,28 +76,26 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 	}
 	if len(misdirected) > 0 {
 		// Browsers reuse a connection for all names of its certificate, and open another one after this response.
-		elsewhere := answered(anyPath(), 421, "hanse: another listener serves this host: open a new connection\n")
+		elsewhere := conf.DirectResponse(conf.AnyPath(), 421,
+			"hanse: another listener serves this host: open a new connection\n")
 		c.VirtualHosts = append(c.VirtualHosts, &routev3.VirtualHost{Name: misdirectedHost, Domains: misdirected, Routes: []*routev3.Route{elsewhere}})
 	}
-	sni := ingressSNI(r.gateway, uint16(r.port))
+	sni := resource.IngressSNI(r.gateway, uint16(r.port))
 	g := b.guard(guardedPort{at: atIngress, sni: sni, access: access, callers: []string{b.site().trustDomain}, routes: c, rerouted: rerouted}, r.client)
 	b.closeWhenDrained(c, r.gateway)
-	b.add(RouteType, concatenated(c.GetName(), append(hosts, resource("", c))))
+	b.add(resource.RouteType, concatenated(c.GetName(), append(hosts, resource.Encode("", c))))
 	return g
 }
 
-// ingressSNI names a port of a Gateway in statistics and logs.
-func ingressSNI(gateway model.ServiceKey, port uint16) string {
-	return model.PassthroughSNI(model.ServiceKey{Namespace: gateway.Namespace, Name: model.IngressAccount(gateway.Name)}, port)
-}
-
 // concatenated merges route configurations as extend does, without decoding or hashing them again.
-func concatenated(name string, parts []*Resource) *Resource {
+func concatenated(name string, parts []*resource.Resource) *resource.Resource {
 	bodies, versions := make([][]byte, len(parts)), make([]string, len(parts))
 	for i, part := range parts {
 		bodies[i], versions[i] = part.Body.GetValue(), part.Version
 	}
-	return NewResource(name, digest(versions...), &anypb.Any{TypeUrl: RouteType, Value: slices.Concat(bodies...)})
+	return resource.New(name, resource.DigestOf(versions...), &anypb.Any{
+		TypeUrl: resource.RouteType, Value: slices.Concat(bodies...),
+	})
 }
 
 // ingressHost is a virtual host with the clusters of its backends. It returns the host as a route configuration for concatenated.
@@ -110,8 +110,11 @@ type ingressHost struct {
 	client
 }
 
-func (h ingressHost) build(b *builder) *Resource {
-	host := &routev3.VirtualHost{Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true, RetryPolicy: callRetry}
+func (h ingressHost) build(b *builder) *resource.Resource {
+	host := &routev3.VirtualHost{
+		Name: h.host.name, Domains: []string{h.host.name}, IncludeRequestAttemptCount: true,
+		RetryPolicy: conf.DefaultRetry,
+	}
 	host.Routes = b.challengeRoutes(h.host)
 	for _, rule := range use(b, h.host).Rules {
 		sp := b.rulePort(rule, h.certificate, h.client)
@@ -135,12 +138,12 @@ func (h ingressHost) build(b *builder) *Resource {
 	if h.rerouted {
 		host.Routes = forReroute(host.Routes)
 	}
-	return resource("", &routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}})
+	return resource.Encode("", &routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}})
 }
 
 // byClientAddress applies a backend's client IP affinity to a route.
 func byClientAddress(r *routev3.Route) {
-	r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd), setHeader(affinityHeader, clientAddress))
+	r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd), conf.SetHeader(affinityHeader, clientAddress))
 	r.GetRoute().HashPolicy = []*routev3.RouteAction_HashPolicy{{PolicySpecifier: &routev3.RouteAction_HashPolicy_ConnectionProperties_{
 		ConnectionProperties: &routev3.RouteAction_HashPolicy_ConnectionProperties{SourceIp: true},
 	}}}

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestIngressRoutes(t *testing.T) {
@@ -30,7 +32,7 @@ func TestIngressRoutes(t *testing.T) {
 			{matches: [{path: {value: /gone}}], backendRefs: [{name: gone, port: 80}]},
 			{matches: [{path: {type: RegularExpression, value: '/v4/advisory/[0-9a-z-]{36}/clone'}}, {path: {type: RegularExpression, value: '/a%2Fb'}}], backendRefs: [{name: next, port: 80}]}]`),
 	)
-	e.envoy.refuses = true // It warns of the missing certificate.
+	e.envoy.MayReject = true // It warns of the missing certificate.
 	const shop = "shop.example"
 	e.want(e.get, visit{sni: shop, host: "SHOP.example.:443"}, "200 cart")
 	e.want(e.get, visit{path: "/x?y"}, "301 https://shop.example/x?y")
@@ -135,9 +137,10 @@ func TestIngressChangesKeepWebsockets(t *testing.T) {
 	first := httpsListener("shop", "shop.example", "site")
 	e := startEdge(t, gatewayWith("", first), toCart)
 	ownPart := func() *listenerv3.Listener {
-		set, _ := e.envoy.current()
+		set := e.envoy.Adapted()
 		var l listenerv3.Listener
-		if err := find(set[ListenerType], fmt.Sprint(IngressPrefix, e.secure)).Body.UnmarshalTo(&l); err != nil {
+		err := find(set[resource.ListenerType], fmt.Sprint(resource.IngressPrefix, e.secure)).Body.UnmarshalTo(&l)
+		if err != nil {
 			t.Fatal(err)
 		}
 		l.FilterChains = slices.DeleteFunc(l.FilterChains, func(c *listenerv3.FilterChain) bool { return c.GetName() != "shop.example" })
@@ -168,7 +171,7 @@ func TestIngressRetriesOnlySafeMethods(t *testing.T) {
 	e := startEdge(t, gatewayWith("", plainListener), toCart)
 	// The application breaks the connection at each first attempt.
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(attemptHeader) == "1" {
+		if r.Header.Get(conf.AttemptHeader) == "1" {
 			panic(http.ErrAbortHandler)
 		}
 		_, _ = io.WriteString(w, "retried"+r.Header.Get(retryOnHeader)+".")
@@ -177,7 +180,7 @@ func TestIngressRetriesOnlySafeMethods(t *testing.T) {
 	e.in.Workloads = slices.Clone(e.in.Workloads)
 	e.in.Workloads[1].Ports = []model.WorkloadPort{{Port: httpPort(80), Target: app.Listener.Addr().String()}}
 	e.apply(edgeRoute("HTTPRoute", "once", "", "rules: [{matches: [{path: {value: /once}}], retry: {attempts: 0}, backendRefs: [{name: cart, port: 80}]}]"))
-	eventually(t, "the routes", e.envoy.waits)
+	eventually(t, "the routes", e.envoy.Settled)
 	e.want(e.get, visit{}, "200 retried.")
 	e.want(e.get, visit{path: "/once"}, "503")
 	eventually(t, "a POST", expect(http.DefaultClient, "POST", "http://"+loopback(e.plain), 503, ""))

@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // The input sections are the only code that reads the snapshot. Those of a part that does not exist return nil.
@@ -247,7 +248,7 @@ func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
 
 // differing visits the parts that only one of two sorted lists has, and reports whether the lists have different keys.
 func differing[T any](prev, next []*T, key func(*T) string, visit func(*T)) (rekeyed bool) {
-	Differing(prev, next, key, func(was, is *T) {
+	resource.Differing(prev, next, key, func(was, is *T) {
 		rekeyed = rekeyed || was == nil || is == nil
 		visit(cmp.Or(was, is))
 		visit(cmp.Or(is, was))

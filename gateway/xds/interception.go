@@ -19,6 +19,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // The capture listener receives all outbound connections. It hands each to the listener for its destination, if there is one, or forwards it by the entry
@@ -28,10 +30,8 @@ import (
 const (
 	// CaptureListener is the name of that listener.
 	CaptureListener = "capture"
-	// FirstPrefix begins the names of on-demand clusters. They have the minute in them, because Envoy never requests a name twice, even after its removal.
-	FirstPrefix = "first|"
-	firstFormat = FirstPrefix + "%START_TIME(%Y%m%d%H%M)%|%DOWNSTREAM_LOCAL_ADDRESS%"
-	firstLayout = "200601021504"
+	firstFormat     = resource.FirstPrefix + "%START_TIME(%Y%m%d%H%M)%|%DOWNSTREAM_LOCAL_ADDRESS%"
+	firstLayout     = "200601021504"
 	// FirstTimeout is the time for which a first connection waits.
 	FirstTimeout = 30 * time.Second
 	// resumeListener receives first connections again, once Envoy has accepted the listener for their destination. A busy worker thread may not have that
@@ -46,7 +46,7 @@ const (
 
 // ParseFirst returns the destination in the name of an on-demand cluster, and the end of the minute in which connections use that name.
 func ParseFirst(name string) (to netip.AddrPort, until time.Time, ok bool) {
-	stamp, address, _ := strings.Cut(strings.TrimPrefix(name, FirstPrefix), "|")
+	stamp, address, _ := strings.Cut(strings.TrimPrefix(name, resource.FirstPrefix), "|")
 	address, _, _ = strings.Cut(address, "|")
 	minute, wrong := time.Parse(firstLayout, stamp)
 	to, err := netip.ParseAddrPort(address)
@@ -64,40 +64,45 @@ type Interception struct {
 
 	// chains are all that the capture listener has ever had: removing one would close its connections. There is one for each identity and Service of pods.
 	chains    map[string]*listenerv3.FilterChain
-	listeners []*Resource
-	shared    []*Resource
+	listeners []*resource.Resource
+	shared    []*resource.Resource
 	answers   map[string]onDemand
 }
 
 // onDemand is an on-demand cluster, with the entry that it was made for.
 type onDemand struct {
-	entry   *DirectoryEntry
-	cluster *Resource
+	entry   *resource.DirectoryEntry
+	cluster *resource.Resource
 }
 
 // SetHosts replaces the entries that hold for whole addresses, which are sorted.
-func (i *Interception) SetHosts(hosts []DirectoryEntry) {
+func (i *Interception) SetHosts(hosts []resource.DirectoryEntry) {
 	if i.chains == nil {
-		i.chains = map[string]*listenerv3.FilterChain{closedChain: {Name: closedChain}, FirstPrefix: waitingChain(firstFormat)}
+		i.chains = map[string]*listenerv3.FilterChain{
+			closedChain: {Name: closedChain}, resource.FirstPrefix: waitingChain(firstFormat),
+		}
 	}
 	made := map[string]bool{closedChain: true}
 	i.shared = nil
 	for _, e := range hosts {
-		if name := e.hostChain(); !made[name] {
-			i.shared, made[name] = append(i.shared, resource(name, e.hostCluster(name))), true
+		if name := entryChain(e); !made[name] {
+			i.shared, made[name] = append(i.shared, resource.Encode(name, hostCluster(e, name))), true
 			i.chains[name] = &listenerv3.FilterChain{Name: name, Filters: []*listenerv3.Filter{askFor(originalPort), tcpProxyFilter(once(tcpProxyConfig(passStat, name)))}}
 		}
 	}
 	resume := i.listener(resumeListener, capture.ResumePort)
 	resume.FilterChains = []*listenerv3.FilterChain{waitingChain(resumeFormat)}
-	i.listeners = []*Resource{i.capture(hosts), resource(resumeListener, resume)}
+	i.listeners = []*resource.Resource{i.capture(hosts), resource.Encode(resumeListener, resume)}
 }
 
 // waitingChain returns a filter chain whose connections wait for an on-demand cluster, with a name of the given format.
 func waitingChain(format string) *listenerv3.FilterChain {
-	p := once(tcpProxyConfig(passStat, FirstPrefix))
+	p := once(tcpProxyConfig(passStat, resource.FirstPrefix))
 	p.OnDemand = &tcpproxyv3.TcpProxy_OnDemand{OdcdsConfig: overADS(), Timeout: duration(FirstTimeout)}
-	return &listenerv3.FilterChain{Name: FirstPrefix, Filters: []*listenerv3.Filter{setState("envoy.tcp_proxy.cluster", format), tcpProxyFilter(p)}}
+	return &listenerv3.FilterChain{
+		Name:    resource.FirstPrefix,
+		Filters: []*listenerv3.Filter{setState("envoy.tcp_proxy.cluster", format), tcpProxyFilter(p)},
+	}
 }
 
 // once turns the retries of a TCP proxy off: the application has chosen the address, and decides itself what to try next.
@@ -113,14 +118,14 @@ func (i *Interception) listener(name string, port uint16) *listenerv3.Listener {
 		PerConnectionBufferLimitBytes: u32(connectionBuffer),
 	}
 	bindAll(l, textsOf(i.Loopback), port)
-	exclusive(l)
+	conf.Exclusive(l)
 	return l
 }
 
-func (i *Interception) capture(hosts []DirectoryEntry) *Resource {
+func (i *Interception) capture(hosts []resource.DirectoryEntry) *resource.Resource {
 	l := i.listener(CaptureListener, capture.OutboundPort)
 	if i.Pod {
-		logRejected(l, model.RejectedUnreachable, responseFlags("UF"))
+		conf.LogRejected(l, model.RejectedUnreachable, conf.ResponseFlags("UF"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(i.chains)) {
 		// The first connection to a pod shares its chain with all other first connections.
@@ -129,60 +134,62 @@ func (i *Interception) capture(hosts []DirectoryEntry) *Resource {
 		}
 		l.FilterChains = append(l.FilterChains, i.chains[name])
 	}
-	addresses, kinds := map[string][]netip.Addr{}, map[string]DirectoryEntry{}
+	addresses, kinds := map[string][]netip.Addr{}, map[string]resource.DirectoryEntry{}
 	for _, e := range hosts {
-		kind := fmt.Sprint(e.hostChain(), e.Except)
+		kind := fmt.Sprint(entryChain(e), e.Except)
 		addresses[kind], kinds[kind] = append(addresses[kind], e.Address.Addr()), e
 	}
 	var known handOver
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		known.callers = append(known.callers, callers{kind, among(slices.Compact(addresses[kind]))})
 	}
-	l.FilterChainMatcher = firstOf(nil, chainNamed(FirstPrefix))
+	l.FilterChainMatcher = conf.FirstOf(nil, chainNamed(resource.FirstPrefix))
 	if len(known.callers) > 0 {
-		l.FilterChainMatcher = known.matcher(&networkinputsv3.DestinationIPInput{}, chainNamed(FirstPrefix), func(kind string) *onMatch { return kinds[kind].byPort() })
+		l.FilterChainMatcher = known.matcher(&networkinputsv3.DestinationIPInput{}, chainNamed(resource.FirstPrefix),
+			func(kind string) *conf.OnMatch { return chainByPort(kinds[kind]) })
 	}
-	return resource(CaptureListener, l)
+	return resource.Encode(CaptureListener, l)
 }
 
-// byPort selects the filter chain for a connection to a host.
-func (e DirectoryEntry) byPort() *onMatch {
+// chainByPort selects the filter chain for a connection to a host.
+func chainByPort(e resource.DirectoryEntry) *conf.OnMatch {
 	if len(e.Except) == 0 {
-		return chainNamed(e.hostChain())
+		return chainNamed(entryChain(e))
 	}
-	first := map[string]*onMatch{}
+	first := map[string]*conf.OnMatch{}
 	for _, port := range e.Except {
-		first[portText(port)] = chainNamed(FirstPrefix)
+		first[portText(port)] = chainNamed(resource.FirstPrefix)
 	}
-	return nested(exactMap(&networkinputsv3.DestinationPortInput{}, first, chainNamed(e.hostChain())))
+	return conf.Nested(exactMap(&networkinputsv3.DestinationPortInput{}, first, chainNamed(entryChain(e))))
 }
 
 // Resources returns the listeners and clusters for the last SetHosts, and an on-demand cluster for each of the answers, by its name.
-func (i *Interception) Resources(answers map[string]*DirectoryEntry) Resources {
+func (i *Interception) Resources(answers map[string]*resource.DirectoryEntry) resource.Set {
 	clusters, made := slices.Clone(i.shared), make(map[string]onDemand, len(answers))
 	for name, e := range answers {
 		a := i.answers[name]
 		if a.entry != e {
-			a = onDemand{e, resource(name, e.answer(name))}
+			a = onDemand{e, resource.Encode(name, onDemandCluster(*e, name))}
 		}
 		clusters, made[name] = append(clusters, a.cluster), a
 	}
 	i.answers = made
-	return Resources{ListenerType: i.listeners, ClusterType: Sorted(clusters)}
+	return resource.Set{resource.ListenerType: i.listeners, resource.ClusterType: resource.Sorted(clusters)}
 }
 
-// answer returns an on-demand cluster. That for a listener leads the waiting connection back in, through the capture rules. A PROXY header on a Unix
-// socket would need no rule, but Envoy drops a connection that is half-closed before a listener filter has read from it.
-func (e DirectoryEntry) answer(name string) *clusterv3.Cluster {
+// onDemandCluster returns an on-demand cluster. That for a listener leads the waiting connection back in, through the
+// capture rules. A PROXY header on a Unix socket would need no rule, but Envoy drops a connection that is half-closed
+// before a listener filter has read from it.
+func onDemandCluster(e resource.DirectoryEntry, name string) *clusterv3.Cluster {
 	if !e.Listener {
-		return e.cluster(name)
+		return entryCluster(e, name)
 	}
 	to, _, _ := ParseFirst(name)
 	return withTTL(staticCluster(name, address{host: to.Addr().String(), port: to.Port()}.proto()), capture.ResumeTTL)
 }
 
-// cluster returns a cluster for the entry's own port. That of a closed entry has no endpoints.
-func (e DirectoryEntry) cluster(name string) *clusterv3.Cluster {
+// entryCluster returns a cluster for the entry's own port. That of a closed entry has no endpoints.
+func entryCluster(e resource.DirectoryEntry, name string) *clusterv3.Cluster {
 	if e.Closed {
 		return staticCluster(name)
 	}
@@ -193,11 +200,11 @@ func (e DirectoryEntry) cluster(name string) *clusterv3.Cluster {
 	if endpoints == nil {
 		endpoints = append(endpoints, address{host: e.Address.Addr().String(), port: e.Address.Port()}.proto())
 	}
-	return e.leaving(staticCluster(name, endpoints...))
+	return leavingPod(e, staticCluster(name, endpoints...))
 }
 
-// hostChain returns the name of the filter chain and cluster that all hosts of the entry's kind and identity share.
-func (e DirectoryEntry) hostChain() string {
+// entryChain returns the name of the filter chain and cluster that all hosts of the entry's kind and identity share.
+func entryChain(e resource.DirectoryEntry) string {
 	switch {
 	case e.Closed:
 		return closedChain
@@ -207,7 +214,7 @@ func (e DirectoryEntry) hostChain() string {
 	return "host|" + e.Stat + "|" + strings.Join(e.Identities, ",")
 }
 
-func (e DirectoryEntry) hostCluster(name string) *clusterv3.Cluster {
+func hostCluster(e resource.DirectoryEntry, name string) *clusterv3.Cluster {
 	c := originalDestination(name)
 	// Envoy keeps each host for up to two intervals after its last connection, and a scraper connects to hundreds a second.
 	c.CleanupInterval = seconds(1)
@@ -218,11 +225,11 @@ func (e DirectoryEntry) hostCluster(name string) *clusterv3.Cluster {
 		// The filter chain sets the port.
 		e.ServerName = "0"
 	}
-	return e.leaving(c)
+	return leavingPod(e, c)
 }
 
-// leaving completes a cluster whose connections leave the pod.
-func (e DirectoryEntry) leaving(c *clusterv3.Cluster) *clusterv3.Cluster {
+// leavingPod completes a cluster whose connections leave the pod.
+func leavingPod(e resource.DirectoryEntry, c *clusterv3.Cluster) *clusterv3.Cluster {
 	c.AltStatName = cmp.Or(e.Stat, passStat)
 	if c.UpstreamConnectionOptions = deadServers(); e.ServerName == "" {
 		return c

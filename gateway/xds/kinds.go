@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // kinds tells over which kinds of connection a service port's endpoints can be called (see route.Via). envoys, terminators and check name validation
@@ -114,7 +115,7 @@ func (k kinds) sockets(c *clusterv3.Cluster, sp *snapshot.ServicePort, alpn ...s
 func inTheClear() *corev3.TransportSocket {
 	return &corev3.TransportSocket{
 		Name:       "envoy.transport_sockets.raw_buffer",
-		ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: pack(&rawbufferv3.RawBuffer{})},
+		ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: conf.Pack(&rawbufferv3.RawBuffer{})},
 	}
 }
 

@@ -25,6 +25,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -47,27 +49,27 @@ func references(t failer, m proto.Message, found map[string][]string) {
 		references(t, inner, found)
 		return
 	case *tlsv3.SdsSecretConfig:
-		found[SecretType] = append(found[SecretType], m.GetName())
+		found[resource.SecretType] = append(found[resource.SecretType], m.GetName())
 	case *clusterv3.Cluster:
 		if m.GetType() == clusterv3.Cluster_EDS {
-			found[EndpointType] = append(found[EndpointType], m.GetName())
+			found[resource.EndpointType] = append(found[resource.EndpointType], m.GetName())
 		}
 	case *hcmv3.Rds:
-		found[RouteType] = append(found[RouteType], m.GetRouteConfigName())
+		found[resource.RouteType] = append(found[resource.RouteType], m.GetRouteConfigName())
 	case *routev3.RouteAction:
 		// Calls to backends that are missing are answered with status 500.
 		if m.GetClusterHeader() == "" && m.GetWeightedClusters() == nil {
-			found[ClusterType] = append(found[ClusterType], m.GetCluster())
+			found[resource.ClusterType] = append(found[resource.ClusterType], m.GetCluster())
 		}
 	case *mutationrulesv3.HeaderMutation:
 		// The header by which calls are led.
-		if h := m.GetAppend().GetHeader(); h.GetKey() == portHeader {
-			found[ClusterType] = append(found[ClusterType], h.GetValue())
+		if h := m.GetAppend().GetHeader(); h.GetKey() == conf.PortHeader {
+			found[resource.ClusterType] = append(found[resource.ClusterType], h.GetValue())
 		}
 	case *tcpproxyv3.TcpProxy:
-		found[ClusterType] = append(found[ClusterType], m.GetCluster())
+		found[resource.ClusterType] = append(found[resource.ClusterType], m.GetCluster())
 	case *udpproxyv3.Route:
-		found[ClusterType] = append(found[ClusterType], m.GetCluster())
+		found[resource.ClusterType] = append(found[resource.ClusterType], m.GetCluster())
 	}
 	m.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
@@ -88,7 +90,7 @@ func references(t failer, m proto.Message, found map[string][]string) {
 }
 
 // checkReferences verifies that a set is closed, that names are sorted and stand once, and that nothing is sent that nobody refers to.
-func checkReferences(t failer, r Resources) {
+func checkReferences(t failer, r resource.Set) {
 	t.Helper()
 	names, found := map[string][]string{}, map[string][]string{}
 	for typeURL, list := range r {
@@ -105,12 +107,12 @@ func checkReferences(t failer, r Resources) {
 	}
 	for typeURL, list := range found {
 		for _, name := range list {
-			if !slices.Contains(names[typeURL], name) && name != DefaultSecret {
+			if !slices.Contains(names[typeURL], name) && name != resource.DefaultSecret {
 				t.Errorf("%s %q is referred to and missing", typeURL, name)
 			}
 		}
 	}
-	for _, typeURL := range []string{SecretType, EndpointType, RouteType} {
+	for _, typeURL := range []string{resource.SecretType, resource.EndpointType, resource.RouteType} {
 		for _, name := range names[typeURL] {
 			// The proxy itself reads observedCalls.
 			if !slices.Contains(found[typeURL], name) && name != observedCalls {
@@ -122,7 +124,7 @@ func checkReferences(t failer, r Resources) {
 
 // checkClear verifies that nobody is spoken to in the clear but workloads that have no Envoy and the Envoy itself, and nobody by a context of another
 // kind.
-func checkClear(t failer, s *snapshot.Snapshot, r Resources) {
+func checkClear(t failer, s *snapshot.Snapshot, r resource.Set) {
 	t.Helper()
 	vias := map[string]route.Via{}
 	for _, sp := range s.Services {
@@ -139,14 +141,14 @@ func checkClear(t failer, s *snapshot.Snapshot, r Resources) {
 		}
 	}
 	clusters := map[string]*clusterv3.Cluster{}
-	for _, c := range r[ClusterType] {
+	for _, c := range r[resource.ClusterType] {
 		m, err := c.Body.UnmarshalNew()
 		if err != nil {
 			t.Fatalf("%v", err)
 		}
 		clusters[c.Name] = m.(*clusterv3.Cluster)
 	}
-	for _, one := range r[EndpointType] {
+	for _, one := range r[resource.EndpointType] {
 		m, err := one.Body.UnmarshalNew()
 		if err != nil {
 			t.Fatalf("%v", err)
@@ -344,9 +346,9 @@ func TestLaws(t *testing.T) {
 	})
 }
 
-func same(t failer, a, b Resources) {
+func same(t failer, a, b resource.Set) {
 	t.Helper()
-	for _, typeURL := range Types {
+	for _, typeURL := range resource.Types {
 		if len(a[typeURL]) != len(b[typeURL]) {
 			t.Fatalf("%s: %d and %d resources", typeURL, len(a[typeURL]), len(b[typeURL]))
 		}
@@ -365,16 +367,17 @@ func TestEndpointsFollowTheirCluster(t *testing.T) {
 	before := generate(t, s, "web-1")
 	service(s, payments, 8080).Identities = []string{"spiffe://beta.acme/ns/shop/sa/other"}
 	after := generate(t, seal(s), "web-1")
-	was, is := find(before[EndpointType], sni), find(after[EndpointType], sni)
+	was, is := find(before[resource.EndpointType], sni), find(after[resource.EndpointType], sni)
 	if !proto.Equal(was.Body, is.Body) || was.Version == is.Version {
 		t.Error("the endpoints' version does not cover their cluster")
 	}
-	if find(before[EndpointType], service(s, ledger, 5432).SNI).Version != find(after[EndpointType], service(s, ledger, 5432).SNI).Version {
+	if find(before[resource.EndpointType], service(s, ledger, 5432).SNI).Version != find(after[resource.EndpointType],
+		service(s, ledger, 5432).SNI).Version {
 		t.Error("another service's endpoints are sent again")
 	}
 }
 
-func find(list []*Resource, name string) *Resource {
+func find(list []*resource.Resource, name string) *resource.Resource {
 	for _, r := range list {
 		if r.Name == name {
 			return r

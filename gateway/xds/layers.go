@@ -3,79 +3,14 @@ package xds
 import (
 	"maps"
 	"slices"
-	"strings"
+
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
-
-// Layers is a complete set of resources, stored so that Envoys share its large parts. A resource that stands in several layers is the same in all.
-type Layers []Resources
-
-// Find returns a resource by type and name, or nil.
-func (l Layers) Find(typeURL, name string) *Resource {
-	for _, one := range l {
-		list := one[typeURL]
-		if i, ok := Index(list, name); ok {
-			return list[i]
-		}
-	}
-	return nil
-}
-
-// Of returns the resources of a type, each once, layer by layer.
-func (l Layers) Of(typeURL string) []*Resource {
-	var out []*Resource
-	for i, one := range l {
-		for _, r := range one[typeURL] {
-			if l[:i].Find(typeURL, r.Name) == nil {
-				out = append(out, r)
-			}
-		}
-	}
-	return out
-}
-
-// Merged returns the set as a single layer.
-func (l Layers) Merged() Resources {
-	out := make(Resources, len(Types))
-	for _, t := range Types {
-		out[t] = Sorted(l.Of(t))
-	}
-	return out
-}
-
-// Sorted sorts a list by name, in place, and keeps the first resource of each name.
-func Sorted(list []*Resource) []*Resource {
-	slices.SortStableFunc(list, func(a, b *Resource) int { return strings.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(list, func(a, b *Resource) bool { return a.Name == b.Name })
-}
-
-// Index returns the index of a resource in a list that is sorted by name, and whether it is there.
-func Index(list []*Resource, name string) (int, bool) {
-	return slices.BinarySearchFunc(list, name, func(r *Resource, name string) int { return strings.Compare(r.Name, name) })
-}
-
-// Differing visits each key that two sorted lists do not have as the same pointer. The entry of a list without the key is nil.
-func Differing[T any](prev, next []*T, key func(*T) string, visit func(was, is *T)) {
-	for len(prev)+len(next) > 0 {
-		switch {
-		case len(prev) > 0 && len(next) > 0 && prev[0] == next[0]:
-			prev, next = prev[1:], next[1:]
-		case len(next) == 0 || len(prev) > 0 && key(prev[0]) < key(next[0]):
-			visit(prev[0], nil)
-			prev = prev[1:]
-		case len(prev) == 0 || key(prev[0]) > key(next[0]):
-			visit(nil, next[0])
-			next = next[1:]
-		default:
-			visit(prev[0], next[0])
-			prev, next = prev[1:], next[1:]
-		}
-	}
-}
 
 // layer holds the resources of a layered node. It is immutable.
 type layer struct {
-	resources Resources
-	sum       mark
+	resources resource.Set
+	sum       resource.Mark
 	problems  []Problem
 	// shared are the layered nodes below it.
 	shared []*node
@@ -83,7 +18,7 @@ type layer struct {
 
 // flatten collects the layer of a node.
 func flatten(top *node) *layer {
-	l := &layer{resources: make(Resources, len(Types))}
+	l := &layer{resources: make(resource.Set, len(resource.Types))}
 	seen := map[*node]bool{}
 	var visit func(*node)
 	visit = func(n *node) {
@@ -104,9 +39,9 @@ func flatten(top *node) *layer {
 	}
 	visit(top)
 	for t, list := range l.resources {
-		l.resources[t] = Sorted(list)
+		l.resources[t] = resource.Sorted(list)
 	}
-	l.sum = l.resources.sum(nil)
+	l.sum = l.resources.Sum(nil)
 	return l
 }
 
@@ -114,15 +49,16 @@ func flatten(top *node) *layer {
 func (l *layer) with(replaced []typed) *layer {
 	out := *l
 	out.resources = maps.Clone(l.resources)
-	for _, t := range Types {
+	for _, t := range resource.Types {
 		if slices.ContainsFunc(replaced, func(r typed) bool { return r.typeURL == t }) {
 			out.resources[t] = slices.Clone(l.resources[t])
 		}
 	}
 	for _, r := range replaced {
 		list := out.resources[r.typeURL]
-		i, _ := Index(list, r.Name)
-		out.sum, list[i] = out.sum.minus(list[i].mark).plus(r.mark), r.Resource
+		i, _ := resource.Index(list, r.Name)
+		out.sum = out.sum.Minus(list[i].Mark()).Plus(r.Mark())
+		list[i] = r.Resource
 	}
 	return &out
 }

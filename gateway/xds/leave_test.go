@@ -13,33 +13,41 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // leavingSidecar is a sidecar that a gateway may serve, with an HTTP/2 client in another cluster.
 type leavingSidecar struct {
 	*testing.T
 	app    *webApp
-	envoy  *process
+	envoy  *envoytest.Envoy
 	url    string
 	config *tls.Config
 }
 
 // startLeavingSidecar starts the sidecar. change may edit its routes.
 func startLeavingSidecar(t *testing.T, change func(*routev3.RouteConfiguration)) leavingSidecar {
-	binary, alpha, beta, app, port := findEnvoy(t), newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme"), httpApp(t, "app"), freePort(t)
+	needEnvoy(t)
+	alpha := newAuthority(t, "alpha.acme")
+	beta := newAuthority(t, "beta.acme")
+	app := httpApp(t, "app")
+	port := freePort(t)
 	s := &snapshot.Snapshot{Federation: "acme", Cluster: "beta", TrustDomain: "beta.acme", Trust: &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle(), beta.bundle()}}}
 	s.Workloads = []*snapshot.Workload{{Callers: []string{"alpha.acme"}, Workload: model.Workload{
 		ID: "server", Service: payments, Address: "127.0.0.1", InboundPort: port, Ports: []model.WorkloadPort{{Port: httpPort(8080), Target: app.Listener.Addr().String()}},
 	}}}
-	set := asProxy(t, generate(t, seal(s), "server"), "beta")
+	set := generate(t, seal(s), "server")
 	var routes routev3.RouteConfiguration
-	suite.Must(t, find(set[RouteType], inboundRoutes(8080)).Body.UnmarshalTo(&routes))
+	suite.Must(t, find(set[resource.RouteType], inboundRoutes(8080)).Body.UnmarshalTo(&routes))
 	change(&routes)
-	set[RouteType] = []*Resource{resource(routes.GetName(), &routes)}
-	set[SecretType] = append(slices.Clip(set[SecretType]), NewDefaultSecret(beta.issue(t, paymentsID)))
-	envoy := startEnvoy(t, binary, "server", set)
-	eventually(t, "the workers", expect(envoy.admin, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
+	set[resource.RouteType] = []*resource.Resource{resource.Encode(routes.GetName(), &routes)}
+	set[resource.SecretType] = append(slices.Clip(set[resource.SecretType]),
+		NewDefaultSecret(beta.issue(t, paymentsID)))
+	envoy := startEnvoy(t, "server", set)
+	eventually(t, "the workers",
+		expect(envoy.AdminHTTP, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
 	config := alpha.dialer(t, model.PassthroughSNI(payments, 8080), webID)
 	config.NextProtos = []string{"h2"}
 	return leavingSidecar{t, app, envoy, "https://" + loopback(port), config}

@@ -9,12 +9,8 @@ import (
 	tcpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
-)
-
-// The listeners at which other Envoys connect.
-const (
-	InboundListener = "inbound"
-	GatewayListener = "gateway"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // clientHelloTimeout is the time that a connection has to send its SNI.
@@ -28,8 +24,8 @@ const handshakeTimeout = 15 * time.Second
 const connectionBuffer = 256 << 10
 
 // callListener returns a listener at which local applications call one service port.
-func callListener(name string, at address, sp *snapshot.ServicePort, number uint64) *Resource {
-	stat := egressPrefix + statName(sp.ServerName())
+func callListener(name string, at address, sp *snapshot.ServicePort, number uint64) *resource.Resource {
+	stat := resource.OutboundStat + statName(sp.ServerName())
 	sessions := divided(sessionsTo(tcpProxyConfig(stat, sp.SNI), sp), sp)
 	var filters []*listenerv3.Filter
 	if sp.Affinity {
@@ -39,7 +35,7 @@ func callListener(name string, at address, sp *snapshot.ServicePort, number uint
 	if sp.Port.Protocol.IsHTTP() {
 		m := callsManager(stat)
 		m.HttpProtocolOptions.DefaultHostForHttp_10 = sp.Service.Host()
-		m.RouteSpecifier = inlineRoutes(callConfig(sp))
+		m.RouteSpecifier = conf.InlineRoutes(callConfig(sp))
 		if sp.Routed || routed(sp) {
 			m.RouteSpecifier = rds(sp.SNI)
 		}
@@ -49,21 +45,21 @@ func callListener(name string, at address, sp *snapshot.ServicePort, number uint
 		if sp.External != nil {
 			m.LocalReplyConfig = unconnected(sp)
 		}
-		filter = managerFilter(m)
+		filter = conf.ManagerFilter(m)
 	}
 	return outboundListener(name, at, number, append(filters, filter)...)
 }
 
 // outboundListener returns a listener for calls of local applications. They go on while the workload drains, which concerns only the calls that it
 // receives. number is for numbered.
-func outboundListener(name string, at address, number uint64, filters ...*listenerv3.Filter) *Resource {
-	return resource(name, &listenerv3.Listener{
+func outboundListener(name string, at address, number uint64, filters ...*listenerv3.Filter) *resource.Resource {
+	return resource.Encode(name, &listenerv3.Listener{
 		Name:             name,
 		Address:          at.proto(),
 		TrafficDirection: corev3.TrafficDirection_OUTBOUND,
 		DrainType:        listenerv3.Listener_MODIFY_ONLY,
 		// What is read in one go is sent in one go, and HTTP/2 pings wait behind it.
-		PerConnectionBufferLimitBytes: u32(sendBuffer),
+		PerConnectionBufferLimitBytes: u32(conf.SendBuffer),
 		FilterChains:                  []*listenerv3.FilterChain{numbered(number, &listenerv3.FilterChain{Filters: filters})},
 	})
 }
@@ -110,5 +106,5 @@ func tcpProxyConfig(stat, cluster string) *tcpproxyv3.TcpProxy {
 }
 
 func tcpProxyFilter(p *tcpproxyv3.TcpProxy) *listenerv3.Filter {
-	return networkFilter("envoy.filters.network.tcp_proxy", p)
+	return conf.NetworkFilter("envoy.filters.network.tcp_proxy", p)
 }

@@ -39,7 +39,7 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 		}
 	}
 	talk(t, open, said)
-	thaw := f.envoys["gate"].freeze(t)
+	thaw := freeze(t, f.envoys["gate"])
 	// Envoy counts each request and connection that it rejects without trying an endpoint.
 	untried := func(port uint16, fails func() error) func() error {
 		counter := "cluster." + statName(model.PassthroughSNI(payments, port)) + ".upstream_cx_none_healthy"

@@ -9,14 +9,16 @@ import (
 	setfilterstatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/set_filter_state/v3"
 	networkinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // exactMap returns a matcher that looks the value of an input up in a table.
-func exactMap(input proto.Message, table map[string]*onMatch, otherwise *onMatch) *xdsmatcherv3.Matcher {
+func exactMap(input proto.Message, table map[string]*conf.OnMatch, otherwise *conf.OnMatch) *xdsmatcherv3.Matcher {
 	m := &xdsmatcherv3.Matcher{OnNoMatch: otherwise}
 	if len(table) > 0 {
 		m.MatcherType = &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: &xdsmatcherv3.Matcher_MatcherTree{
-			Input:    &xdscorev3.TypedExtensionConfig{Name: "input", TypedConfig: pack(input)},
+			Input:    &xdscorev3.TypedExtensionConfig{Name: "input", TypedConfig: conf.Pack(input)},
 			TreeType: &xdsmatcherv3.Matcher_MatcherTree_ExactMatchMap{ExactMatchMap: &xdsmatcherv3.Matcher_MatcherTree_MatchMap{Map: table}},
 		}}
 	}
@@ -24,7 +26,7 @@ func exactMap(input proto.Message, table map[string]*onMatch, otherwise *onMatch
 }
 
 // prefixMap is like exactMap, for the longest key with which the value begins.
-func prefixMap(input proto.Message, table map[string]*onMatch, otherwise *onMatch) *xdsmatcherv3.Matcher {
+func prefixMap(input proto.Message, table map[string]*conf.OnMatch, otherwise *conf.OnMatch) *xdsmatcherv3.Matcher {
 	m := exactMap(input, table, otherwise)
 	if tree := m.GetMatcherTree(); tree != nil {
 		tree.TreeType = &xdsmatcherv3.Matcher_MatcherTree_PrefixMatchMap{PrefixMatchMap: tree.GetExactMatchMap()}
@@ -32,13 +34,9 @@ func prefixMap(input proto.Message, table map[string]*onMatch, otherwise *onMatc
 	return m
 }
 
-func nested(m *xdsmatcherv3.Matcher) *onMatch {
-	return &onMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: m}}
-}
-
 // always matches every connection. Envoy has no constant predicate.
-func always() *predicate {
-	return matches("envoy.matching.inputs.source_ip", &networkinputsv3.SourceIPInput{}, ".*")
+func always() *conf.Predicate {
+	return conf.Matches("envoy.matching.inputs.source_ip", &networkinputsv3.SourceIPInput{}, ".*")
 }
 
 // setState returns a network filter that sets a well-known filter state object to the last of some format strings whose result is valid for it.
@@ -55,13 +53,15 @@ func stateFilter(key, factory string, formats ...string) *listenerv3.Filter {
 		c.OnNewConnection = append(c.OnNewConnection, &filterstatev3.FilterStateValue{
 			Key: &filterstatev3.FilterStateValue_ObjectKey{ObjectKey: key}, FactoryKey: factory,
 			Value: &filterstatev3.FilterStateValue_FormatString{FormatString: &corev3.SubstitutionFormatString{
-				Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: inlineString(format)},
+				Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: conf.InlineString(format)},
 			}},
 		})
 	}
-	return networkFilter("envoy.filters.network.set_filter_state", c)
+	return conf.NetworkFilter("envoy.filters.network.set_filter_state", c)
 }
 
 func listenerFilter(name string, config proto.Message) *listenerv3.ListenerFilter {
-	return &listenerv3.ListenerFilter{Name: name, ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: pack(config)}}
+	return &listenerv3.ListenerFilter{
+		Name: name, ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: conf.Pack(config)},
+	}
 }

@@ -11,20 +11,22 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
-// read has a Meter read the Envoy's counters.
-func (p *process) read(m *meter.Meter) (meter.Difference, error) {
-	a, err := call(p.admin, "GET", "http://admin"+fmt.Sprintf(meter.Path, url.QueryEscape(meter.Both+"|"+meter.Answers+"|"+meter.Outcomes)), "")
+// readMeter has a Meter read the Envoy's counters.
+func readMeter(p *envoytest.Envoy, m *meter.Meter) (meter.Difference, error) {
+	a, err := call(p.AdminHTTP, "GET",
+		"http://admin"+fmt.Sprintf(meter.Path, url.QueryEscape(meter.Both+"|"+meter.Answers+"|"+meter.Outcomes)), "")
 	if err != nil {
 		return meter.Difference{}, err
 	}
 	now := meter.Parse([]byte(a.body))
 	var hosts []byte
 	if path := m.HostsPath(now); path != "" {
-		a, err := call(p.admin, "GET", "http://admin"+path, "")
+		a, err := call(p.AdminHTTP, "GET", "http://admin"+path, "")
 		if err != nil {
 			return meter.Difference{}, err
 		}
@@ -61,7 +63,7 @@ func TestRefusalsAreCountedByPolicy(t *testing.T) {
 		}
 		got := map[string]model.Refusals{}
 		for range 2 {
-			d, err := g.envoy.read(&m)
+			d, err := readMeter(g.envoy, &m)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -90,7 +92,7 @@ func TestCallsAreCountedByCluster(t *testing.T) {
 	eventually(t, "a gRPC call", func() error { return callGRPC(f.url()) })
 	var m meter.Meter
 	// Calls while the Envoys were starting may have failed.
-	if _, err := f.envoys["web"].read(&m); err != nil {
+	if _, err := readMeter(f.envoys["web"], &m); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "a session", func() error { return echo(loopback(f.tcp)) })
@@ -99,7 +101,7 @@ func TestCallsAreCountedByCluster(t *testing.T) {
 	}
 	var sum model.Calls
 	eventually(t, "calls and sessions of beta", func() error {
-		d, err := f.envoys["web"].read(&m)
+		d, err := readMeter(f.envoys["web"], &m)
 		for _, c := range d.Calls {
 			if c.Service == "shop/payments" && c.ServingCluster == "beta" {
 				sum = sum.Plus(c.Calls)
@@ -119,7 +121,7 @@ func TestCallsAreCountedByCluster(t *testing.T) {
 	}
 	open := func(want int) func() error {
 		return func() error {
-			d, err := f.envoys["web"].read(&m)
+			d, err := readMeter(f.envoys["web"], &m)
 			if err == nil && (len(d.Open) != want || want > 0 && (d.Open[0].ServingCluster != "beta" || d.Open[0].Open != 1)) {
 				err = fmt.Errorf("open: %+v", d.Open)
 			}
@@ -165,10 +167,10 @@ func TestAnswersOfApplicationsAreCounted(t *testing.T) {
 	}{{model.ProtocolHTTP, crash}, {model.ProtocolGRPC, func() error { return callGRPC(f.url()) }}} {
 		server.Ports[0].Protocol = c.protocol
 		f.push(f.far, "server-0")
-		eventually(t, "the configuration is there", f.envoys["server-0"].waits)
+		eventually(t, "the configuration is there", f.envoys["server-0"].Settled)
 		eventually(t, "a call", expect(http.DefaultClient, "GET", f.url(), 200, "first"))
 		var m meter.Meter
-		if _, err := f.envoys["server-0"].read(&m); err != nil {
+		if _, err := readMeter(f.envoys["server-0"], &m); err != nil {
 			t.Fatal(err)
 		}
 		for range 3 {
@@ -178,7 +180,7 @@ func TestAnswersOfApplicationsAreCounted(t *testing.T) {
 		}
 		var got model.PortAnswers
 		eventually(t, "all are counted", func() error {
-			d, err := f.envoys["server-0"].read(&m)
+			d, err := readMeter(f.envoys["server-0"], &m)
 			for _, a := range d.Answers {
 				got = model.PortAnswers{Port: a.Port, Calls: got.Calls + a.Calls, Errors: got.Errors + a.Errors}
 			}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // namespaceEgress adds the resources of a namespace's own egress gateway. It sends the requests that the cluster's egress gateways hand over, under its own
@@ -67,20 +69,20 @@ func (l handedOverListener) build(b *builder) none {
 	for _, chain := range chains {
 		chain.TransportSocket = serverTLSFor(model.WorkloadID(s.trustDomain, model.SystemNamespace, model.EgressServiceAccount), l.trust, "h2")
 	}
-	b.add(ListenerType, l.bootstrap1.listener(resource("egress", tlsListener("egress", l.at, chains))))
+	b.add(resource.ListenerType, l.bootstrap1.listener(resource.Encode("egress", tlsListener("egress", l.at, chains))))
 	return none{}
 }
 
 // handedOverCalls returns the filter chain for the calls to all HTTP ports.
 func (b *builder) handedOverCalls(steering bool) *listenerv3.FilterChain {
-	m := httpManager(handedOverStat)
+	m := httpManager(resource.HandedOverStat)
 	m.Http2ProtocolOptions.ConnectionKeepalive = callersPinged()
-	m.RouteSpecifier = rds(egressRoutes)
+	m.RouteSpecifier = rds(resource.EgressRoutes)
 	provenAnew(m)
 	if steering {
 		withSteering(m)
 	}
 	chain := tlsChain(b.site().egressSNI())
-	chain.Filters = []*listenerv3.Filter{managerFilter(m)}
+	chain.Filters = []*listenerv3.Filter{conf.ManagerFilter(m)}
 	return chain
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -78,12 +78,9 @@ func TestNamespaceEgress(t *testing.T) {
 		eventually(t, "call as the cluster", expect(other, "GET", p.url(), 200, "URI="+clusterID))
 	})
 	t.Run("calls while nobody confirms the pods' addresses", func(t *testing.T) {
-		confirmed, _ := p.envoys["egress"].current()
-		doubted := maps.Clone(confirmed)
-		InClusterName(doubted)
-		p.envoys["egress"].Set(doubted)
+		p.envoys["egress"].UseClusterIdentity(true)
 		eventually(t, "call as the cluster", expect(one, "POST", p.url(), 200, "URI="+clusterID))
-		p.envoys["egress"].Set(confirmed)
+		p.envoys["egress"].UseClusterIdentity(false)
 		eventually(t, "call as the namespace", expect(one, "POST", p.url(), 200, "URI="+shopID))
 	})
 	t.Run("a pod that comes ends no session", func(t *testing.T) { testPodComes(t, p) })
@@ -91,7 +88,7 @@ func TestNamespaceEgress(t *testing.T) {
 	t.Run("strangers", func(t *testing.T) { testOwnStrangers(t, p) })
 	t.Run("sessions", func(t *testing.T) { testSessions(t, p) })
 	t.Run("no gateway of the namespace", func(t *testing.T) {
-		if err := p.envoys["own"].run.Kill(); err != nil {
+		if err := p.envoys["own"].Kill(); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "refused", expect(one, "POST", p.url(), 503, ""))
@@ -113,7 +110,7 @@ func (p *pods) startOwn() {
 		ID: "own", Namespace: "shop", ServiceAccount: model.EgressServiceAccount, Locality: here, Address: "127.0.0.1", InboundPort: freePort(p.t),
 		Egress: &model.WorkloadEgress{Bind: "127.0.0.1", Namespace: "shop"}, Health: model.WorkloadHealth{Ready: true},
 	})
-	p.start(findEnvoy(p.t), p.near, "own", p.alpha, shopID)
+	p.start(p.near, "own", p.alpha, shopID)
 }
 
 // callers tells the cluster's egress gateway which pods there are in shop.
@@ -143,7 +140,7 @@ func testClaims(t *testing.T, p *pods, client *http.Client) {
 	for _, name := range []string{"x-forwarded-for", "x-envoy-external-address", callerHeader} {
 		r.Header.Set(name, "127.0.0.2")
 	}
-	r.Header.Set(portHeader, "p.9090.payments.shop.svc.clusterset.local")
+	r.Header.Set(conf.PortHeader, "p.9090.payments.shop.svc.clusterset.local")
 	eventually(t, "call", func() error {
 		res, err := client.Do(r.Clone(t.Context()))
 		if err != nil {
@@ -152,7 +149,8 @@ func testClaims(t *testing.T, p *pods, client *http.Client) {
 		_ = res.Body.Close()
 		select {
 		case h := <-seen:
-			if who := h.Get("X-Forwarded-Client-Cert"); !strings.Contains(who, "URI="+clusterID) || h.Get(portHeader)+h.Get(callerHeader) != "" {
+			who := h.Get("X-Forwarded-Client-Cert")
+			if !strings.Contains(who, "URI="+clusterID) || h.Get(conf.PortHeader)+h.Get(callerHeader) != "" {
 				t.Errorf("seen with %v", h)
 			}
 			return nil
@@ -196,7 +194,7 @@ func testPodComes(t *testing.T, p *pods) {
 
 // stat reads one of the egress gateway's statistics.
 func (p *pods) stat(name string) (n int) {
-	a, err := call(p.envoys["egress"].admin, "GET", "http://admin/stats?filter=^"+name+"$", "")
+	a, err := call(p.envoys["egress"].AdminHTTP, "GET", "http://admin/stats?filter=^"+name+"$", "")
 	if err == nil {
 		_, err = fmt.Sscanf(a.body, name+": %d", &n)
 	}
@@ -265,15 +263,9 @@ func testSessions(t *testing.T, p *pods) {
 // testUnconfirmed has the cluster's egress gateway take all pods for the cluster's, and then again for their namespaces'. Open sessions go on.
 func testUnconfirmed(t *testing.T, p *pods, at string) {
 	chains := func() int { return p.stat("listener_manager.total_filter_chains_draining") }
-	confirmed, _ := p.envoys["egress"].current()
-	doubted := maps.Clone(confirmed)
-	InClusterName(doubted)
-	for _, c := range []struct {
-		set Resources
-		id  string
-	}{{doubted, clusterID}, {confirmed, shopID}} {
-		p.envoys["egress"].Set(c.set)
-		eventually(t, "session as "+c.id, from("127.0.0.2").seenAs(at, c.id))
+	for _, id := range []string{clusterID, shopID} {
+		p.envoys["egress"].UseClusterIdentity(id == clusterID)
+		eventually(t, "session as "+id, from("127.0.0.2").seenAs(at, id))
 		eventually(t, "session of another one", from("127.0.0.1").seenAs(at, clusterID))
 		if n := chains(); n != 0 {
 			t.Errorf("%d chains end their sessions", n)

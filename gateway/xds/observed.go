@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -17,8 +16,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
-	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // observedCalls is the resource that tells a proxy which of the calls at its Envoy are logged and traced. It is of the type of routes, because proxies
@@ -62,7 +62,7 @@ func observation(b *builder, w *snapshot.Workload, c client) {
 type observedConfig struct{ *Observed }
 
 func (o observedConfig) build(b *builder) none {
-	b.add(RouteType, o.resource())
+	b.add(resource.RouteType, o.resource())
 	return none{}
 }
 
@@ -114,7 +114,7 @@ func logSetting(l *policy.TrafficLog) accesslog.Setting {
 	return out
 }
 
-func (o *Observed) resource() *Resource {
+func (o *Observed) resource() *resource.Resource {
 	parts := map[string]*structpb.Struct{}
 	if len(o.Logged) > 0 {
 		parts[logsKey] = &structpb.Struct{Fields: map[string]*structpb.Value{}}
@@ -133,14 +133,16 @@ func (o *Observed) resource() *Resource {
 	for key, closed := range o.Fences {
 		parts[fencesKey].Fields[key] = structpb.NewBoolValue(closed)
 	}
-	return resource(observedCalls, &routev3.RouteConfiguration{Name: observedCalls, Metadata: &corev3.Metadata{FilterMetadata: parts}})
+	return resource.Encode(observedCalls, &routev3.RouteConfiguration{
+		Name: observedCalls, Metadata: &corev3.Metadata{FilterMetadata: parts},
+	})
 }
 
-// Observed returns what the proxy is to do about single calls.
-func (r Resources) Observed() Observed {
-	at, ok := Index(r[RouteType], observedCalls)
+// ReadObserved returns what the proxy is to do about single calls.
+func ReadObserved(r resource.Set) Observed {
+	at, ok := resource.Index(r[resource.RouteType], observedCalls)
 	var c routev3.RouteConfiguration
-	if !ok || proto.Unmarshal(r[RouteType][at].Body.GetValue(), &c) != nil {
+	if !ok || proto.Unmarshal(r[resource.RouteType][at].Body.GetValue(), &c) != nil {
 		return Observed{}
 	}
 	parts := c.GetMetadata().GetFilterMetadata()
@@ -160,14 +162,16 @@ func (r Resources) Observed() Observed {
 }
 
 // IsSwitch reports whether a runtime key is one that Switches may have.
-func IsSwitch(key string) bool { return key == traceKey || strings.HasPrefix(key, logKeys) }
+func IsSwitch(key string) bool { return key == traceKey || strings.HasPrefix(key, conf.LogKeys) }
 
 // Switches returns the runtime values of an Envoy that has its proxy told of the calls that are logged, and begins as many traces. What is not among them
 // is off.
 func (o Observed) Switches() map[string]string {
 	byName := map[string]accesslog.Setting{}
 	for sni, s := range o.Logged {
-		for _, name := range []string{logName(egressPrefix + statName(sni)), sharedLog} {
+		for _, name := range []string{
+			resource.TrafficOf(resource.OutboundStat + statName(sni)).LogSwitch(), resource.SharedLog,
+		} {
 			if other, ok := byName[name]; ok {
 				byName[name] = s.Union(other)
 			} else {
@@ -177,12 +181,12 @@ func (o Observed) Switches() map[string]string {
 	}
 	out := map[string]string{}
 	for name, s := range byName {
-		out[logOn+name] = "100"
+		out[conf.LogOn+name] = "100"
 		if s.Percent != accesslog.DefaultPercent {
-			out[logShare+name] = strconv.Itoa(int(s.Percent))
+			out[conf.LogShare+name] = strconv.Itoa(int(s.Percent))
 		}
 		if s.Slow != accesslog.DefaultSlow {
-			out[logSlow+name] = strconv.FormatInt(min(s.Slow.Milliseconds(), mostMillis), 10)
+			out[conf.LogSlow+name] = strconv.FormatInt(min(s.Slow.Milliseconds(), mostMillis), 10)
 		}
 	}
 	if o.Traced > 0 {
@@ -191,28 +195,9 @@ func (o Observed) Switches() map[string]string {
 	return out
 }
 
-// ClusterAt returns the member cluster behind a host of an Envoy cluster; it is empty when that is not known any more. It also returns the host, or
-// the gateway if the host is an alias.
-func (r Resources) ClusterAt(name, host string) (member, target string) {
-	at, ok := Index(r[EndpointType], name)
-	var a endpointv3.ClusterLoadAssignment
-	if !ok || proto.Unmarshal(r[EndpointType][at].Body.GetValue(), &a) != nil {
-		return "", host
-	}
-	for _, group := range a.GetEndpoints() {
-		for _, e := range group.GetLbEndpoints() {
-			if hostPort(e.GetEndpoint().GetAddress()) == host {
-				for _, gateway := range e.GetEndpoint().GetAdditionalAddresses() {
-					host = hostPort(gateway.GetAddress())
-				}
-				cluster, _ := meter.ClusterOf(group.GetLocality().GetZone())
-				return string(cluster), host
-			}
-		}
-	}
-	return "", host
-}
+// traceKey is the runtime key that sets the share of calls, in percent, for which an Envoy begins a trace. Calls that
+// carry one (W3C Trace Context) are traced if their callers have decided so, whatever the share.
+const traceKey = "tracing.random_sampling"
 
-func hostPort(a *corev3.Address) string {
-	return address{host: a.GetSocketAddress().GetAddress(), port: uint16(a.GetSocketAddress().GetPortValue())}.String()
-}
+// mostMillis is the largest time that Envoy compares with.
+const mostMillis = 1<<32 - 1

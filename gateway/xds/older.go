@@ -15,10 +15,11 @@ import (
 	udpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/udp/udp_proxy/v3"
 	headermutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // bootstrap1 is set for an Envoy that was started with version 1 of the bootstrap.
@@ -26,14 +27,14 @@ type bootstrap1 bool
 
 func bootstrapOf(w *snapshot.Workload) bootstrap1 { return w.Bootstrap <= 1 }
 
-func (old bootstrap1) listener(r *Resource) *Resource {
+func (old bootstrap1) listener(r *resource.Resource) *resource.Resource {
 	if old {
 		return forBootstrap1(r)
 	}
 	return r
 }
 
-func (old bootstrap1) endpoints(r *Resource, clusterVersion string) *Resource {
+func (old bootstrap1) endpoints(r *resource.Resource, clusterVersion string) *resource.Resource {
 	if old {
 		return endpointsForBootstrap1(r, clusterVersion)
 	}
@@ -43,32 +44,34 @@ func (old bootstrap1) endpoints(r *Resource, clusterVersion string) *Resource {
 // forBootstrap1 gives a listener the settings of the release that started Envoys with version 1 of the bootstrap. Such an Envoy still has its
 // sessions on these listeners, and would end them, after its drain time, if a setting changed. When no Envoy of that release can run any more,
 // this file and the golden files of its test go.
-func forBootstrap1(r *Resource) *Resource {
+func forBootstrap1(r *resource.Resource) *resource.Resource {
 	var l listenerv3.Listener
 	if proto.Unmarshal(r.Body.GetValue(), &l) != nil {
 		return r
 	}
 	l.DrainType = listenerv3.Listener_DEFAULT
-	if l.GetName() != GatewayListener {
+	if l.GetName() != resource.GatewayListener {
 		l.PerConnectionBufferLimitBytes = nil
 	}
 	if l.GetUdpListenerConfig() != nil {
 		l.UdpListenerConfig.DownstreamSocketConfig = nil
 	}
 	for _, f := range l.GetListenerFilters() {
-		rewrite(f.GetTypedConfig(), &udpproxyv3.UdpProxyConfig{}, func(p *udpproxyv3.UdpProxyConfig) { p.UpstreamSocketConfig = nil })
+		conf.Rewrite(f.GetTypedConfig(), &udpproxyv3.UdpProxyConfig{}, func(p *udpproxyv3.UdpProxyConfig) {
+			p.UpstreamSocketConfig = nil
+		})
 	}
 	for _, chain := range l.GetFilterChains() {
 		chain.TransportSocketConnectTimeout = nil
 		chain.Filters = slices.DeleteFunc(chain.GetFilters(), notesOwnCaller)
 		visitFilters(chain, olderManager, olderSessions)
 	}
-	return resource(r.Name, &l)
+	return resource.Encode(r.Name, &l)
 }
 
 // endpointsForBootstrap1 gives endpoints the localities of that release, in which the zone and the cluster have each other's places. Envoy replaces an
 // endpoint whose locality changes, and its connections with it. So such an Envoy cannot tell which cluster serves its calls.
-func endpointsForBootstrap1(r *Resource, clusterVersion string) *Resource {
+func endpointsForBootstrap1(r *resource.Resource, clusterVersion string) *resource.Resource {
 	var a endpointv3.ClusterLoadAssignment
 	if proto.Unmarshal(r.Body.GetValue(), &a) != nil {
 		return r
@@ -78,7 +81,7 @@ func endpointsForBootstrap1(r *Resource, clusterVersion string) *Resource {
 		cluster, _ := meter.ClusterOf(l.GetZone())
 		l.Zone, l.SubZone = strings.TrimSuffix(l.GetSubZone(), terminatedSuffix), string(cluster)
 	}
-	return resource(r.Name, &a, clusterVersion)
+	return resource.Encode(r.Name, &a, clusterVersion)
 }
 
 // olderSessions takes back that sessions never end for being idle. A time that a traffic policy sets stays.
@@ -97,7 +100,7 @@ func notesOwnCaller(f *listenerv3.Filter) bool { return proto.Equal(f, ownCaller
 func olderCallers(m *hcmv3.HttpConnectionManager) {
 	m.HttpFilters = slices.DeleteFunc(m.GetHttpFilters(), func(f *hcmv3.HttpFilter) bool { return f.GetTypedConfig().MessageIs(&callstatev3.Config{}) })
 	for _, e := range m.GetEarlyHeaderMutationExtensions() {
-		rewrite(e.GetTypedConfig(), &headermutationv3.HeaderMutation{}, func(h *headermutationv3.HeaderMutation) {
+		conf.Rewrite(e.GetTypedConfig(), &headermutationv3.HeaderMutation{}, func(h *headermutationv3.HeaderMutation) {
 			h.Mutations = slices.DeleteFunc(h.GetMutations(), func(one *mutationrulesv3.HeaderMutation) bool {
 				return one.GetAppend().GetHeader().GetKey() == affinityHeader
 			})
@@ -110,14 +113,6 @@ func olderCallers(m *hcmv3.HttpConnectionManager) {
 				to.HashPolicy = nil
 			}
 		}
-	}
-}
-
-// rewrite changes a packed message in place.
-func rewrite[M proto.Message](config *anypb.Any, m M, change func(M)) {
-	if config.UnmarshalTo(m) == nil {
-		change(m)
-		config.Value = pack(m).GetValue()
 	}
 }
 
@@ -142,5 +137,19 @@ func olderManager(m *hcmv3.HttpConnectionManager) {
 	}
 	for _, host := range m.GetRouteConfig().GetVirtualHosts() {
 		host.RequestBodyBufferLimit = nil
+	}
+}
+
+// visitFilters unpacks the HTTP connection manager or TCP proxy of a filter chain, and packs it again with the
+// visitor's changes. tcp may be nil.
+func visitFilters(
+	chain *listenerv3.FilterChain, http func(*hcmv3.HttpConnectionManager), tcp func(*tcpproxyv3.TcpProxy),
+) {
+	for _, f := range chain.GetFilters() {
+		if config := f.GetTypedConfig(); config.MessageIs((*hcmv3.HttpConnectionManager)(nil)) {
+			conf.Rewrite(config, &hcmv3.HttpConnectionManager{}, http)
+		} else if tcp != nil && config.MessageIs((*tcpproxyv3.TcpProxy)(nil)) {
+			conf.Rewrite(config, &tcpproxyv3.TcpProxy{}, tcp)
+		}
 	}
 }

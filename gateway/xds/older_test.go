@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // An Envoy that release 81530d1 started ends the sessions of each listener that changes. The files hold the listeners of that release.
@@ -28,10 +29,10 @@ func TestListenersOfBootstrap1StayAsTheyWere(t *testing.T) {
 			if err := json.Unmarshal(text, &released); err != nil {
 				t.Fatal(err)
 			}
-			if len(released) != len(r[ListenerType]) {
-				t.Fatalf("%d listeners, want %d", len(r[ListenerType]), len(released))
+			if len(released) != len(r[resource.ListenerType]) {
+				t.Fatalf("%d listeners, want %d", len(r[resource.ListenerType]), len(released))
 			}
-			for i, one := range r[ListenerType] {
+			for i, one := range r[resource.ListenerType] {
 				body, err := protojson.Marshal(one.Body)
 				if err != nil {
 					t.Fatal(err)
@@ -50,7 +51,7 @@ func TestListenersOfBootstrap1StayAsTheyWere(t *testing.T) {
 
 // Services of that release had session affinity at egress gateways alone.
 func TestListenersOfBootstrap1KnowNoCallers(t *testing.T) {
-	listeners := func(s *snapshot.Snapshot, id string, affinity bool) Resources {
+	listeners := func(s *snapshot.Snapshot, id string, affinity bool) resource.Set {
 		for _, sp := range s.Services {
 			sp.Affinity = affinity
 		}
@@ -59,10 +60,11 @@ func TestListenersOfBootstrap1KnowNoCallers(t *testing.T) {
 		}
 		workload(s, id).Bootstrap = 1
 		r, _ := Generate(seal(s), Target{Workload: id})
-		return Resources{ListenerType: r[ListenerType]}
+		return resource.Set{resource.ListenerType: r[resource.ListenerType]}
 	}
 	for id, s := range map[string]func() *snapshot.Snapshot{"web-1": example, "open-1": example, "gateway-1": plainExample} {
-		if with, without := listeners(s(), id, true), listeners(s(), id, false); len(with[ListenerType]) == 0 || with.Digest() != without.Digest() {
+		with, without := listeners(s(), id, true), listeners(s(), id, false)
+		if len(with[resource.ListenerType]) == 0 || with.Digest() != without.Digest() {
 			t.Errorf("%s: listeners differ", id)
 		}
 	}
@@ -74,7 +76,7 @@ func TestEndpointsOfBootstrap1StayWhereTheyWere(t *testing.T) {
 	workload(s, "web-1").Bootstrap = 1
 	r, _ := Generate(seal(s), Target{Workload: "web-1"})
 	groups := 0
-	for _, one := range r[EndpointType] {
+	for _, one := range r[resource.EndpointType] {
 		var a endpointv3.ClusterLoadAssignment
 		if err := one.Body.UnmarshalTo(&a); err != nil {
 			t.Fatal(err)

@@ -11,13 +11,11 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
-	// openRoutes is the listener that offers every HTTP service by Host, and its route configuration.
-	openRoutes = "open-http"
-	// unknownHostName is the name of its virtual host for all other hosts.
-	unknownHostName = "unknown"
 	// lowestOpenPort is the first port that an unprivileged process may bind.
 	lowestOpenPort = 1024
 )
@@ -40,7 +38,7 @@ func openUpstreams(b *builder, w *snapshot.Workload, c client) {
 	}
 	if at, err := parseBind(w.Open.HTTPBind); err != nil {
 		b.problem("open.httpBind", "%v", err)
-	} else if b.claim(at, openRoutes) {
+	} else if b.claim(at, resource.OpenRoutes) {
 		use(b, openListener{at, all.steering, all.affinity, c.bootstrap1})
 		share(b, all.hosts)
 	}
@@ -130,9 +128,9 @@ type openListener struct {
 }
 
 func (l openListener) build(b *builder) none {
-	m := callsManager(openRoutesStat)
+	m := callsManager(resource.OpenRoutesStat)
 	m.StripTrailingHostDot = true
-	m.RouteSpecifier = rds(openRoutes)
+	m.RouteSpecifier = rds(resource.OpenRoutes)
 	if l.steering {
 		withSteering(m)
 	}
@@ -140,7 +138,9 @@ func (l openListener) build(b *builder) none {
 	if l.affinity {
 		filters = append(filters, ownCaller())
 	}
-	b.add(ListenerType, l.bootstrap1.listener(outboundListener(openRoutes, l.at, b.withdrawn(snapshot.AnyServers), append(filters, managerFilter(m))...)))
+	b.add(resource.ListenerType,
+		l.bootstrap1.listener(outboundListener(resource.OpenRoutes, l.at, b.withdrawn(snapshot.AnyServers),
+			append(filters, conf.ManagerFilter(m))...)))
 	return none{}
 }
 
@@ -176,7 +176,7 @@ func hostsOf(ports []*snapshot.ServicePort) list {
 
 // build concatenates the encoded hosts, which appends to the repeated field (Protocol Buffers, Encoding): a change of one host encodes only that one.
 func (h openHosts) build(b *builder) none {
-	body := pack(&routev3.RouteConfiguration{Name: openRoutes})
+	body := conf.Pack(&routev3.RouteConfiguration{Name: resource.OpenRoutes})
 	parts := [][]byte{body.GetValue()}
 	for _, item := range h.items() {
 		host := use(b, openHost{item, h.consumer})
@@ -186,7 +186,7 @@ func (h openHosts) build(b *builder) none {
 		parts = append(parts, host)
 	}
 	body.Value = slices.Concat(append(parts, encodedHost(unknownHost()))...)
-	b.add(RouteType, packed(openRoutes, body))
+	b.add(resource.RouteType, resource.Versioned(resource.OpenRoutes, body))
 	return none{}
 }
 
@@ -208,11 +208,12 @@ func (h openHost) build(b *builder) []byte {
 }
 
 func encodedHost(host *routev3.VirtualHost) []byte {
-	return pack(&routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}}).GetValue()
+	return conf.Pack(&routev3.RouteConfiguration{VirtualHosts: []*routev3.VirtualHost{host}}).GetValue()
 }
 
 func unknownHost() *routev3.VirtualHost {
-	return &routev3.VirtualHost{Name: unknownHostName, Domains: []string{"*"}, Routes: []*routev3.Route{answered(anyPath(), 404,
-		"hanse: no HTTP service of this name is imported here. Set Host to SERVICE.NAMESPACE.svc."+model.ClusterSetDomain+
-			" or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n")}}
+	return &routev3.VirtualHost{Name: resource.UnknownHost, Domains: []string{"*"},
+		Routes: []*routev3.Route{conf.DirectResponse(conf.AnyPath(), 404,
+			"hanse: no HTTP service of this name is imported here. Set Host to SERVICE.NAMESPACE.svc."+model.ClusterSetDomain+
+				" or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n")}}
 }

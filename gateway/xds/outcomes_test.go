@@ -19,7 +19,8 @@ func TestOutcomesAreCountedAtBothEnds(t *testing.T) {
 	eventually(t, "a request", expect(http.DefaultClient, "GET", f.url(), 200, ""))
 	// This application listens on the second of its addresses, and the first attempt is no failure.
 	eventually(t, "a connection", func() error { return echo(loopback(f.tcp)) })
-	if d, err := f.envoys["server-0"].read(&meter.Meter{}); err != nil || slices.ContainsFunc(d.Outcomes, func(o model.OutcomeCount) bool { return o.TCP }) {
+	d, err := readMeter(f.envoys["server-0"], &meter.Meter{})
+	if err != nil || slices.ContainsFunc(d.Outcomes, func(o model.OutcomeCount) bool { return o.TCP }) {
 		t.Fatalf("while all is well: %+v, %v", d.Outcomes, err)
 	}
 	dead := loopback(freePort(t))
@@ -46,7 +47,7 @@ func TestOutcomesAreCountedAtBothEnds(t *testing.T) {
 			if meters[id] == nil {
 				meters[id] = &meter.Meter{}
 			}
-			d, err := p.read(meters[id])
+			d, err := readMeter(p, meters[id])
 			if err != nil {
 				return err
 			}
@@ -76,7 +77,7 @@ func TestDeniedConnectionsAreCounted(t *testing.T) {
 		return nil
 	})
 	eventually(t, "its outcome", func() error {
-		d, err := f.envoys["server-0"].read(&m)
+		d, err := readMeter(f.envoys["server-0"], &m)
 		for _, o := range d.Outcomes {
 			if o.TCP && o.Inbound && o.Service == "shop/payments" && o.Reason == model.OutcomeDenied {
 				counted += o.Count

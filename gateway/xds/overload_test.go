@@ -13,7 +13,9 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // zeros is an endless request body.
@@ -24,7 +26,8 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 // TestUploadsThatNobodyReads has an Envoy take more uploads than it has memory for. It stays below its limit, and takes calls again once they are over.
 func TestUploadsThatNobodyReads(t *testing.T) {
 	const limit = 64 << 20
-	binary, alpha := findEnvoy(t), newAuthority(t, "alpha.acme")
+	needEnvoy(t)
+	alpha := newAuthority(t, "alpha.acme")
 	in := freePort(t)
 	app, over := unreadApp(t)
 	s := seal(&snapshot.Snapshot{
@@ -33,8 +36,8 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 			Ports: []model.WorkloadPort{{Port: httpPort(8080), Target: app}}}}},
 	})
 	set := generate(t, s, "server")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	envoy := startEnvoyWithin(t, binary, "server", set, limit, 1)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+	envoy := startEnvoyWith(t, "server", set, adapt.Facts{Memory: limit})
 	dialer := alpha.dialer(t, model.PassthroughSNI(payments, 8080), webID)
 	newClient := func() *http.Client {
 		c := &http.Client{Transport: &http.Transport{TLSClientConfig: dialer.Clone(), ForceAttemptHTTP2: true}}
@@ -55,9 +58,9 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 	}
 	most, resets := 0, 0
 	eventually(t, "calls are reset", func() error {
-		most = max(most, anonymous(t, envoy.run.Pid))
+		most = max(most, anonymous(t, envoy.Pid))
 		const reset = "envoy.overload_actions.reset_high_memory_stream.count"
-		a, err := call(envoy.admin, "GET", "http://admin/stats?filter="+reset, "")
+		a, err := call(envoy.AdminHTTP, "GET", "http://admin/stats?filter="+reset, "")
 		if err != nil {
 			return err
 		}
@@ -129,7 +132,8 @@ func anonymous(t *testing.T, pid int) (kib int) {
 func TestCallsLeaveAnEnvoyWithoutMemory(t *testing.T) {
 	// An Envoy needs more than that for itself.
 	const tooLittle = 8 << 20
-	binary, alpha := findEnvoy(t), newAuthority(t, "alpha.acme")
+	needEnvoy(t)
+	alpha := newAuthority(t, "alpha.acme")
 	out, full, other := freePort(t), freePort(t), freePort(t)
 	sp := served(payments, httpPort(8080), []string{webID},
 		one(group("alpha", "eu", endpoint("127.0.0.1", full))), one(group("alpha", "us", endpoint("127.0.0.1", other))))
@@ -146,11 +150,12 @@ func TestCallsLeaveAnEnvoyWithoutMemory(t *testing.T) {
 	seal(s)
 	for id, memory := range map[string]uint64{"full": tooLittle, "other": 0, "client": 0} {
 		set := generate(t, s, id)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-		envoy := startEnvoyWithin(t, binary, id, set, memory, 1)
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+		envoy := startEnvoyWith(t, id, set, adapt.Facts{Memory: memory})
 		if memory > 0 {
 			const refuses = "overload.envoy.overload_actions.stop_accepting_requests.active"
-			eventually(t, "an Envoy that is full", expect(envoy.admin, "GET", "http://admin/stats?filter="+refuses, 200, refuses+": 1"))
+			eventually(t, "an Envoy that is full",
+				expect(envoy.AdminHTTP, "GET", "http://admin/stats?filter="+refuses, 200, refuses+": 1"))
 		}
 	}
 	client := &http.Client{Transport: &http.Transport{}}

@@ -5,19 +5,21 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 func TestHealthChecksLeaveConnectionsForProbes(t *testing.T) {
-	binary, alpha, bind := findEnvoy(t), newAuthority(t, "alpha.acme"), loopback(freePort(t))
+	needEnvoy(t)
+	alpha, bind := newAuthority(t, "alpha.acme"), loopback(freePort(t))
 	set := generate(t, seal(&snapshot.Snapshot{
 		Federation: "acme", Cluster: "alpha", Trust: &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle()}},
 		Workloads:   []*snapshot.Workload{{Workload: model.Workload{ID: "gate", Gateway: &model.WorkloadGateway{Bind: bind}}}},
 		Passthrough: []*snapshot.Passthrough{{SNI: model.PassthroughSNI(payments, 80), Protocol: model.ProtocolHTTP}},
 	}), "gate")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	set[ListenerType] = new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: model.BootstrapVersion, MaxConnections: 9})
-	startEnvoy(t, binary, "gate", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+	startEnvoyWith(t, "gate", set, adapt.Facts{MaxConnections: 9})
 	connect := func(alpn string) error {
 		transport := &http.Transport{TLSClientConfig: alpha.dialer(t, model.GatewaySNI("alpha", "acme"), webID), Protocols: new(http.Protocols)}
 		transport.TLSClientConfig.NextProtos = []string{alpn}

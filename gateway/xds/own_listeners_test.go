@@ -9,26 +9,38 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // What is in these listeners can not change under a running Envoy without an end to its connections: another one needs another version of the bootstrap
 // (model.BootstrapVersion), and this one for Envoys that have it.
 func TestOwnListenersStayAsTheyAre(t *testing.T) {
 	set := generate(t, example(), "payments-1")
-	compare(t, "own-listeners-traced", text(t, Resources{ListenerType: new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: 2, Traced: true})}, nil))
-	compare(t, "own-listeners", text(t, Resources{ListenerType: new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: 2})}, nil))
-	compare(t, "own-listeners-3", text(t, Resources{ListenerType: new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: 3})}, nil))
-	compare(t, "own-listeners-4", text(t, Resources{ListenerType: new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: 4})}, nil))
-	paced := new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: 5})
-	compare(t, "own-listeners-5", text(t, Resources{ListenerType: paced}, nil))
+	for name, facts := range map[string]adapt.Facts{
+		"own-listeners-traced": {Bootstrap: 2, Traced: true},
+		"own-listeners":        {Bootstrap: 2},
+		"own-listeners-3":      {Bootstrap: 3},
+		"own-listeners-4":      {Bootstrap: 4},
+		"own-listeners-5":      {Bootstrap: 5},
+	} {
+		compare(t, name, text(t, resource.Set{resource.ListenerType: adaptedListeners(set, facts)}, nil))
+	}
+}
+
+var newEnvoy = adapt.Facts{Bootstrap: model.BootstrapVersion}
+
+func adaptedListeners(set resource.Set, facts adapt.Facts) []*resource.Resource {
+	adapted, _ := new(adapt.Adapter).Apply(set, nil, facts)
+	return adapted[resource.ListenerType]
 }
 
 // Two proxies with the same port: the second Envoy refuses the listener, and all calls go to the first.
 func TestPortsAreExclusive(t *testing.T) {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	open, beta := freePort(t), newAuthority(t, "beta.acme")
-	listening := func() Resources {
+	listening := func() resource.Set {
 		s := &snapshot.Snapshot{
 			Services: []*snapshot.ServicePort{served(payments, httpPort(80), []string{paymentsID}, one(group("beta", "us", endpoint("127.0.0.1", freePort(t)))))},
 			Trust:    &snapshot.Trust{Bundles: []model.Bundle{beta.bundle()}},
@@ -37,18 +49,16 @@ func TestPortsAreExclusive(t *testing.T) {
 			}}},
 		}
 		set := generate(t, seal(s), "web")
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(beta.issue(t, webID)))
-		var ports OwnListeners
-		set[ListenerType] = ports.Of(set[ListenerType], Started{Bootstrap: model.BootstrapVersion})
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, webID)))
 		return set
 	}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	startEnvoy(t, binary, "first", listening())
+	startEnvoy(t, "first", listening())
 	eventually(t, "the first", expect(client, "GET", "http://"+loopback(open)+"/", 404, "no HTTP service"))
-	second := startEnvoy(t, binary, "second", listening())
-	second.refuses = true
+	second := startEnvoy(t, "second", listening())
+	second.MayReject = true
 	eventually(t, "a refusal", func() error {
-		for _, reason := range second.refusals() {
+		for _, reason := range second.Rejections() {
 			if strings.Contains(reason, loopback(open)) && strings.Contains(reason, "Address already in use") {
 				return nil
 			}
@@ -59,9 +69,8 @@ func TestPortsAreExclusive(t *testing.T) {
 
 // A session may be silent for as long as it likes, so only the kernel can tell that its client's machine is gone.
 func TestClientsThatAreGoneAreNoticed(t *testing.T) {
-	var ports OwnListeners
 	for _, c := range goldens() {
-		for _, r := range ports.Of(generate(t, c.s, c.workload)[ListenerType], Started{Bootstrap: model.BootstrapVersion}) {
+		for _, r := range adaptedListeners(generate(t, c.s, c.workload), newEnvoy) {
 			var l listenerv3.Listener
 			if err := r.Body.UnmarshalTo(&l); err != nil {
 				t.Fatal(err)
@@ -77,9 +86,8 @@ func TestClientsThatAreGoneAreNoticed(t *testing.T) {
 
 func TestOwnListenersLeaveDatagramsShared(t *testing.T) {
 	s := plainExample()
-	listeners := generate(t, s, "egress-1")[ListenerType]
-	var ports OwnListeners
-	first := ports.Of(listeners, Started{Bootstrap: model.BootstrapVersion})
+	listeners := generate(t, s, "egress-1")[resource.ListenerType]
+	first := adaptedListeners(resource.Set{resource.ListenerType: listeners}, newEnvoy)
 	shared := 0
 	for i, one := range first {
 		if one == listeners[i] {
@@ -88,10 +96,5 @@ func TestOwnListenersLeaveDatagramsShared(t *testing.T) {
 	}
 	if shared != 3 {
 		t.Errorf("%d listeners share their port, want those of two services of datagrams and of the tunnels", shared)
-	}
-	for i, again := range ports.Of(listeners, Started{Bootstrap: model.BootstrapVersion}) {
-		if again != first[i] {
-			t.Errorf("%s is made anew though it has not changed", again.Name)
-		}
 	}
 }

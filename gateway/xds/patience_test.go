@@ -150,7 +150,7 @@ func testEjectedAlone(t *testing.T, f *federation) {
 	eventually(t, "one gateway", func() error { return suite.Expect(f.stat("web", cluster+"membership_total") == 1, "not yet") })
 	open, said := session(t, loopback(f.tcp))
 	f.awaitEjected(t, 0)
-	thaw := f.envoys["gate"].freeze(t)
+	thaw := freeze(t, f.envoys["gate"])
 	waiting, err := new(net.Dialer).DialContext(t.Context(), "tcp", loopback(f.tcp))
 	suite.Must(t, err)
 	f.awaitEjected(t, 1)

@@ -11,17 +11,12 @@ import (
 	rbacfilterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	sslinputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/ssl/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
-)
-
-type (
-	predicate = xdsmatcherv3.Matcher_MatcherList_Predicate
-	fieldRule = xdsmatcherv3.Matcher_MatcherList_FieldMatcher
 )
 
 // The names of decisions that no policy has made, in Envoy's statistics and logs.
@@ -46,7 +41,7 @@ const (
 // It compares the list of all URIs of the caller's certificate with "exactly one, of this domain". RBAC's own principals would be
 // satisfied by any of several URIs, while the TLS validator checks the signature against the domain of the first only: a CA that is
 // trusted for one domain could then speak for another.
-func permit(domains []string, a snapshot.Access, distrusted []*fieldRule) *rbacfilterv3.RBACPerRoute {
+func permit(domains []string, a snapshot.Access, distrusted []*conf.FieldRule) *rbacfilterv3.RBACPerRoute {
 	first, _ := a.Stages()
 	rbac := &rbacfilterv3.RBAC{Matcher: permitted(domains, first, distrusted...), TrackPerRuleStats: len(a.Deny)+len(a.Allow)+len(distrusted) > 0}
 	if a.Trial != nil && !lateTrial(a) {
@@ -56,7 +51,7 @@ func permit(domains []string, a snapshot.Access, distrusted []*fieldRule) *rbacf
 }
 
 // permitted returns the decisions in their order: the first that matches a call counts.
-func permitted(domains []string, g authz.Guard, first ...*fieldRule) *xdsmatcherv3.Matcher {
+func permitted(domains []string, g authz.Guard, first ...*conf.FieldRule) *xdsmatcherv3.Matcher {
 	list := tokenRefusals(g)
 	for _, r := range g.Deny {
 		list = append(list, denial(r))
@@ -65,7 +60,8 @@ func permitted(domains []string, g authz.Guard, first ...*fieldRule) *xdsmatcher
 	for _, a := range g.Asks {
 		for _, r := range a.Rules {
 			if looksAtPaths(r) {
-				ambiguous := all(ruleMatches(r, authz.Possibly), not(holds(authz.Reading{AnyHeaders: true}.Matches(r.Requests))))
+				ambiguous := all(ruleMatches(r, authz.Possibly),
+					conf.Not(holds(authz.Reading{AnyHeaders: true}.Matches(r.Requests))))
 				list = append(list, decision(ambiguous, refusedPath+r.Policy, rbacv3.RBAC_DENY))
 			}
 		}
@@ -73,7 +69,8 @@ func permitted(domains []string, g authz.Guard, first ...*fieldRule) *xdsmatcher
 	none := refusedByExport
 	if g.Closed {
 		none = refusedByPolicy
-		list = append(list, decision(not(anyClient(g.PlainText, authz.Caller{Domains: domains})), none, rbacv3.RBAC_DENY))
+		list = append(list,
+			decision(conf.Not(anyClient(g.PlainText, authz.Caller{Domains: domains})), none, rbacv3.RBAC_DENY))
 		list = append(list, allowances(g.Allow)...)
 	} else {
 		list = append(list, admission(g.PlainText, domains))
@@ -81,41 +78,41 @@ func permitted(domains []string, g authz.Guard, first ...*fieldRule) *xdsmatcher
 	if len(domains) == 0 {
 		list = nil
 	}
-	return firstOf(slices.Concat(first, list), rbacAction(none, rbacv3.RBAC_DENY))
+	return conf.FirstOf(slices.Concat(first, list), rbacAction(none, rbacv3.RBAC_DENY))
 }
 
 // admission returns the decision for the clients of some trust domains. It looks the domain up, so that a request costs the same among a thousand. The
 // pattern admits only certificates with one URI, whose prefix then is its trust domain.
-func admission(plainText bool, domains []string) *fieldRule {
+func admission(plainText bool, domains []string) *conf.FieldRule {
 	d := decision(anyClient(plainText, authz.Caller{}), admitted, rbacv3.RBAC_ALLOW)
 	if plainText {
 		return d
 	}
-	known := make(map[string]*onMatch, len(domains))
+	known := make(map[string]*conf.OnMatch, len(domains))
 	for _, domain := range domains {
 		known[spiffeScheme+domain+"/"] = d.GetOnMatch()
 	}
-	d.OnMatch = nested(prefixMap(&sslinputsv3.UriSanInput{}, known, rbacAction(refusedByExport, rbacv3.RBAC_DENY)))
+	d.OnMatch = conf.Nested(prefixMap(&sslinputsv3.UriSanInput{}, known, rbacAction(refusedByExport, rbacv3.RBAC_DENY)))
 	return d
 }
 
 // denial returns the decision of a Deny rule. It rejects every request that the rule possibly matches, and its name tells whether the match is certain.
-func denial(r authz.Rule) *fieldRule {
+func denial(r authz.Rule) *conf.FieldRule {
 	d := decision(ruleMatches(r, authz.Possibly), policyPrefix+r.Policy, rbacv3.RBAC_DENY)
 	if len(r.Requests) == 0 {
 		return d
 	}
-	reasons := firstOf([]*fieldRule{
+	reasons := conf.FirstOf([]*conf.FieldRule{
 		{Predicate: holds(authz.Certainly.Matches(r.Requests)), OnMatch: d.GetOnMatch()},
 		decision(holds(authz.Reading{AnyHeaders: true}.Matches(r.Requests)), refusedHeaders+r.Policy, rbacv3.RBAC_DENY),
 	}, rbacAction(refusedPath+r.Policy, rbacv3.RBAC_DENY))
-	d.OnMatch = nested(reasons)
+	d.OnMatch = conf.Nested(reasons)
 	return d
 }
 
 // allowances returns the decisions of Allow rules. Those at the end only give the reason for requests that a rule would allow but for an ambiguous path.
-func allowances(rules []authz.Rule) []*fieldRule {
-	var allowed, ambiguous []*fieldRule
+func allowances(rules []authz.Rule) []*conf.FieldRule {
+	var allowed, ambiguous []*conf.FieldRule
 	for _, r := range rules {
 		allowed = append(allowed, decision(ruleMatches(r, authz.Certainly), policyPrefix+r.Policy, rbacv3.RBAC_ALLOW))
 		if looksAtPaths(r) {
@@ -125,31 +122,22 @@ func allowances(rules []authz.Rule) []*fieldRule {
 	return append(allowed, ambiguous...)
 }
 
-// firstOf returns the decision of the first rule that matches, or else another one.
-func firstOf(list []*fieldRule, otherwise *xdsmatcherv3.Matcher_OnMatch) *xdsmatcherv3.Matcher {
-	m := &xdsmatcherv3.Matcher{OnNoMatch: otherwise}
-	if len(list) > 0 {
-		m.MatcherType = &xdsmatcherv3.Matcher_MatcherList_{MatcherList: &xdsmatcherv3.Matcher_MatcherList{Matchers: list}}
-	}
-	return m
-}
-
-func decision(p *predicate, name string, action rbacv3.RBAC_Action) *fieldRule {
-	return &fieldRule{Predicate: p, OnMatch: rbacAction(name, action)}
+func decision(p *conf.Predicate, name string, action rbacv3.RBAC_Action) *conf.FieldRule {
+	return &conf.FieldRule{Predicate: p, OnMatch: rbacAction(name, action)}
 }
 
 func rbacAction(name string, action rbacv3.RBAC_Action) *xdsmatcherv3.Matcher_OnMatch {
 	return &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{Action: &xdscorev3.TypedExtensionConfig{
-		Name: "envoy.filters.rbac.action", TypedConfig: pack(&rbacv3.Action{Name: name, Action: action}),
+		Name: "envoy.filters.rbac.action", TypedConfig: conf.Pack(&rbacv3.Action{Name: name, Action: action}),
 	}}}
 }
 
-func ruleMatches(r authz.Rule, reading authz.Reading) *predicate {
-	var callers, tokens []*predicate
+func ruleMatches(r authz.Rule, reading authz.Reading) *conf.Predicate {
+	var callers, tokens []*conf.Predicate
 	for _, c := range r.Callers {
-		parts := []*predicate{isCaller(c)}
+		parts := []*conf.Predicate{isCaller(c)}
 		for _, except := range c.Except {
-			parts = append(parts, not(isCaller(except.Caller())))
+			parts = append(parts, conf.Not(isCaller(except.Caller())))
 		}
 		callers = append(callers, all(parts...))
 	}
@@ -161,7 +149,7 @@ func ruleMatches(r authz.Rule, reading authz.Reading) *predicate {
 	} else if len(callers) == 0 {
 		callers = append(callers, callerMatches(".*"))
 	}
-	parts := []*predicate{anyOf(callers...)}
+	parts := []*conf.Predicate{conf.AnyOf(callers...)}
 	if len(r.Requests) > 0 {
 		parts = append(parts, holds(reading.Matches(r.Requests)))
 	}
@@ -170,28 +158,29 @@ func ruleMatches(r authz.Rule, reading authz.Reading) *predicate {
 		tokens = append(tokens, tokenMatches(t, denies))
 	}
 	if len(tokens) > 0 {
-		parts = append(parts, anyOf(tokens...))
+		parts = append(parts, conf.AnyOf(tokens...))
 	}
 	for _, t := range r.NotTokens {
-		parts = append(parts, not(tokenMatches(t, !denies)))
+		parts = append(parts, conf.Not(tokenMatches(t, !denies)))
 	}
 	return all(parts...)
 }
 
 // holds returns a condition as Envoy's predicate.
-func holds(c authz.Condition) *predicate {
+func holds(c authz.Condition) *conf.Predicate {
 	if c.Not != nil {
-		return not(holds(*c.Not))
+		return conf.Not(holds(*c.Not))
 	}
 	if c.Header != "" {
-		return matches("envoy.matching.inputs.request_headers", &matcherv3.HttpRequestHeaderMatchInput{HeaderName: c.Header}, c.Pattern)
+		return conf.Matches("envoy.matching.inputs.request_headers",
+			&matcherv3.HttpRequestHeaderMatchInput{HeaderName: c.Header}, c.Pattern)
 	}
-	var parts []*predicate
+	var parts []*conf.Predicate
 	for _, part := range slices.Concat(c.All, c.Any) {
 		parts = append(parts, holds(part))
 	}
 	if c.Any != nil {
-		return anyOf(parts...)
+		return conf.AnyOf(parts...)
 	}
 	return all(parts...)
 }
@@ -228,7 +217,7 @@ func oneWord(words []string, otherwise string) string {
 }
 
 // anyClient matches the clients of a pattern or, with plainText, all clients: those have no certificate to look at.
-func anyClient(plainText bool, c authz.Caller) *predicate {
+func anyClient(plainText bool, c authz.Caller) *conf.Predicate {
 	if plainText {
 		return always()
 	}
@@ -239,42 +228,25 @@ func anyClient(plainText bool, c authz.Caller) *predicate {
 const domainBytes = 8000
 
 // isCaller matches the clients of a pattern, whose trust domains it divides among several regular expressions if necessary.
-func isCaller(c authz.Caller) *predicate {
+func isCaller(c authz.Caller) *conf.Predicate {
 	if len(c.Domains) < 2 || len(strings.Join(c.Domains, "|")) <= domainBytes {
 		return callerMatches(spiffePattern(c))
 	}
 	first, second := c, c
 	first.Domains, second.Domains = c.Domains[:len(c.Domains)/2], c.Domains[len(c.Domains)/2:]
-	return anyOf(isCaller(first), isCaller(second))
+	return conf.AnyOf(isCaller(first), isCaller(second))
 }
 
-func callerMatches(pattern string) *predicate {
-	return matches("envoy.matching.inputs.uri_san", &sslinputsv3.UriSanInput{}, pattern)
+func callerMatches(pattern string) *conf.Predicate {
+	return conf.Matches("envoy.matching.inputs.uri_san", &sslinputsv3.UriSanInput{}, pattern)
 }
 
-// matches compares the whole of an input with a regular expression.
-func matches(name string, input proto.Message, pattern string) *predicate {
-	return inputMatches(name, input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_SafeRegex{SafeRegex: &xdsmatcherv3.RegexMatcher{
-		EngineType: &xdsmatcherv3.RegexMatcher_GoogleRe2{GoogleRe2: &xdsmatcherv3.RegexMatcher_GoogleRE2{}},
-		Regex:      pattern,
-	}}})
-}
-
-// all matches if all parts do, anyOf if one does. Envoy refuses lists of one.
-func all(parts ...*predicate) *predicate {
+// all matches if all parts do, conf.AnyOf if one does. Envoy refuses lists of one.
+func all(parts ...*conf.Predicate) *conf.Predicate {
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_AndMatcher{
+	return &conf.Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_AndMatcher{
 		AndMatcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{Predicate: parts},
-	}}
-}
-
-func anyOf(parts ...*predicate) *predicate {
-	if len(parts) == 1 {
-		return parts[0]
-	}
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_OrMatcher{
-		OrMatcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{Predicate: parts},
 	}}
 }

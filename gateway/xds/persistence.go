@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // sessionBuckets is the number of session tokens. A new client draws one, and each backend serves a range of them. A token that named the backend would keep
@@ -63,7 +64,7 @@ func bucketEnds(shares []*routev3.WeightedCluster_ClusterWeight) []int {
 // sessionToken returns the response header that gives a client its token.
 func sessionToken(s *policy.SessionPersistence, name, token string) *corev3.HeaderValueOption {
 	if s.Type == policy.SessionHeader {
-		return setHeader(name, token)
+		return conf.SetHeader(name, token)
 	}
 	cookie := name + "=" + token + "; Path=/; HttpOnly"
 	if age := s.Lifetime(); age > 0 {
@@ -73,5 +74,5 @@ func sessionToken(s *policy.SessionPersistence, name, token string) *corev3.Head
 	if strings.HasPrefix(name, "__Host-") || strings.HasPrefix(name, "__Secure-") {
 		cookie += "; Secure"
 	}
-	return addHeader("set-cookie", cookie)
+	return conf.AddHeader("set-cookie", cookie)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // TestPods shows that real Envoys call workloads that have none. Its parts build on each other, because each Envoy costs a process.
@@ -28,7 +30,8 @@ func TestPods(t *testing.T) {
 			t.Errorf("spread %v", by)
 		}
 		a, err := call(client, "GET", p.url(), "payments")
-		if err != nil || !strings.Contains(a.body, "URI=spiffe://alpha.acme/ns/hanse-system/sa/egress") || !strings.Contains(a.body, "host=payments ") || a.header.Get(notReachedHeader) != "" {
+		if err != nil || !strings.Contains(a.body, "URI=spiffe://alpha.acme/ns/hanse-system/sa/egress") ||
+			!strings.Contains(a.body, "host=payments ") || a.header.Get(conf.NotReachedHeader) != "" {
 			t.Errorf("%+v, %v", a, err)
 		}
 	})
@@ -121,7 +124,7 @@ func testRolled(t *testing.T, p *pods) {
 		p.far.Workloads = slices.Clone(p.far.Workloads)
 		p.far.Workloads[1+i] = p.pod(fmt.Sprint("far-", 11+i))
 		p.push(p.far, "gate")
-		eventually(t, "the gateway knows", p.envoys["gate"].waits)
+		eventually(t, "the gateway knows", p.envoys["gate"].Settled)
 		// The last thread of the gateway that calls the pod hangs up when it hears that the pod is out.
 		eventually(t, old.ID+" is out", func() error {
 			if n := p.apps[old.ID].open.Load(); n > 0 {
@@ -144,7 +147,7 @@ func testPodDies(t *testing.T, p *pods, client *http.Client) {
 	}
 	p.apps["far-2"].Close()
 	eventually(t, "nobody left", expect(client, "POST", p.url(), 503, ""))
-	if a, err := call(client, "POST", p.url(), ""); err != nil || a.header.Get(notReachedHeader) != "" {
+	if a, err := call(client, "POST", p.url(), ""); err != nil || a.header.Get(conf.NotReachedHeader) != "" {
 		t.Errorf("the mesh's header leaves the mesh: %+v, %v", a, err)
 	}
 	p.near.Workloads = append(p.near.Workloads, p.pod("near-1"))
@@ -214,8 +217,8 @@ func testPassedFirst(t *testing.T, p *pods, client *http.Client) {
 	}
 	p.far.Workloads = append(p.far.Workloads, own)
 	set := generate(t, snapshot.Build(p.far), "own")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(p.beta.issue(t, paymentsID)))
-	p.envoys["own"] = startEnvoy(t, findEnvoy(t), "own", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(p.beta.issue(t, paymentsID)))
+	p.envoys["own"] = startEnvoy(t, "own", set)
 	p.push(p.far, "gate")
 	capacity := []model.Capacity{{Locality: model.Locality{Region: "us"}, Ready: 9, Total: 9}}
 	p.offer(model.ServiceRecord{Identities: []string{paymentsID}, Capacity: capacity, Terminated: p.near.Imports[0].Record.Terminated})
@@ -283,7 +286,7 @@ func testFrozenTerminator(t *testing.T, p *pods, client *http.Client) {
 	eventually(t, "far", expect(client, "GET", p.url(), 200, "far-"))
 	// What was never found well is not found to fail.
 	at := fmt.Sprintf("%s::%s::", model.PassthroughSNI(payments, podPorts[1].Number), loopback(p.gate))
-	admin := p.envoys["egress"].admin
+	admin := p.envoys["egress"].AdminHTTP
 	eventually(t, "a checked gateway", expect(admin, "GET", "http://admin/clusters", 200, at+"health_flags::healthy"))
 	var open io.Reader
 	// A session that begins while Envoy takes in the endpoints leads to a pod of the own cluster.
@@ -291,7 +294,7 @@ func testFrozenTerminator(t *testing.T, p *pods, client *http.Client) {
 		_, open = session(t, p.at(podPorts[1]))
 		return expect(admin, "GET", "http://admin/clusters", 200, at+"cx_active::1\n")()
 	})
-	p.envoys["gate"].freeze(t)
+	freeze(t, p.envoys["gate"])
 	if by := p.calls(client, "GET", 20); by["near-2"] == 0 {
 		t.Errorf("answered by %v", by)
 	}

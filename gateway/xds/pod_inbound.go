@@ -17,18 +17,16 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
-	// PlainListener is the listener of a captured pod for clients without a sidecar.
-	PlainListener = "inbound-plain"
 	// plainClusters begins the names of the clusters from that listener to the application. Their hosts have the addresses of recent clients.
 	plainClusters = "plain|"
 	// closedChain is a filter chain without filters, which closes its connections. Every matcher names it as its default, because Envoy would otherwise
 	// go on with the default of the enclosing matcher.
 	closedChain = "closed"
-	// strictChain is the same for plain text in strict mode.
-	strictChain = "strict"
 	// originalPort is the port that a captured connection was made to.
 	originalPort = "%DOWNSTREAM_LOCAL_PORT%"
 	// portName matches the server name with which a sidecar connects to a pod's address: the port, in its only spelling.
@@ -58,8 +56,8 @@ type podListeners struct {
 func (l podListeners) build(b *builder) none {
 	pod := use(b, podInput{l.workload})
 	ports := sharedPorts(b, pod, l.namespace)
-	b.add(ListenerType, l.mutualTLS(b, ports))
-	b.add(ListenerType, l.plainText(b, pod, ports))
+	b.add(resource.ListenerType, l.mutualTLS(b, ports))
+	b.add(resource.ListenerType, l.plainText(b, pod, ports))
 	return none{}
 }
 
@@ -70,19 +68,21 @@ func (l podListeners) unserved(name string, e entry, target string) podPort {
 
 // mutualTLS returns the listener for other Envoys. A marked connection reaches only the port that it was made to, so that NetworkPolicies keep their
 // meaning; one to the dedicated port reaches the port that its server name stands for.
-func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
+func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *resource.Resource {
 	chains := []*listenerv3.FilterChain{{Name: closedChain}}
-	add := func(p podPort) *onMatch {
+	add := func(p podPort) *conf.OnMatch {
 		chains = append(chains, p.chain(b))
 		return chainNamed(p.name)
 	}
-	checks := map[string]*onMatch{}
+	checks := map[string]*conf.OnMatch{}
 	if trust, ok := b.trustAll(); ok {
 		probe := probeChain(b.site().envoySNI(), trust)
 		probe.FilterChainMatch = nil
 		chains, checks[probe.GetName()] = append(chains, probe), chainNamed(probe.GetName())
 	}
-	byPort, all, other := map[string]*onMatch{}, maps.Clone(checks), add(l.unserved("other", byAddress, originalPort))
+	byPort := map[string]*conf.OnMatch{}
+	all := maps.Clone(checks)
+	other := add(l.unserved("other", byAddress, originalPort))
 	for _, port := range ports {
 		names, direct := maps.Clone(checks), port.chains(b, byAddress, l.client)
 		chains = slices.Concat(chains, direct, l.serviceChains(b, port, names))
@@ -90,7 +90,7 @@ func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
 		if len(port.members) > 0 {
 			names[port.number], otherwise = chainNamed(direct[0].GetName()), chainNamed(closedChain)
 		}
-		byPort[port.number] = nested(exactMap(&networkinputsv3.ServerNameInput{}, names, otherwise))
+		byPort[port.number] = conf.Nested(exactMap(&networkinputsv3.ServerNameInput{}, names, otherwise))
 		for name, chain := range names {
 			// After a change of its target port, a Service is a former one of the old port.
 			if all[name] == nil || !slices.Contains(port.former, name) {
@@ -99,15 +99,17 @@ func (l podListeners) mutualTLS(b *builder, ports []sharedPort) *Resource {
 		}
 	}
 	dedicated := ifPortName(add(l.unserved("other|dedicated", byAddress, "%REQUESTED_SERVER_NAME%")))
-	byPort[portText(capture.TLSPort)] = nested(exactMap(&networkinputsv3.ServerNameInput{}, all, dedicated))
+	byPort[portText(capture.TLSPort)] = conf.Nested(exactMap(&networkinputsv3.ServerNameInput{}, all, dedicated))
 	matcher := exactMap(&networkinputsv3.DestinationPortInput{}, byPort, ifPortName(other))
-	return l.bound(tlsListener(InboundListener, address{}, chains), capture.TLSPort, matcher)
+	return l.bound(tlsListener(resource.InboundListener, address{}, chains), capture.TLSPort, matcher)
 }
 
 // serviceChains returns the filter chains for the clients of a port's Services, and adds those for new connections to names.
-func (l podListeners) serviceChains(b *builder, port sharedPort, names map[string]*onMatch) (out []*listenerv3.FilterChain) {
+func (l podListeners) serviceChains(
+	b *builder, port sharedPort, names map[string]*conf.OnMatch,
+) (out []*listenerv3.FilterChain) {
 	made := map[string]bool{}
-	add := func(sni string, former bool) *onMatch {
+	add := func(sni string, former bool) *conf.OnMatch {
 		p := port.forService(b, sni, former, l.client)
 		if p.fence = l.fence(b, sni); !made[p.name] {
 			out, made[p.name] = append(out, p.chain(b)), true
@@ -137,23 +139,23 @@ func (l podListeners) fence(b *builder, sni string) (f snapshot.Fence) {
 	return f
 }
 
-func ifPortName(then *onMatch) *onMatch {
-	named := matches("envoy.matching.inputs.server_name", &networkinputsv3.ServerNameInput{}, portName)
-	return nested(firstOf([]*fieldRule{{Predicate: named, OnMatch: then}}, chainNamed(closedChain)))
+func ifPortName(then *conf.OnMatch) *conf.OnMatch {
+	named := conf.Matches("envoy.matching.inputs.server_name", &networkinputsv3.ServerNameInput{}, portName)
+	return conf.Nested(conf.FirstOf([]*conf.FieldRule{{Predicate: named, OnMatch: then}}, chainNamed(closedChain)))
 }
 
 // plainText returns the listener for all other clients. It inspects nothing, so that servers can speak first. A port that strict mode closes loses its
 // filter chain, and with it its connections.
-func (l podListeners) plainText(b *builder, pod *capture.Pod, ports []sharedPort) *Resource {
-	chains := []*listenerv3.FilterChain{{Name: closedChain}, {Name: strictChain}}
-	add := func(p podPort, open bool) *onMatch {
+func (l podListeners) plainText(b *builder, pod *capture.Pod, ports []sharedPort) *resource.Resource {
+	chains := []*listenerv3.FilterChain{{Name: closedChain}, {Name: resource.StrictChain}}
+	add := func(p podPort, open bool) *conf.OnMatch {
 		if !open {
-			return chainNamed(strictChain)
+			return chainNamed(resource.StrictChain)
 		}
 		chains = append(chains, p.chain(b))
 		return chainNamed(p.name)
 	}
-	exempt, byPort := make([]string, len(pod.PlainPorts)), map[string]*onMatch{}
+	exempt, byPort := make([]string, len(pod.PlainPorts)), map[string]*conf.OnMatch{}
 	for i, n := range pod.PlainPorts {
 		exempt[i] = portText(n)
 	}
@@ -176,16 +178,17 @@ func (l podListeners) plainText(b *builder, pod *capture.Pod, ports []sharedPort
 	byPort[portText(capture.PlainPort)] = chainNamed(closedChain)
 	matcher := exactMap(&networkinputsv3.DestinationPortInput{}, byPort, add(l.unserved("other|plain", inPlainText, originalPort), !pod.Strict))
 	return l.bound(&listenerv3.Listener{
-		Name: PlainListener, TrafficDirection: corev3.TrafficDirection_INBOUND, PerConnectionBufferLimitBytes: u32(connectionBuffer), FilterChains: chains,
+		Name: resource.PlainListener, TrafficDirection: corev3.TrafficDirection_INBOUND,
+		PerConnectionBufferLimitBytes: u32(connectionBuffer), FilterChains: chains,
 	}, capture.PlainPort, matcher)
 }
 
 // bound completes a listener for redirected connections at a port of all the pod's addresses.
-func (l podListeners) bound(listener *listenerv3.Listener, port uint16, m *xdsmatcherv3.Matcher) *Resource {
+func (l podListeners) bound(listener *listenerv3.Listener, port uint16, m *xdsmatcherv3.Matcher) *resource.Resource {
 	bindAll(listener, l.addresses.items(), port)
 	listener.FilterChainMatcher = m
 	listener.ListenerFilters = slices.Insert(listener.ListenerFilters, 0, listenerFilter("envoy.filters.listener.original_dst", &originaldstv3.OriginalDst{}))
-	return resource(listener.GetName(), listener)
+	return resource.Encode(listener.GetName(), listener)
 }
 
 func bindAll(l *listenerv3.Listener, hosts []string, port uint16) {
@@ -226,12 +229,14 @@ func (a applicationCluster) build(b *builder) none {
 		options := toApplication(a.protocol)
 		if a.protocol == clientsHTTP {
 			options.UpstreamProtocolOptions = &upstreamhttpv3.HttpProtocolOptions_UseDownstreamProtocolConfig{
-				UseDownstreamProtocolConfig: &upstreamhttpv3.HttpProtocolOptions_UseDownstreamHttpConfig{HttpProtocolOptions: http1Client(), Http2ProtocolOptions: http2(downloadWindow)},
+				UseDownstreamProtocolConfig: &upstreamhttpv3.HttpProtocolOptions_UseDownstreamHttpConfig{
+					HttpProtocolOptions: http1Client(), Http2ProtocolOptions: http2(conf.DownloadWindow),
+				},
 			}
 		}
 		c.TypedExtensionProtocolOptions = httpOptions(options)
 	}
-	b.add(ClusterType, resource(a.name(), c))
+	b.add(resource.ClusterType, resource.Encode(a.name(), c))
 	return none{}
 }
 
@@ -258,9 +263,9 @@ func withTTL(c *clusterv3.Cluster, ttl int64) *clusterv3.Cluster {
 
 // plainScheme keeps Envoy from telling the application that its client used HTTPS, when only the sidecars did.
 func plainScheme() *corev3.TypedExtensionConfig {
-	scheme := addHeader("x-forwarded-proto", "http")
+	scheme := conf.AddHeader("x-forwarded-proto", "http")
 	scheme.AppendAction = corev3.HeaderValueOption_ADD_IF_ABSENT
-	return earlyMutation(&headermutationv3.HeaderMutation{Mutations: appending(scheme)})
+	return conf.EarlyMutation(&headermutationv3.HeaderMutation{Mutations: conf.Appending(scheme)})
 }
 
 func textsOf(list []netip.Addr) []string {

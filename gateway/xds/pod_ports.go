@@ -12,6 +12,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // entry is a way in which clients reach a port of a captured pod.
@@ -68,14 +70,15 @@ func (p podPort) build(b *builder) podChain {
 		port.shared = append(port.shared, snapshot.ServedListener(m.SNI))
 	}
 	if c.isHTTP() {
-		port.routes = inboundConfig(inboundRoutesPrefix+p.name, callRoute(c.application.name(), anyPath(), nil))
+		port.routes = inboundConfig(resource.InboundRoutesPrefix+p.name,
+			conf.RouteTo(c.application.name(), conf.AnyPath(), nil))
 	}
 	if c.chainGuard = b.guard(port, p.client); !c.open {
 		return c
 	}
 	use(b, c.application)
 	if c.isHTTP() {
-		b.add(RouteType, p.leaving(b, c, own, port.routes))
+		b.add(resource.RouteType, p.leaving(b, c, own, port.routes))
 	}
 	return c
 }
@@ -137,8 +140,10 @@ const leaveWhenGone = `function envoy_on_response(response)
   end
 end`
 
-// leaving configures leaveFilter in the routes of the port.
-func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *routev3.RouteConfiguration) *Resource {
+// leaving configures conf.LeaveFilter in the routes of the port.
+func (p podPort) leaving(
+	b *builder, c podChain, own *snapshot.Served, config *routev3.RouteConfiguration,
+) *resource.Resource {
 	script, local := leaveWhenGone, onlyDomain(own.Callers, b.site().trustDomain)
 	if p.terminating || p.former && !local {
 		script = leaveAlways
@@ -149,12 +154,14 @@ func (p podPort) leaving(b *builder, c podChain, own *snapshot.Served, config *r
 	case local:
 		neverLeave(config)
 	}
-	return resource(config.Name, config)
+	return resource.Encode(config.Name, config)
 }
 
-// leaveBy gives leaveFilter another script for all routes, which also enables it.
+// leaveBy gives conf.LeaveFilter another script for all routes, which also enables it.
 func leaveBy(script string, config *routev3.RouteConfiguration) {
-	config.TypedPerFilterConfig[leaveFilter] = pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inlineString(script)}})
+	config.TypedPerFilterConfig[conf.LeaveFilter] = conf.Pack(&luav3.LuaPerRoute{
+		Override: &luav3.LuaPerRoute_SourceCode{SourceCode: conf.InlineString(script)},
+	})
 }
 
 // chain adds the port's resources, and returns its filter chain.
@@ -167,17 +174,17 @@ func (p podPort) complete(c podChain, name string) *listenerv3.FilterChain {
 	if !c.open {
 		return chain
 	}
-	stat := inboundPrefix + statName(p.known(c))
+	stat := resource.InboundStat + statName(p.known(c))
 	filter := tcpProxy(stat, c.application.name())
 	if c.isHTTP() {
-		filter = managerFilter(p.manager(c, stat))
+		filter = conf.ManagerFilter(p.manager(c, stat))
 	}
 	return c.complete(chain, returnTo(p.target), filter)
 }
 
 // manager returns the HTTP settings. Applications that are the client themselves get none of the conventions between Envoys.
 func (p podPort) manager(c podChain, stat string) *hcmv3.HttpConnectionManager {
-	m := inboundManager(stat, inboundRoutesPrefix+p.name)
+	m := inboundManager(stat, resource.InboundRoutesPrefix+p.name)
 	m.EarlyHeaderMutationExtensions = append(m.EarlyHeaderMutationExtensions, plainScheme())
 	if c.application.protocol == clientsHTTP {
 		m.Http2ProtocolOptions.ConnectionKeepalive, m.LocalReplyConfig.Mappers, m.HttpProtocolOptions.AllowCustomMethods = nil, nil, true

@@ -12,8 +12,10 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // pods holds two clusters without an Envoy beside any workload: "alpha" with an egress gateway, "beta" with a gateway that answers for its pods. The
@@ -25,7 +27,7 @@ type pods struct {
 	apps               map[string]*webApp
 	gate               uint16
 	egress             map[snapshot.EgressPort]uint16
-	envoys             map[string]*process
+	envoys             map[string]*envoytest.Envoy
 }
 
 var (
@@ -35,17 +37,18 @@ var (
 )
 
 func startPods(t *testing.T) *pods {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	p := &pods{
 		t: t, alpha: newAuthority(t, "alpha.acme"), beta: newAuthority(t, "beta.acme"), gamma: newAuthority(t, "gamma.acme"),
-		gate: freePort(t), apps: map[string]*webApp{}, egress: map[snapshot.EgressPort]uint16{}, envoys: map[string]*process{},
+		gate: freePort(t), apps: map[string]*webApp{}, egress: map[snapshot.EgressPort]uint16{},
+		envoys: map[string]*envoytest.Envoy{},
 	}
 	for _, port := range podPorts {
 		p.egress[snapshot.EgressPort{Service: payments, Number: port.Number, UDP: port.Protocol == model.ProtocolUDP}] = freePort(t)
 	}
 	p.describe()
-	p.start(binary, p.far, "gate", p.beta, "spiffe://beta.acme/ns/hanse-system/sa/gateway")
-	p.start(binary, p.near, "egress", p.alpha, clusterID)
+	p.start(p.far, "gate", p.beta, "spiffe://beta.acme/ns/hanse-system/sa/gateway")
+	p.start(p.near, "egress", p.alpha, clusterID)
 	awaitListener(t, p.gate)
 	return p
 }
@@ -97,17 +100,17 @@ func (p *pods) pod(name string) model.Workload {
 	return w
 }
 
-func (p *pods) start(binary string, in snapshot.Inputs, id string, a *authority, uri string) {
+func (p *pods) start(in snapshot.Inputs, id string, a *authority, uri string) {
 	set := generate(p.t, snapshot.Build(in), id)
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(a.issue(p.t, uri)))
-	p.envoys[id] = startEnvoy(p.t, binary, id, set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(a.issue(p.t, uri)))
+	p.envoys[id] = startEnvoy(p.t, id, set)
 }
 
 func (p *pods) push(in snapshot.Inputs, id string) {
 	p.t.Helper()
 	set := generate(p.t, snapshot.Build(in), id)
-	held, _ := p.envoys[id].current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := p.envoys[id].Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	p.envoys[id].Set(set)
 }
 

@@ -47,14 +47,6 @@ func commonHTTP() *corev3.HttpProtocolOptions {
 	return &corev3.HttpProtocolOptions{MaxHeadersCount: u32(headerCount), MaxResponseHeadersKb: u32(headersKB)}
 }
 
-// The flow-control windows of HTTP/2 streams, in bytes. They limit the throughput of a call: at a round trip of 100 ms, to some 30 MB/s for an upload
-// and some 75 MB/s for a download. An Envoy also buffers as much for a call whose receiver pauses, and for an upload that may have to be sent again,
-// so uploads have less.
-const (
-	uploadWindow   = 4 << 20
-	downloadWindow = 16 << 20
-)
-
 // pausedStreams is the number of full stream windows that fit the window of a connection, which HTTP/2 limits to 2 GiB.
 const pausedStreams = 100
 

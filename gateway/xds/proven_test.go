@@ -17,11 +17,14 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // hurried returns a listener whose connections take new calls for a second only, as they would after an hour.
-func hurried(t *testing.T, r *Resource) *Resource {
+func hurried(t *testing.T, r *resource.Resource) *resource.Resource {
 	t.Helper()
 	var l listenerv3.Listener
 	if err := proto.Unmarshal(r.Body.GetValue(), &l); err != nil {
@@ -32,12 +35,12 @@ func hurried(t *testing.T, r *Resource) *Resource {
 			hurry(t, f.GetTypedConfig())
 		}
 	}
-	return resource(r.Name, &l)
+	return resource.Encode(r.Name, &l)
 }
 
 func hurry(t *testing.T, config *anypb.Any) {
 	t.Helper()
-	rewrite(config, &hcmv3.HttpConnectionManager{}, func(m *hcmv3.HttpConnectionManager) {
+	conf.Rewrite(config, &hcmv3.HttpConnectionManager{}, func(m *hcmv3.HttpConnectionManager) {
 		if m.GetCommonHttpProtocolOptions().GetMaxConnectionDuration().AsDuration() != provenFor {
 			t.Errorf("connections with a caller's certificate last for %v", m.GetCommonHttpProtocolOptions().GetMaxConnectionDuration())
 		}
@@ -77,7 +80,8 @@ func steady(t *testing.T) *httptest.Server {
 
 // TestConnectionsEndAfterTheirCalls has a connection become too old for new calls while a download and a websocket are under way on it.
 func TestConnectionsEndAfterTheirCalls(t *testing.T) {
-	binary, alpha := findEnvoy(t), newAuthority(t, "alpha.acme")
+	needEnvoy(t)
+	alpha := newAuthority(t, "alpha.acme")
 	in, out := freePort(t), freePort(t)
 	sp := served(payments, httpPort(8080), []string{webID}, one(group("alpha", "eu", endpoint("127.0.0.1", in))))
 	target := steady(t).Listener.Addr().String()
@@ -90,14 +94,14 @@ func TestConnectionsEndAfterTheirCalls(t *testing.T) {
 				Ports: []model.WorkloadPort{{Port: httpPort(8080), Target: target}}}},
 		},
 	})
-	envoys := map[string]*process{}
+	envoys := map[string]*envoytest.Envoy{}
 	for _, id := range []string{"client", "server"} {
 		set := generate(t, s, id)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
 		if id == "server" {
-			set[ListenerType] = []*Resource{hurried(t, set[ListenerType][0])}
+			set[resource.ListenerType] = []*resource.Resource{hurried(t, set[resource.ListenerType][0])}
 		}
-		envoys[id] = startEnvoy(t, binary, id, set)
+		envoys[id] = startEnvoy(t, id, set)
 	}
 	url := "http://" + loopback(out) + "/"
 	client := &http.Client{Transport: &http.Transport{}}
@@ -134,7 +138,7 @@ func TestConnectionsEndAfterTheirCalls(t *testing.T) {
 	}
 	const reached = "http.from_p_8080_payments_shop.downstream_cx_max_duration_reached"
 	var expired int
-	a, err := call(envoys["server"].admin, "GET", "http://admin/stats?filter="+reached, "")
+	a, err := call(envoys["server"].AdminHTTP, "GET", "http://admin/stats?filter="+reached, "")
 	if _, scanned := fmt.Sscanf(a.body, reached+": %d", &expired); err != nil || scanned != nil || expired == 0 {
 		t.Errorf("no connection became too old: %q, %v", a.body, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 const (
@@ -34,7 +35,8 @@ const (
 // withLimits adds the filters for rate limits to a listener's, behind all that refuse calls for other reasons.
 func withLimits(m *hcmv3.HttpConnectionManager) {
 	idle := &localratelimitv3.LocalRateLimit{StatPrefix: "unlimited"}
-	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, httpFilter(limitFilter, idle), httpFilter(trialLimitFilter, idle))
+	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, conf.HTTPFilter(limitFilter, idle),
+		conf.HTTPFilter(trialLimitFilter, idle))
 }
 
 // limited adds rate limits to the configuration of a route or virtual host, whose buckets are its own. The name is that of the route configuration.
@@ -46,20 +48,22 @@ func limited(filters map[string]*anypb.Any, name string, l snapshot.Limits) map[
 		filters = map[string]*anypb.Any{}
 	}
 	if len(l.Trial) > 0 {
-		filters[trialLimitFilter] = pack(limiter(trialStats+limitStat(name), l.Trial))
+		filters[trialLimitFilter] = conf.Pack(limiter(trialStats+limitStat(name), l.Trial))
 	}
 	chain := enforcedLimits("limit/", name, l)
 	if len(chain) > 0 {
 		filters[limitFilter], chain = chain[0].GetTypedConfig(), chain[1:]
 	}
-	return chained(filters, askFilter, chain)
+	return conf.Chained(filters, conf.AskFilter, chain)
 }
 
 // lateLimits returns the filters of the limits that follow the authorizers.
 func lateLimits(name string, l snapshot.Limits) []*corev3.TypedExtensionConfig {
 	chain := slices.Concat(scopeFilters(l), enforcedLimits("late-limit/", name, l))
 	if len(l.Trial) > 0 {
-		chain = append(chain, &corev3.TypedExtensionConfig{Name: "late-limit/trial", TypedConfig: pack(limiter(trialStats+limitStat(name), l.Trial))})
+		chain = append(chain, &corev3.TypedExtensionConfig{
+			Name: "late-limit/trial", TypedConfig: conf.Pack(limiter(trialStats+limitStat(name), l.Trial)),
+		})
 	}
 	return chain
 }
@@ -68,7 +72,7 @@ func enforcedLimits(prefix, name string, l snapshot.Limits) (chain []*corev3.Typ
 	for i, one := range l.InOrder() {
 		c := limiter(limitStat(name), []snapshot.Limit{one})
 		c.FilterEnforced = allCalls()
-		chain = append(chain, &corev3.TypedExtensionConfig{Name: prefix + strconv.Itoa(i), TypedConfig: pack(c)})
+		chain = append(chain, &corev3.TypedExtensionConfig{Name: prefix + strconv.Itoa(i), TypedConfig: conf.Pack(c)})
 	}
 	return chain
 }
@@ -118,7 +122,7 @@ func byCaller(l snapshot.Limit) (action *routev3.RateLimit_Action, key string) {
 		return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_MaskedRemoteAddress_{MaskedRemoteAddress: network}}, "masked_remote_address"
 	}
 	return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_Extension{
-		Extension: &corev3.TypedExtensionConfig{Name: callerID, TypedConfig: pack(&sslinputsv3.UriSanInput{})},
+		Extension: &corev3.TypedExtensionConfig{Name: callerID, TypedConfig: conf.Pack(&sslinputsv3.UriSanInput{})},
 	}}, callerID
 }
 

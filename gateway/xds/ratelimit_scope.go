@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -55,14 +56,16 @@ func scopeFilters(l snapshot.Limits) (out []*corev3.TypedExtensionConfig) {
 	var keys strings.Builder
 	for _, s := range l.Scopes() {
 		if s.Rule != nil {
-			out = append(out, &corev3.TypedExtensionConfig{Name: "scope/" + s.ID, TypedConfig: pack(selection(scopeNotes(s), *s.Rule))})
+			out = append(out, &corev3.TypedExtensionConfig{
+				Name: "scope/" + s.ID, TypedConfig: conf.Pack(selection(scopeNotes(s), *s.Rule)),
+			})
 		}
 		if s.Key != nil {
 			fmt.Fprintf(&keys, "  key(request, %s, %s)\n", luaStrings(s.ID), keyExpression(s.Key))
 		}
 	}
 	if keys.Len() > 0 {
-		out = append(out, requestScript(keyFilter, claimFunctions+keyFunctions, keys.String()))
+		out = append(out, conf.RequestScript(keyFilter, claimFunctions+keyFunctions, keys.String()))
 	}
 	return out
 }
@@ -92,7 +95,8 @@ func scopeEntries(s *authz.Scope) (actions []*routev3.RateLimit_Action, entries 
 		}}), append(entries, entry)
 	}
 	if s.Rule != nil {
-		add(&ratelimitv3.RateLimitDescriptor_Entry{Key: "match", Value: matched}, rbacFilter, scopeNotes(s)+selectionNote, matched)
+		add(&ratelimitv3.RateLimitDescriptor_Entry{Key: "match", Value: matched}, conf.RBACFilter,
+			scopeNotes(s)+selectionNote, matched)
 	}
 	if s.Key != nil {
 		add(&ratelimitv3.RateLimitDescriptor_Entry{Key: "key"}, keyFilter, s.ID, "shared")

@@ -19,7 +19,10 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // inADay is a limit whose bucket gets no new call while a test runs.
@@ -55,7 +58,7 @@ func (g *guarded) spend(t *testing.T, each int) (answered []int, refused int) {
 			switch a, err := call(g.callers[id].http, "GET", "https://"+g.address+"/", ""); {
 			case err == nil && a.status == 200:
 				n++
-			case err == nil && a.status == 429 && a.header.Get(notReachedHeader) == "":
+			case err == nil && a.status == 429 && a.header.Get(conf.NotReachedHeader) == "":
 				refused++
 				if wait, err := strconv.Atoi(a.header.Get("Retry-After")); err != nil || wait < 1 {
 					t.Errorf("retry-after is %q", a.header.Get("Retry-After"))
@@ -70,9 +73,9 @@ func (g *guarded) spend(t *testing.T, each int) (answered []int, refused int) {
 }
 
 // statistics returns the sum of an Envoy's statistics whose names match an expression.
-func statistics(t *testing.T, p *process, pattern string) int {
+func statistics(t *testing.T, p *envoytest.Envoy, pattern string) int {
 	t.Helper()
-	a, err := call(p.admin, "GET", "http://admin/stats", "")
+	a, err := call(p.AdminHTTP, "GET", "http://admin/stats", "")
 	if err != nil || a.status != 200 {
 		t.Fatalf("%+v, %v", a, err)
 	}
@@ -229,10 +232,10 @@ func TestLimitedRoutes(t *testing.T) {
 		Trial:    []snapshot.Limit{{Requests: 1, Burst: 1, Every: 1000}},
 	}
 	r, problems := Generate(seal(s), Target{Workload: "payments-1"})
-	compare(t, "limited", text(t, Resources{RouteType: r[RouteType]}, problems))
+	compare(t, "limited", text(t, resource.Set{resource.RouteType: r[resource.RouteType]}, problems))
 	unlimited, _ := Generate(example(), Target{Workload: "payments-1"})
-	for i, l := range r[ListenerType] {
-		if l.Version != unlimited[ListenerType][i].Version {
+	for i, l := range r[resource.ListenerType] {
+		if l.Version != unlimited[resource.ListenerType][i].Version {
 			t.Errorf("listener %s changes with a limit", l.Name)
 		}
 	}

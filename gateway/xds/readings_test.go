@@ -17,6 +17,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 )
 
@@ -136,7 +137,7 @@ func (g *guarded) enforceSeen(t *testing.T, policies []policy.AuthorizationPolic
 	first.Name = "a-mark"
 	g.enforce(t, append([]policy.AuthorizationPolicy{first}, policies...)...)
 	for _, c := range append(others, g.callers[anyCaller].http) {
-		if g.envoy.minor < envoyCurrent {
+		if g.envoy.Minor < adapt.CurrentEnvoy {
 			c.CloseIdleConnections()
 		}
 		eventually(t, "the policies", expect(c, "PATCH", "https://"+g.address+strings.ToUpper(mark.Paths[0]), 403, "the path is ambiguous"))
@@ -157,7 +158,7 @@ func TestAmbiguousPathsAreNamedToGRPCCallersAndInCounters(t *testing.T) {
 		t.Errorf("the call ends with %v", err)
 	}
 	g.wantAll(t, map[string]string{"GET /%74ried": passes})
-	d, err := g.envoy.read(&meter.Meter{})
+	d, err := readMeter(g.envoy, &meter.Meter{})
 	counted := map[string]model.Refusals{}
 	for _, r := range d.Refusals {
 		counted[r.Policy+" "+r.Reason] = r.Refusals

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,16 +14,19 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
 // proxyExample is the input of a proxy.
 type proxyExample struct {
 	golden
-	own                     Resources
+	own                     resource.Set
 	traced, clusterIdentity bool
 	// rejects makes Envoy reject every resource.
 	rejects bool
@@ -38,7 +40,7 @@ func TestWhatEnvoyReceives(t *testing.T) {
 		for _, e := range proxyExamples(t) {
 			workload(e.s, e.workload).Bootstrap = bootstrap
 			set, problems := Generate(e.s, Target{Workload: e.workload})
-			if len(set[ListenerType]) == 0 {
+			if len(set[resource.ListenerType]) == 0 {
 				t.Fatalf("%s has no listener: %v", e.name, problems)
 			}
 			for _, minor := range []int{38, 39, 40} {
@@ -50,41 +52,30 @@ func TestWhatEnvoyReceives(t *testing.T) {
 	processtest.Golden(t, "received.txt", table)
 }
 
-func (e proxyExample) adapted(t *testing.T, set Resources, bootstrap uint32, minor int) Resources {
+func (e proxyExample) adapted(t *testing.T, set resource.Set, bootstrap uint32, minor int) resource.Set {
 	t.Helper()
-	out := maps.Clone(set)
-	(&Proxied{Forward: forwardAll}).Apply(out)
-	if e.clusterIdentity {
-		InClusterName(out)
+	facts := adapt.Facts{
+		Bootstrap: bootstrap, Minor: minor, Traced: e.traced, ClusterIdentity: e.clusterIdentity,
+		Cluster: "alpha", Region: "eu", Memory: sidecarMemory, MaxConnections: 900,
 	}
-	started := Started{Bootstrap: bootstrap, Minor: minor, Traced: e.traced, MaxConnections: 900}
 	if e.workload == "edge" {
-		started.Ingress = publicGateway
+		facts.Ingress = publicGateway
 	}
-	if bootstrap > 1 {
-		out[ListenerType] = new(OwnListeners).Of(out[ListenerType], started)
-		new(Zones).Apply(out, "alpha")
+	adapter := adapt.Adapter{Forward: forwardAll, StoreRoots: pathOfContent}
+	out, problems := adapter.Apply(set, e.own, facts)
+	if len(problems) > 0 {
+		t.Fatal(problems)
 	}
-	if bootstrap >= BootstrapWithLimits {
-		(&Windows{Cluster: "alpha", Region: "eu", Memory: sidecarMemory}).Apply(out)
+	if !e.rejects {
+		return out
 	}
-	for typeURL, list := range e.own {
-		if typeURL == ListenerType && bootstrap >= BootstrapWithPacing {
-			list = Paced(list)
-		}
-		out[typeURL] = Sorted(slices.Concat(out[typeURL], list))
-	}
-	out = ForEnvoy(out, minor)
-	(&SharedRoots{Store: pathOfContent}).Apply(out)
-	closures := Closures{}
 	for typeURL, list := range out {
 		for _, r := range list {
-			if ref := (Ref{typeURL, r.Name}); e.rejects && ref.Guard() {
-				closures[ref] = Closure{Version: r.Version}
-			}
+			adapter.Rejected(r.Name, r.Version, model.Nack{TypeURL: typeURL})
 		}
 	}
-	return closures.Apply(out)
+	out, _ = adapter.Apply(set, e.own, facts)
+	return out
 }
 
 func forwardAll(wanted []netip.AddrPort) map[netip.AddrPort]netip.AddrPort {
@@ -101,17 +92,17 @@ func pathOfContent(_ string, content []byte) (string, error) {
 
 // contentDigests returns a digest for each type. It omits versions, which Envoy does not compare, and the tables,
 // which Envoy never requests.
-func contentDigests(t *testing.T, set Resources) string {
+func contentDigests(t *testing.T, set resource.Set) string {
 	t.Helper()
 	var digests []string
-	for _, typeURL := range Types {
+	for _, typeURL := range resource.Types {
 		sum := sha256.New()
 		for _, r := range set[typeURL] {
 			message, err := r.Body.UnmarshalNew()
 			suite.Must(t, err)
 			routes, isRoutes := message.(*routev3.RouteConfiguration)
 			if !isRoutes || len(routes.GetVirtualHosts()) > 0 {
-				sum.Write(pack(message).GetValue())
+				sum.Write(conf.Pack(message).GetValue())
 			}
 		}
 		digests = append(digests, hex.EncodeToString(sum.Sum(nil)[:4]))

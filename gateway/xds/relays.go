@@ -17,6 +17,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // A relay is a gateway that also forwards connections to other clusters' gateways, through tunnels that those have opened: see package tunnel.
@@ -27,37 +29,7 @@ import (
 const (
 	// relayCluster leads from a relay's Envoy to its proxy.
 	relayCluster = "relay"
-	relaysTable  = "relays"
-	// proxyAddressKey is the metadata of an endpoint that Envoy reaches with CONNECT.
-	proxyAddressKey = "envoy.http11_proxy_transport_socket.proxy_address"
 )
-
-// RelayTable tells the proxy of a relay, or of a private gateway, about the other ends of its tunnels.
-type RelayTable struct {
-	// Members are the clusters whose gateways may be at the other end.
-	Members map[model.ClusterName]RelayMember `json:"members"`
-	// Relays are the addresses to which a private gateway opens tunnels.
-	Relays []RelayAddress `json:"relays,omitempty"`
-	// Peers are the addresses of the other relays of a relay's site, available ones first.
-	Peers []string `json:"peers,omitempty"`
-}
-
-// RelayMember holds what verifies a cluster's gateways: its roots, DER, and the serial numbers of revoked certificates.
-type RelayMember struct {
-	TrustDomain string   `json:"trustDomain"`
-	Roots       [][]byte `json:"roots"`
-	Revoked     [][]byte `json:"revoked,omitempty"`
-}
-
-// RelayAddress is one address of a relay, as host:port.
-type RelayAddress struct {
-	Cluster    model.ClusterName `json:"cluster"`
-	Address    string            `json:"address"`
-	ServerName string            `json:"serverName"`
-}
-
-// Relays returns the table of relays, for ReadTable; nil if the agent has not sent one.
-func (r Resources) Relays() *Resource { return Layers{r}.Find(RouteType, relaysTable) }
 
 // relaysInput is Snapshot.Relays, with the site's own relays.
 type relaysInput struct{}
@@ -90,11 +62,15 @@ func relayEnds(b *builder, w *snapshot.Workload, _ client) {
 		return
 	}
 	facts, via := use(b, relaysInput{}), w.Gateway.Relays()
-	t := RelayTable{Members: relayMembers(b.trusted())}
-	maps.DeleteFunc(t.Members, func(c model.ClusterName, _ RelayMember) bool { return !w.Gateway.Relay && !slices.Contains(via, c) })
+	t := resource.RelayTable{Members: relayMembers(b.trusted())}
+	maps.DeleteFunc(t.Members, func(c model.ClusterName, _ resource.RelayMember) bool {
+		return !w.Gateway.Relay && !slices.Contains(via, c)
+	})
 	for _, c := range via {
 		for _, g := range facts.addresses[c] {
-			t.Relays = append(t.Relays, RelayAddress{c, address{host: g.Address, port: g.Port}.String(), model.RelaySNI(c, b.site().federation)})
+			t.Relays = append(t.Relays, resource.RelayAddress{
+				c, address{host: g.Address, port: g.Port}.String(), model.RelaySNI(c, b.site().federation),
+			})
 		}
 	}
 	for _, peer := range facts.own {
@@ -102,16 +78,16 @@ func relayEnds(b *builder, w *snapshot.Workload, _ client) {
 			t.Peers = append(t.Peers, peer.address)
 		}
 	}
-	b.addTable(relaysTable, Table{Relays: &t})
+	b.addTable(resource.RelaysTable, resource.Table{Relays: &t})
 }
 
-func relayMembers(trust snapshot.Trust) map[model.ClusterName]RelayMember {
-	out := map[model.ClusterName]RelayMember{}
+func relayMembers(trust snapshot.Trust) map[model.ClusterName]resource.RelayMember {
+	out := map[model.ClusterName]resource.RelayMember{}
 	for _, bundle := range trust.Bundles {
 		if slices.Contains(trust.Foreign, bundle.TrustDomain) {
 			continue
 		}
-		m := RelayMember{TrustDomain: bundle.TrustDomain, Roots: bundle.Roots}
+		m := resource.RelayMember{TrustDomain: bundle.TrustDomain, Roots: bundle.Roots}
 		for _, w := range trust.Revoked[bundle.TrustDomain].Workloads {
 			if w.Namespace == model.SystemNamespace {
 				m.Revoked = append(m.Revoked, w.Serials...)
@@ -129,16 +105,18 @@ func relayChains(s site) []*listenerv3.FilterChain {
 	return []*listenerv3.FilterChain{tunnels, {
 		Name:             relayCluster,
 		FilterChainMatch: &listenerv3.FilterChainMatch{TransportProtocol: "raw_buffer"},
-		Filters:          []*listenerv3.Filter{connectionLimit(passthroughPrefix + relayCluster), tcpProxy(relayCluster, relayCluster)},
+		Filters: []*listenerv3.Filter{
+			connectionLimit(resource.PassthroughStat + relayCluster), tcpProxy(relayCluster, relayCluster),
+		},
 	}}
 }
 
 // RelayResources returns what a relay's proxy adds to the agent's resources: the cluster of its Unix socket.
-func RelayResources(socket string) Resources {
+func RelayResources(socket string) resource.Set {
 	c := appCluster(relayCluster, address{host: "0.0.0.0"}, model.ProtocolTCP)
-	c.PerConnectionBufferLimitBytes = u32(sendBuffer)
+	c.PerConnectionBufferLimitBytes = u32(conf.SendBuffer)
 	c.LoadAssignment.Endpoints[0].LbEndpoints[0].GetEndpoint().Address = &corev3.Address{Address: &corev3.Address_Pipe{Pipe: &corev3.Pipe{Path: socket}}}
-	return Resources{ClusterType: {resource(relayCluster, c)}}
+	return resource.Set{resource.ClusterType: {resource.Encode(relayCluster, c)}}
 }
 
 // relayed reports whether any endpoint is behind a relay. That does not depend on health, whose changes must not replace the Envoy cluster.
@@ -159,7 +137,7 @@ func withConnect(c *clusterv3.Cluster, a route.Assignment) *clusterv3.Cluster {
 		return c
 	}
 	wrap := func(s *corev3.TransportSocket) *corev3.TransportSocket {
-		config := pack(&http11proxyv3.Http11ProxyUpstreamTransport{TransportSocket: s})
+		config := conf.Pack(&http11proxyv3.Http11ProxyUpstreamTransport{TransportSocket: s})
 		return &corev3.TransportSocket{Name: "envoy.transport_sockets.http_11_proxy", ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: config}}
 	}
 	if c.GetTransportSocket() != nil {
@@ -169,11 +147,6 @@ func withConnect(c *clusterv3.Cluster, a route.Assignment) *clusterv3.Cluster {
 		match.TransportSocket = wrap(match.GetTransportSocket())
 	}
 	return c
-}
-
-// insideConnect visits the socket that withConnect has wrapped, if it has.
-func insideConnect(s *corev3.TransportSocket, visit func(*corev3.TransportSocket)) {
-	rewrite(s.GetTypedConfig(), &http11proxyv3.Http11ProxyUpstreamTransport{}, func(p *http11proxyv3.Http11ProxyUpstreamTransport) { visit(p.GetTransportSocket()) })
 }
 
 // throughRelays turns the address of each relayed endpoint into that of its proxy. Envoy requests CONNECT to the host name, whose second label names the cluster.
@@ -187,7 +160,7 @@ func throughRelays(list []*endpointv3.LbEndpoint, g route.Group) []*endpointv3.L
 		if list[i].GetMetadata() == nil {
 			list[i].Metadata = &corev3.Metadata{}
 		}
-		list[i].Metadata.TypedFilterMetadata = map[string]*anypb.Any{proxyAddressKey: pack(at.GetAddress())}
+		list[i].Metadata.TypedFilterMetadata = map[string]*anypb.Any{conf.ProxyAddressKey: conf.Pack(at.GetAddress())}
 		sum := sha256.Sum256(fmt.Append(nil, g.Cluster, " ", e.Address, " ", e.Port))
 		at.Address = address{host: netip.AddrFrom4([4]byte{238, sum[0], sum[1], sum[2]}).String(), port: 1<<15 | uint16(sum[3])<<8 | uint16(sum[4])}.proto()
 		if at.GetHostname() == "" {

@@ -9,7 +9,10 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // Three clusters have one address: the relay, and two behind it. Envoy must keep them apart, with slots and through an HTTP proxy too.
@@ -26,7 +29,13 @@ func TestOneAddressLeadsToSeveralClusters(t *testing.T) {
 			a.Priorities[0].Groups[i].Sidecars, a.Priorities[0].Groups[i].Slots = sidecars, sidecars
 		}
 		direct := assignmentResource("cart", "", a, nil)
-		for want, endpoints := range map[netip.AddrPort]*Resource{gateway: direct, local: withLocalAddresses(direct, map[netip.AddrPort]netip.AddrPort{gateway: local})} {
+		adapter := adapt.Adapter{Forward: func([]netip.AddrPort) map[netip.AddrPort]netip.AddrPort {
+			return map[netip.AddrPort]netip.AddrPort{gateway: local}
+		}}
+		forwarded, _ := adapter.Apply(resource.Set{resource.EndpointType: {direct}}, nil, newEnvoy)
+		for want, endpoints := range map[netip.AddrPort]*resource.Resource{
+			gateway: direct, local: forwarded[resource.EndpointType][0],
+		} {
 			hosts, first := map[string]uint32{}, map[string]bool{}
 			for _, e := range relayEndpoints(t, endpoints) {
 				if got := dialedAddress(t, e); got != want {
@@ -45,7 +54,7 @@ func TestOneAddressLeadsToSeveralClusters(t *testing.T) {
 	}
 }
 
-func relayEndpoints(t *testing.T, r *Resource) (out []*endpointv3.LbEndpoint) {
+func relayEndpoints(t *testing.T, r *resource.Resource) (out []*endpointv3.LbEndpoint) {
 	var a endpointv3.ClusterLoadAssignment
 	if err := r.Body.UnmarshalTo(&a); err != nil {
 		t.Fatal(err)
@@ -58,7 +67,7 @@ func relayEndpoints(t *testing.T, r *Resource) (out []*endpointv3.LbEndpoint) {
 
 func dialedAddress(t *testing.T, e *endpointv3.LbEndpoint) netip.AddrPort {
 	at := e.GetEndpoint().GetAddress()
-	if relay := e.GetMetadata().GetTypedFilterMetadata()[proxyAddressKey]; relay != nil {
+	if relay := e.GetMetadata().GetTypedFilterMetadata()[conf.ProxyAddressKey]; relay != nil {
 		at = &corev3.Address{}
 		if err := relay.UnmarshalTo(at); err != nil {
 			t.Fatal(err)
@@ -73,9 +82,10 @@ func dialedAddress(t *testing.T, e *endpointv3.LbEndpoint) netip.AddrPort {
 func TestARelayQueuesLittleForATunnel(t *testing.T) {
 	l := gatewayListener{at: address{host: "192.0.2.1", port: 443}, relay: true}.envoy(nil)
 	limited := func(o *corev3.SocketOption) bool {
-		return o.GetDescription() == "TCP_NOTSENT_LOWAT" && o.GetIntValue() <= sendBuffer
+		return o.GetDescription() == "TCP_NOTSENT_LOWAT" && o.GetIntValue() <= conf.SendBuffer
 	}
-	if l.GetPerConnectionBufferLimitBytes().GetValue() > sendBuffer || !slices.ContainsFunc(l.GetSocketOptions(), limited) {
+	if l.GetPerConnectionBufferLimitBytes().GetValue() > conf.SendBuffer ||
+		!slices.ContainsFunc(l.GetSocketOptions(), limited) {
 		t.Errorf("the listener is %v", l)
 	}
 }

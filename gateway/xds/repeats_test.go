@@ -12,23 +12,23 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const sidecarMemory = 256 << 20
 
-// asProxy adds to a set what a proxy in a cluster adds for a new Envoy.
-func asProxy(t *testing.T, set Resources, cluster model.ClusterName) Resources {
-	set[ListenerType] = new(OwnListeners).Of(set[ListenerType], Started{Bootstrap: model.BootstrapVersion, Minor: minorOf(t, findEnvoy(t))})
-	(&Windows{Cluster: cluster, Memory: sidecarMemory}).Apply(set)
-	return set
-}
-
 // startHosts starts a client's Envoy and a service with one priority for each of some kinds of host: "plain" is the application itself, "sidecar" is an
 // Envoy in front of it, "empty" an Envoy without an application, and "down" refuses connections. The client's Envoy is the last one.
 // The service is in cluster alpha, and windows are sized for a client in cluster from.
-func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.HandlerFunc, traffic *policy.TrafficPolicySpec, rules ...policy.HTTPRouteRule) (url string, envoys []*process) {
+func startHosts(
+	t *testing.T, from model.ClusterName, kinds string, app http.HandlerFunc, traffic *policy.TrafficPolicySpec,
+	rules ...policy.HTTPRouteRule,
+) (url string, envoys []*envoytest.Envoy) {
 	alpha, out := newAuthority(t, "alpha.acme"), loopback(freePort(t))
 	s := &snapshot.Snapshot{Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Trust: &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle()}}}
 	var priorities []route.Priority
@@ -46,7 +46,9 @@ func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.Han
 				ID: fmt.Sprint(kind, i), Service: payments, Address: e.Address, InboundPort: e.Port, Ports: []model.WorkloadPort{{Port: httpPort(8080), Target: target.String()}},
 			}})
 		}
-		priorities = append(priorities, one(group("alpha", fmt.Sprint("r", i), e)))
+		g := group("alpha", here.Region, e)
+		g.Locality.Zone = fmt.Sprint("z", i)
+		priorities = append(priorities, one(g))
 	}
 	sp := served(payments, httpPort(8080), []string{webID}, priorities...)
 	sp.Plain, sp.Traffic, s.Services = len(s.Workloads) < len(priorities), traffic, []*snapshot.ServicePort{sp}
@@ -55,17 +57,17 @@ func startHosts(t *testing.T, from model.ClusterName, kinds string, app http.Han
 	}
 	s.Workloads = append(s.Workloads, &snapshot.Workload{Workload: model.Workload{ID: "client", Locality: here}, Calls: []snapshot.Call{{Bind: out, SNI: sp.SNI}}})
 	for _, w := range slices.Clone(s.Workloads) {
-		set := asProxy(t, generate(t, seal(s), w.ID), from)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-		envoy := startEnvoyWithin(t, findEnvoy(t), w.ID, set, sidecarMemory, 1)
-		eventually(t, w.ID, expect(envoy.admin, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
+		set := generate(t, seal(s), w.ID)
+		set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+		envoy := startEnvoyWith(t, w.ID, set, adapt.Facts{Cluster: from, Memory: sidecarMemory})
+		eventually(t, w.ID, expect(envoy.AdminHTTP, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
 		envoys = append(envoys, envoy)
 	}
 	return "http://" + out, envoys
 }
 
 func TestARepeatedRequestThatTimesOutEndsWith504(t *testing.T) {
-	findEnvoy(t)
+	needEnvoy(t)
 	rule := sharedBy(to("payments", 1))
 	rule.Timeouts = &policy.HTTPRouteTimeouts{BackendRequest: "200ms"}
 	url, _ := startHosts(t, "alpha", "plain", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, nil, rule)
@@ -75,7 +77,7 @@ func TestARepeatedRequestThatTimesOutEndsWith504(t *testing.T) {
 }
 
 func TestARequestThatCrashesItsServerIsRepeatedOnce(t *testing.T) {
-	findEnvoy(t)
+	needEnvoy(t)
 	for _, c := range []struct {
 		method, hosts string
 		retry         *policy.TrafficRetry
@@ -93,13 +95,14 @@ func TestARequestThatCrashesItsServerIsRepeatedOnce(t *testing.T) {
 		t.Run(c.method+" "+c.hosts, func(t *testing.T) {
 			var crashes atomic.Int32
 			url, _ := startHosts(t, "alpha", c.hosts, func(_ http.ResponseWriter, r *http.Request) {
-				if crashes.Add(1); r.Header.Get(progressHeader) != "" {
-					t.Error("the application receives " + progressHeader)
+				crashes.Add(1)
+				if r.Header.Get(conf.ProgressHeader) != "" {
+					t.Error("the application receives " + conf.ProgressHeader)
 				}
 				panic(http.ErrAbortHandler)
 			}, &policy.TrafficPolicySpec{Retry: c.retry})
 			a, err := call(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, c.method, url, "")
-			if err != nil || a.status != 503 || a.header.Get(notReachedHeader) != "" || crashes.Load() != c.want {
+			if err != nil || a.status != 503 || a.header.Get(conf.NotReachedHeader) != "" || crashes.Load() != c.want {
 				t.Errorf("%d deliveries, want %d: %+v, %v", crashes.Load(), c.want, a, err)
 			}
 		})
@@ -117,7 +120,7 @@ func TestACheckThatCrashesItsAuthorizerIsRepeatedOnce(t *testing.T) {
 		if attempts.Add(1) > undelivered {
 			panic(http.ErrAbortHandler)
 		}
-		w.Header().Set(notReachedHeader, "true")
+		w.Header().Set(conf.NotReachedHeader, "true")
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
 	defer server.Close()

@@ -7,14 +7,16 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 func TestRetriesOfErrorsStartNearAndStopWhileTheyDoNotHelp(t *testing.T) {
-	findEnvoy(t)
+	needEnvoy(t)
 	var failures atomic.Int32
 	attempts := make(chan string, 100)
 	url, _ := startHosts(t, "alpha", "plain plain", func(w http.ResponseWriter, r *http.Request) {
-		if attempts <- fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)); r.Header.Get(throttleHeader)+r.Header.Get(progressHeader) != "" {
+		attempts <- fmt.Sprint(r.Context().Value(http.LocalAddrContextKey))
+		if r.Header.Get(conf.ThrottleHeader)+r.Header.Get(conf.ProgressHeader) != "" {
 			t.Errorf("the application receives %v", r.Header)
 		}
 		if failures.Add(-1) >= 0 {
@@ -34,7 +36,8 @@ func TestRetriesOfErrorsStartNearAndStopWhileTheyDoNotHelp(t *testing.T) {
 		for len(attempts) > 0 {
 			hosts = append(hosts, <-attempts)
 		}
-		if err != nil || a.header.Get(finalHeader) != "" || len(hosts) != c.attempts || len(hosts) > 2 && (hosts[1] != hosts[0] || hosts[2] == hosts[0]) {
+		if err != nil || a.header.Get(conf.FinalHeader) != "" || len(hosts) != c.attempts ||
+			len(hosts) > 2 && (hosts[1] != hosts[0] || hosts[2] == hosts[0]) {
 			t.Fatalf("request %d went to %v, want %d attempts: %+v, %v", i, hosts, c.attempts, a, err)
 		}
 	}

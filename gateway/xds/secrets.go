@@ -12,17 +12,19 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 // NewDefaultSecret returns the secret "default": a proxy's certificate chain, leaf first, and its private key, both PEM.
-func NewDefaultSecret(certPEM, keyPEM []byte) *Resource {
-	return keySecret(DefaultSecret, certPEM, keyPEM)
+func NewDefaultSecret(certPEM, keyPEM []byte) *resource.Resource {
+	return keySecret(resource.DefaultSecret, certPEM, keyPEM)
 }
 
-func keySecret(name string, certPEM, keyPEM []byte) *Resource {
-	return resource(name, &tlsv3.Secret{
+func keySecret(name string, certPEM, keyPEM []byte) *resource.Resource {
+	return resource.Encode(name, &tlsv3.Secret{
 		Name: name,
 		Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
 			CertificateChain: inlineBytes(certPEM),
@@ -34,7 +36,7 @@ func keySecret(name string, certPEM, keyPEM []byte) *Resource {
 // trustAll adds the validation context of all trusted domains and returns its name. It reports false when no root is known: such a
 // context can not be expressed, and nothing may be accepted.
 func (b *builder) trustAll() (string, bool) {
-	return b.trust(TrustSecret, use(b, trustDomains{}))
+	return b.trust(resource.TrustSecret, use(b, trustDomains{}))
 }
 
 // manyDomains is the number of trust domains above which a gateway's HTTP ports get no CRLs. Envoy parses all roots again for each filter chain when their
@@ -47,14 +49,14 @@ func (b *builder) trustRequests() (string, bool) {
 	if len(domains) <= manyDomains {
 		return b.trustAll()
 	}
-	use(b, validationContext{name: TrustSecret, domains: listOf(domains), rootsOnly: true})
-	return TrustSecret, true
+	use(b, validationContext{name: resource.TrustSecret, domains: listOf(domains), rootsOnly: true})
+	return resource.TrustSecret, true
 }
 
 // trustProbes is trustAll for the probes of a gateway, which only a CRL can reject. It leaves the name to trustRequests, whose filter chains must not change.
 func (b *builder) trustProbes() (string, bool) {
 	if domains := use(b, trustDomains{}); len(domains) > manyDomains {
-		return b.trust(TrustSecret+"|probes|", domains)
+		return b.trust(resource.TrustSecret+"|probes|", domains)
 	}
 	return b.trustAll()
 }
@@ -66,7 +68,7 @@ func (b *builder) trustProbes() (string, bool) {
 // are acceptable where it is used.
 func (b *builder) trustOf(domains []string) (string, bool) {
 	known := b.knownOf(domains)
-	return b.trust(TrustSecret+"|"+strings.Join(known, ","), known)
+	return b.trust(resource.TrustSecret+"|"+strings.Join(known, ","), known)
 }
 
 // trustIn is like trustOf, for the trust domains of some SPIFFE IDs. It returns an empty name when no root of these domains is known.
@@ -84,7 +86,7 @@ type serverTrust struct{ ids list }
 func (s serverTrust) build(b *builder) string {
 	ids, revoked := s.ids.items(), use(b, revocations{})
 	known := b.knownOf(domainsOf(ids))
-	name := TrustSecret + "|" + strings.Join(known, ",")
+	name := resource.TrustSecret + "|" + strings.Join(known, ",")
 	for _, id := range ids {
 		if at := revoked[id]; at != 0 {
 			name += "|" + strconv.FormatInt(at, 10)
@@ -132,8 +134,9 @@ func (b *builder) trustCallers(e snapshot.Listener, port string, callers []strin
 	if len(known) == 0 || bool(old) && g.Open() && withdrawn == 0 {
 		return b.trustOf(known)
 	}
-	name := fmt.Sprintf("%s|%s%s|%d", TrustSecret, e, port, withdrawn)
-	b.add(SecretType, b.trustSecret(validationContext{name: name, domains: listOf(known)}, sessionCallers(known, foreign, g)))
+	name := fmt.Sprintf("%s|%s%s|%d", resource.TrustSecret, e, port, withdrawn)
+	b.add(resource.SecretType,
+		b.trustSecret(validationContext{name: name, domains: listOf(known)}, sessionCallers(known, foreign, g)))
 	return name, true
 }
 
@@ -154,23 +157,25 @@ type validationContext struct {
 }
 
 func (v validationContext) build(b *builder) none {
-	b.add(SecretType, b.trustSecret(v, nil))
+	b.add(resource.SecretType, b.trustSecret(v, nil))
 	return none{}
 }
 
 // trustSecret returns a validation context. callers limits it to certificates that one of them matches; none is every certificate.
-func (b *builder) trustSecret(v validationContext, callers []*tlsv3.SubjectAltNameMatcher) *Resource {
+func (b *builder) trustSecret(v validationContext, callers []*tlsv3.SubjectAltNameMatcher) *resource.Resource {
 	validator := &tlsv3.SPIFFECertValidatorConfig{}
 	for _, d := range v.domains.items() {
 		validator.TrustDomains = append(validator.TrustDomains, &tlsv3.SPIFFECertValidatorConfig_TrustDomain{
 			Name:        d,
-			TrustBundle: inlineString(use(b, trustBundle{d, v.rootsOnly})),
+			TrustBundle: conf.InlineString(use(b, trustBundle{d, v.rootsOnly})),
 		})
 	}
-	return resource(v.name, &tlsv3.Secret{
+	return resource.Encode(v.name, &tlsv3.Secret{
 		Name: v.name,
 		Type: &tlsv3.Secret_ValidationContext{ValidationContext: &tlsv3.CertificateValidationContext{
-			CustomValidatorConfig: &corev3.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: pack(validator)},
+			CustomValidatorConfig: &corev3.TypedExtensionConfig{
+				Name: "envoy.tls.cert_validator.spiffe", TypedConfig: conf.Pack(validator),
+			},
 			// Otherwise Envoy names all roots in each handshake, some 110 bytes for each, and with 600 of them no handshake succeeds.
 			SuppressClientCaList:      true,
 			MatchTypedSubjectAltNames: callers,
@@ -196,7 +201,7 @@ func (t trustBundle) build(b *builder) string {
 		return string(text)
 	}
 	for _, der := range trust.Revoked[t.domain].CRLs {
-		text = append(text, pem.EncodeToMemory(&pem.Block{Type: crlBlock, Bytes: der})...)
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: conf.CRLBlock, Bytes: der})...)
 	}
 	return string(text)
 }
@@ -217,8 +222,4 @@ const spiffeScheme = "spiffe://"
 
 func inlineBytes(b []byte) *corev3.DataSource {
 	return &corev3.DataSource{Specifier: &corev3.DataSource_InlineBytes{InlineBytes: b}}
-}
-
-func inlineString(s string) *corev3.DataSource {
-	return &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: s}}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // An Envoy's configuration is built from sections. A section's value is its key: it holds names and settings, and no part of a snapshot. It reads the snapshot
@@ -86,7 +87,7 @@ type output struct {
 
 type typed struct {
 	typeURL string
-	*Resource
+	*resource.Resource
 }
 
 type state uint8

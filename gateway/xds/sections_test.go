@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // drawSite is drawSnapshot with revocations, withdrawn roots and a second workload, "v", which may share sections with "w".
@@ -182,12 +183,14 @@ func TestAChangeCostsWhatChanged(t *testing.T) {
 			}
 			first, second, replaced := g.Configuration("open-1").Layers, g.Configuration("open-2").Layers, 0
 			for typeURL, list := range first.Merged() {
-				Differing(before[typeURL], list, func(r *Resource) string { return r.Name }, func(_, _ *Resource) { replaced++ })
+				resource.Differing(before[typeURL], list, func(r *resource.Resource) string {
+					return r.Name
+				}, func(_, _ *resource.Resource) { replaced++ })
 			}
 			if replaced != c.replaced {
 				t.Errorf("%d resources were replaced, want %d", replaced, c.replaced)
 			}
-			if &first[0][EndpointType][0] != &second[0][EndpointType][0] {
+			if &first[0][resource.EndpointType][0] != &second[0][resource.EndpointType][0] {
 				t.Error("two workloads that reach all services do not share their list of endpoints")
 			}
 		})

@@ -4,37 +4,41 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
-func TestRootsInAFileAdmitTheSameClients(t *testing.T) {
+func TestRootsAdmitTheSameClientsInlineAndInAFile(t *testing.T) {
+	needEnvoy(t)
+	for _, domains := range []int{manyDomains, manyDomains + 1} {
+		t.Run(fmt.Sprint(domains), func(t *testing.T) { testRootsOfAGateway(t, domains) })
+	}
+}
+
+func rootsAreInline(set resource.Set) bool {
+	secret := find(set[resource.SecretType], resource.TrustSecret)
+	return bytes.Contains(secret.Body.GetValue(), []byte("BEGIN CERTIFICATE"))
+}
+
+func testRootsOfAGateway(t *testing.T, domains int) {
 	d, alpha := startDistrusting(t, "gate")
-	dir, envoy := t.TempDir(), d.envoy
-	roots := SharedRoots{Store: func(version string, content []byte) (string, error) {
-		return filepath.Join(dir, version), os.WriteFile(filepath.Join(dir, version), content, 0o600)
-	}}
-	d.envoy = nil
 	apply := func() {
-		held, _ := envoy.current()
-		set := d.admit(t, d.id, "alpha")
-		if roots.Apply(set); !bytes.Contains(find(set[SecretType], TrustSecret).Body.GetValue(), []byte(dir)) {
-			t.Fatal("the roots are inline")
+		d.admit(t, d.id, "alpha")
+		eventually(t, "the new roots", d.envoy.Settled)
+		if inline := rootsAreInline(d.envoy.Adapted()); inline != (domains <= manyDomains) {
+			t.Fatalf("the roots are inline: %t", inline)
 		}
-		set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
-		envoy.Set(set)
-		eventually(t, "the new roots", envoy.waits)
 	}
 	other := newAuthority(t, "other.acme")
 	d.in.Members["other"], d.in.Bundles = model.Cluster{Name: "other", Incarnation: 1000, TrustDomain: other.domain}, append(d.in.Bundles, other.bundle())
 	d.trustMany()
+	d.in.Bundles = d.in.Bundles[:domains]
 	apply()
 	first := alpha.enrol(t, "web-1", 0)
 	d.connect(first)
@@ -65,15 +69,16 @@ func TestRootsStayInlineUnlessAFileCanReplaceThem(t *testing.T) {
 		"a full disk":       {manyDomains + 1, "gateway-1", nil, errors.New("full"), false},
 		"an agent with CRL": {manyDomains + 1, "gateway-1", map[string]snapshot.Revoked{"alpha.acme": {CRLs: [][]byte{{1}}}}, nil, false},
 	} {
-		s := example()
-		for s.Trust.Revoked = c.revoked; len(s.Trust.Bundles) < c.domains; {
-			s.Trust.Bundles = append(s.Trust.Bundles, model.Bundle{TrustDomain: fmt.Sprintf("c%03d.acme", len(s.Trust.Bundles)), Roots: [][]byte{{1}}})
-		}
+		s := withDomains(example(), c.domains)
+		s.Trust.Revoked = c.revoked
 		// A sidecar's secret is what older agents give to gateways too.
-		before := Resources{SecretType: generate(t, s, "payments-1")[SecretType], ListenerType: generate(t, s, c.workload)[ListenerType]}
-		after := maps.Clone(before)
-		(&SharedRoots{Store: func(string, []byte) (string, error) { return "roots", c.err }}).Apply(after)
-		if inFile := find(before[SecretType], TrustSecret) != find(after[SecretType], TrustSecret); inFile != c.inFile {
+		before := resource.Set{
+			resource.SecretType:   generate(t, s, "payments-1")[resource.SecretType],
+			resource.ListenerType: generate(t, s, c.workload)[resource.ListenerType],
+		}
+		adapter := adapt.Adapter{StoreRoots: func(string, []byte) (string, error) { return "roots", c.err }}
+		after, _ := adapter.Apply(before, nil, adapt.Facts{})
+		if inFile := !rootsAreInline(after); inFile != c.inFile {
 			t.Errorf("%s: in a file: %t", name, inFile)
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // A route that Envoy rejects closes its own service port. The other services of a shared route configuration still get their updates, also at an Envoy
 // that has never accepted a version.
 func TestARejectedRouteClosesOnlyItsService(t *testing.T) {
-	for _, table := range sharedRoutes {
+	for _, table := range []string{resource.OpenRoutes, resource.EgressRoutes} {
 		t.Run(table, func(t *testing.T) { testRejectedRoute(t, table) })
 	}
 }
@@ -24,7 +25,7 @@ func testRejectedRoute(t *testing.T, table string) {
 	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	open := freePort(t)
 	w := &snapshot.Workload{Workload: model.Workload{ID: "web", Locality: here, Bootstrap: model.BootstrapVersion}}
-	if table == openRoutes {
+	if table == resource.OpenRoutes {
 		w.Open = &model.OpenUpstreams{HTTPBind: loopback(open)}
 	} else {
 		w.Egress = &model.WorkloadEgress{Bind: "127.0.0.1"}
@@ -36,11 +37,8 @@ func testRejectedRoute(t *testing.T, table string) {
 		s.Services = append(s.Services, sp)
 	}
 	certificate := NewDefaultSecret(alpha.issue(t, webID))
-	p := startEnvoy(t, findEnvoy(t), "web", Resources{})
-	p.refuses = true
-	p.mu.Lock()
-	p.closures = Closures{}
-	p.mu.Unlock()
+	p := startEnvoy(t, "web", resource.Set{})
+	p.MayReject = true
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for step, patterns := range [][]string{{invalid, valid, invalid}, {valid, valid, invalid}, {valid, invalid, valid}, {valid, valid, valid}} {
 		// A rule without backends responds with the name of its route.
@@ -50,10 +48,12 @@ func testRejectedRoute(t *testing.T, table string) {
 			sp.Rules = []snapshot.CallRule{{Kind: policy.KindHTTPRoute, Route: name, Number: 1, Match: match}}
 		}
 		set := generate(t, seal(s), "web")
-		set[SecretType] = append(set[SecretType], certificate)
+		set[resource.SecretType] = append(set[resource.SecretType], certificate)
 		p.Set(set)
 		for i, sp := range s.Services {
-			port, status, body := map[string]uint16{openRoutes: open, egressRoutes: sp.EgressPort}[table], 500, name
+			port := map[string]uint16{resource.OpenRoutes: open, resource.EgressRoutes: sp.EgressPort}[table]
+			status := 500
+			body := name
 			if patterns[i] == invalid {
 				status, body = 503, "rejected the routes"
 			}
@@ -65,10 +65,9 @@ func testRejectedRoute(t *testing.T, table string) {
 				return err
 			})
 		}
-		p.mu.Lock()
-		offered, reported := p.closures.Apply(p.set), fmt.Sprint(p.closures.Nacks())
-		p.mu.Unlock()
-		if len(offered[ListenerType]) != len(set[ListenerType]) {
+		offered := p.Adapted()
+		reported := fmt.Sprint(p.Closures())
+		if len(offered[resource.ListenerType]) != len(set[resource.ListenerType]) {
 			t.Errorf("%s: trial listeners remain", name)
 		}
 		for i, sp := range s.Services {

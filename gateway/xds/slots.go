@@ -16,6 +16,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // A gateway does not decrypt connections to sidecars, so only the client can balance their requests. For that, the gateway numbers a port's ready workloads:
@@ -126,7 +127,7 @@ func gatewaySlots(p *snapshot.Passthrough, bootstrap uint32) uint32 {
 
 // slotChains returns a gateway's filter chains for the slots of an SNI. Their number is fixed, because removing one would close its connections.
 func slotChains(sni string, slots uint32) (out []*listenerv3.FilterChain) {
-	stat := passthroughPrefix + statName(sni)
+	stat := resource.PassthroughStat + statName(sni)
 	for slot := range slots {
 		chain, proxy := tlsChain(sni), tcpProxyConfig(stat, sni)
 		chain.Name += "|" + slotProtocol(slot)

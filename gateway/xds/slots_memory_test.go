@@ -7,6 +7,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 var slotServices = flag.Int("slot-services", 0, "the number of services with which TestMemoryOfSlots measures")
@@ -34,11 +35,10 @@ func TestMemoryOfSlots(t *testing.T) {
 		for _, w := range seal(s).Workloads {
 			w.Bootstrap = bootstrapWithSlots + min(1, slots)
 			set, _ := Generate(s, Target{Workload: w.ID})
-			set = asProxy(t, set, "alpha")
-			set[SecretType] = append(set[SecretType], NewDefaultSecret(beta.issue(t, webID)))
-			envoy := startEnvoy(t, findEnvoy(t), w.ID, set)
-			eventually(t, w.ID, expect(envoy.admin, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
-			t.Logf("%d slots: the %s has %d KiB", slots, w.ID, anonymous(t, envoy.run.Pid))
+			set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, webID)))
+			envoy := startEnvoy(t, w.ID, set)
+			eventually(t, w.ID, expect(envoy.AdminHTTP, "GET", "http://admin/stats?filter=workers_started", 200, ": 1"))
+			t.Logf("%d slots: the %s has %d KiB", slots, w.ID, anonymous(t, envoy.Pid))
 		}
 	}
 }

@@ -12,7 +12,9 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // balance tells the client a number of sidecars, and gives it a traffic policy. Connections are never replaced, so only slots can spread requests.
@@ -31,10 +33,10 @@ func (r *remote) balance(t *testing.T, sidecars uint32, session *policy.TrafficS
 func (r *remote) push(t *testing.T) {
 	t.Helper()
 	set := generate(t, r.near, "web")
-	held, _ := r.caller.current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := r.caller.Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	r.caller.Set(set)
-	eventually(t, "the slots to be acknowledged", r.caller.waits)
+	eventually(t, "the slots to be acknowledged", r.caller.Settled)
 }
 
 // tally sends requests, and returns the number that each workload got.
@@ -56,12 +58,12 @@ func (r *remote) shiftKeepsConnections(t *testing.T, client *http.Client) {
 	far, down := a.Priorities[0].Groups[0], group("alpha", "eu", endpoint("127.0.0.1", freePort(t)))
 	down.Weight, down.Endpoints[0].Healthy = 19*far.Weight, false
 	const stats = "http://admin/stats?filter=p_8080_payments_shop.ssl.handshake|cluster_modified"
-	before, err := call(r.caller.admin, "GET", stats, "")
+	before, err := call(r.caller.AdminHTTP, "GET", stats, "")
 	suite.Must(t, err)
 	for _, a.Priorities = range [][]route.Priority{{one(down), one(far)}, {{Groups: []route.Group{down, far}}}, {one(far)}} {
 		r.push(t)
 		_, err := r.tally(client, 3*spreadWorkloads)
-		suite.Must(t, err, expect(r.caller.admin, "GET", stats, 200, before.body)())
+		suite.Must(t, err, expect(r.caller.AdminHTTP, "GET", stats, 200, before.body)())
 	}
 }
 
@@ -96,8 +98,8 @@ func TestRequestsAreBalancedBehindGateways(t *testing.T) {
 
 	// The client expects a workload that the gateways do not have, and nobody tells it of two deaths.
 	r.balance(t, spreadWorkloads+1, nil)
-	for _, dead := range []*process{r.servers[1], r.gateways[1]} {
-		if err := dead.run.Kill(); err != nil {
+	for _, dead := range []*envoytest.Envoy{r.servers[1], r.gateways[1]} {
+		if err := dead.Kill(); err != nil {
 			t.Fatal(err)
 		}
 		if counts, err := r.tally(client, 40); err != nil {
@@ -154,23 +156,28 @@ func TestALostWorkloadRenumbersFewSlotsAndRenewsConnections(t *testing.T) {
 func TestLogsNameTheGatewayOfASlot(t *testing.T) {
 	g := group("beta", "us", endpoint("10.0.0.1", 7722))
 	g.Sidecars, g.Slots = 2, 2
-	set := Resources{EndpointType: {assignmentResource("x", "", route.Assignment{Priorities: []route.Priority{one(g)}}, nil)}}
-	if member, at := set.ClusterAt("x", hostPort(slotEndpoints(lbEndpoints(g.Endpoints), g)[1].GetEndpoint().GetAddress())); member != "beta" || at != "10.0.0.1:7722" {
+	set := resource.Set{
+		resource.EndpointType: {
+			assignmentResource("x", "", route.Assignment{Priorities: []route.Priority{one(g)}}, nil),
+		},
+	}
+	alias := slotEndpoints(lbEndpoints(g.Endpoints), g)[1].GetEndpoint().GetAddress().GetSocketAddress()
+	member, at := set.ClusterAt("x", fmt.Sprint(alias.GetAddress(), ":", alias.GetPortValue()))
+	if member != "beta" || at != "10.0.0.1:7722" {
 		t.Error(member, at)
 	}
 }
 
 func TestAHangingHandshakeDrawsFewRequests(t *testing.T) {
 	r := startRemote(t, 2)
-	if r.caller.minor == 38 {
+	if r.caller.Minor == 38 {
 		t.Skip("this Envoy does not count pending requests")
 	}
 	awaitListener(t, r.http)
-	(&federation{t: t, envoys: map[string]*process{"web": r.caller}}).switches("web", Features(r.caller.minor))
 	// The requests at the frozen gateway stay pending, however slow the machine is.
 	service(r.near, payments, 8080).Traffic = &policy.TrafficPolicySpec{Timeouts: &policy.TrafficTimeouts{Connect: "1m"}}
 	r.push(t)
-	r.gateways[1].freeze(t)
+	freeze(t, r.gateways[1])
 	const gauge = "cluster.p_8080_payments_shop.upstream_rq_pending_active"
 	var sent, served atomic.Int64
 	send := func(requests int) {
@@ -182,7 +189,8 @@ func TestAHangingHandshakeDrawsFewRequests(t *testing.T) {
 				}
 			}()
 			eventually(t, "each request to be served or pending", func() error {
-				return expect(r.caller.admin, "GET", "http://admin/stats?filter="+gauge, 200, fmt.Sprintln(gauge+":", sent.Load()-served.Load()))()
+				return expect(r.caller.AdminHTTP, "GET", "http://admin/stats?filter="+gauge, 200,
+					fmt.Sprintln(gauge+":", sent.Load()-served.Load()))()
 			})
 		}
 	}

@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
@@ -33,13 +35,13 @@ type remote struct {
 	http, http2 uint16
 	// inbound are the addresses of the workloads' Envoys, which servers run; near and caller are those of the caller.
 	inbound           []route.Endpoint
-	servers, gateways []*process
+	servers, gateways []*envoytest.Envoy
 	near              *snapshot.Snapshot
-	caller            *process
+	caller            *envoytest.Envoy
 }
 
 func startRemote(t *testing.T, gateways int) *remote {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	r := &remote{http: freePort(t), http2: freePort(t)}
 	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	trust := &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle(), beta.bundle()}}
@@ -72,7 +74,7 @@ func startRemote(t *testing.T, gateways int) *remote {
 	}
 	seal(far)
 	for _, w := range far.Workloads {
-		member := startMember(t, binary, far, w.ID, beta, paymentsID)
+		member := startMember(t, far, w.ID, beta, paymentsID)
 		if w.Gateway == nil {
 			r.servers = append(r.servers, member)
 		} else {
@@ -83,14 +85,14 @@ func startRemote(t *testing.T, gateways int) *remote {
 	for _, e := range slices.Concat(r.inbound, gates) {
 		awaitListener(t, e.Port)
 	}
-	r.caller = startMember(t, binary, seal(r.near), "web", alpha, webID)
+	r.caller = startMember(t, seal(r.near), "web", alpha, webID)
 	return r
 }
 
-func startMember(t *testing.T, binary string, s *snapshot.Snapshot, id string, a *authority, uri string) *process {
+func startMember(t *testing.T, s *snapshot.Snapshot, id string, a *authority, uri string) *envoytest.Envoy {
 	set := generate(t, s, id)
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(a.issue(t, uri)))
-	return startEnvoy(t, binary, id, set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(a.issue(t, uri)))
+	return startEnvoy(t, id, set)
 }
 
 // app counts its calls. It speaks HTTP/1.1 and, as a gRPC application would, HTTP/2 without TLS.

@@ -20,14 +20,16 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // steering is a cluster of real Envoys: those of a caller, and of two workloads of the service payments, which has two HTTP ports and a TCP port.
 type steering struct {
 	in     snapshot.Inputs
-	caller *process
+	caller *envoytest.Envoy
 	client *http.Client
 	// calls and others are the addresses at which the caller reaches the HTTP ports "http" and "other"; sessions is that of the TCP port.
 	calls, others, sessions string
@@ -37,7 +39,7 @@ type steering struct {
 }
 
 func startSteering(t *testing.T) *steering {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha := newAuthority(t, "alpha.acme")
 	s := &steering{
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}, tally: &tally{tries: map[string]int{}},
@@ -68,9 +70,10 @@ func startSteering(t *testing.T) *steering {
 	for i := range s.in.Workloads {
 		w := &s.in.Workloads[i]
 		set := generate(t, built, w.ID)
-		set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, w.SPIFFEID("alpha.acme"))))
+		set[resource.SecretType] = append(set[resource.SecretType],
+			NewDefaultSecret(alpha.issue(t, w.SPIFFEID("alpha.acme"))))
 		// Within the first second of a drain, Envoy asks no client to leave.
-		p := startEnvoyWithin(t, binary, w.ID, set, 0, 2)
+		p := envoytest.Start(t, envoytest.Options{Name: w.ID, Locality: here, DrainSeconds: 2}, set)
 		if w.ID == "web" {
 			s.caller = p
 		}
@@ -93,10 +96,10 @@ func (s *steering) enforce(t *testing.T, lines string) {
 		s.in.Policies.Traffic = []policy.TrafficPolicy{*docs[0].Policy.(*policy.TrafficPolicy)}
 	}
 	set := generate(t, snapshot.Build(s.in), "web")
-	held, _ := s.caller.current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := s.caller.Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	s.caller.Set(set)
-	eventually(t, "the policy to be acknowledged", s.caller.waits)
+	eventually(t, "the policy to be acknowledged", s.caller.Settled)
 }
 
 // outcome is what a call has come to: its status, and how often it reached an application.
@@ -123,7 +126,7 @@ func (s *steering) comesTo(method, path string, attempts int, want outcome) func
 // stat returns a number from the statistics of the caller's Envoy.
 func (s *steering) stat(t *testing.T, name string) int {
 	t.Helper()
-	a, err := call(s.caller.admin, "GET", "http://admin/stats?filter="+name, "")
+	a, err := call(s.caller.AdminHTTP, "GET", "http://admin/stats?filter="+name, "")
 	if err != nil {
 		t.Fatal(err)
 	}

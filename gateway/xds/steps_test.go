@@ -8,6 +8,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // TestStepsOfAFailoverPolicy counts the calls that an Envoy sends to three clusters: beta and gamma share a step by weight, delta is the next one.
@@ -53,7 +54,7 @@ func TestStepsOfAFailoverPolicy(t *testing.T) {
 	follow(5, 5, 10)
 	check("half of both", 0.56, 0.14, 0.3)
 	follow(10, 10, 10)
-	if err := r.servers[0].run.Kill(); err != nil {
+	if err := r.servers[0].Kill(); err != nil {
 		t.Fatal(err)
 	}
 	// No call fails, though nobody has told the Envoy yet.
@@ -71,8 +72,8 @@ func (r *remote) follow(t *testing.T, a route.Assignment) {
 		sp.Assignments[0].Assignment = a
 	}
 	set := generate(t, seal(r.near), "web")
-	held, _ := r.caller.current()
-	set[SecretType] = append(set[SecretType], find(held[SecretType], DefaultSecret))
+	held := r.caller.Given()
+	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	r.caller.Set(set)
-	eventually(t, "the caller follows", r.caller.waits)
+	eventually(t, "the caller follows", r.caller.Settled)
 }

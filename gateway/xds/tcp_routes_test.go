@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -37,7 +38,7 @@ func servedBy(address string) (string, error) {
 
 // A TCPRoute divides sessions by weight; the share of what cannot be called is closed.
 func TestTCPRoutes(t *testing.T) {
-	binary := findEnvoy(t)
+	needEnvoy(t)
 	alpha := newAuthority(t, "alpha.acme")
 	bind := loopback(freePort(t))
 	in := snapshot.Inputs{
@@ -51,8 +52,8 @@ func TestTCPRoutes(t *testing.T) {
 			Health: model.WorkloadHealth{Ready: true}, Ports: []model.WorkloadPort{{Port: tcpPort(5432), Target: database(t, name)}}})
 	}
 	set := generate(t, snapshot.Build(in), "web")
-	set[SecretType] = append(set[SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	envoy := startEnvoy(t, binary, "web", set)
+	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
+	envoy := startEnvoy(t, "web", set)
 	eventually(t, "a session without a route", func() error {
 		_, err := servedBy(bind)
 		return err
@@ -69,7 +70,8 @@ func TestTCPRoutes(t *testing.T) {
 			ParentRefs: []policy.ParentReference{{Kind: policy.RefService, Namespace: "shop", Name: "db"}}, Rules: []policy.TCPRouteRule{{BackendRefs: refs}},
 		}}}}
 		next := generate(t, snapshot.Build(in), "web")
-		next[SecretType] = append(next[SecretType], find(set[SecretType], DefaultSecret))
+		next[resource.SecretType] = append(next[resource.SecretType],
+			find(set[resource.SecretType], resource.DefaultSecret))
 		envoy.Set(next)
 		eventually(t, "the shares", func() error {
 			for range 30 {

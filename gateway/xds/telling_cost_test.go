@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 )
 
 // TestCostOfLogsAndTraces prints what a call costs its three Envoys, with and without a line at both ends, and with and without a trace: make bench-logs.
@@ -22,13 +23,14 @@ func TestCostOfLogsAndTraces(t *testing.T) {
 		t.Skip("measures: make bench-logs")
 	}
 	plain, traced := startFederation(t), startFederationOf(t, model.BootstrapVersion, func(f *federation) {
-		f.traced = true
+		f.facts.Traced = true
 		// The other federation has the usual address.
 		service(f.site, payments, 8080).VIP = freeVIP(t)
 		seal(f.site)
 	})
 	uncounted := startFederationOf(t, model.BootstrapVersion, func(f *federation) {
-		f.uncounted, service(f.site, payments, 8080).VIP = true, freeVIP(t)
+		f.facts.Bootstrap = adapt.BootstrapWithOutcomes - 1
+		service(f.site, payments, 8080).VIP = freeVIP(t)
 		seal(f.site)
 	})
 	for _, f := range []*federation{plain, traced, uncounted} {
@@ -38,8 +40,8 @@ func TestCostOfLogsAndTraces(t *testing.T) {
 	plain.logged("server-0", paymentsID, allLogged())
 	traced.collect(map[string]string{"web": webID, "server-0": paymentsID})
 	every, none := map[string]string{traceKey: "100"}, map[string]string{traceKey: "0"}
-	set, _ := plain.envoys["web"].current()
-	on := set.Observed().Switches()
+	set := plain.envoys["web"].Given()
+	on := ReadObserved(set).Switches()
 	off := map[string]string{}
 	for key := range on {
 		off[key] = ""
@@ -109,7 +111,7 @@ func (c *costCase) run(t *testing.T, counts bool) {
 func (f *federation) processorTime(t *testing.T) (sum time.Duration) {
 	t.Helper()
 	for _, e := range f.envoys {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", e.run.Pid))
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", e.Pid))
 		if err != nil || len(threads) == 0 {
 			t.Skip("this system does not tell how long threads have run")
 		}

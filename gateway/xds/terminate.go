@@ -6,6 +6,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // siteRetries is the number of further workloads that a gateway tries for a call that it has terminated.
@@ -14,7 +16,7 @@ const siteRetries = 2
 // terminatedUpstream holds the cluster, endpoints and routes behind one SNI for which a gateway terminates TLS.
 //
 // Requests to HTTP ports are balanced one by one: a forwarded connection would bind its requests to one workload, and fail them when that goes. A request that
-// did not reach one workload is sent to another; when none is left, the response has notReachedHeader.
+// did not reach one workload is sent to another; when none is left, the response has conf.NotReachedHeader.
 type terminatedUpstream struct {
 	sni string
 	client
@@ -38,17 +40,17 @@ func (u terminatedUpstream) build(b *builder) (c terminatedChain) {
 		return c
 	}
 	cluster := terminatedCluster(t)
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, siteEndpoints(cluster, t.Endpoints))
+	b.add(resource.ClusterType, cluster)
+	b.add(resource.EndpointType, siteEndpoints(cluster, t.Endpoints))
 	if c.http {
-		b.add(RouteType, resource(t.SNI, port.routes))
+		b.add(resource.RouteType, resource.Encode(t.SNI, port.routes))
 		c.affinity = t.Affinity
 	}
 	return c
 }
 
 // terminatedCluster returns the cluster by which a gateway reaches workloads without an Envoy.
-func terminatedCluster(t *snapshot.Terminated) *Resource {
+func terminatedCluster(t *snapshot.Terminated) *resource.Resource {
 	c := remoteCluster(t.SNI, 1, siteConnectTimeout)
 	switch {
 	case t.Protocol == model.ProtocolUDP:
@@ -66,7 +68,7 @@ func terminatedCluster(t *snapshot.Terminated) *Resource {
 			byHash(c)
 		}
 	}
-	return resource(t.SNI, c)
+	return resource.Encode(t.SNI, c)
 }
 
 // chain returns the filter chain. Datagrams arrive as HTTP requests, too (RFC 9298).
@@ -74,13 +76,13 @@ func (c terminatedChain) chain(sni string) *listenerv3.FilterChain {
 	if !c.http {
 		return c.complete(passthroughChain(sni))
 	}
-	m := inboundManager(inboundPrefix+statName(sni), sni)
+	m := inboundManager(resource.InboundStat+statName(sni), sni)
 	if c.udp {
 		m.UpgradeConfigs = append(m.UpgradeConfigs, upgradeUDP())
 	} else if c.filters.add(m); c.affinity {
 		withCaller(m)
 	}
-	return c.complete(tlsChain(sni), connectionLimit(terminatedPrefix+statName(sni)), managerFilter(m))
+	return c.complete(tlsChain(sni), connectionLimit(terminatedPrefix+statName(sni)), conf.ManagerFilter(m))
 }
 
 // terminatedConfig returns the routes from a gateway to workloads without an Envoy; nil for a TCP port.
@@ -96,12 +98,12 @@ func terminatedConfig(t *snapshot.Terminated) *routev3.RouteConfiguration {
 	return inboundConfig(t.SNI, siteRoute(t))
 }
 
-// siteRetryOn has the conditions for retries at a gateway. notReachedHeader is not among them, as applications do not send it. A delivered request is left
-// to the client's Envoy, whose repeats would multiply with the gateway's.
+// siteRetryOn has the conditions for retries at a gateway. conf.NotReachedHeader is not among them, as applications do
+// not send it. A delivered request is left to the client's Envoy, whose repeats would multiply with the gateway's.
 const siteRetryOn = "connect-failure,refused-stream,reset-before-request"
 
 func siteRoute(t *snapshot.Terminated) *routev3.Route {
-	retry := retryPolicy(siteRetryOn)
+	retry := conf.RetryPolicy(siteRetryOn)
 	retry.NumRetries, retry.RetriableHeaders, retry.RetryPriority = u32(siteRetries), nil, nil
-	return callRoute(t.SNI, anyPath(), retry)
+	return conf.RouteTo(t.SNI, conf.AnyPath(), retry)
 }

@@ -9,6 +9,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // overADS refers to a resource that comes on the aggregated stream (ADS), as all do. Envoy waits for it without a time limit: otherwise it would give
@@ -31,7 +33,7 @@ func commonTLS(alpn ...string) *tlsv3.CommonTlsContext {
 			TlsMinimumProtocolVersion: tlsv3.TlsParameters_TLSv1_3,
 			TlsMaximumProtocolVersion: tlsv3.TlsParameters_TLSv1_3,
 		},
-		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{secretRef(DefaultSecret)},
+		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{secretRef(resource.DefaultSecret)},
 		AlpnProtocols:                  alpn,
 	}
 }
@@ -41,7 +43,7 @@ func commonTLS(alpn ...string) *tlsv3.CommonTlsContext {
 func clientTLS(sni string, identities []string, trust string, alpn ...string) *corev3.TransportSocket {
 	common := commonTLS(alpn...)
 	common.ValidationContextType = oneOf(identities, trust)
-	return tlsSocket(pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: sni, MaxSessionKeys: u32(0)}))
+	return tlsSocket(conf.Pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: sni, MaxSessionKeys: u32(0)}))
 }
 
 // oneOf returns the validation context for peers that present one of the identities, under a root of the trust secret.
@@ -59,7 +61,9 @@ func oneOf(identities []string, trust string) *tlsv3.CommonTlsContext_CombinedVa
 func checkTLS(sni, trust string) *corev3.TransportSocket {
 	common := commonTLS("h2")
 	common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: secretRef(trust)}
-	return tlsSocket(pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: sni, AutoHostSni: true, MaxSessionKeys: u32(0)}))
+	return tlsSocket(conf.Pack(&tlsv3.UpstreamTlsContext{
+		CommonTlsContext: common, Sni: sni, AutoHostSni: true, MaxSessionKeys: u32(0),
+	}))
 }
 
 // serverTLS returns a server's socket that demands a client certificate under a root of the trust secret.
@@ -79,7 +83,7 @@ func serverTLSFor(identity, trust string, alpn ...string) *corev3.TransportSocke
 }
 
 func demanding(common *tlsv3.CommonTlsContext) *corev3.TransportSocket {
-	return tlsSocket(pack(&tlsv3.DownstreamTlsContext{
+	return tlsSocket(conf.Pack(&tlsv3.DownstreamTlsContext{
 		CommonTlsContext:         common,
 		RequireClientCertificate: wrapperspb.Bool(true),
 		SessionTicketKeysType: &tlsv3.DownstreamTlsContext_DisableStatelessSessionResumption{
@@ -151,14 +155,17 @@ func (t foreignServer) socket(p model.Protocol) *corev3.TransportSocket {
 		MatchTypedSubjectAltNames: append(altNames(tlsv3.SubjectAltNameMatcher_DNS, t.dnsNames.items()), altNames(tlsv3.SubjectAltNameMatcher_URI, t.uris.items())...),
 	}
 	if t.trust != "" {
-		common.TlsCertificateSdsSecretConfigs, common.ValidationContextType = []*tlsv3.SdsSecretConfig{secretRef(DefaultSecret)}, oneOf(t.uris.items(), t.trust)
+		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{secretRef(resource.DefaultSecret)}
+		common.ValidationContextType = oneOf(t.uris.items(), t.trust)
 	} else if t.roots != "" {
-		named.TrustedCa = inlineString(t.roots)
+		named.TrustedCa = conf.InlineString(t.roots)
 		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContext{ValidationContext: named}
 	} else {
 		common.ValidationContextType = &tlsv3.CommonTlsContext_CombinedValidationContext{CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
 			DefaultValidationContext: named, ValidationContextSdsSecretConfig: secretRef(systemRoots),
 		}}
 	}
-	return tlsSocket(pack(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: t.hostname, MaxSessionKeys: u32(0)}))
+	return tlsSocket(conf.Pack(&tlsv3.UpstreamTlsContext{
+		CommonTlsContext: common, Sni: t.hostname, MaxSessionKeys: u32(0),
+	}))
 }

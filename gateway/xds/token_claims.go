@@ -5,17 +5,16 @@ import (
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 // claimFunctions is Lua that reads verified claims. claim returns one as text, or nil if a header cannot carry it exactly: an object, a number that Envoy has
 // rounded, or text with control characters or outer spaces. Envoy's own claim_to_headers would encode lists, and the scope, in base64.
 const claimFunctions = `local function verified(request, provider)
-  local claims = (request:streamInfo():dynamicMetadata():get("` + tokenFilter + `") or {})[provider]
+  local claims = (request:streamInfo():dynamicMetadata():get("` + conf.TokenFilter + `") or {})[provider]
   return claims and claims.iss and claims
 end
 local function scalar(v)
@@ -66,14 +65,9 @@ func claimHeaders(providers []authz.Provider) []*corev3.TypedExtensionConfig {
 		return nil
 	}
 	return []*corev3.TypedExtensionConfig{
-		{Name: "hanse.claims.remove", TypedConfig: pack(without(removed))}, requestScript("hanse.claims", claimFunctions+setFunction, body.String()),
+		{Name: "hanse.claims.remove", TypedConfig: conf.Pack(without(removed))},
+		conf.RequestScript("hanse.claims", claimFunctions+setFunction, body.String()),
 	}
-}
-
-// requestScript returns a Lua filter that runs some statements for each request, and keeps its route.
-func requestScript(name, functions, body string) *corev3.TypedExtensionConfig {
-	source := functions + "function envoy_on_request(request)\n" + body + "end\n"
-	return &corev3.TypedExtensionConfig{Name: name, TypedConfig: pack(&luav3.Lua{DefaultSourceCode: inlineString(source), ClearRouteCache: wrapperspb.Bool(false)})}
 }
 
 // luaStrings returns texts as a list of Lua literals. Go's own escapes for Unicode are not valid there.

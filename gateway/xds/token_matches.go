@@ -14,6 +14,7 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -22,12 +23,12 @@ const otherIssuer = "Jwt issuer is not configured"
 
 // tokenRefusals returns the decisions against requests whose token an application could take for a provider's, although no provider has verified it.
 // Only tokens that are known to be of other issuers pass unverified: one that Envoy cannot read, such as an unsigned one, may be of any issuer.
-func tokenRefusals(g authz.Guard) []*fieldRule {
-	var invalid, keyless []*fieldRule
+func tokenRefusals(g authz.Guard) []*conf.FieldRule {
+	var invalid, keyless []*conf.FieldRule
 	for i, p := range g.Providers {
-		unaccepted := []*predicate{holds(p.Presented())}
+		unaccepted := []*conf.Predicate{holds(p.Presented())}
 		for _, v := range g.Verifiers(p) {
-			unaccepted = append(unaccepted, not(found(textValue(v.Issuer), v.Name, "iss")))
+			unaccepted = append(unaccepted, conf.Not(found(textValue(v.Issuer), v.Name, "iss")))
 		}
 		if !slices.ContainsFunc(g.Providers[:i], p.SamePlace) {
 			invalid = append(invalid, decision(holds(p.Smuggled()), refusedToken, rbacv3.RBAC_DENY))
@@ -37,19 +38,23 @@ func tokenRefusals(g authz.Guard) []*fieldRule {
 			continue
 		}
 		foreign := found(textValue(otherIssuer), p.Name+failedSuffix, "message")
-		invalid = append(invalid, decision(all(append(unaccepted, not(foreign))...), refusedToken, rbacv3.RBAC_DENY))
+		invalid = append(invalid,
+			decision(all(append(unaccepted, conf.Not(foreign))...), refusedToken, rbacv3.RBAC_DENY))
 	}
 	return append(invalid, keyless...)
 }
 
 // tokenMatches returns the condition that a request has a token. If that denies the request, claims match in every way that their author may have meant:
 // see claimPaths and numberValues. Otherwise they match as they are written, so that a stored rule admits no request that earlier releases denied.
-func tokenMatches(t authz.Token, denies bool) *predicate {
+func tokenMatches(t authz.Token, denies bool) *conf.Predicate {
 	if t.Header != "" {
 		return holds(authz.Has(t.Header))
 	}
 	// A token without the claim would not be the provider's.
-	parts := []*predicate{found(&matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_PresentMatch{PresentMatch: true}}, t.Provider, "iss")}
+	parts := []*conf.Predicate{
+		found(&matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_PresentMatch{PresentMatch: true}},
+			t.Provider, "iss"),
+	}
 	if t.Bearer {
 		parts = append(parts, holds(authz.IsBearer))
 	}
@@ -60,7 +65,7 @@ func tokenMatches(t authz.Token, denies bool) *predicate {
 }
 
 // claimMatches compares a claim, or the entries of its list, with some texts. The words true and false also stand for these values.
-func claimMatches(provider string, c policy.ClaimMatch, denies bool) *predicate {
+func claimMatches(provider string, c policy.ClaimMatch, denies bool) *conf.Predicate {
 	var values []*matcherv3.ValueMatcher
 	for i, p := range c.Patterns() {
 		values = append(values, &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_StringMatch{StringMatch: textMatcher(p)}})
@@ -79,11 +84,11 @@ func claimMatches(provider string, c policy.ClaimMatch, denies bool) *predicate 
 	list := &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_ListMatch{
 		ListMatch: &matcherv3.ListMatcher{MatchPattern: &matcherv3.ListMatcher_OneOf{OneOf: one}},
 	}}
-	var places []*predicate
+	var places []*conf.Predicate
 	for _, path := range paths {
 		places = append(places, found(oneValue([]*matcherv3.ValueMatcher{one, list}), slices.Concat([]string{provider}, c.Within, path)...))
 	}
-	return anyOf(places...)
+	return conf.AnyOf(places...)
 }
 
 // numberValues returns matchers for those values that are numbers in JSON. Envoy compares them as 64-bit floats.
@@ -127,18 +132,21 @@ func claimPaths(name string) [][]string {
 }
 
 // found compares a value that the filter for tokens has left behind.
-func found(value *matcherv3.ValueMatcher, path ...string) *predicate {
-	input := &networkinputsv3.DynamicMetadataInput{Filter: tokenFilter}
+func found(value *matcherv3.ValueMatcher, path ...string) *conf.Predicate {
+	input := &networkinputsv3.DynamicMetadataInput{Filter: conf.TokenFilter}
 	for _, name := range path {
 		input.Path = append(input.Path, &networkinputsv3.DynamicMetadataInput_PathSegment{
 			Segment: &networkinputsv3.DynamicMetadataInput_PathSegment_Key{Key: name},
 		})
 	}
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{
+	return &conf.Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{
 		SinglePredicate: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
-			Input: &xdscorev3.TypedExtensionConfig{Name: "envoy.matching.inputs.dynamic_metadata", TypedConfig: pack(input)},
+			Input: &xdscorev3.TypedExtensionConfig{
+				Name: "envoy.matching.inputs.dynamic_metadata", TypedConfig: conf.Pack(input),
+			},
 			Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: &xdscorev3.TypedExtensionConfig{
-				Name: "envoy.matching.matchers.metadata_matcher", TypedConfig: pack(&metadatamatcherv3.Metadata{Value: value}),
+				Name:        "envoy.matching.matchers.metadata_matcher",
+				TypedConfig: conf.Pack(&metadatamatcherv3.Metadata{Value: value}),
 			}},
 		},
 	}}
@@ -166,8 +174,4 @@ func oneValue(list []*matcherv3.ValueMatcher) *matcherv3.ValueMatcher {
 		return list[0]
 	}
 	return &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_OrMatch{OrMatch: &matcherv3.OrMatcher{ValueMatchers: list}}}
-}
-
-func not(p *predicate) *predicate {
-	return &predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: p}}
 }

@@ -14,29 +14,25 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
 const (
-	// chainFilter runs the filters that routes name. Keys of providers stand in Envoy's filter for tokens itself, not in its settings for routes: in a
-	// listener, each new key would close connections.
-	chainFilter = "envoy.filters.http.filter_chain"
-	// tokenFilter verifies tokens. It refuses nothing, and leaves what it finds to the filter for permissions: under the provider's name the claims of a
-	// valid token, under its name with failedSuffix why there is none.
-	tokenFilter  = "envoy.filters.http.jwt_authn"
 	failedSuffix = "!"
 )
 
 // withTokens adds the filter that verifies tokens, in front of the one for permissions, and has calls refused for an invalid token answered with 401
 // in place of 403.
 func withTokens(m *hcmv3.HttpConnectionManager) {
-	at := slices.IndexFunc(m.HttpFilters, func(f *hcmv3.HttpFilter) bool { return f.GetName() == rbacFilter })
-	m.HttpFilters = slices.Insert(m.HttpFilters, at, httpFilter(chainFilter, &filterchainv3.FilterChainConfig{}))
+	at := slices.IndexFunc(m.HttpFilters, func(f *hcmv3.HttpFilter) bool { return f.GetName() == conf.RBACFilter })
+	m.HttpFilters = slices.Insert(m.HttpFilters, at,
+		conf.HTTPFilter(conf.ChainFilter, &filterchainv3.FilterChainConfig{}))
 	m.LocalReplyConfig.Mappers = append(m.LocalReplyConfig.Mappers, &hcmv3.ResponseMapper{
 		Filter:       codeDetails("rbac_access_denied_matched_policy[" + refusedToken + "]"),
 		StatusCode:   u32(401),
-		Body:         inlineString("hanse: the token (JWT) is not valid\n"),
-		HeadersToAdd: []*corev3.HeaderValueOption{setHeader("www-authenticate", `Bearer error="invalid_token"`)},
+		Body:         conf.InlineString("hanse: the token (JWT) is not valid\n"),
+		HeadersToAdd: []*corev3.HeaderValueOption{conf.SetHeader("www-authenticate", `Bearer error="invalid_token"`)},
 	})
 }
 
@@ -56,28 +52,12 @@ func verified(filters map[string]*anypb.Any, a snapshot.Access) map[string]*anyp
 	var chain []*corev3.TypedExtensionConfig
 	for _, p := range providers(a) {
 		if p.Keys != "" {
-			chain = append(chain, &corev3.TypedExtensionConfig{Name: p.Name, TypedConfig: pack(verifier(p))})
+			chain = append(chain, &corev3.TypedExtensionConfig{Name: p.Name, TypedConfig: conf.Pack(verifier(p))})
 		}
 	}
 	limits, _ := a.LimitStages()
-	return chained(filters, chainFilter, slices.Concat(ownHeaders(a), chain, claimHeaders(a.Providers), scopeFilters(limits), explanation(a.Guard)))
-}
-
-// chained appends to the filters that a route or virtual host runs in the place of one of the listener's, chainFilter or askFilter.
-func chained(filters map[string]*anypb.Any, place string, chain []*corev3.TypedExtensionConfig) map[string]*anypb.Any {
-	if len(chain) == 0 {
-		return filters
-	}
-	if filters == nil {
-		filters = map[string]*anypb.Any{}
-	}
-	more := &filterchainv3.FilterChainConfigPerRoute{FilterChain: &filterchainv3.FilterChain{Filters: chain}}
-	if filters[place] == nil {
-		filters[place] = pack(more)
-	} else {
-		extend(filters[place], more)
-	}
-	return filters
+	return conf.Chained(filters, conf.ChainFilter,
+		slices.Concat(ownHeaders(a), chain, claimHeaders(a.Providers), scopeFilters(limits), explanation(a.Guard)))
 }
 
 // verifier returns the filter that looks for a provider's token, and lets every request pass.
@@ -115,7 +95,7 @@ func tokenProvider(p authz.Provider) *jwtauthnv3.JwtProvider {
 		FromCookies: cookies,
 		// Another provider may look at the same token: see removedTokens.
 		Forward:                true,
-		JwksSourceSpecifier:    &jwtauthnv3.JwtProvider_LocalJwks{LocalJwks: inlineString(p.Keys)},
+		JwksSourceSpecifier:    &jwtauthnv3.JwtProvider_LocalJwks{LocalJwks: conf.InlineString(p.Keys)},
 		PayloadInMetadata:      p.Name,
 		FailedStatusInMetadata: p.Name + failedSuffix,
 		// Each worker remembers of so many tokens that they are valid, until they end or the keys change: to verify a signature takes some 0.1 ms.

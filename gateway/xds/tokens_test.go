@@ -27,7 +27,9 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/authz"
 	"github.com/hanse-mesh/hanse/trust/jwt"
@@ -104,7 +106,7 @@ func (g *guarded) enforceAll(t *testing.T, policies ...policy.AuthorizationPolic
 	g.push(t)
 	marking := &http.Client{Transport: headerAdder{g.callers[anyCaller].http.Transport, "mark", mark}}
 	eventually(t, "the policies", expect(marking, "GET", "https://"+g.address, 403, ""))
-	if g.envoy.minor < envoyCurrent {
+	if g.envoy.Minor < adapt.CurrentEnvoy {
 		// The filters for tokens are part of the listener, and only new connections get new ones.
 		g.callers[anyCaller].http.CloseIdleConnections()
 	}
@@ -221,7 +223,7 @@ func TestKeysRotateUnderOpenConnections(t *testing.T) {
 				g.wantStatus(t, step.first, step.name+": the old key's token", "authorization", "Bearer "+old.token(nil))
 				g.wantStatus(t, step.renewed, step.name+": the new key's token", "authorization", "Bearer "+next.token(nil))
 			}
-			if now := statistics(t, g.envoy, connections); now != before && g.envoy.minor >= envoyCurrent {
+			if now := statistics(t, g.envoy, connections); now != before && g.envoy.Minor >= adapt.CurrentEnvoy {
 				t.Errorf("there were %d connections, and %d after the changes", before, now)
 			}
 		})
@@ -466,10 +468,10 @@ func TestTokenRoutes(t *testing.T) {
 		Closed: true,
 	}
 	r, problems := Generate(seal(s), Target{Workload: "payments-1"})
-	compare(t, "tokens", text(t, Resources{RouteType: r[RouteType][:1]}, problems))
+	compare(t, "tokens", text(t, resource.Set{resource.RouteType: r[resource.RouteType][:1]}, problems))
 	without, _ := Generate(example(), Target{Workload: "payments-1"})
-	for i, l := range r[ListenerType] {
-		if l.Version != without[ListenerType][i].Version {
+	for i, l := range r[resource.ListenerType] {
+		if l.Version != without[resource.ListenerType][i].Version {
 			t.Errorf("listener %s changes with a rule about tokens", l.Name)
 		}
 	}

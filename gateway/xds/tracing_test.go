@@ -70,21 +70,20 @@ func (f *federation) collect(owners map[string]string) *collector {
 		}
 		traces := telemetry.NewTraces(telemetry.TracesConfig{Own: own, To: to, Trouble: func(string) {}, Clock: clock.Real{}})
 		running.Go(func() { _ = traces.Run(ctx) })
-		f.envoys[id].mu.Lock()
-		f.envoys[id].traced = traces.Take
-		f.envoys[id].mu.Unlock()
+		f.envoys[id].OnTraces(traces.Take)
 	}
 	return c
 }
 
 func TestACallIsOneTrace(t *testing.T) {
-	f := startFederationOf(t, model.BootstrapVersion, func(f *federation) { f.traced = true })
+	f := startFederationOf(t, model.BootstrapVersion, func(f *federation) { f.facts.Traced = true })
 	client := &http.Client{Transport: &http.Transport{}}
 	t.Cleanup(client.CloseIdleConnections)
 	eventually(t, "call through the gateway", expect(client, "GET", f.url(), 200, "first"))
 	got := f.collect(map[string]string{"web": webID, "server-0": paymentsID})
 	connections := func() string {
-		a, err := call(f.envoys["web"].admin, "GET", "http://admin/stats?filter=to_p_8080_payments_shop.downstream_cx_total", "")
+		a, err := call(f.envoys["web"].AdminHTTP, "GET",
+			"http://admin/stats?filter=to_p_8080_payments_shop.downstream_cx_total", "")
 		if err != nil || !strings.Contains(a.body, "downstream_cx_total: ") {
 			t.Fatalf("%+v, %v", a, err)
 		}

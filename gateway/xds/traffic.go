@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // steerCluster gives a service port's cluster the settings of traffic policies. What has no meaning for the port's protocol is left out; the snapshot
@@ -66,7 +67,7 @@ func steerCalls(c *clusterv3.Cluster, t *policy.TrafficPolicySpec) {
 		byHash(c)
 	}
 	for _, options := range c.GetTypedExtensionProtocolOptions() {
-		rewrite(options, &upstreamhttpv3.HttpProtocolOptions{}, func(o *upstreamhttpv3.HttpProtocolOptions) {
+		conf.Rewrite(options, &upstreamhttpv3.HttpProtocolOptions{}, func(o *upstreamhttpv3.HttpProtocolOptions) {
 			if t.Balance != nil {
 				limit(&o.CommonHttpProtocolOptions.MaxRequestsPerConnection, t.Balance.RequestsPerConnection)
 			}

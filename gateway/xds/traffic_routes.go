@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // The filters of listeners for calls that traffic policies steer. They are off, and routes turn them on.
@@ -77,9 +78,10 @@ func limitsBody(sp *snapshot.ServicePort) bool {
 
 // withSteering adds the filters that routes need for faults and for limits of bodies.
 func withSteering(m *hcmv3.HttpConnectionManager) *hcmv3.HttpConnectionManager {
-	clock := &luav3.Lua{DefaultSourceCode: inlineString(faultClock), ClearRouteCache: wrapperspb.Bool(false)}
+	clock := &luav3.Lua{DefaultSourceCode: conf.InlineString(faultClock), ClearRouteCache: wrapperspb.Bool(false)}
 	filters := []*hcmv3.HttpFilter{
-		httpFilter(clockFilter, clock), httpFilter(faultFilter, &faultv3.HTTPFault{}), httpFilter(bufferFilter, &bufferv3.Buffer{MaxRequestBytes: u32(repeatable)}),
+		conf.HTTPFilter(clockFilter, clock), conf.HTTPFilter(faultFilter, &faultv3.HTTPFault{}),
+		conf.HTTPFilter(bufferFilter, &bufferv3.Buffer{MaxRequestBytes: u32(repeatable)}),
 	}
 	for _, f := range filters {
 		f.Disabled = true
@@ -108,7 +110,7 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 				}
 			}
 			if t.Retry != nil && rule.Retry == nil {
-				to.RetryPolicy = retries(t.Retry, to.GetRetryPolicy().GetRetryOn() == retrySafeOn)
+				to.RetryPolicy = retries(t.Retry, to.GetRetryPolicy().GetRetryOn() == conf.RetrySafeOn)
 				if setsRetries(t.Retry) {
 					repeatByPolicy(r)
 				}
@@ -134,9 +136,9 @@ func retries(r *policy.TrafficRetry, safe bool) *routev3.RetryPolicy {
 	if r.Attempts != nil && *r.Attempts == 0 {
 		return nil
 	}
-	on := retryOn
+	on := conf.RetryOn
 	if safe || r.Unsafe {
-		on = retrySafeOn
+		on = conf.RetrySafeOn
 		switch r.When {
 		case policy.RetryGatewayError:
 			on += ",gateway-error"
@@ -147,7 +149,7 @@ func retries(r *policy.TrafficRetry, safe bool) *routev3.RetryPolicy {
 			on += grpcRetryOn[r.When]
 		}
 	}
-	p := retryPolicy(on)
+	p := conf.RetryPolicy(on)
 	if r.Attempts != nil {
 		p.NumRetries = u32(uint32(*r.Attempts))
 	}
@@ -161,7 +163,7 @@ func retries(r *policy.TrafficRetry, safe bool) *routev3.RetryPolicy {
 func inject(r *routev3.Route, f *policy.TrafficFault) {
 	// The text was checked when it was written.
 	until, _ := time.Parse(time.RFC3339, f.Until)
-	fault := &faultv3.HTTPFault{Headers: []*routev3.HeaderMatcher{isExactly(faultHeader, "true")}}
+	fault := &faultv3.HTTPFault{Headers: []*routev3.HeaderMatcher{conf.IsExactly(faultHeader, "true")}}
 	if a := f.Abort; a != nil {
 		fault.Abort = &faultv3.FaultAbort{ErrorType: &faultv3.FaultAbort_HttpStatus{HttpStatus: uint32(a.Status)}, Percentage: percent(a.Percent)}
 	}
@@ -185,13 +187,7 @@ func turnOn(r *routev3.Route, filter string, config proto.Message) {
 	if r.TypedPerFilterConfig == nil {
 		r.TypedPerFilterConfig = map[string]*anypb.Any{}
 	}
-	r.TypedPerFilterConfig[filter] = pack(config)
-}
-
-func isExactly(header, value string) *routev3.HeaderMatcher {
-	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{
-		StringMatch: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: value}},
-	}}
+	r.TypedPerFilterConfig[filter] = conf.Pack(config)
 }
 
 func isAbsent(header string) *routev3.HeaderMatcher {
@@ -206,7 +202,7 @@ func tooLarge(r *routev3.Route, most int32) *routev3.Route {
 	}})
 	return &routev3.Route{Match: match, Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{
 		Status: 413,
-		Body:   inlineString(fmt.Sprintf("hanse: a traffic policy allows request bodies of %d bytes\n", most)),
+		Body:   conf.InlineString(fmt.Sprintf("hanse: a traffic policy allows request bodies of %d bytes\n", most)),
 	}}}
 }
 

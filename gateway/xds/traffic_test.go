@@ -16,6 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // Real Envoys do what traffic policies say, call by call.
@@ -418,7 +419,8 @@ func TestRulesKeepTheirTimeLimits(t *testing.T) {
 		{}:                                    {10 * time.Second, sp.Traffic.Retry.PerTry.Length()},
 		{Request: "0s", BackendRequest: "0s"}: {},
 	} {
-		to := steerRoutes([]*routev3.Route{callRoute("x", anyPath(), callRetrySafe)}, sp, policy.HTTPRouteRule{Timeouts: &limits})[0].GetRoute()
+		to := steerRoutes([]*routev3.Route{conf.RouteTo("x", conf.AnyPath(), conf.DefaultSafeRetry)}, sp,
+			policy.HTTPRouteRule{Timeouts: &limits})[0].GetRoute()
 		if got := to.GetTimeout().AsDuration(); got != want.request {
 			t.Errorf("%+v: a call may take %s, want %s", limits, got, want.request)
 		}

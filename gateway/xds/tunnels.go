@@ -12,6 +12,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
@@ -37,12 +39,12 @@ func (e egressPorts) tunnels(b *builder, services []*snapshot.ServicePort) {
 	if e.inboundPort == 0 || !b.claim(in, tunnels) {
 		return
 	}
-	b.add(ListenerType, e.bootstrap1.listener(tunnelListener(in)))
+	b.add(resource.ListenerType, e.bootstrap1.listener(tunnelListener(in)))
 	if b.claim(out, tunnels+"|calls") {
-		b.add(ListenerType, e.bootstrap1.listener(tunnelCalls(out, b.withdrawn(snapshot.UDPServers))))
+		b.add(resource.ListenerType, e.bootstrap1.listener(tunnelCalls(out, b.withdrawn(snapshot.UDPServers))))
 	}
-	b.add(ClusterType, tunnelCluster(out))
-	b.add(RouteType, tunnelConfig(services, e.inboundPort))
+	b.add(resource.ClusterType, tunnelCluster(out))
+	b.add(resource.RouteType, tunnelConfig(services, e.inboundPort))
 }
 
 // tunnelAddress returns the loopback address at which the datagrams of a service port enter its tunnels. The address encodes the egress port in its
@@ -51,7 +53,7 @@ func tunnelAddress(sp *snapshot.ServicePort, port uint16) address {
 	return address{host: fmt.Sprintf("127.1.%d.%d", sp.EgressPort>>8, sp.EgressPort&0xff), port: port}
 }
 
-func tunnelListener(at address) *Resource {
+func tunnelListener(at address) *resource.Resource {
 	proxy := datagramProxy(tunnels, tunnels)
 	proxy.TunnelingConfig = &udpproxyv3.UdpProxyConfig_UdpTunnelingConfig{
 		ProxyHost: entered, TargetHost: entered, DefaultTargetPort: uint32(at.port),
@@ -59,24 +61,26 @@ func tunnelListener(at address) *Resource {
 		BufferOptions: &udpproxyv3.UdpProxyConfig_UdpTunnelingConfig_BufferOptions{MaxBufferedBytes: wrapperspb.UInt64(heldDatagrams)},
 	}
 	proxy.SessionFilters = []*udpproxyv3.UdpProxyConfig_SessionFilter{{
-		Name:       "envoy.filters.udp.session.http_capsule",
-		ConfigType: &udpproxyv3.UdpProxyConfig_SessionFilter_TypedConfig{TypedConfig: pack(&httpcapsulev3.FilterConfig{})},
+		Name: "envoy.filters.udp.session.http_capsule",
+		ConfigType: &udpproxyv3.UdpProxyConfig_SessionFilter_TypedConfig{
+			TypedConfig: conf.Pack(&httpcapsulev3.FilterConfig{}),
+		},
 	}}
 	return udpListener(tunnels, at, proxy)
 }
 
 // tunnelCluster returns the cluster whose only endpoint is this Envoy itself.
-func tunnelCluster(at address) *Resource {
+func tunnelCluster(at address) *resource.Resource {
 	c := appCluster(tunnels, at, model.ProtocolHTTP2)
 	c.CircuitBreakers.Thresholds[0].MaxConnections = u32(maxDatagramSessions)
-	return resource(tunnels, c)
+	return resource.Encode(tunnels, c)
 }
 
-func tunnelCalls(at address, number uint64) *Resource {
+func tunnelCalls(at address, number uint64) *resource.Resource {
 	m := httpManager(tunnels)
 	m.UpgradeConfigs = []*hcmv3.HttpConnectionManager_UpgradeConfig{upgradeUDP()}
 	m.RouteSpecifier = rds(tunnels)
-	return outboundListener(tunnels+"|calls", at, number, managerFilter(m))
+	return outboundListener(tunnels+"|calls", at, number, conf.ManagerFilter(m))
 }
 
 func upgradeUDP() *hcmv3.HttpConnectionManager_UpgradeConfig {
@@ -85,11 +89,11 @@ func upgradeUDP() *hcmv3.HttpConnectionManager_UpgradeConfig {
 
 // tunnelConfig returns the routes from tunnels to the gateways of other clusters. It writes the target into each call's path as RFC 9298 says; the
 // gateway does not go by that, but by the SNI of the TLS handshake. Envoy takes a call's authority from its path, port included.
-func tunnelConfig(services []*snapshot.ServicePort, port uint16) *Resource {
+func tunnelConfig(services []*snapshot.ServicePort, port uint16) *resource.Resource {
 	out := &routev3.RouteConfiguration{Name: tunnels}
 	for _, sp := range services {
 		host := sp.Service.Host()
-		r := callRoute(sp.SNI, connected(), callRetrySafe)
+		r := conf.RouteTo(sp.SNI, connected(), conf.DefaultSafeRetry)
 		r.GetRoute().HostRewriteSpecifier = &routev3.RouteAction_HostRewriteLiteral{HostRewriteLiteral: host}
 		r.GetRoute().RegexRewrite = &matcherv3.RegexMatchAndSubstitute{
 			Pattern:      &matcherv3.RegexMatcher{Regex: "^.*$"},
@@ -99,7 +103,7 @@ func tunnelConfig(services []*snapshot.ServicePort, port uint16) *Resource {
 			Name: sp.SNI, Domains: []string{tunnelAddress(sp, port).String()}, Routes: []*routev3.Route{r},
 		})
 	}
-	return resource(tunnels, out)
+	return resource.Encode(tunnels, out)
 }
 
 func connected() *routev3.RouteMatch {

@@ -25,15 +25,15 @@ func testWaitingDatagrams(t *testing.T, p *pods) {
 	}
 	for what, change := range changes {
 		eventually(t, "datagram", asked(p.at(udpPort), "far-"))
-		thaw := p.envoys["gate"].freeze(t)
+		thaw := freeze(t, p.envoys["gate"])
 		p.begin(t, 3)
 		in := p.near
 		change(&in)
 		p.push(in, "egress")
-		eventually(t, what, p.envoys["egress"].waits)
+		eventually(t, what, p.envoys["egress"].Settled)
 		thaw()
 		p.push(p.near, "egress")
-		eventually(t, "the first configuration", p.envoys["egress"].waits)
+		eventually(t, "the first configuration", p.envoys["egress"].Settled)
 	}
 	eventually(t, "datagram", asked(p.at(udpPort), "far-"))
 }

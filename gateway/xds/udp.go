@@ -14,6 +14,8 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // datagramsIdle is the time after which a UDP session without a datagram ends, the same as Linux's connection tracking has for unanswered datagrams.
@@ -57,8 +59,10 @@ func (u datagramUpstream) build(b *builder) none {
 	sp := use(b, endpointsInput{u.sni})
 	cluster := datagramCluster(datagramPrefix+u.sni, sp.Affinity)
 	local, _ := sp.For(u.from)
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(cluster.Name, cluster.Version, mergeRemote(local.Assignment, u.tunnelEntrance), nil), cluster.Version))
+	b.add(resource.ClusterType, cluster)
+	b.add(resource.EndpointType,
+		u.bootstrap1.endpoints(assignmentResource(cluster.Name, cluster.Version,
+			mergeRemote(local.Assignment, u.tunnelEntrance), nil), cluster.Version))
 	return none{}
 }
 
@@ -95,7 +99,7 @@ func isPlain(e route.Endpoint) bool { return e.Via == route.ViaPlain }
 
 // datagramCluster returns the cluster for plain datagrams. It has no outlier detection, because datagrams do not tell whether anybody receives them:
 // endpoints are judged by their readiness alone.
-func datagramCluster(name string, affinity bool) *Resource {
+func datagramCluster(name string, affinity bool) *resource.Resource {
 	c := remoteCluster(name, 1, siteConnectTimeout)
 	if affinity {
 		byHash(c)
@@ -103,29 +107,31 @@ func datagramCluster(name string, affinity bool) *Resource {
 	c.UpstreamConnectionOptions, c.OutlierDetection = nil, nil
 	c.CommonLbConfig.LocalityConfigSpecifier = byLocality()
 	c.CircuitBreakers.Thresholds[0].MaxConnections = u32(maxDatagramSessions)
-	return resource(name, c)
+	return resource.Encode(name, c)
 }
 
 // datagramListener returns the listener for the datagrams of a service port. The hash has no effect on clusters without session affinity.
-func datagramListener(name string, at address, sni string, clients []capture.Clients) *Resource {
+func datagramListener(name string, at address, sni string, clients []capture.Clients) *resource.Resource {
 	denied := deniedConnections(clients, datagramRoute(deniedName))
-	proxy := datagramProxy(egressPrefix+statName(sni), datagramPrefix+sni, denied...)
+	proxy := datagramProxy(resource.OutboundStat+statName(sni), datagramPrefix+sni, denied...)
 	proxy.HashPolicies = []*udpproxyv3.UdpProxyConfig_HashPolicy{{PolicySpecifier: &udpproxyv3.UdpProxyConfig_HashPolicy_SourceIp{SourceIp: true}}}
 	return udpListener(name, at, proxy)
 }
 
-func datagramProxy(stat, cluster string, denied ...*fieldRule) *udpproxyv3.UdpProxyConfig {
+func datagramProxy(stat, cluster string, denied ...*conf.FieldRule) *udpproxyv3.UdpProxyConfig {
 	return &udpproxyv3.UdpProxyConfig{
 		StatPrefix:           stat,
 		IdleTimeout:          duration(datagramsIdle),
 		UpstreamSocketConfig: anySize(),
 		// Envoy warns that this field is new, and that its predecessor is deprecated.
-		RouteSpecifier: &udpproxyv3.UdpProxyConfig_Matcher{Matcher: firstOf(denied, datagramRoute(cluster))},
+		RouteSpecifier: &udpproxyv3.UdpProxyConfig_Matcher{Matcher: conf.FirstOf(denied, datagramRoute(cluster))},
 	}
 }
 
-func datagramRoute(cluster string) *onMatch {
-	return action(&xdscorev3.TypedExtensionConfig{Name: "route", TypedConfig: pack(&udpproxyv3.Route{Cluster: cluster})})
+func datagramRoute(cluster string) *conf.OnMatch {
+	return conf.Action(&xdscorev3.TypedExtensionConfig{
+		Name: "route", TypedConfig: conf.Pack(&udpproxyv3.Route{Cluster: cluster}),
+	})
 }
 
 // anySize returns the settings of a socket that accepts datagrams of every size; by default Envoy drops those of more than 1,500 bytes.
@@ -133,15 +139,15 @@ func anySize() *corev3.UdpSocketConfig {
 	return &corev3.UdpSocketConfig{MaxRxDatagramSize: wrapperspb.UInt64(maxDatagram)}
 }
 
-func udpListener(name string, at address, proxy *udpproxyv3.UdpProxyConfig) *Resource {
-	return resource(name, &listenerv3.Listener{
+func udpListener(name string, at address, proxy *udpproxyv3.UdpProxyConfig) *resource.Resource {
+	return resource.Encode(name, &listenerv3.Listener{
 		Name:              name,
 		Address:           at.proto(),
 		TrafficDirection:  corev3.TrafficDirection_OUTBOUND,
 		UdpListenerConfig: &listenerv3.UdpListenerConfig{DownstreamSocketConfig: anySize()},
 		ListenerFilters: []*listenerv3.ListenerFilter{{
 			Name:       "envoy.filters.udp_listener.udp_proxy",
-			ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: pack(proxy)},
+			ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: conf.Pack(proxy)},
 		}},
 	})
 }

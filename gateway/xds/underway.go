@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // UnderWay counts the unfinished calls and connections from others at an Envoy.
@@ -19,26 +20,20 @@ type UnderWay struct {
 func (u UnderWay) None() bool { return u == UnderWay{} }
 
 const (
-	inboundPrefix     = "from_"
-	egressPrefix      = "to_"
-	passthroughPrefix = "pass_"
 	// terminatedPrefix is for connections that a gateway terminates, whose calls are counted one by one.
 	terminatedPrefix = "term_"
 	// namespacePrefix is for clusters of a namespace's egress gateways.
 	namespacePrefix = "e_"
-	// openRoutesStat and handedOverStat are listeners through which all services are called.
-	openRoutesStat = "open_http"
-	handedOverStat = "handed_over"
 	// datagramPrefix is for clusters of plain datagrams.
 	datagramPrefix = "datagrams|"
 )
 
 // UnderWayFilter is the regular expression of the statistics that CountUnderWay reads.
-const UnderWayFilter = `^http\.` + inboundPrefix + `.*\.downstream_rq_active$` +
-	`|^http\.` + edgeStat + `\.downstream_rq_active$` +
+const UnderWayFilter = `^http\.` + resource.InboundStat + `.*\.downstream_rq_active$` +
+	`|^http\.` + resource.EdgeStat + `\.downstream_rq_active$` +
 	`|^cluster\.in\|\d+\.upstream_rq_active$` +
 	`|^cluster\.[ept]_[^.]*\.upstream_rq_active$` +
-	`|^connection_limit\.` + passthroughPrefix + `.*\.active_connections$`
+	`|^connection_limit\.` + resource.PassthroughStat + `.*\.active_connections$`
 
 // CountUnderWay counts, in an Envoy's statistics, the calls to a workload, the calls and connections at an east-west gateway, or those through an
 // egress gateway. Calls that a workload itself makes are not counted, nor are probes of the gateway, nor datagrams: nobody can tell when their
@@ -47,7 +42,8 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 	var out UnderWay
 	for _, p := range w.Ports {
 		if p.Protocol.IsHTTP() {
-			out.Requests += stats["http."+inboundPrefix+statName(model.PassthroughSNI(w.Service, p.Number))+".downstream_rq_active"]
+			out.Requests += stats["http."+resource.InboundStat+statName(model.PassthroughSNI(w.Service,
+				p.Number))+".downstream_rq_active"]
 			continue
 		}
 		// Envoy counts a session as a request of its connection to the application.
@@ -59,9 +55,9 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 	for name, n := range stats {
 		datagrams := strings.Contains(name, "-udp_")
 		switch {
-		case w.Gateway != nil && strings.HasPrefix(name, "connection_limit."+passthroughPrefix):
+		case w.Gateway != nil && strings.HasPrefix(name, "connection_limit."+resource.PassthroughStat):
 			out.Sessions += n
-		case w.Gateway != nil && strings.HasPrefix(name, "http."+inboundPrefix) && !datagrams,
+		case w.Gateway != nil && strings.HasPrefix(name, "http."+resource.InboundStat) && !datagrams,
 			// Envoy counts a session as a request here, too.
 			w.Egress != nil && strings.HasPrefix(name, "cluster.") && !strings.HasPrefix(name, "cluster.in|") && !datagrams:
 			out.Requests += n
@@ -72,7 +68,7 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 
 // underWayAtIngress counts the upstream requests beyond the HTTP listeners' own as TCP sessions, for which Envoy has no gauge.
 func underWayAtIngress(stats map[string]uint64) UnderWay {
-	requests, upstream := stats["http."+edgeStat+".downstream_rq_active"], uint64(0)
+	requests, upstream := stats["http."+resource.EdgeStat+".downstream_rq_active"], uint64(0)
 	for name, n := range stats {
 		if strings.HasPrefix(name, "cluster.") {
 			upstream += n

@@ -9,6 +9,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // upstreamPrefix begins the names of the listeners of declared upstreams.
@@ -41,7 +42,7 @@ type upstreamListener struct {
 
 func (l upstreamListener) build(b *builder) none {
 	sp := b.port(l.sni).From(l.consumer)
-	b.add(ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp, b.serversOf(sp))))
+	b.add(resource.ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp, b.serversOf(sp))))
 	if sp.Routed || routed(sp) {
 		use(b, upstreamRoutes{l.sni, l.consumer})
 	}
@@ -51,7 +52,7 @@ func (l upstreamListener) build(b *builder) none {
 type upstreamRoutes struct{ sni, consumer string }
 
 func (r upstreamRoutes) build(b *builder) none {
-	b.add(RouteType, resource(r.sni, callConfig(b.port(r.sni).From(r.consumer))))
+	b.add(resource.RouteType, resource.Encode(r.sni, callConfig(b.port(r.sni).From(r.consumer))))
 	return none{}
 }
 
@@ -119,9 +120,11 @@ func (u upstream) build(b *builder) bool {
 	if u.kubeProxy && b.kubeProxyCanPick(sp) {
 		endpoints = byKubeProxy(c, sp, endpoints)
 	}
-	cluster := resource(sp.SNI, withConnect(c, endpoints))
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds)), cluster.Version))
+	cluster := resource.Encode(sp.SNI, withConnect(c, endpoints))
+	b.add(resource.ClusterType, cluster)
+	b.add(resource.EndpointType,
+		u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds)),
+			cluster.Version))
 	return true
 }
 
@@ -150,7 +153,7 @@ func (b *builder) offerAs(name, sni string, from model.Locality, change func(*cl
 	}
 	change(c)
 	endpoints := pick(kinds.of(local.Assignment))
-	cluster := resource(name, withConnect(c, endpoints))
-	b.add(ClusterType, cluster)
-	b.add(EndpointType, assignmentResource(name, cluster.Version, endpoints, b.checkedAs(sp, kinds)))
+	cluster := resource.Encode(name, withConnect(c, endpoints))
+	b.add(resource.ClusterType, cluster)
+	b.add(resource.EndpointType, assignmentResource(name, cluster.Version, endpoints, b.checkedAs(sp, kinds)))
 }

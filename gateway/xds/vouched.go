@@ -17,29 +17,31 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/meter"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // Whatever reads a header runs after whoever vouches for it. All of this is route configuration, so it changes no listener:
 //
-//	chainFilter   Hanse's own headers, tokens, claim headers
-//	rbacFilter    the guard's first stage
-//	limitFilter   rate limits
-//	askFilter     further rate limits, removal of the authorizers' headers, authorizers, the second stage, remaining rate limits, an ingress's route
+//	conf.ChainFilter   Hanse's own headers, tokens, claim headers
+//	conf.RBACFilter    the guard's first stage
+//	limitFilter        rate limits
+//	conf.AskFilter     further rate limits, removal of the authorizers' headers, authorizers, the second stage,
+//	                   remaining rate limits, an ingress's route
 
-// afterPermit adds all that follows rbacFilter to the configuration of a route or virtual host. name is that of the route configuration, and sni the port's.
+// afterPermit adds all that follows conf.RBACFilter to the configuration of a route or virtual host. name is that of
+// the route configuration, and sni the port's.
 func afterPermit(filters map[string]*anypb.Any, name, sni string, domains []string, a snapshot.Access) map[string]*anypb.Any {
 	before, after := a.LimitStages()
-	filters = chained(limited(filters, name, before), askFilter, slices.Concat(asking(sni, a), secondStage(sni, domains, a), lateLimits(name, after)))
+	filters = conf.Chained(limited(filters, name, before), conf.AskFilter,
+		slices.Concat(asking(sni, a), secondStage(sni, domains, a), lateLimits(name, after)))
 	if _, second := a.Stages(); !second.Open() || len(after.Enforced) > 0 {
-		idle := []*corev3.TypedExtensionConfig{{Name: stagesMark, TypedConfig: pack(without(nil))}}
-		filters[stagesMark] = pack(&routev3.FilterConfig{Config: chained(nil, stagesMark, idle)[stagesMark]})
+		idle := []*corev3.TypedExtensionConfig{{Name: conf.StagesMark, TypedConfig: conf.Pack(without(nil))}}
+		filters[conf.StagesMark] = conf.Pack(&routev3.FilterConfig{
+			Config: conf.Chained(nil, conf.StagesMark, idle)[conf.StagesMark],
+		})
 	}
 	return filters
 }
-
-// stagesMark names a configuration that no filter uses, that Envoy 1.38 rejects, and that ForEnvoy removes. A proxy of release 0.3.0 keeps it, and so closes the
-// port instead of letting that Envoy skip what follows the authorizers.
-const stagesMark = "hanse.needs_newer_proxy_or_envoy"
 
 // lateTrial reports whether the dry run reads a header of an authorizer. All of it then runs in the second stage, so that no request is counted twice.
 func lateTrial(a snapshot.Access) bool {
@@ -59,7 +61,7 @@ func secondStage(sni string, domains []string, a snapshot.Access) []*corev3.Type
 	if rbac.GetMatcher() == nil && rbac.GetShadowMatcher() == nil {
 		return nil
 	}
-	return []*corev3.TypedExtensionConfig{{Name: "hanse.second_stage", TypedConfig: pack(rbac)}}
+	return []*corev3.TypedExtensionConfig{{Name: "hanse.second_stage", TypedConfig: conf.Pack(rbac)}}
 }
 
 // authorizerHeaders returns the headers that clients must not write: rules and the application take them for an authorizer's, or for those that it has seen.
@@ -111,9 +113,10 @@ func ownHeaders(a snapshot.Access) []*corev3.TypedExtensionConfig {
 	}
 	f := without(names)
 	if slices.Contains(names, principalHeader) {
-		f.Mutations.RequestMutations = append(f.Mutations.RequestMutations, appending(setHeader(principalHeader, peerIdentity))...)
+		f.Mutations.RequestMutations = append(f.Mutations.RequestMutations,
+			conf.Appending(conf.SetHeader(principalHeader, peerIdentity))...)
 	}
-	return []*corev3.TypedExtensionConfig{{Name: "hanse.own_headers", TypedConfig: pack(f)}}
+	return []*corev3.TypedExtensionConfig{{Name: "hanse.own_headers", TypedConfig: conf.Pack(f)}}
 }
 
 // routesByVouched reports whether a host of an ingress has a route that matches a header which filters set. Envoy picks a route before it runs them.
@@ -136,7 +139,7 @@ const pickAgain = `  request:clearRouteCache()
 `
 
 func reroute() []*corev3.TypedExtensionConfig {
-	return []*corev3.TypedExtensionConfig{requestScript("hanse.reroute", "", pickAgain)}
+	return []*corev3.TypedExtensionConfig{conf.RequestScript("hanse.reroute", "", pickAgain)}
 }
 
 // rerouteBuffer is the least buffer for such a body. Envoy stops reading when its first buffer fills during an authorizer's check, and resumes only below half the
@@ -153,10 +156,10 @@ func forReroute(routes []*routev3.Route) []*routev3.Route {
 			proto.Merge(r, &routev3.Route{
 				RequestBodyBufferLimit: wrapperspb.UInt64(uint64(max(most, rerouteBuffer))),
 				// Every Lua filter falls back to the metadata under this name.
-				Metadata: &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{leaveFilter: limit}},
+				Metadata: &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{conf.LeaveFilter: limit}},
 			})
 		}
 	}
 	// Without a first route, Envoy would not run the filters that set the headers.
-	return append(routes, answered(anyPath(), 404, noRouteText))
+	return append(routes, conf.DirectResponse(conf.AnyPath(), 404, noRouteText))
 }

@@ -105,7 +105,8 @@ func TestPoliciesReadVouchedHeaders(t *testing.T) {
 			if got := send("/A"); !strings.HasPrefix(got, "403 hanse: ") {
 				t.Errorf("an ambiguous path gets no reason: %s", got)
 			}
-			stats, err := call(g.envoy.admin, "GET", "http://admin"+fmt.Sprintf(meter.Path, url.QueryEscape(meter.Refusals)), "")
+			stats, err := call(g.envoy.AdminHTTP, "GET",
+				"http://admin"+fmt.Sprintf(meter.Path, url.QueryEscape(meter.Refusals)), "")
 			counts := map[string]model.Refusals{}
 			for _, r := range new(meter.Meter).Read(meter.Parse([]byte(stats.body)), nil).Refusals {
 				counts[r.Service+" "+r.Policy] = counts[r.Service+" "+r.Policy].Plus(r.Refusals)
@@ -135,7 +136,7 @@ func TestIngressReadsVouchedHeaders(t *testing.T) {
 		e.apply(authorizer, vouchedPolicy("p0", target, specs[0]), vouchedPolicy("p1", target, specs[1]),
 			vouchedPolicy("marker", target, marker(round)))
 		e.want(e.get, visit{path: fmt.Sprint("/MARKER-", round)}, "403 hanse: ")
-		eventually(t, "the listener", e.envoy.waits)
+		eventually(t, "the listener", e.envoy.Settled)
 	}, func(path string, headers ...string) string { return e.get(visit{path: path, headers: headers}) })
 
 	byHeader := func(name, cart, next string) string {

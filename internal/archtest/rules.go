@@ -81,16 +81,41 @@ var rules = []rule{
 	{path: "gateway/route", pure: true, ours: []string{"api/...", "trust/authz", "internal/chance"}},
 	{path: "gateway/snapshot", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "internal/treap", "internal/immutable"}},
 	{path: "gateway/explain", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "gateway/snapshot"}},
-	{path: "gateway/xds", pure: true, ours: []string{"api/...", "trust/authz", "gateway/accesslog", "gateway/capture", "gateway/meter", "gateway/snapshot", "gateway/route", "internal/pemtext"}},
-	{path: "gateway/learn", pure: true, ours: []string{"api/model", "gateway/capture", "gateway/xds"}},
+	{
+		path: "gateway/xds", pure: true,
+		ours: []string{
+			"api/...", "trust/authz", "gateway/accesslog", "gateway/capture", "gateway/meter", "gateway/snapshot",
+			"gateway/route", "gateway/xds/...", "internal/pemtext",
+		},
+	},
+	{path: "gateway/xds/conf", pure: true, ours: []string{"api/model"}},
+	{
+		path: "gateway/xds/resource", pure: true,
+		ours: []string{"api/model", "gateway/capture", "gateway/meter", "gateway/xds/conf"},
+	},
+	{
+		path: "gateway/adapt", pure: true,
+		ours: []string{
+			"api/model", "gateway/accesslog", "gateway/meter", "gateway/xds/conf", "gateway/xds/resource",
+			"internal/pemtext",
+		},
+	},
+	{path: "gateway/envoytest", ours: []string{"api/model", "gateway/...", "internal/..."}},
+	{path: "gateway/learn", pure: true, ours: []string{"api/model", "gateway/capture", "gateway/xds/..."}},
 	{path: "gateway/detect", ours: []string{"api/model"}},
 	{path: "gateway/bootstrap", pure: true, ours: []string{"api/...", "gateway/snapshot"}},
-	{path: "gateway/publish", ours: []string{"api/...", "gateway/snapshot", "gateway/xds", "internal/..."}},
-	{path: "gateway/serve", ours: []string{"api/...", "gateway/snapshot", "gateway/xds", "internal/..."}},
-	{path: "gateway/relay", ours: []string{"api/...", "gateway/xds", "internal/..."}},
-	{path: "gateway/tunnel", ours: []string{"api/model", "trust/identity", "gateway/xds", "internal/..."}},
+	{path: "gateway/publish", ours: []string{"api/...", "gateway/snapshot", "gateway/xds/...", "internal/..."}},
+	{path: "gateway/serve", ours: []string{"api/...", "gateway/snapshot", "gateway/xds/resource", "internal/..."}},
+	{path: "gateway/relay", ours: []string{"api/...", "gateway/xds/resource", "internal/..."}},
+	{path: "gateway/tunnel", ours: []string{"api/model", "trust/identity", "gateway/xds/resource", "internal/..."}},
 	{path: "gateway/enroll", ours: []string{"api/...", "gateway/ledger", "gateway/tap", "internal/..."}},
-	{path: "gateway/proxy", ours: []string{"api/model", "trust/...", "gateway/capture", "gateway/enroll", "gateway/envoy", "gateway/keypair", "gateway/learn", "gateway/tap", "gateway/xds", "internal/..."}},
+	{
+		path: "gateway/proxy",
+		ours: []string{
+			"api/model", "trust/...", "gateway/adapt", "gateway/capture", "gateway/enroll", "gateway/envoy",
+			"gateway/keypair", "gateway/learn", "gateway/tap", "gateway/xds/...", "internal/...",
+		},
+	},
 	{path: "gateway/proxy/supervisor", ours: []string{"api/model", "trust/...", "gateway/...", "internal/..."}},
 	{path: "gateway/keypair", ours: []string{"api/model", "trust/authz", "trust/identity", "internal/..."}},
 	{path: "gateway/keypair/keypairtest", ours: []string{"gateway/keypair", "internal/fixture"}},
@@ -159,7 +184,13 @@ var rules = []rule{
 	{path: "cluster-agent/kube/standby", ours: []string{"cluster-agent/store", "trust/ca", "internal/..."}},
 	{path: "cluster-agent/mcs/control", ours: []string{"api/model", "cluster-agent/mcs", "cluster-agent/site", "cluster-agent/source/kube", "internal/..."}},
 	{path: "cluster-agent/nodecapture", ours: []string{"gateway/capture/...", "internal/..."}},
-	{path: "cluster-agent/vmcapture", ours: []string{"api/model", "gateway/capture/...", "gateway/envoy", "gateway/proxy", "gateway/xds", "cluster-agent/dns/...", "internal/..."}},
+	{
+		path: "cluster-agent/vmcapture",
+		ours: []string{
+			"api/model", "gateway/capture/...", "gateway/envoy", "gateway/proxy", "gateway/xds/...",
+			"cluster-agent/dns/...", "internal/...",
+		},
+	},
 	{path: "cluster-agent/dns", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/dns/check", ours: []string{"api/model", "internal/..."}},
 	{path: "cluster-agent/dns/public", ours: []string{"api/model", "cluster-agent/dns", "cluster-agent/global", "cluster-agent/probe", "cluster-agent/verdict", "internal/..."}},
@@ -246,7 +277,8 @@ var exclusive = map[string][]string{
 	"github.com/miekg/dns":           {"cluster-agent/dns", "cluster-agent/vmcapture", "cmd/hanse", "e2e"},
 	"github.com/vishvananda/netns":   {"e2e/wan"},
 	"github.com/envoyproxy/go-control-plane/envoy": {
-		"gateway/xds", "gateway/bootstrap", "gateway/serve", "gateway/publish", "gateway/relay", "cmd/hanse", "e2e",
+		"gateway/xds", "gateway/adapt", "gateway/envoytest", "gateway/bootstrap", "gateway/serve", "gateway/publish",
+		"gateway/relay", "cmd/hanse", "e2e",
 	},
 	"github.com/envoyproxy/go-control-plane/pkg": {"gateway/serve", "gateway/publish"},
 }

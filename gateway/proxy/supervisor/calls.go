@@ -15,7 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/ledger"
 	"github.com/hanse-mesh/hanse/gateway/meter"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 const (
@@ -159,11 +159,13 @@ func costAfter(cost, took time.Duration) time.Duration {
 
 // countBefore reads the counters before Envoy gets a configuration that replaces or removes a cluster, which forgets the latencies of its responses, and
 // which clusters have served them.
-func (p *Supervisor) countBefore(set xds.Resources) {
+func (p *Supervisor) countBefore(set resource.Set) {
 	before, now := p.clusters, p.clock.Now()
-	p.clusters = set[xds.ClusterType]
-	replaced := func(old *xds.Resource) bool {
-		at, found := slices.BinarySearchFunc(p.clusters, old.Name, func(r *xds.Resource, name string) int { return strings.Compare(r.Name, name) })
+	p.clusters = set[resource.ClusterType]
+	replaced := func(old *resource.Resource) bool {
+		at, found := slices.BinarySearchFunc(p.clusters, old.Name, func(r *resource.Resource, name string) int {
+			return strings.Compare(r.Name, name)
+		})
 		return !found || p.clusters[at].Version != old.Version
 	}
 	// Clusters may change all the time, and most changes must not wait.

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -136,7 +138,7 @@ func (p *Supervisor) catchUp(ctx context.Context) {
 		p.logger.Debug("the Envoy does not answer which version it is", "error", err)
 		return
 	}
-	if err := p.admin.SetRuntimes(ctx, xds.Features(envoy.Minor(release))); err != nil {
+	if err := p.admin.SetRuntimes(ctx, adapt.Features(envoy.Minor(release))); err != nil {
 		p.logger.Debug("could not turn on Envoy's optional features", "error", err)
 		return
 	}
@@ -187,14 +189,14 @@ func (envoyEvents) Closed(string) {}
 func (e envoyEvents) Acked(_, typeURL string) { e.report(typeURL) }
 
 func (e envoyEvents) Nacked(_ string, nack model.Nack) {
-	if nack.TypeURL == xds.ListenerType {
+	if nack.TypeURL == resource.ListenerType {
 		run.Signal(e.p.portsChanged)
 	}
 	e.report(nack.TypeURL)
 }
 
 func (e envoyEvents) report(typeURL string) {
-	if typeURL == xds.ListenerType {
+	if typeURL == resource.ListenerType {
 		e.p.listening.Store(false)
 		e.p.pollEnvoy()
 	}

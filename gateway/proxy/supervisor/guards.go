@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // nacks returns all that the Envoy rejects. The cache forgets the rejection of a guard when the Envoy accepts the closed replacement.
@@ -15,7 +15,7 @@ func (p *Supervisor) nacks() []model.Nack {
 
 // inForce reports whether the Envoy has accepted the whole configuration as the agent sent it.
 func (p *Supervisor) inForce() bool {
-	return p.cache.Settled(selfClass) && len(p.core.Closures()) == 0 && p.fences.inForce()
+	return p.cache.Settled(selfClass) && p.core.OffersAll() && p.fences.inForce()
 }
 
 // checkListener keeps the proxy unready while its Envoy lacks the serving listener, and reports whether that has changed. It asks the Envoy only after
@@ -41,7 +41,7 @@ func (p *Supervisor) needs(name string) func([]string) bool {
 		if !slices.Contains(active, name) {
 			p.listening.Store(false)
 			reason = "Envoy has no " + name + " listener"
-			if slices.ContainsFunc(p.nacks(), func(n model.Nack) bool { return n.TypeURL == xds.ListenerType }) {
+			if slices.ContainsFunc(p.nacks(), func(n model.Nack) bool { return n.TypeURL == resource.ListenerType }) {
 				reason += ": it has rejected the configuration, see 'hanse check'"
 			}
 		}

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 	"github.com/hanse-mesh/hanse/internal/freeport"
@@ -80,25 +80,25 @@ func (g *guarded) offer(p parts) {
 		return fmt.Sprintf(`"name": %q, "validationContext": {"trustedCa": {"inlineString": %s}, "allowExpiredCertificate": true,
 			"matchTypedSubjectAltNames": [{"sanType": "URI", "matcher": {"safeRegex": {"regex": %q}}}]}`, name, g.roots, regex)
 	}
-	set := xds.Resources{}
+	set := resource.Set{}
 	add := func(typeURL, name, fields string) {
 		var body anypb.Any
 		if err := protojson.Unmarshal(fmt.Appendf(nil, `{"@type": %q, %s}`, typeURL, fields), &body); err != nil {
 			g.t.Fatal(err)
 		}
-		set[typeURL] = append(set[typeURL], xds.NewResource(name, fields, &body))
+		set[typeURL] = append(set[typeURL], resource.New(name, fields, &body))
 	}
-	add(xds.RouteType, routes, fmt.Sprintf(`"name": %q, "virtualHosts": [%s]`, routes, hosts))
+	add(resource.RouteType, routes, fmt.Sprintf(`"name": %q, "virtualHosts": [%s]`, routes, hosts))
 	if g.rival {
-		add(xds.ListenerType, "a", listener("a", g.port, "a"))
-		add(xds.SecretType, "trust|a", secret("trust|a", p.sanRegex))
+		add(resource.ListenerType, "a", listener("a", g.port, "a"))
+		add(resource.SecretType, "trust|a", secret("trust|a", p.sanRegex))
 	}
-	add(xds.ListenerType, "inbound", listener("inbound", g.port, p.statPrefix))
-	add(xds.SecretType, "trust|inbound", secret("trust|inbound", p.sanRegex))
+	add(resource.ListenerType, "inbound", listener("inbound", g.port, p.statPrefix))
+	add(resource.SecretType, "trust|inbound", secret("trust|inbound", p.sanRegex))
 	for _, u := range g.workload.Upstreams {
-		add(xds.ListenerType, "upstream", listener("upstream", netip.MustParseAddrPort(u.Bind).Port(), "upstream"))
+		add(resource.ListenerType, "upstream", listener("upstream", netip.MustParseAddrPort(u.Bind).Port(), "upstream"))
 		// It changes together with the other secret, so that both are sent at the same time.
-		add(xds.SecretType, "trust|upstream", secret("trust|upstream", fmt.Sprintf(".*|%d", len(p.sanRegex))))
+		add(resource.SecretType, "trust|upstream", secret("trust|upstream", fmt.Sprintf(".*|%d", len(p.sanRegex))))
 	}
 	g.core.SetRelayed(set)
 }

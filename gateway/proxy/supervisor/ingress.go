@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/gateway/keypair"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // checkIngress is checkListener for an ingress, given Envoy's active listeners.
@@ -25,8 +25,8 @@ func (p *Supervisor) checkIngress(active []string) (changed bool) {
 func (p *Supervisor) ingressUnready(active []string) string {
 	var loading []string
 	serving, rejecting := false, len(p.nacks()) > 0
-	for _, l := range p.core.Relayed()[xds.ListenerType] {
-		if port, ok := strings.CutPrefix(l.Name, xds.IngressPrefix); ok && slices.Contains(active, l.Name) {
+	for _, l := range p.core.Relayed()[resource.ListenerType] {
+		if port, ok := strings.CutPrefix(l.Name, resource.IngressPrefix); ok && slices.Contains(active, l.Name) {
 			serving = true
 		} else if ok {
 			loading = append(loading, port)
@@ -54,7 +54,7 @@ func (p *Supervisor) awaitedKey(rejecting bool) string {
 		if fetching {
 			return "the ingress controller has not sent certificate " + c.Name + " yet"
 		}
-		if c.Secret != "" && !rejecting && !p.cache.Holds(selfClass, xds.SecretType, c.Secret) {
+		if c.Secret != "" && !rejecting && !p.cache.Holds(selfClass, resource.SecretType, c.Secret) {
 			return "Envoy has not loaded certificate " + c.Name + " yet"
 		}
 	}

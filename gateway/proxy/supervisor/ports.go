@@ -11,7 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -103,7 +103,7 @@ const removalTime = 6 * time.Second
 
 func (p *Supervisor) retryListeners() {
 	p.core.Reopen()
-	p.cache.Resend(selfClass, xds.ListenerType)
+	p.cache.Resend(selfClass, resource.ListenerType)
 }
 
 // checkDeclaredPorts looks for other processes at the ports of the workload's upstreams, before the proxy can become ready.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -28,7 +28,7 @@ func TestAReleasesProxyStartsWithAllItsData(t *testing.T) {
 			given := p.firstConfiguration(t)
 			for kind, names := range r.Resources {
 				for _, name := range names {
-					if !slices.ContainsFunc(given[kind], func(r *xds.Resource) bool { return r.Name == name }) {
+					if !slices.ContainsFunc(given[kind], func(r *resource.Resource) bool { return r.Name == name }) {
 						t.Errorf("%s %s is gone", kind, name)
 					}
 				}
@@ -55,10 +55,10 @@ func enrollRecorded(t *testing.T, r recorded.Recording) *Supervisor {
 }
 
 // firstConfiguration is what the Envoy is given once it runs.
-func (p *Supervisor) firstConfiguration(t *testing.T) xds.Resources {
+func (p *Supervisor) firstConfiguration(t *testing.T) resource.Set {
 	t.Helper()
-	given := make(chan xds.Resources, 1)
-	p.core.OnConfiguration(func(c proxy.Configuration) { given <- c.Resources() })
+	given := make(chan resource.Set, 1)
+	p.core.OnConfiguration(func(c proxy.Configuration) { given <- c.Adapted })
 	p.core.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
 	defer fixture.Start(t.Context(), t, p.relay.Run)()
 	return fixture.Receive(t, given, "there is no configuration")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/tunnel"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -35,7 +35,7 @@ func (p *Supervisor) withTunnels(r role) role {
 		relay.Credentials, relay.Clock = p.core.Identity.Get, p.clock
 		p.core.SetRelaySocket(socket)
 		p.registry.MustRegister(tunnelMetrics{relay})
-		follow := p.followRelays("--relay", func(_ context.Context, t xds.RelayTable) { relay.Set(t) })
+		follow := p.followRelays("--relay", func(_ context.Context, t resource.RelayTable) { relay.Set(t) })
 		r.drain = func() bool {
 			relay.Leave()
 			return p.leave()
@@ -81,7 +81,9 @@ func (p *Supervisor) whileEnvoyRuns(task func(context.Context) error) func(conte
 }
 
 // followRelays returns the task that passes each new table of relays to set.
-func (p *Supervisor) followRelays(flag string, set func(context.Context, xds.RelayTable)) func(context.Context) error {
+func (p *Supervisor) followRelays(
+	flag string, set func(context.Context, resource.RelayTable),
+) func(context.Context) error {
 	changed := make(chan struct{}, 1)
 	p.core.OnConfiguration(func(proxy.Configuration) { run.Signal(changed) })
 	return func(ctx context.Context) error {
@@ -95,7 +97,7 @@ func (p *Supervisor) followRelays(flag string, set func(context.Context, xds.Rel
 			if table == nil {
 				trouble = flag + " has no effect, because the site's agent has not confirmed it: upgrade the agent if it is of an older release"
 			} else if table.Version != version {
-				if t := xds.ReadTable(table).Relays; t != nil {
+				if t := resource.ReadTable(table).Relays; t != nil {
 					set(ctx, *t)
 				}
 				version = table.Version

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -33,19 +33,19 @@ func (p *Supervisor) chooseRole() role {
 		// Envoy's search for unknown fields only logs them, and takes a third of the time to load an ingress's routes.
 		r.envoyArgs = []string{"--ignore-unknown-dynamic-fields"}
 	case w.Gateway != nil:
-		r.ready = p.needs(xds.GatewayListener)
+		r.ready = p.needs(resource.GatewayListener)
 		r = p.withTunnels(r)
 	case w.Egress != nil:
 		r.run = p.followCallers
 	case w.CapturesPod():
 		p.core.SetUnready("capture", "capture has not been tested yet")
-		r.start, r.run, r.ready, r.drain = p.awaitRules, p.watchCapture, p.needs(xds.InboundListener), p.leavePod
+		r.start, r.run, r.ready, r.drain = p.awaitRules, p.watchCapture, p.needs(resource.InboundListener), p.leavePod
 		r.handlers = map[string]http.Handler{
 			capture.ProbePrefix + "{name...}": &probeHandler{probes: p.cfg.Probes, address: w.Address, logger: p.logger},
 			capture.StartupPath:               p.startupHandler(),
 		}
 	case w.Serves() && len(w.Ports) > 0:
-		r.ready = p.needs(xds.InboundListener)
+		r.ready = p.needs(resource.InboundListener)
 	}
 	return r
 }

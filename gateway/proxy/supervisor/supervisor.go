@@ -24,7 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/tap"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
@@ -81,7 +81,7 @@ type Supervisor struct {
 	svids      svidParts
 	// relayed is the configuration by which the log finds the clusters of hosts. It is no part of state, whose lock is held while the log is told of a
 	// new one.
-	relayed atomic.Pointer[xds.Resources]
+	relayed atomic.Pointer[resource.Set]
 	// calls is the access log; nil without one.
 	calls *telemetry.Log
 	// traces leads to the collector of traces; nil without one.
@@ -93,7 +93,7 @@ type Supervisor struct {
 	taps       tap.Taps
 	logSources logSources
 	// clusters are those of the Envoy's last configuration, and countedBefore is the time of the last reading before they changed.
-	clusters      []*xds.Resource
+	clusters      []*resource.Resource
 	countedBefore time.Time
 	// readings takes a channel that is closed after the next reading of the counters. leaving is set when that is the last one to be reported.
 	readings chan chan struct{}
@@ -221,7 +221,7 @@ func (p *Supervisor) assemble() error {
 		return err
 	}
 	p.core.OnConfiguration(func(r proxy.Configuration) {
-		set := r.Resources()
+		set := r.Adapted
 		fenced := p.observe(r.Relayed)
 		p.countBefore(set)
 		p.fences.want(fenced, func() { p.cache.Set(selfClass, set) })

@@ -6,22 +6,23 @@ import (
 	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
 
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
+	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
-	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // logSources caches the filters of the Envoy's listeners. It belongs to the goroutine that watches the Envoy.
 type logSources struct {
-	listeners []*xds.Resource
+	listeners []*resource.Resource
 	sources   []accesslog.Source
 }
 
 // tapSwitches returns the runtime values that the present taps need.
 func (p *Supervisor) tapSwitches() map[string]string {
-	return xds.TapSwitches(p.taps.Switch(p.clock.Now(), func() []accesslog.Source {
-		if set := p.relayed.Load(); set != nil && !slices.Equal(p.logSources.listeners, (*set)[xds.ListenerType]) {
-			listeners := (*set)[xds.ListenerType]
-			p.logSources = logSources{listeners, xds.LogSources(listeners)}
+	return adapt.TapSwitches(p.taps.Switch(p.clock.Now(), func() []accesslog.Source {
+		if set := p.relayed.Load(); set != nil && !slices.Equal(p.logSources.listeners, (*set)[resource.ListenerType]) {
+			listeners := (*set)[resource.ListenerType]
+			p.logSources = logSources{listeners, adapt.LogSources(listeners)}
 		}
 		return p.logSources.sources
 	}))

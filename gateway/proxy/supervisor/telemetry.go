@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/logfile"
 )
 
@@ -123,9 +124,9 @@ func (p *Supervisor) sendTraces(ctx context.Context) error {
 }
 
 // observe follows what a configuration says of the calls that are logged and traced, and returns its fences.
-func (p *Supervisor) observe(set xds.Resources) map[string]bool {
+func (p *Supervisor) observe(set resource.Set) map[string]bool {
 	p.relayed.Store(&set)
-	o := set.Observed()
+	o := xds.ReadObserved(set)
 	if p.calls == nil {
 		o.Logged = nil
 	} else {

@@ -14,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -87,8 +88,8 @@ func TestClustersAreKnownWhileTheConfigurationChanges(t *testing.T) {
 		}
 	})
 	p.core.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
-	p.core.SetRelayed(xds.Resources{})
-	p.core.SetSecret(&xds.Resource{Name: xds.DefaultSecret})
+	p.core.SetRelayed(resource.Set{})
+	p.core.SetSecret(&resource.Resource{Name: resource.DefaultSecret})
 	if changes != 1 {
 		t.Errorf("%d changes", changes)
 	}

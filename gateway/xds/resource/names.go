@@ -1,0 +1,118 @@
+package resource
+
+import (
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+const (
+	// DefaultSecret is the workload's certificate and key, which the proxy itself supplies.
+	DefaultSecret = "default"
+	// TrustSecret is the validation context of all bundles. The names of those with fewer begin with TrustSecret+"|".
+	TrustSecret = "trust"
+	// InboundListener is the listener of a workload at which other Envoys connect.
+	InboundListener = "inbound"
+	// PlainListener is the listener of a captured pod for clients without a sidecar.
+	PlainListener = "inbound-plain"
+	// GatewayListener is the listener of an east-west gateway.
+	GatewayListener = "gateway"
+	// IngressPrefix begins the names of an ingress's listeners and route configurations. The port follows.
+	IngressPrefix = "ingress|"
+	// EgressPrefix begins the names of an egress gateway's listeners, and of the clusters of namespaces' egress
+	// gateways.
+	EgressPrefix = "egress|"
+	// LearnedPrefix begins the names of the listeners for a captured application's destinations.
+	LearnedPrefix = "to|"
+	// TrialPrefix begins the name of a trial listener; the SNI of its service port follows.
+	TrialPrefix = "trial|"
+	// AuthorizerPrefix begins the names of the clusters for external authorizers. A gateway has other clusters for the
+	// same services.
+	AuthorizerPrefix = "asks|"
+	// FirstPrefix begins the names of on-demand clusters. They have the minute in them, because Envoy never requests a
+	// name twice, even after its removal.
+	FirstPrefix = "first|"
+	// InboundRoutesPrefix begins the names of the route configurations of a workload's ports.
+	InboundRoutesPrefix = "inbound|"
+	// OpenRoutes is the listener that offers every HTTP service by Host, and its route configuration.
+	OpenRoutes = "open-http"
+	// EgressRoutes is the route configuration of an egress gateway's HTTP ports.
+	EgressRoutes = "egress"
+	// UnknownHost is the virtual host of OpenRoutes for all other hosts.
+	UnknownHost = "unknown"
+	// StrictChain is the filter chain of PlainListener that closes connections in strict mode.
+	StrictChain = "strict"
+)
+
+// IngressSNI names a port of a Gateway in statistics and logs.
+func IngressSNI(gateway model.ServiceKey, port uint16) string {
+	return model.PassthroughSNI(model.ServiceKey{
+		Namespace: gateway.Namespace, Name: model.IngressAccount(gateway.Name),
+	}, port)
+}
+
+// Purpose is what a resource is for. It follows from the name, because a new mark in a listener would drain it.
+type Purpose uint8
+
+// The purposes that a proxy distinguishes.
+const (
+	ForOther Purpose = iota
+	// ForInbound are a workload's mTLS listener, and the routes of its ports.
+	ForInbound
+	// ForPlainInbound is PlainListener.
+	ForPlainInbound
+	// ForGateway are the listener of an east-west gateway, and the routes of the ports that it terminates.
+	ForGateway
+	// ForEgress are the listeners and routes of an egress gateway.
+	ForEgress
+	// ForIngress are the listeners and routes of an ingress.
+	ForIngress
+	// ForOpenHTTP are the routes to every service by Host.
+	ForOpenHTTP
+	// ForDestination are the listeners for a captured application's destinations.
+	ForDestination
+	// ForTrial are the listeners by which a proxy finds the routes that Envoy rejects.
+	ForTrial
+	// ForAllRoots is the validation context with all trust bundles.
+	ForAllRoots
+	// ForSomeRoots are the other validation contexts of the mesh.
+	ForSomeRoots
+	// ForAuthorizer are the clusters of external authorizers.
+	ForAuthorizer
+	// ForService are the endpoints of a service port.
+	ForService
+)
+
+// purposes has the purposes of each type by name. A trailing "*" matches the rest of a name.
+var purposes = map[string]map[string]Purpose{
+	SecretType:   {TrustSecret: ForAllRoots, TrustSecret + "|*": ForSomeRoots},
+	ClusterType:  {AuthorizerPrefix + "*": ForAuthorizer},
+	EndpointType: {"p.*": ForService}, // See model.PassthroughSNI.
+	ListenerType: {
+		InboundListener:     ForInbound,
+		PlainListener:       ForPlainInbound,
+		GatewayListener:     ForGateway,
+		EgressPrefix + "*":  ForEgress,
+		IngressPrefix + "*": ForIngress,
+		LearnedPrefix + "*": ForDestination,
+		TrialPrefix + "*":   ForTrial,
+	},
+	RouteType: {
+		InboundRoutesPrefix + "*": ForInbound,
+		"t.*":                     ForGateway, // See model.TerminatedSNI.
+		EgressRoutes:              ForEgress,
+		IngressPrefix + "*":       ForIngress,
+		OpenRoutes:                ForOpenHTTP,
+	},
+}
+
+// PurposeOf classifies a resource.
+func PurposeOf(typeURL, name string) Purpose {
+	for pattern, purpose := range purposes[typeURL] {
+		prefix, open := strings.CutSuffix(pattern, "*")
+		if name == pattern || open && strings.HasPrefix(name, prefix) {
+			return purpose
+		}
+	}
+	return ForOther
+}
