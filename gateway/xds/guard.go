@@ -56,75 +56,100 @@ type chainGuard struct {
 	fence           fence
 }
 
-// guard enforces a port's policies, at every kind of Envoy: it completes the routes, adds the secrets and clusters that they need, and returns the
-// settings of the filter chain.
-//
-// An HTTP port completes the TLS handshake with every trusted domain, and responds 403 to denied clients: a change of routes applies to open connections.
-// A TCP port rejects them in the handshake, or by its choice of filter chain, because its application may speak before any filter sees a byte.
+// guard enforces a port's policies, at every kind of Envoy: it completes the routes, adds the secrets and clusters that
+// they need, and returns the settings of the filter chain.
 func (b *builder) guard(p guardedPort, c client) chainGuard {
-	a, old := p.access, c.bootstrap1 && p.at != atPod
+	a := p.access
+	old := c.bootstrap1 && p.at != atPod
 	g := chainGuard{http: p.routes != nil, filters: filtersFor(a, old), closing: a.Closing(), fence: b.fence(p)}
 	b.offerAuthorizers(a, c)
-	var distrusted []*conf.FieldRule
 	switch {
 	case p.at == atIngress:
 		g.open = true // See bySource for TCP.
+		if g.http {
+			p.guardIngressRoutes()
+		}
+	case a.PlainText && g.http:
+		g.open = true
+		p.guardPortRoutes(nil)
 	case a.PlainText:
-		g.open = g.http || len(a.Deny) == 0 && (!a.Closed || len(a.Allow) > 0)
+		g.open = len(a.Deny) == 0 && (!a.Closed || len(a.Allow) > 0)
 	case g.http:
-		if p.at == atGateway {
-			g.trust, g.open = b.trustRequests()
-		} else {
-			g.trust, g.open = b.trustAll()
-		}
-		distrusted, g.streams = b.distrusted(p.callers), b.streams(p)
-		if p.at != atPod {
-			g.number = b.withdrawn(p.listener.Requests())
-		}
-		for _, l := range p.shared {
-			g.number += b.withdrawn(l.Requests())
-		}
+		b.guardHTTP(&g, p)
 	default:
-		if g.trust, g.open = b.trustCallers(p.listener, p.suffix, p.callers, a.Guard, old, p.shared...); p.at != atPod {
-			g.closing = "" // The name of the validation context changes instead: see snapshot.Admissions.
-		}
-	}
-	if g.http {
-		p.guardRoutes(distrusted)
+		b.guardTCP(&g, p, old)
 	}
 	return g
 }
 
-// guardRoutes configures the policy filters. The routes below the level that holds a rate limit share its buckets.
-func (p guardedPort) guardRoutes(distrusted []*conf.FieldRule) {
-	a, c := p.access, p.routes
-	if p.at == atIngress && a.Open() && a.Trial == nil && a.Limits.None() && !p.rerouted {
+// guardHTTP guards an HTTP port with mTLS. It completes the handshake with every trusted domain, and responds 403 to
+// denied clients, because a change of routes applies to open connections.
+func (b *builder) guardHTTP(g *chainGuard, p guardedPort) {
+	if p.at == atGateway {
+		g.trust, g.open = b.trustRequests()
+	} else {
+		g.trust, g.open = b.trustAll()
+	}
+	p.guardPortRoutes(b.distrusted(p.callers))
+	g.streams = b.streams(p)
+	if p.at != atPod {
+		g.number = b.withdrawn(p.listener.Requests())
+	}
+	for _, l := range p.shared {
+		g.number += b.withdrawn(l.Requests())
+	}
+}
+
+// guardTCP guards a TCP port with mTLS. It rejects denied clients in the handshake, or by its choice of filter chain,
+// because the application may speak before any filter sees a byte.
+func (b *builder) guardTCP(g *chainGuard, p guardedPort, old bootstrap1) {
+	g.trust, g.open = b.trustCallers(p.listener, p.suffix, p.callers, p.access.Guard, old, p.shared...)
+	if p.at != atPod {
+		g.closing = "" // The name of the validation context changes instead: see snapshot.Admissions.
+	}
+}
+
+// guardIngressRoutes configures the policy filters for a whole route configuration, whose hosts then share the buckets
+// of rate limits.
+func (p guardedPort) guardIngressRoutes() {
+	a := p.access
+	if a.Open() && a.Trial == nil && a.Limits.None() && !p.rerouted {
 		return
 	}
+	// Policies and authorizers that read the address headers come before the router, which sets them otherwise.
+	address := &corev3.TypedExtensionConfig{
+		Name:        "hanse.client_address",
+		TypedConfig: conf.Pack(conf.SettingHeaders(addressHeaders()...)),
+	}
+	filters := map[string]*anypb.Any{conf.RBACFilter: conf.Pack(permit(p.callers, a, nil))}
+	filters = conf.Chained(filters, conf.ChainFilter, []*corev3.TypedExtensionConfig{address})
+	filters = verified(filters, a)
+	filters = afterPermit(filters, p.sni, p.sni, p.callers, a)
+	if p.rerouted {
+		filters = conf.Chained(filters, conf.AskFilter, reroute())
+	}
+	p.routes.TypedPerFilterConfig = filters
+	p.routes.RequestHeadersToRemove = append(removedTokens(a), p.routes.RequestHeadersToRemove...)
+}
+
+// guardPortRoutes configures the policy filters for the only host of a workload's or gateway's port.
+func (p guardedPort) guardPortRoutes(distrusted []*conf.FieldRule) {
+	a := p.access
+	host := p.routes.VirtualHosts[0]
+	host.TypedPerFilterConfig = verified(host.TypedPerFilterConfig, a)
+	host.RequestHeadersToRemove = append(removedTokens(a), host.RequestHeadersToRemove...)
 	rbac := conf.Pack(permit(p.callers, a, distrusted))
-	before, after, removed, name := &c.TypedPerFilterConfig, &c.TypedPerFilterConfig, &c.RequestHeadersToRemove, p.sni
-	if p.at == atIngress {
-		// Policies and authorizers that read the address headers come before the router, which sets them otherwise.
-		address := &corev3.TypedExtensionConfig{
-			Name: "hanse.client_address", TypedConfig: conf.Pack(conf.SettingHeaders(addressHeaders()...)),
-		}
-		*before = conf.Chained(map[string]*anypb.Any{conf.RBACFilter: rbac}, conf.ChainFilter,
-			[]*corev3.TypedExtensionConfig{address})
+	for _, r := range host.Routes {
+		r.TypedPerFilterConfig = map[string]*anypb.Any{conf.RBACFilter: rbac}
+	}
+	// Rate limits and authorizers apply to the route to the application. All routes of a gateway share them.
+	if p.at == atGateway {
+		host.TypedPerFilterConfig = afterPermit(host.TypedPerFilterConfig, p.routes.GetName(), p.sni, p.callers, a)
 	} else {
-		host := c.VirtualHosts[0]
-		before, after, removed, name = &host.TypedPerFilterConfig, &host.TypedPerFilterConfig, &host.RequestHeadersToRemove, c.GetName()
-		for _, r := range host.Routes {
-			r.TypedPerFilterConfig = map[string]*anypb.Any{conf.RBACFilter: rbac}
-		}
-		if p.at != atGateway {
-			after = &host.Routes[len(host.Routes)-1].TypedPerFilterConfig
-		}
-		defer disableIdle(c)
+		last := host.Routes[len(host.Routes)-1]
+		last.TypedPerFilterConfig = afterPermit(last.TypedPerFilterConfig, p.routes.GetName(), p.sni, p.callers, a)
 	}
-	*before, *removed = verified(*before, a), append(removedTokens(a), *removed...)
-	if *after = afterPermit(*after, name, p.sni, p.callers, a); p.rerouted {
-		*after = conf.Chained(*after, conf.AskFilter, reroute())
-	}
+	disableIdle(p.routes)
 }
 
 // complete gives a filter chain the guard's settings and its network filters.
@@ -140,7 +165,8 @@ func (g chainGuard) complete(chain *listenerv3.FilterChain, filters ...*listener
 	if g.closing != "" {
 		chain.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"hanse": textField("policies", g.closing)}}
 	}
-	if chain.Filters = append(chain.Filters, filters...); g.number > 0 {
+	chain.Filters = append(chain.Filters, filters...)
+	if g.number > 0 {
 		chain.Filters = slices.Insert(chain.Filters, 0, setText(chainKey, unary(g.number)))
 	}
 	chain.Filters = g.fence.around(chain.Filters)
@@ -153,9 +179,13 @@ type policyFilters struct{ limits, tokens, authorizers bool }
 // filtersFor returns all filters, so that the first policy of a port closes no connection. An Envoy of bootstrap 1 keeps its listener until a policy needs one.
 func filtersFor(a snapshot.Access, old bootstrap1) policyFilters {
 	if !old {
-		return policyFilters{true, true, true}
+		return policyFilters{limits: true, tokens: true, authorizers: true}
 	}
-	return policyFilters{!a.Limits.None(), len(providers(a))+len(a.Limits.Scopes())+len(reservedRead(a)) > 0, len(questions(a)) > 0 || len(a.Limits.Enforced) > 1}
+	return policyFilters{
+		limits:      !a.Limits.None(),
+		tokens:      len(providers(a))+len(a.Limits.Scopes())+len(reservedRead(a)) > 0,
+		authorizers: len(questions(a)) > 0 || len(a.Limits.Enforced) > 1,
+	}
 }
 
 func (f policyFilters) add(m *hcmv3.HttpConnectionManager) {
