@@ -5,56 +5,59 @@ package ingress
 import (
 	"fmt"
 	"net/http"
-	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
-// TestOnlyANewEnvoyShardsItsRoutes restarts the proxy of a large ingress. An adopted Envoy must keep its listener, whose change would close connections.
-func TestOnlyANewEnvoyShardsItsRoutes(t *testing.T) {
+// TestAShardedEnvoyIsAdoptedWithoutAFailure upgrades the proxy of an ingress whose routes release 0.4.0 has sharded.
+func TestAShardedEnvoyIsAdoptedWithoutAFailure(t *testing.T) {
 	f, ctx := suite.Federation(t, "ingress.test"), t.Context()
+	released := filepath.Join(t.TempDir(), "hanse")
+	_, err := suite.BuildCommit(ctx, suite.Release040, released)
+	must(t, err)
 	eu := f.NewSite("eu")
 	must(t, f.RaiseNodes(ctx, f.NewNode("node", "eu")))
 	must(t, f.Join(ctx, eu))
 	must(t, f.RaiseWorkloads(ctx, f.Define(&local.Workload{Name: "cart", Site: "eu", Namespace: "shop", Service: "cart"})))
-	in, err := f.RaiseEntrance(ctx, eu, "[{backendRefs: [{name: cart, port: 8080}]}]")
+	must(t, f.Apply(ctx, hundredRoutes(32)))
+	in, err := f.Using(released).RaiseEntrance(ctx, eu, "[{backendRefs: [{name: cart, port: 8080}]}]")
 	must(t, err)
-	must(t, f.Apply(ctx, hundredRoutes(16)))
-	stats := func() (string, error) {
-		return suite.Get(ctx, suite.Socket(f.Data(in.Name)+"/envoy", suite.Timeout), "http://envoy/stats?filter=listener_modified|active_scopes")
+	admin := suite.Socket(f.Data(in.Name)+"/envoy", suite.Timeout)
+	hasStat := func(name string, value int) error {
+		got, err := suite.Get(ctx, admin, "http://envoy/stats?filter="+name)
+		return suite.Expect(strings.Contains(got, fmt.Sprintf("%s: %d", name, value)), "%s, %v", got, err)
 	}
-	restart := func(kill func(), sharded bool) {
-		t.Helper()
-		_, err := f.Run(ctx, "wait")
-		must(t, err)
-		kill()
-		// The cache is written with a delay, and may still have the previous table.
-		must(t, os.RemoveAll(f.Data(in.Name)+"/xds.cache"))
-		must(t, f.StartProxy(in.Name, in.Health, "", "--ingress", "shop/public", "--ingress-bind", "127.0.0.1", "--locality", "eu/eu-a"))
-		must(t, f.Await(ctx, in.Name, in.Health))
-		_, err = f.Run(ctx, "wait")
-		must(t, err)
-		_, err = suite.Get(ctx, http.DefaultClient, "http://"+in.Address)
-		must(t, err)
-		if got, err := stats(); !strings.Contains(got, "listener_modified: 0") || strings.Contains(got, "active_scopes") != sharded {
-			t.Fatalf("want the first listener, sharded: %t; got %v:\n%s", sharded, err, got)
+	suite.Until(t, func() error { return hasStat("active_scopes", 33) })
+
+	// Each client keeps one connection. Half of them use it again only after the upgrade.
+	clients := make([]*http.Client, 40)
+	request := func(clients []*http.Client) {
+		for _, client := range clients {
+			_, err := suite.Get(ctx, client, "http://"+in.Address)
+			must(t, err)
 		}
 	}
-	restart(func() { f.Processes.KillOnly(in.Name) }, false)
-	envoy, err := f.EnvoyPID(in.Name)
+	for i := range clients {
+		clients[i] = &http.Client{Transport: &http.Transport{}}
+	}
+	_, err = f.Run(ctx, "wait")
 	must(t, err)
-	restart(func() {
-		f.Processes.KillOnly(in.Name)
-		fleet.KillAll([]int{envoy})
-		f.Processes.Await([]int{envoy})
-	}, true)
-	// The table is now too small for a new Envoy to shard.
+	request(clients)
+	f.Processes.KillOnly(in.Name)
+	flags := []string{"--ingress", "shop/public", "--ingress-bind", "127.0.0.1", "--locality", "eu/eu-a"}
+	must(t, f.StartProxy(in.Name, in.Health, "", flags...))
+	suite.Until(t, func() error {
+		request(clients[:len(clients)/2])
+		return hasStat("listener_modified", 1)
+	})
 	must(t, f.Apply(ctx, hundredRoutes(1)))
-	restart(func() { f.Processes.KillOnly(in.Name) }, true)
+	_, err = f.Run(ctx, "wait")
+	must(t, err)
+	request(append(clients, http.DefaultClient))
 }
 
 // hundredRoutes returns HTTPRoutes with some host names each.

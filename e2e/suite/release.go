@@ -17,6 +17,9 @@ func BuildRelease(ctx context.Context, to string) (tree string, err error) {
 // Release030 is the commit of 0.3.0, the last release without one port for nodes and without standby agents.
 const Release030 = "f2ba5c967d824206f7506457f700c1dbe8ec63fa"
 
+// Release040 is the commit of release 0.4.0.
+const Release040 = "0c9a80531a79715eba0aa8df6df7825fb9bc7577"
+
 // BuildCommit is BuildRelease for a test that needs one particular release.
 func BuildCommit(ctx context.Context, commit, to string) (tree string, err error) {
 	var complaint strings.Builder
