@@ -183,3 +183,22 @@ func TestAShortListOfGatewaysKeepsAllThatMatter(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailoversTargetsAreWatchedAtEverySize(t *testing.T) {
+	for clusters, want := range map[int][3]string{
+		fewClusters:     {"abcd", "abcd", "abcd!"},
+		fewClusters + 1: {"ab", "abc", "abcd!"},
+	} {
+		w := newWide(t)
+		for _, p := range w.peers[1+clusters:] {
+			w.OriginDropped(p.Name)
+		}
+		w.after(time.Second)
+		w.calls("shop/cart", 0)
+		w.expect("with requests", want[0])
+		w.out.Found["a"][0].State = verdict.Bad
+		w.expect("after a failover", want[1])
+		w.calls("shop/d", 1)
+		w.expect("after a failed connection", want[2])
+	}
+}

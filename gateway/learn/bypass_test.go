@@ -40,3 +40,31 @@ func TestAStrictPodTrustsTheExtentLess(t *testing.T) {
 		}
 	}
 }
+
+func TestAHostIsBypassedAfterAnIdleDay(t *testing.T) {
+	for _, count := range []int{fewDestinations, fewDestinations + 1} {
+		p := newProxy()
+		var table resource.Table
+		for to := neighbor; len(table.Entries) < count; to = netip.AddrPortFrom(to.Addr().Next(), to.Port()) {
+			table.Entries = append(table.Entries, xds.Unknown(to))
+		}
+		bypassed := func() bool {
+			hosts, _ := p.Bypassed(nil, p.PodIPs, true)
+			return hosts[neighbor.Addr()]
+		}
+		p.SetTable(table, p.Now)
+		p.step(idleLimit)
+		p.ForgetIdle(nil, p.Now)
+		p.step(0)
+		if bypassed() != (count <= fewDestinations) {
+			t.Errorf("%d hosts: bypassed before its next connection: %t", count, bypassed())
+		}
+		p.connect(neighbor)
+		p.step(0)
+		p.SetTable(table, p.Now)
+		p.step(0)
+		if !bypassed() {
+			t.Errorf("%d hosts: it is not bypassed after a connection", count)
+		}
+	}
+}

@@ -208,3 +208,27 @@ func TestWebsocketsOverHTTP2GetAKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherListenersHostIsMisdirected(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	e.want(e.get, visit{}, "404")
+	for _, others := range []int{manyListeners, manyListeners + 1} {
+		ingresses := []string{ingressObject("shop.test", "", "tls: [{secretName: site}]", "Prefix / cart")}
+		for n := range others {
+			ingresses = append(ingresses, underWildcard(numberedHost(n), ""))
+		}
+		e.serveIngresses(ingresses...)
+		last := numberedHost(others - 1)
+		e.want(e.get, visit{sni: last}, "200 cart")
+		e.want(e.get, visit{sni: "shop.test"}, "200 cart")
+		e.want(e.get, visit{sni: "shop.test", host: last}, "421")
+		// Only the response for a host that no listener has differs.
+		unknown := "404"
+		if others > manyListeners {
+			unknown = "421"
+		}
+		e.want(e.get, visit{sni: "shop.test", host: "nobody.test"}, unknown)
+	}
+}
+
+func numberedHost(n int) string { return fmt.Sprintf("h%d.example", n) }

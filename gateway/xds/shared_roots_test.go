@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
@@ -47,6 +48,17 @@ func testRootsOfAGateway(t *testing.T, domains int) {
 		return err
 	})
 	d.expectRejected(enrolled{certificate: other.Issue(fixture.Leaf(webID)).TLS()}, d.webSNI)
+
+	victim := alpha.enrol(t, "web-2", 0)
+	d.connect(victim)
+	d.in.Revoked = alpha.revoke(t, victim.entry)
+	apply()
+	eventually(t, "a revoked client is rejected or denied", func() error {
+		_, err := d.dial(victim, http.StatusOK)
+		return suite.Expect(err != nil, "it is served")
+	})
+	d.connect(first)
+	d.in.Revoked = nil
 
 	next := newSiteCA(t)
 	d.in.Bundles = append([]model.Bundle{next.bundle()}, d.in.Bundles[1:]...)
