@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -200,10 +199,9 @@ func serveResources(socket string, set resource.Set) error {
 	cache := serve.NewCache()
 	cache.ForEnvoy = true
 	cache.Set("envoy", set)
-	s := grpc.NewServer()
-	serve.NewServer(cache, serve.Config{
+	s := serve.NewServer(cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "envoy", nil }, Clock: clock.Real{}, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
-	}).Register(s)
+	}).NewGRPCServer()
 	go func() { _ = s.Serve(l) }()
 	return nil
 }

@@ -90,13 +90,12 @@ func clusterOf(set resource.Set) model.ClusterName {
 }
 
 func (e *Envoy) server() *grpc.Server {
-	server := grpc.NewServer()
-	serve.NewServer(e.cache, serve.Config{
+	server := serve.NewServer(e.cache, serve.Config{
 		ClassOf:  func(context.Context) (string, error) { return class, nil },
 		Rejected: e.Reject,
 		Clock:    clock.Real{},
 		Logger:   slog.New(slog.DiscardHandler),
-	}).Register(server)
+	}).NewGRPCServer()
 	telemetry.ServeLogs(server, func(data *logsv1.LogsData) {
 		if take := read(e, &e.logs); take != nil {
 			take(data)

@@ -28,7 +28,6 @@ import (
 	"time"
 
 	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
-	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -189,10 +188,9 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 		m.t.Fatal(err)
 	}
 	p.state.SetBootstrap(model.BootstrapVersion, false, envoytest.Release(m.t))
-	server := grpc.NewServer()
-	serve.NewServer(p.cache, serve.Config{
+	server := serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "", nil }, Events: events{m.t, c}, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
-	}).Register(server)
+	}).NewGRPCServer()
 	telemetry.ServeLogs(server, func(logs *logsv1.LogsData) { p.rejections.Take(logs, time.Time{}) })
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.KeepBypass(m.t.Context(), &Bypass{File: in("bypassed"), Signal: p.signalRules}) })

@@ -10,6 +10,7 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -62,6 +63,15 @@ func NewServer(c *Cache, cfg Config) *Server {
 // Register offers the server's service.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	discovery.RegisterAggregatedDiscoveryServiceServer(r, s)
+}
+
+// NewGRPCServer returns a gRPC server with this service for a local Envoy. It accepts all pings: by default, gRPC would
+// close the idle connection at Envoy's fourth one, every two minutes.
+func (s *Server) NewGRPCServer(options ...grpc.ServerOption) *grpc.Server {
+	anyPings := keepalive.EnforcementPolicy{MinTime: time.Nanosecond, PermitWithoutStream: true}
+	server := grpc.NewServer(append(options, grpc.KeepaliveEnforcementPolicy(anyPings))...)
+	s.Register(server)
+	return server
 }
 
 // StreamAggregatedResources refuses: only delta xDS is served.

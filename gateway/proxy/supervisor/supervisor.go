@@ -253,8 +253,7 @@ func (p *Supervisor) live(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	xdsServer := grpc.NewServer(grpc.MaxSendMsgSize(rpc.MaxGRPCMessage), grpc.MaxRecvMsgSize(rpc.MaxGRPCMessage))
-	p.xds.Register(xdsServer)
+	xdsServer := p.xds.NewGRPCServer(grpc.MaxSendMsgSize(rpc.MaxGRPCMessage), grpc.MaxRecvMsgSize(rpc.MaxGRPCMessage))
 	telemetry.ServeLogs(xdsServer, p.takeLogs)
 	telemetry.ServeTraces(xdsServer, p.takeTraces)
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
