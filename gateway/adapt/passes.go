@@ -31,6 +31,7 @@ var passes = map[string][]pass{
 	},
 	resource.ClusterType: {
 		{run: sizeWindow, when: hasWindow},
+		{run: awaitClientCertificates, since: bootstrapWithPacing},
 	},
 	resource.EndpointType: {
 		{run: forwardEndpoints, when: hasForwardedEndpoints},
@@ -54,6 +55,7 @@ var passes = map[string][]pass{
 		{run: copyChains, since: bootstrapWithLimits},
 		{run: logRejections, since: bootstrapWithLimits, tcpOnly: true},
 		{run: pace, since: bootstrapWithPacing, tcpOnly: true, alsoOwn: true},
+		{run: awaitServerCertificates, when: isOfIngress, since: bootstrapWithPacing},
 		{run: eachManager(downgradeManager), when: isOlderEnvoy},
 	},
 }

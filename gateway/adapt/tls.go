@@ -5,9 +5,33 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	http11proxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/http_11_proxy/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
+
+// awaitCertificates removes the agent's timeout of one second for the certificates that the proxy supplies. An Envoy
+// that is short of CPU exceeds it, and then serves without them. A missing certificate holds nothing up, because the
+// xDS server reports it as removed.
+func awaitCertificates(c *tlsv3.CommonTlsContext) {
+	for _, certificate := range c.GetTlsCertificateSdsSecretConfigs() {
+		if source := certificate.GetSdsConfig(); source != nil {
+			source.InitialFetchTimeout = durationpb.New(0)
+		}
+	}
+}
+
+func awaitClientCertificates(j job) { changeClientTLS(j.cluster, awaitCertificates) }
+
+func isOfIngress(j job) bool { return j.purpose == resource.ForIngress }
+
+func awaitServerCertificates(j job) {
+	change := func(c *tlsv3.DownstreamTlsContext) { awaitCertificates(c.GetCommonTlsContext()) }
+	for _, chain := range j.listener.GetFilterChains() {
+		conf.Rewrite(chain.GetTransportSocket().GetTypedConfig(), &tlsv3.DownstreamTlsContext{}, change)
+	}
+}
 
 // changeClientTLS changes all TLS contexts of a cluster.
 func changeClientTLS(c *clusterv3.Cluster, change func(*tlsv3.CommonTlsContext)) {

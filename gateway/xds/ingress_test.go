@@ -32,7 +32,6 @@ func TestIngressRoutes(t *testing.T) {
 			{matches: [{path: {value: /gone}}], backendRefs: [{name: gone, port: 80}]},
 			{matches: [{path: {type: RegularExpression, value: '/v4/advisory/[0-9a-z-]{36}/clone'}}, {path: {type: RegularExpression, value: '/a%2Fb'}}], backendRefs: [{name: next, port: 80}]}]`),
 	)
-	e.envoy.MayReject = true // It warns of the missing certificate.
 	const shop = "shop.example"
 	e.want(e.get, visit{sni: shop, host: "SHOP.example.:443"}, "200 cart")
 	e.want(e.get, visit{path: "/x?y"}, "301 https://shop.example/x?y")

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -114,6 +115,8 @@ func proxyExamples(t *testing.T) []proxyExample {
 	t.Helper()
 	named := func(name, id string, s *snapshot.Snapshot) golden { return golden{name: name, workload: id, s: s} }
 	site := siteExample(t)
+	partner := externalGoldens()[0].s
+	service(partner, payments, 443).External.Spec.TLS.ClientCertificate = "partner"
 	interception := Interception{Loopback: []netip.Addr{netip.IPv6Loopback()}, Pod: true}
 	interception.SetHosts(nil)
 	captured := interception.Resources(nil)
@@ -129,6 +132,7 @@ func proxyExamples(t *testing.T) []proxyExample {
 		{golden: named("relay", "gateway-1", example()), own: RelayResources("/relay.sock")},
 		{golden: named("unconfirmed", "egress-1", namespaceExample()), clusterIdentity: true},
 		{golden: named("zones-and-proxy", "open-1", zonedExample())},
+		{golden: named("client-certificate", "web-1", partner)},
 		{golden: named("many-domains", "gateway-1", withDomains(plainExample(), manyDomains+1))},
 	}
 	for _, g := range slices.Concat(goldens(), routedGoldens(), steeredGoldens(), externalGoldens(), askingGoldens()) {
@@ -216,4 +220,15 @@ func ingressPolicies(t *testing.T) policy.Set {
 	parsed, err := policy.ParseDocuments("test", []byte(documents))
 	suite.Must(t, err)
 	return policy.Set{}.With(parsed...)
+}
+
+func TestANewEnvoyWaitsForItsResourcesWithoutATimeout(t *testing.T) {
+	timeout := regexp.MustCompile(`"initialFetchTimeout": "[^0]`)
+	for _, e := range proxyExamples(t) {
+		set := e.adapted(t, generate(t, e.s, e.workload), model.BootstrapVersion, adapt.CurrentEnvoy)
+		delete(set, resource.RouteType) // Tables have no JSON form.
+		if timeout.Match(text(t, set, nil)) {
+			t.Errorf("%s has a timeout", e.name)
+		}
+	}
 }
