@@ -11,6 +11,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -47,14 +49,20 @@ func (m *membership) replaceKeyStep(ctx context.Context, held model.Cluster) err
 	if err != nil {
 		return err
 	}
-	switch session := m.uplink.Stats(); {
+	switch {
 	case bytes.Equal(present, held.AgentKey):
 		return m.beginNextKey(ctx)
-	case bytes.Equal(present, held.NextAgentKey) && session.Connected && m.clock.Now().Sub(session.Since) >= keySettle:
+	case bytes.Equal(present, held.NextAgentKey) && m.republished(m.uplink.Stats()):
 		// To renew with the next key says that the former one is needed no more.
 		return m.renewOnce(ctx)
 	}
 	return nil
+}
+
+// republished reports whether a session has published with the present key for keySettle. The session of the former
+// key is still connected for a moment after the change.
+func (m *membership) republished(session uplink.Stats) bool {
+	return session.Connected && m.clock.Now().Sub(clock.Later(session.Since, m.keyChanged)) >= keySettle
 }
 
 // beginNextKey has the next key certified and uses it. Before it is shown to anybody it is on the disk, and in a
@@ -82,6 +90,7 @@ func (m *membership) beginNextKey(ctx context.Context) error {
 		return err
 	}
 	m.logger.Info("the agent has another key now")
+	m.keyChanged = m.clock.Now()
 	m.uplink.Reconnect()
 	return nil
 }

@@ -45,6 +45,8 @@ type membership struct {
 	// held is this cluster as the federation holds it. keyOrdered gets a signal when that asks for another key.
 	held       atomic.Pointer[model.Cluster]
 	keyOrdered chan struct{}
+	// keyChanged is the time at which this process began to use the next key. It belongs to replaceKey.
+	keyChanged time.Time
 	// certifying is held while the agent's certificate or its key is replaced.
 	certifying sync.Mutex
 }

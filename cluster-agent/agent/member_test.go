@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/coretest"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/cluster-agent/uplink"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -46,5 +49,18 @@ func TestAMembersFolder(t *testing.T) {
 	_, err := loadMember(files, Config{Cluster: "us"})
 	if err == nil || !strings.Contains(err.Error(), `belongs to cluster "eu"`) {
 		t.Errorf("another cluster's folder: %v", err)
+	}
+}
+
+func TestTheFormerKeysSessionDoesNotRetireIt(t *testing.T) {
+	now := clock.NewFake(sitetest.Start)
+	m := &membership{environment: &environment{clock: now}, keyChanged: now.Now()}
+	if m.republished(uplink.Stats{Connected: true, Since: now.Now().Add(-time.Hour)}) {
+		t.Error("the former key is retired before anything is signed with the next one")
+	}
+	next := uplink.Stats{Connected: true, Since: now.Now()}
+	now.Advance(keySettle)
+	if !m.republished(next) {
+		t.Error("the former key is never retired")
 	}
 }
