@@ -308,10 +308,12 @@ func testClientCertificate(t *testing.T, a *abroad) {
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{a.public.server(t, "api.example.com")}, ClientAuth: tls.RequireAnyClientCert}
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	chain, key := a.public.issue(t, webID)
-	a.secrets = append(a.secrets, NewClientSecret("shop/partner", chain, key))
 	port := portOfAddress(s.Listener.Addr().String())
 	at := a.calls(t, "api", "http", "tls: {clientCertificate: partner}\n  steps: [{addresses: [\"api.example.com:"+port+"\"]}]")
+	eventually(t, "a listener without the certificate", expect(a.client, "GET", "http://"+at+"/", 503, ""))
+	chain, key := a.public.issue(t, webID)
+	a.secrets = append(a.secrets, NewClientSecret("shop/partner", chain, key))
+	a.caller.Set(a.set(t))
 	eventually(t, "a request", expect(a.client, "GET", "http://"+at+"/", 200, "host=api.example.com:"+port))
 }
 

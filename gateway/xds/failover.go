@@ -131,9 +131,9 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		unacknowledged = distantSilence
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
-	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(sp, pinged(ping))))
+	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))
 	c.PreconnectPolicy = &clusterv3.Cluster_PreconnectPolicy{PerUpstreamPreconnectRatio: wrapperspb.Double(standby)}
-	if k.exposed {
+	if k.maxStreams > 0 {
 		c.PreconnectPolicy.PerUpstreamPreconnectRatio.Value = limitedStandby
 	}
 }
@@ -149,12 +149,9 @@ func calls(h2 *corev3.Http2ProtocolOptions) *upstreamhttpv3.HttpProtocolOptions 
 func (k kinds) onlySlots(sp *snapshot.ServicePort) bool { return k.distant && clientSlots(sp) > 0 }
 
 // limited limits the streams of a connection if the port needs it.
-func (k kinds) limited(sp *snapshot.ServicePort, options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
-	switch {
-	case k.exposed && k.onlySlots(sp):
-		options.MaxConcurrentStreams = u32(slotStreamLimit)
-	case k.exposed:
-		options.MaxConcurrentStreams = u32(streamLimit)
+func (k kinds) limited(options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
+	if k.maxStreams > 0 {
+		options.MaxConcurrentStreams = u32(k.maxStreams)
 	}
 	return options
 }
@@ -175,13 +172,13 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	options.CommonHttpProtocolOptions.MaxRequestsPerConnection = u32(requestsPerConnection)
 	switch {
 	case sp.Port.Protocol != model.ProtocolHTTP:
-		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(sp, http2(conf.DownloadWindow)))
+		options.UpstreamProtocolOptions = explicitHTTP2(k.limited(http2(conf.DownloadWindow)))
 		if k.check != "" {
 			checked(c, sp.ServerName(), k.check)
 		}
 	case k.check != "":
 		options.UpstreamProtocolOptions = &upstreamhttpv3.HttpProtocolOptions_AutoConfig{AutoConfig: &upstreamhttpv3.HttpProtocolOptions_AutoHttpConfig{
-			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(sp, pinged(pingPatience)),
+			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(pinged(pingPatience)),
 		}}
 	}
 	c.TypedExtensionProtocolOptions = httpOptions(options)

@@ -201,8 +201,8 @@ func sharedBy(to ...policy.HTTPBackendRef) policy.HTTPRouteRule {
 	return policy.HTTPRouteRule{BackendRefs: to}
 }
 
-// TestRoutes shows that a real Envoy does what HTTPRoutes say.
-func TestRoutes(t *testing.T) {
+// TestRoutesInEnvoy shows that a real Envoy does what HTTPRoutes say.
+func TestRoutesInEnvoy(t *testing.T) {
 	s := startSplit(t)
 	t.Run("shares", func(t *testing.T) { testShares(t, s) })
 	t.Run("matches", func(t *testing.T) { testMatches(t, s) })

@@ -129,12 +129,14 @@ func serverNameEndsWith(suffix string) *conf.Predicate {
 }
 
 func addressRule(input proto.Message, ranges []*corev3.CidrRange, selected *conf.OnMatch) *conf.FieldRule {
-	p := conf.InputMatches("address", input, nil)
-	p.GetSinglePredicate().Matcher = &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
-		CustomMatch: &xdscorev3.TypedExtensionConfig{
-			Name:        "envoy.matching.matchers.ip",
-			TypedConfig: conf.Pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "client_address"}),
+	p := conf.PredicateOf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
+		Input: &xdscorev3.TypedExtensionConfig{Name: "address", TypedConfig: conf.Pack(input)},
+		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
+			CustomMatch: &xdscorev3.TypedExtensionConfig{
+				Name:        "envoy.matching.matchers.ip",
+				TypedConfig: conf.Pack(&ipv3.Ip{CidrRanges: ranges, StatPrefix: "client_address"}),
+			},
 		},
-	}
+	})
 	return &conf.FieldRule{Predicate: p, OnMatch: selected}
 }

@@ -31,8 +31,8 @@ type kinds struct {
 	queues bool
 	// distant is set when several other clusters have all endpoints.
 	distant bool
-	// exposed is set when requests can be lost on a path to another cluster although they could fail over.
-	exposed bool
+	// maxStreams limits the requests that one connection can lose on a path to another cluster; 0 for no limit.
+	maxStreams uint32
 }
 
 // kindsOf adds the validation contexts of a service port, and returns its kinds.

@@ -20,7 +20,7 @@ import (
 )
 
 // Real Envoys do what traffic policies say, call by call.
-func TestTrafficPolicies(t *testing.T) {
+func TestTrafficPoliciesInEnvoy(t *testing.T) {
 	s := startSteering(t)
 	t.Run("retry", func(t *testing.T) { testRetries(t, s) })
 	t.Run("timeouts", func(t *testing.T) { testTimeouts(t, s) })

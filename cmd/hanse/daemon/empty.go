@@ -21,7 +21,7 @@ func SetEmpty(cmd *cobra.Command, name string) bool {
 }
 
 // RejectEmpty returns a usage error if a flag that restricts access is empty, as an unset shell variable makes it.
-// meaning is what the empty value would grant.
+// meaning describes the access that an empty value grants.
 func RejectEmpty(cmd *cobra.Command, name, meaning string) error {
 	if !SetEmpty(cmd, name) {
 		return nil
