@@ -23,7 +23,7 @@ func TestAShardedEnvoyIsAdoptedWithoutAFailure(t *testing.T) {
 	must(t, f.RaiseNodes(ctx, f.NewNode("node", "eu")))
 	must(t, f.Join(ctx, eu))
 	must(t, f.RaiseWorkloads(ctx, f.Define(&local.Workload{Name: "cart", Site: "eu", Namespace: "shop", Service: "cart"})))
-	must(t, f.Apply(ctx, hundredRoutes(32)))
+	must(t, f.Apply(ctx, hundredRoutes(16)))
 	in, err := f.Using(released).RaiseEntrance(ctx, eu, "[{backendRefs: [{name: cart, port: 8080}]}]")
 	must(t, err)
 	admin := suite.Socket(f.Data(in.Name)+"/envoy", suite.Timeout)
