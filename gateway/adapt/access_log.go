@@ -86,10 +86,13 @@ func switchedLog(name, format string, which ...*accesslogv3.AccessLogFilter) *ac
 
 // slowOrPicked matches slow requests, and a share of all others.
 func slowOrPicked(name string) []*accesslogv3.AccessLogFilter {
-	slow := &accesslogv3.DurationFilter{Comparison: &accesslogv3.ComparisonFilter{Op: accesslogv3.ComparisonFilter_GE,
-		Value: &corev3.RuntimeUInt32{
-			DefaultValue: uint32(accesslog.DefaultSlow.Milliseconds()), RuntimeKey: conf.LogSlow + name,
-		}}}
+	millis := &corev3.RuntimeUInt32{
+		DefaultValue: uint32(accesslog.DefaultSlow.Milliseconds()),
+		RuntimeKey:   conf.LogSlow + name,
+	}
+	slow := &accesslogv3.DurationFilter{
+		Comparison: &accesslogv3.ComparisonFilter{Op: accesslogv3.ComparisonFilter_GE, Value: millis},
+	}
 	return []*accesslogv3.AccessLogFilter{
 		{FilterSpecifier: &accesslogv3.AccessLogFilter_DurationFilter{DurationFilter: slow}},
 		byRuntime(conf.LogShare+name, accesslog.DefaultPercent),

@@ -153,13 +153,10 @@ func closedSecret(name string) *resource.Resource {
 			Name: "invalid", TrustBundle: conf.InlineString(noRoot),
 		}},
 	}
-	return resource.Encode(name,
-		&tlsv3.Secret{Name: name,
-			Type: &tlsv3.Secret_ValidationContext{ValidationContext: &tlsv3.CertificateValidationContext{
-				CustomValidatorConfig: &corev3.TypedExtensionConfig{
-					Name: "envoy.tls.cert_validator.spiffe", TypedConfig: conf.Pack(validator),
-				},
-			}}})
+	config := &corev3.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: conf.Pack(validator)}
+	context := &tlsv3.CertificateValidationContext{CustomValidatorConfig: config}
+	secret := &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_ValidationContext{ValidationContext: context}}
+	return resource.Encode(name, secret)
 }
 
 // noRoot is an expired certificate whose key was discarded. Envoy rejects a validator without any certificate.

@@ -37,10 +37,12 @@ func trace(j job, f filter) {
 		CustomTags: []*tracingv3.CustomTag{{
 			Tag: accesslog.SpanTag, Type: &tracingv3.CustomTag_Value{Value: format},
 		}},
-		Provider: &tracev3.Tracing_Http{Name: "envoy.tracers.opentelemetry",
+		Provider: &tracev3.Tracing_Http{
+			Name: "envoy.tracers.opentelemetry",
 			ConfigType: &tracev3.Tracing_Http_TypedConfig{TypedConfig: conf.Pack(&tracev3.OpenTelemetryConfig{
 				GrpcService: conf.ToProxy(), ServiceName: "hanse",
-			})}},
+			})},
+		},
 	}
 	const sampled = "'traceparent' in request.headers && request.headers['traceparent'].endsWith('1')"
 	wanted := conf.SetHeader(wantedHeader, "%CEL("+sampled+" ? 'yes' : '')%")

@@ -348,8 +348,9 @@ func TestARevocationClosesConnectionsToPodAddresses(t *testing.T) {
 	s.await(map[string]exchange{"the server's listeners": {s.plain.get, web, fromPlain + " as="}})
 	first, _ := s.client.open(s.server.at(9100))
 	suite.Eventually(t, "the removal of the first connection's cluster", func() error {
-		return suite.Expect(!slices.ContainsFunc(s.client.state.snapshot().own[resource.ClusterType],
-			func(c *resource.Resource) bool { return strings.HasPrefix(c.Name, resource.FirstPrefix) }), "it is left")
+		onDemand := func(c *resource.Resource) bool { return strings.HasPrefix(c.Name, resource.FirstPrefix) }
+		clusters := s.client.state.snapshot().own[resource.ClusterType]
+		return suite.Expect(!slices.ContainsFunc(clusters, onDemand), "it is left")
 	})
 	s.settle()
 	later, _ := s.client.open(s.server.at(9100))

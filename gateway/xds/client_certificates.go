@@ -6,7 +6,8 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
-// clientSecretRef refers to a certificate that the proxy supplies. The timeout is part of released listeners, and the proxy removes it for a new Envoy.
+// clientSecretRef refers to a certificate that the proxy supplies. The timeout is part of released listeners, and the
+// proxy removes it for a new Envoy.
 func clientSecretRef(name string) *tlsv3.SdsSecretConfig {
 	ref := secretRef(resource.ClientSecret(name))
 	ref.SdsConfig.InitialFetchTimeout = seconds(1)

@@ -34,9 +34,7 @@ func (b *builder) distrusted(domains []string) []*conf.FieldRule {
 			newer := conf.InputMatches("envoy.matching.inputs.filter_state",
 				&networkinputsv3.FilterStateInput{Key: chainKey},
 				&xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: unary(lost)}})
-			reasons = append(reasons, &conf.Predicate{
-				MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: newer},
-			})
+			reasons = append(reasons, conf.Not(newer))
 		}
 		for _, w := range use(b, revokedIn{d}) {
 			reasons = append(reasons, conf.InputMatches("envoy.matching.inputs.subject", &sslinputsv3.SubjectInput{},

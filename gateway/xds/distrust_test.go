@@ -223,9 +223,8 @@ func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 	many, victim := d.admit(t, d.id, "alpha"), alpha.enrol(t, "web-2", 0)
 	d.in.Revoked = alpha.revoke(t, victim.entry)
 	revoked := d.admit(t, d.id, "alpha")
-	if !proto.Equal(webChain(few), webChain(revoked)) ||
-		find(many[resource.SecretType], resource.TrustSecret).Version != find(revoked[resource.SecretType],
-			resource.TrustSecret).Version {
+	roots := func(set resource.Set) string { return find(set[resource.SecretType], resource.TrustSecret).Version }
+	if !proto.Equal(webChain(few), webChain(revoked)) || roots(many) != roots(revoked) {
 		t.Error("the port's filter chain or validation context has changed")
 	}
 	d.expectRejected(victim, model.GatewaySNI("beta", "acme"), d.sni)

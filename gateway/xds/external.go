@@ -168,12 +168,14 @@ func resolved() *dnsv3.DnsCluster {
 		DnsFailureRefreshRate: &dnsv3.DnsCluster_RefreshRate{BaseInterval: seconds(1), MaxInterval: seconds(5)},
 		DnsMinRefreshRate:     seconds(1),
 		DnsLookupFamily:       commondnsv3.DnsLookupFamily_ALL,
-		TypedDnsResolverConfig: &corev3.TypedExtensionConfig{Name: "envoy.network.dns_resolver.cares",
+		TypedDnsResolverConfig: &corev3.TypedExtensionConfig{
+			Name: "envoy.network.dns_resolver.cares",
 			TypedConfig: conf.Pack(&caresv3.CaresDnsResolverConfig{
 				FilterUnroutableFamilies: true,
 				DnsResolverOptions:       &corev3.DnsResolverOptions{NoDefaultSearchDomain: true},
 				QueryTimeoutSeconds:      wrapperspb.UInt64(lookupTimeout), QueryTries: u32(1),
-			})},
+			}),
+		},
 	}
 }
 

@@ -99,11 +99,8 @@ func (d matchedDestination) byServerName(b *builder, ports []*snapshot.ServicePo
 		var filters []*listenerv3.Filter
 		if !d.denies(sp) && b.offer(sp, d.client) {
 			b.offerBackends(sp, d.client)
-			filters = append(filters,
-				tcpProxyFilter(
-					once(divided(sessionsTo(tcpProxyConfig(resource.OutboundStat+statName(sp.ServerName()), sp.SNI),
-						sp), sp)),
-				))
+			proxy := sessionsTo(tcpProxyConfig(resource.OutboundStat+statName(sp.ServerName()), sp.SNI), sp)
+			filters = append(filters, tcpProxyFilter(once(divided(proxy, sp))))
 		}
 		// A chain for each host, so that a change of the list closes only the connections of a removed one.
 		for _, host := range sp.External.Spec.Match.Hosts {

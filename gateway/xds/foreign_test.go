@@ -123,8 +123,8 @@ func TestAGatewaysHealthChecksTrustOnlyItsOwnDomain(t *testing.T) {
 	)
 	suite.Must(t, find(set[resource.ClusterType], s.Passthrough[0].SNI).Body.UnmarshalTo(&cluster))
 	suite.Must(t, cluster.GetTransportSocketMatches()[0].GetTransportSocket().GetTypedConfig().UnmarshalTo(&context))
-	roots := string(find(set[resource.SecretType],
-		context.GetCommonTlsContext().GetValidationContextSdsSecretConfig().GetName()).Body.GetValue())
+	secret := context.GetCommonTlsContext().GetValidationContextSdsSecretConfig().GetName()
+	roots := string(find(set[resource.SecretType], secret).Body.GetValue())
 	if !strings.Contains(roots, "alpha.acme") || strings.Contains(roots, "beta.acme") {
 		t.Errorf("the checks of a gateway in alpha trust %q", roots)
 	}

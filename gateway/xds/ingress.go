@@ -174,8 +174,8 @@ func (p ingressPort) connectionChains(b *builder, in *snapshot.Ingress, at int) 
 		}
 		sp := b.rulePort(rule, in.Gateway.BackendCertificate, p.client)
 		out = append(out, bySource(in.Access[at], byPeer(g.complete(p.terminating(b, l, host)), clients, func(trusted bool) *listenerv3.Filter {
-			proxy := divided(sessionsTo(edgeProxy(resource.OutboundStat+statName(sp.ServerName()),
-				clients.ProxyProtocol && !trusted), sp), sp)
+			stat := resource.OutboundStat + statName(sp.ServerName())
+			proxy := divided(sessionsTo(edgeProxy(stat, clients.ProxyProtocol && !trusted), sp), sp)
 			if sp.Affinity {
 				proxy.HashPolicy = []*typev3.HashPolicy{{PolicySpecifier: &typev3.HashPolicy_SourceIp_{SourceIp: &typev3.HashPolicy_SourceIp{}}}}
 			}

@@ -371,8 +371,8 @@ func TestEndpointsFollowTheirCluster(t *testing.T) {
 	if !proto.Equal(was.Body, is.Body) || was.Version == is.Version {
 		t.Error("the endpoints' version does not cover their cluster")
 	}
-	if find(before[resource.EndpointType], service(s, ledger, 5432).SNI).Version != find(after[resource.EndpointType],
-		service(s, ledger, 5432).SNI).Version {
+	other := service(s, ledger, 5432).SNI
+	if find(before[resource.EndpointType], other).Version != find(after[resource.EndpointType], other).Version {
 		t.Error("another service's endpoints are sent again")
 	}
 }

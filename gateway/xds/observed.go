@@ -169,9 +169,8 @@ func IsSwitch(key string) bool { return key == traceKey || strings.HasPrefix(key
 func (o Observed) Switches() map[string]string {
 	byName := map[string]accesslog.Setting{}
 	for sni, s := range o.Logged {
-		for _, name := range []string{
-			resource.TrafficOf(resource.OutboundStat + statName(sni)).LogSwitch(), resource.SharedLog,
-		} {
+		own := resource.TrafficOf(resource.OutboundStat + statName(sni)).LogSwitch()
+		for _, name := range []string{own, resource.SharedLog} {
 			if other, ok := byName[name]; ok {
 				byName[name] = s.Union(other)
 			} else {

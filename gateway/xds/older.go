@@ -141,14 +141,14 @@ func olderManager(m *hcmv3.HttpConnectionManager) {
 }
 
 // visitFilters unpacks the HTTP connection manager or TCP proxy of a filter chain, and packs it again with the
-// visitor's changes. tcp may be nil.
+// visitor's changes.
 func visitFilters(
 	chain *listenerv3.FilterChain, http func(*hcmv3.HttpConnectionManager), tcp func(*tcpproxyv3.TcpProxy),
 ) {
 	for _, f := range chain.GetFilters() {
 		if config := f.GetTypedConfig(); config.MessageIs((*hcmv3.HttpConnectionManager)(nil)) {
 			conf.Rewrite(config, &hcmv3.HttpConnectionManager{}, http)
-		} else if tcp != nil && config.MessageIs((*tcpproxyv3.TcpProxy)(nil)) {
+		} else if config.MessageIs((*tcpproxyv3.TcpProxy)(nil)) {
 			conf.Rewrite(config, &tcpproxyv3.TcpProxy{}, tcp)
 		}
 	}

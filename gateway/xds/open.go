@@ -138,9 +138,9 @@ func (l openListener) build(b *builder) none {
 	if l.affinity {
 		filters = append(filters, ownCaller())
 	}
-	b.add(resource.ListenerType,
-		l.bootstrap1.listener(outboundListener(resource.OpenRoutes, l.at, b.withdrawn(snapshot.AnyServers),
-			append(filters, conf.ManagerFilter(m))...)))
+	filters = append(filters, conf.ManagerFilter(m))
+	listener := outboundListener(resource.OpenRoutes, l.at, b.withdrawn(snapshot.AnyServers), filters...)
+	b.add(resource.ListenerType, l.bootstrap1.listener(listener))
 	return none{}
 }
 
@@ -212,8 +212,9 @@ func encodedHost(host *routev3.VirtualHost) []byte {
 }
 
 func unknownHost() *routev3.VirtualHost {
-	return &routev3.VirtualHost{Name: resource.UnknownHost, Domains: []string{"*"},
-		Routes: []*routev3.Route{conf.DirectResponse(conf.AnyPath(), 404,
-			"hanse: no HTTP service of this name is imported here. Set Host to SERVICE.NAMESPACE.svc."+model.ClusterSetDomain+
-				" or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n")}}
+	const text = "hanse: no HTTP service of this name is imported here. Set Host to SERVICE.NAMESPACE.svc." +
+		model.ClusterSetDomain +
+		" or SERVICE.NAMESPACE; `hanse service list` shows what there is.\n"
+	routes := []*routev3.Route{conf.DirectResponse(conf.AnyPath(), 404, text)}
+	return &routev3.VirtualHost{Name: resource.UnknownHost, Domains: []string{"*"}, Routes: routes}
 }

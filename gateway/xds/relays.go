@@ -69,7 +69,9 @@ func relayEnds(b *builder, w *snapshot.Workload, _ client) {
 	for _, c := range via {
 		for _, g := range facts.addresses[c] {
 			t.Relays = append(t.Relays, resource.RelayAddress{
-				c, address{host: g.Address, port: g.Port}.String(), model.RelaySNI(c, b.site().federation),
+				Cluster:    c,
+				Address:    address{host: g.Address, port: g.Port}.String(),
+				ServerName: model.RelaySNI(c, b.site().federation),
 			})
 		}
 	}

@@ -60,9 +60,9 @@ func (u datagramUpstream) build(b *builder) none {
 	cluster := datagramCluster(datagramPrefix+u.sni, sp.Affinity)
 	local, _ := sp.For(u.from)
 	b.add(resource.ClusterType, cluster)
-	b.add(resource.EndpointType,
-		u.bootstrap1.endpoints(assignmentResource(cluster.Name, cluster.Version,
-			mergeRemote(local.Assignment, u.tunnelEntrance), nil), cluster.Version))
+	assignment := assignmentResource(cluster.Name, cluster.Version, mergeRemote(local.Assignment, u.tunnelEntrance),
+		nil)
+	b.add(resource.EndpointType, u.bootstrap1.endpoints(assignment, cluster.Version))
 	return none{}
 }
 

@@ -42,8 +42,8 @@ func CountUnderWay(w model.Workload, stats map[string]uint64) UnderWay {
 	var out UnderWay
 	for _, p := range w.Ports {
 		if p.Protocol.IsHTTP() {
-			out.Requests += stats["http."+resource.InboundStat+statName(model.PassthroughSNI(w.Service,
-				p.Number))+".downstream_rq_active"]
+			port := statName(model.PassthroughSNI(w.Service, p.Number))
+			out.Requests += stats["http."+resource.InboundStat+port+".downstream_rq_active"]
 			continue
 		}
 		// Envoy counts a session as a request of its connection to the application.

@@ -122,9 +122,8 @@ func (u upstream) build(b *builder) bool {
 	}
 	cluster := resource.Encode(sp.SNI, withConnect(c, endpoints))
 	b.add(resource.ClusterType, cluster)
-	b.add(resource.EndpointType,
-		u.bootstrap1.endpoints(assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds)),
-			cluster.Version))
+	assignment := assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds))
+	b.add(resource.EndpointType, u.bootstrap1.endpoints(assignment, cluster.Version))
 	return true
 }
 

@@ -2,7 +2,6 @@ package conf
 
 import (
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
-	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	matchingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
@@ -79,11 +78,8 @@ func Chained(filters map[string]*anypb.Any, place string, chain []*corev3.TypedE
 // Composed returns the configuration of a route by which the composite filter runs some filters for every request.
 func Composed(chain []*corev3.TypedExtensionConfig) *matchingv3.ExtensionWithMatcherPerRoute {
 	run := &compositev3.ExecuteFilterAction{FilterChain: &compositev3.FilterChainConfiguration{TypedConfig: chain}}
-	return &matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: FirstOf(nil, &xdsmatcherv3.Matcher_OnMatch{
-		OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{
-			Action: &xdscorev3.TypedExtensionConfig{Name: "run", TypedConfig: Pack(run)},
-		},
-	})}
+	always := Action(&xdscorev3.TypedExtensionConfig{Name: "run", TypedConfig: Pack(run)})
+	return &matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: FirstOf(nil, always)}
 }
 
 // RequestScript returns a Lua filter that runs some statements for each request, and keeps its route.

@@ -79,10 +79,10 @@ func (r *Resource) Encoded() []byte {
 	// nested returns the beginning of a field that consists of head and value.
 	nested := func(field protowire.Number, head ...[]byte) []byte {
 		all := slices.Concat(head...)
-		return append(protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.BytesType),
-			uint64(len(all)+len(value))), all...)
+		tag := protowire.AppendTag(nil, field, protowire.BytesType)
+		return append(protowire.AppendVarint(tag, uint64(len(all)+len(value))), all...)
 	}
 	body := nested(bodyField, text(typeField, r.Body.GetTypeUrl()), nested(valueField))
-	return slices.Clip(slices.Concat(nested(entryField, text(versionField, r.Version), text(nameField, r.Name), body),
-		value))
+	head := nested(entryField, text(versionField, r.Version), text(nameField, r.Name), body)
+	return slices.Clip(slices.Concat(head, value))
 }
