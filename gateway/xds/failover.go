@@ -148,6 +148,17 @@ func calls(h2 *corev3.Http2ProtocolOptions) *upstreamhttpv3.HttpProtocolOptions 
 // onlySlots reports whether a port's requests go to slots in one of several other clusters.
 func (k kinds) onlySlots(sp *snapshot.ServicePort) bool { return k.distant && clientSlots(sp) > 0 }
 
+// streamsFor returns the value of maxStreams for a port.
+func (k kinds) streamsFor(sp *snapshot.ServicePort, ownDomain string) uint32 {
+	switch {
+	case k.patient || !exposed(sp, ownDomain):
+		return 0
+	case k.onlySlots(sp):
+		return slotStreamLimit
+	}
+	return streamLimit
+}
+
 // limited limits the streams of a connection if the port needs it.
 func (k kinds) limited(options *corev3.Http2ProtocolOptions) *corev3.Http2ProtocolOptions {
 	if k.maxStreams > 0 {

@@ -54,7 +54,9 @@ func TestLimitsOfAPartitionedConnection(t *testing.T) {
 	} {
 		sp := servedIn(want.clusters)
 		sp.Port.Protocol = want.protocol
-		c := serviceCluster(sp, kinds{envoys: "trust", exposed: true, distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1})
+		k := kinds{envoys: "trust", distant: remoteClusters(sp, sp.Assignments[0].Assignment, "alpha") > 1}
+		k.maxStreams = k.streamsFor(sp, "other.test")
+		c := serviceCluster(sp, k)
 		if !timesOutAfter(c, want.silence) || firstRetransmission+want.silence <= c.GetConnectTimeout().AsDuration() {
 			t.Errorf("%+v: connect timeout %v, and %v", want, c.GetConnectTimeout().AsDuration(), c.GetUpstreamBindConfig())
 		}
@@ -80,7 +82,9 @@ func timesOutAfter(c *clusterv3.Cluster, limit time.Duration) bool {
 func TestStreamsAreLimitedWhereRequestsCouldFailOver(t *testing.T) {
 	for own, want := range map[string]bool{"other.test": true, domainsOf([]string{paymentsID})[0]: false} {
 		sp := servedIn("alpha beta")
-		if got := maxStreams(t, serviceCluster(sp, kinds{envoys: "trust", exposed: exposed(sp, own)})); (got == streamLimit) != want {
+		k := kinds{envoys: "trust"}
+		k.maxStreams = k.streamsFor(sp, own)
+		if got := maxStreams(t, serviceCluster(sp, k)); (got == streamLimit) != want {
 			t.Errorf("%s: %d streams", own, got)
 		}
 		for _, circuit := range []policy.TrafficCircuit{{MaxConnections: 1}, {MaxPending: 1}} {
