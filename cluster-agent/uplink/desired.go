@@ -222,3 +222,11 @@ func (d *desired) size() (records, over int) {
 func sortRecords(records []model.Record) {
 	slices.SortFunc(records, func(a, b model.Record) int { return strings.Compare(a.Key(), b.Key()) })
 }
+
+// has reports whether a record is to be published.
+func (d *desired) has(key string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, ok := d.records[key]
+	return ok
+}

@@ -200,6 +200,9 @@ func TestUnsignableRecordHoldsUpNoOther(t *testing.T) {
 		// The node never had the bad one: it is told of no removal.
 		r.Publish(nil, []string{service("bad", 1).Key(), service("pay", 1).Key()})
 		s.expect("1.2 -pay")
+		if got := r.Problems(); len(got) != 1 || !strings.HasSuffix(got[0].Subject, "/huge") {
+			t.Errorf("the problems are %+v, want only the record that is still unpublished", got)
+		}
 	})
 }
 

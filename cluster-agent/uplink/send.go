@@ -175,6 +175,7 @@ func (s *sender) sign(records []model.Record, version model.Version) []model.Sig
 		if err == nil && len(sr.Record) > codec.MaxRecord {
 			err = fmt.Errorf("it has %d bytes, %d are allowed, and nodes would reject a batch that contains it", len(sr.Record), codec.MaxRecord)
 		}
+		s.up.noteSigned(r.Key(), err)
 		if err != nil {
 			s.up.cfg.Logger.Error("a record cannot be signed or sent; it is not published", "key", r.Key(), "error", err)
 			continue

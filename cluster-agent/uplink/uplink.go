@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -118,6 +119,8 @@ type Uplink struct {
 
 	mu    sync.Mutex
 	stats Stats
+	// unsigned has the reason for each record that could not be signed, by key.
+	unsigned map[string]error
 	// current is the session that is open; nil while there is none.
 	current *session
 }
@@ -126,7 +129,10 @@ type Uplink struct {
 func New(cfg Config) *Uplink {
 	cfg.MaxRecords = cmp.Or(cfg.MaxRecords, DefaultMaxRecords)
 	cfg.MaxRecords = min(cfg.MaxRecords, codec.MaxBatchRecords)
-	return &Uplink{cfg: cfg, want: newDesired(cfg.MaxRecords), tenure: tenure.Tenure{Instance: cfg.Instance}}
+	return &Uplink{
+		cfg: cfg, want: newDesired(cfg.MaxRecords), tenure: tenure.Tenure{Instance: cfg.Instance},
+		unsigned: map[string]error{},
+	}
 }
 
 // Publish changes the set of records that the cluster wants the federation to hold. It never blocks. Records that exceed MaxRecords, 24 MiB, or a
@@ -135,8 +141,34 @@ func (u *Uplink) Publish(upserts []model.Record, removals []string) {
 	u.want.change(upserts, removals)
 }
 
-// Problems reports the records that wait for room.
+// Problems reports the records that are not published.
 func (u *Uplink) Problems() []model.SiteProblem {
+	out := u.overflowProblems()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.unsigned, func(key string, _ error) bool { return !u.want.has(key) })
+	for key, err := range u.unsigned {
+		out = append(out, model.SiteProblem{
+			Code: model.ProblemRecordRefused, Subject: model.RecordSubject(u.cfg.Cluster, key),
+			Text: fmt.Sprintf("record %s is not published: %v", key, err),
+		})
+	}
+	return model.SortProblems(out)
+}
+
+// noteSigned records the result of signing a record.
+func (u *Uplink) noteSigned(key string, err error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if err == nil {
+		delete(u.unsigned, key)
+	} else {
+		u.unsigned[key] = err
+	}
+}
+
+// overflowProblems reports the records that wait for room.
+func (u *Uplink) overflowProblems() []model.SiteProblem {
 	_, over := u.want.size()
 	if over == 0 {
 		return nil

@@ -211,9 +211,6 @@ func fieldValue(element ast.Expr) ast.Expr {
 
 // constantText returns the value of a string literal, or of a sum of them.
 func constantText(t *testing.T, e ast.Expr) string {
-	if sum, ok := e.(*ast.BinaryExpr); ok {
-		return constantText(t, sum.X) + constantText(t, sum.Y)
-	}
 	texts := textsOf(e)
 	if len(texts) != 1 {
 		t.Fatalf("%v cannot be copied into the manual: write string literals in its place", e)

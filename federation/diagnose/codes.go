@@ -107,8 +107,8 @@ var (
 	}
 	envoyRestarting = kind{
 		code: "envoy-restarting", severity: Warning, group: Proxies,
-		remedy: "read envoy/envoy.log in the proxy's --data-dir; 'signal: killed' usually means that the memory " +
-			"limit is too low. Each exit closes all connections",
+		remedy: "read envoy/envoy.log in the proxy's --data-dir; 'killed' or exit status 137 usually means " +
+			"that the memory limit is too low. Each exit closes all connections",
 	}
 	configUndecodable = kind{
 		code: "config-undecodable", severity: Warning, group: Proxies,

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/hanse-mesh/hanse/internal/problems"
 )
 
 // peer is another node as memberlist knows it.
@@ -101,6 +103,8 @@ func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
 	}
 	d.m.cfg.Logger.Error("two federation nodes run under one name: unless the node has just moved to another address, stop one of them, or join it as a new node with another --name",
 		"node", existing.Name, "address", addressOf(existing), "other_address", addressOf(other))
+	d.m.cfg.Problems.Part("conflicts/"+existing.Name).Event(lastingConflicts,
+		"two nodes run under the name "+existing.Name+": stop one of them; this node's log has their addresses")
 	d.m.changed()
 }
 
@@ -115,6 +119,9 @@ func addressOf(n *memberlist.Node) string {
 
 // conflictEvery is the interval at which one conflict of names is logged again.
 const conflictEvery = time.Minute
+
+// lastingConflicts is the rate at which logged conflicts are a problem. A node that has only moved causes fewer.
+var lastingConflicts = problems.Threshold{Count: 4, Window: 10 * conflictEvery}
 
 // conflicts remembers the conflicts that were logged lately. It is safe for concurrent use.
 type conflicts struct {

@@ -193,4 +193,10 @@ func TestAConflictIsToldOnceAMinute(t *testing.T) {
 	if n := len(w.logged()); n != 3 || len(m.conflicts.told) != 1 {
 		t.Errorf("%d lines, %d remembered", n, len(m.conflicts.told))
 	}
+	before := m.cfg.Problems.Registry().Texts()
+	now.Advance(conflictEvery)
+	tell(2)
+	if after := m.cfg.Problems.Registry().Texts(); len(before) != 0 || len(after) != 1 {
+		t.Errorf("a brief conflict gives the problems %q, and a lasting one %q", before, after)
+	}
 }

@@ -65,8 +65,10 @@ type Config struct {
 	Kept         func(error)
 	// Changed, if it is set, is called after Pid has changed. It must not block.
 	Changed func()
-	Clock   clock.Clock
-	Logger  *slog.Logger
+	// Failed, if it is set, is called with the reason when Envoy has exited by itself, or cannot be started again.
+	Failed func(reason string)
+	Clock  clock.Clock
+	Logger *slog.Logger
 }
 
 // Process keeps one Envoy running. Run must be called once; the other methods are safe for concurrent use.
@@ -161,6 +163,7 @@ func (p *Process) supervise(ctx context.Context, in *instance) error {
 				pause.Reset()
 			}
 			p.cfg.Logger.Error("Envoy died", "pid", in.pid, "exit", in.exit(), "log", p.cfg.LogPath)
+			p.failed(in.exit())
 		}
 		if deaths++; deaths > 1 {
 			_ = clock.Sleep(ctx, p.cfg.Clock, pause.Next())
@@ -172,7 +175,14 @@ func (p *Process) supervise(ctx context.Context, in *instance) error {
 		var err error
 		if in, err = p.start(); err != nil {
 			p.cfg.Logger.Error("Envoy could not be started again", "error", err)
+			p.failed(err.Error())
 		}
+	}
+}
+
+func (p *Process) failed(reason string) {
+	if p.cfg.Failed != nil {
+		p.cfg.Failed(reason)
 	}
 }
 

@@ -84,6 +84,8 @@ func timers(t *testing.T, c *clock.Fake, n int) {
 func TestRestartAtOnceThenWithPauses(t *testing.T) {
 	cfg, fake := script(t, "echo started\nexit 1\n"), clock.NewFake(time.Unix(0, 0))
 	cfg.Clock = fake
+	var failures []string
+	cfg.Failed = func(reason string) { failures = append(failures, reason) }
 	r := run(t, cfg)
 	for _, want := range []int{2, 3, 4} {
 		timers(t, fake, 1)
@@ -101,11 +103,15 @@ func TestRestartAtOnceThenWithPauses(t *testing.T) {
 	if err := r.wait(); err != nil {
 		t.Fatal(err)
 	}
+	if len(failures) != 5 || failures[0] != "exit status 1" {
+		t.Errorf("five exits were reported as %q", failures)
+	}
 }
 
 func TestAnEnvoyThatIgnoresSIGTERMIsKilled(t *testing.T) {
 	cfg, fake := script(t, "trap '' TERM\necho up > fifo\nexec sleep 1000\n"), clock.NewFake(time.Unix(0, 0))
 	cfg.Clock = fake
+	cfg.Failed = func(reason string) { t.Errorf("a requested stop counts as a failure: %s", reason) }
 	fifo := filepath.Join(filepath.Dir(cfg.Binary), "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		t.Fatal(err)

@@ -139,9 +139,8 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 		Connect: c.Connect, Share: c.Shared.Acquire, Workload: c.cfg.Workload, Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress, Key: key, Keys: keys, Version: process.Version,
 		MetricsAddress: c.cfg.MetricsAddress, Taps: c.cfg.Taps, OnCallers: c.cfg.OnCallers, Problems: c.Topic("certificate"), Clock: c.cfg.Clock, Logger: c.cfg.Logger,
 		OnCertificate: func(chain, roots [][]byte) {
-			if err := c.publish(identity.Credentials{Chain: chain, Key: c.Client.Key(), Roots: roots}); err != nil {
-				c.cfg.Logger.Error("the agent's answer holds no usable certificate", "error", err)
-			}
+			err := c.publish(identity.Credentials{Chain: chain, Key: c.Client.Key(), Roots: roots})
+			c.Topic("certificate").ReportAs("use", "the certificate from the agent cannot be used", err)
 		},
 		OnWelcome: func(model.ClusterName, string) {
 			c.SetUnready("registration", "")

@@ -48,7 +48,8 @@ func (r *Registry) Derive(name string, find func() []model.SiteProblem) {
 	r.Source(name, model.SiteProblem{}).find.Store(&find)
 }
 
-// Refresh updates the derived sources. The caller must hold no lock of their components.
+// Refresh updates the derived sources, and ends the problems of events that have stopped.
+// The caller must hold no lock of their components.
 func (r *Registry) Refresh() {
 	for _, s := range r.all() {
 		if find := s.find.Load(); find != nil {

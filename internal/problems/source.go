@@ -28,6 +28,7 @@ type Source struct {
 	like                model.SiteProblem
 	find                atomic.Pointer[func() []model.SiteProblem]
 	successes, failures atomic.Uint64
+	events              events
 
 	mu   sync.Mutex
 	list []model.SiteProblem

@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -152,8 +153,7 @@ func (s *Site) issue(csr []byte, e enrolment) ([][]byte, error) {
 	s.mu.Unlock()
 	chain, c, err := s.cfg.Signer.Issue(csr, wanted, s.cfg.SVIDTTL)
 	if err != nil {
-		s.cfg.Logger.Error("certificate not signed", "workload", e.Workload, "error", err)
-		return nil, status.Errorf(codes.Unavailable, "the site's CA cannot sign now: %v", err)
+		return nil, s.signingError(e.Workload, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,6 +167,16 @@ func (s *Site) issue(csr []byte, e enrolment) ([][]byte, error) {
 	held.Agent = s.cfg.Address
 	s.list(held, certificate{c.Serial, c.NotAfter})
 	return chain, nil
+}
+
+// signingFailures is the rate at which the CA's failures are a problem. Proxies retry, so a lasting fault reaches it.
+var signingFailures = problems.Threshold{Count: 3, Window: 5 * time.Minute}
+
+// signingError reports that the CA has not signed a workload's certificate, and returns the error for its proxy.
+func (s *Site) signingError(workload string, err error) error {
+	s.cfg.Logger.Error("certificate not signed", "workload", workload, "error", err)
+	s.cfg.Problems.Part("signing").Event(signingFailures, "the CA repeatedly fails to sign certificates: "+err.Error())
+	return status.Errorf(codes.Unavailable, "the site's CA cannot sign now: %v", err)
 }
 
 func (s *Site) diskError(err error) error {

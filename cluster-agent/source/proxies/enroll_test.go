@@ -96,6 +96,19 @@ func TestSameKeyRepeatsWithoutSpending(t *testing.T) {
 	}
 }
 
+func TestRepeatedSigningFailuresAreAProblem(t *testing.T) {
+	s := newSite(t, t.TempDir())
+	token, m := s.mint(TokenSpec{Namespace: "shop"}), newMachine(t, "vm-1")
+	s.signer.fail = errors.New("no key")
+	for i, want := range []int{0, 0, 1} {
+		_, err := s.enroll(m, token)
+		wantStatus(t, err, codes.Unavailable, "cannot sign")
+		if got := s.cfg.Problems.Registry().Texts(); len(got) != want {
+			t.Errorf("after %d failures, the problems are %q", i+1, got)
+		}
+	}
+}
+
 func TestLostSignatureBurnsNothing(t *testing.T) {
 	s := newSite(t, t.TempDir())
 	token, m := s.mint(TokenSpec{Namespace: "shop"}), newMachine(t, "vm-1")

@@ -221,6 +221,7 @@ func (s *Site) enforce(next model.Revocations, changed bool) error {
 		return nil
 	}
 	signatures, err := s.cfg.Signer.SignCRL(next.Serials())
+	s.cfg.Problems.ReportAs("revocations", "the list of revocations is not signed", err)
 	// Without a signature the list still keeps its workloads from enrolling here.
 	next.Number, next.Signatures = max(uint64(s.nextRevocationTime(now).UnixMilli()), next.Number+1), signatures
 	s.revoked = next
@@ -326,7 +327,7 @@ func aged(list model.Revocations, now time.Time) (next model.Revocations, change
 func (s *Site) ageRevocations(now time.Time) time.Time {
 	next, changed, due := aged(s.revoked, now)
 	if changed {
-		s.cfg.Problems.ReportAs("revocations", "the list of revocations is not signed", s.enforce(next, true))
+		_ = s.enforce(next, true) // It reports its failure.
 	}
 	return due
 }

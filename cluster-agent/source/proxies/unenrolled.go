@@ -67,9 +67,7 @@ func (s *Site) noteRejected(who peer) {
 	if s.keepRevocable(e); !revoked {
 		return
 	}
-	if err := s.enforce(s.editableRevocations(), false); err != nil {
-		s.cfg.Logger.Error("the list of revocations is not signed", "error", err)
-	}
+	_ = s.enforce(s.editableRevocations(), false) // It reports its failure.
 }
 
 // unknownIdentity is the namespace and service account of a workload that is revoked by its name alone.

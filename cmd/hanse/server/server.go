@@ -137,7 +137,9 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		return err
 	}
 	p := &serverParts{opts: opts, clock: daemon.MachineClock(), logger: logger, registry: process.NewRegistry()}
-	p.problems = problems.New(p.clock, logger).Source("node", model.SiteProblem{Code: "node-trouble", Subject: "node/" + opts.name})
+	p.problems = problems.New(p.clock, logger).Source("node", model.SiteProblem{
+		Code: model.ProblemNodeTrouble, Subject: "node/" + opts.name,
+	})
 	if err := p.openTraces(); err != nil {
 		return err
 	}
@@ -276,12 +278,16 @@ func (p *serverParts) assemble() error {
 	}
 	p.group = p.own.GroupAt(covered)
 	p.openRoutes()
-	p.guard = recovery.NewGuard(recovery.GuardConfig{Name: p.node.Name, DataDir: p.opts.dataDir, Group: p.group, Dial: recovery.DialAs(p.identity, p.own.Federation), Clock: p.clock, Logger: p.logger})
+	p.guard = recovery.NewGuard(recovery.GuardConfig{
+		Name: p.node.Name, DataDir: p.opts.dataDir, Group: p.group, Dial: recovery.DialAs(p.identity, p.own.Federation),
+		Problems: p.problems.Part("split"), Clock: p.clock, Logger: p.logger,
+	})
 	p.consensus, err = consensus.Open(consensus.Config{
 		Dir: filepath.Join(p.opts.dataDir, node.RaftFolder), Mark: filepath.Join(p.opts.dataDir, node.MarkFile), HadLog: had, Name: p.node.Name, Address: p.node.RaftAddress,
 		Listener: p.routes.raft, Dial: p.dialRaft,
 		Federation: p.own.Federation, Bootstrap: p.founding.Bootstrap(p.own.Federation, p.node), BundleRule: bundle.Accept,
-		SnapshotThreshold: p.opts.snapshotEntries, SnapshotEarly: true, Committed: p.control.committed, Written: p.control.written,
+		SnapshotThreshold: p.opts.snapshotEntries, SnapshotEarly: true,
+		Committed: p.control.committed, Written: p.watchWrites(),
 		Clock: p.clock, Logger: p.logger,
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/consensus"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -21,6 +22,7 @@ type GuardConfig struct {
 	Name, DataDir string
 	Group         node.Group
 	Dial          Dial
+	Problems      *problems.Source
 	Clock         clock.Clock
 	Logger        *slog.Logger
 }
@@ -53,6 +55,9 @@ const (
 	// electionTime is enough for an election among nodes that reach each other.
 	electionTime = 3 * time.Second
 )
+
+// splits makes each contact with a wrongly recovered node a problem. The leader keeps dialing it while it runs.
+var splits = problems.Threshold{Count: 1, Window: 5 * time.Minute}
 
 // Run ends this node if the federation was recovered without it. What it holds does not count any more, and with others like it, it could seem to be the
 // federation. A majority that lived on while another node was recovered does not yield: whoever recovered that node was wrong.
@@ -88,6 +93,8 @@ func (g *Guard) Run(ctx context.Context, raft *consensus.Node) error {
 		case livedOn(raft, started, f.since, alone):
 			g.Logger.Error("the federation has split: another node was recovered while this majority lives; stop that node, and have it join again as a new one with an empty "+
 				"--data-dir; what was changed there is lost", "node", f.successor)
+			g.Problems.Event(splits, "the federation has split, because node "+f.successor+" was recovered while this "+
+				"majority was running: stop that node, and join it again with an empty --data-dir")
 			// An entry of the log tells the next start that this majority has lived on.
 			_ = raft.Barrier(ctx)
 		default:

@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -43,6 +44,16 @@ func (p *Supervisor) untilTick(interval time.Duration) time.Duration {
 // pollEnvoy makes watchEnvoy poll now. It never blocks.
 func (p *Supervisor) pollEnvoy() { run.Signal(p.fences.changed) }
 
+// envoyFailures is the rate at which Envoy's exits are a problem. The proxy restarts it, so neither systemd nor
+// Kubernetes counts them.
+var envoyFailures = problems.Threshold{Count: 3, Window: 15 * time.Minute}
+
+// envoyFailed records that Envoy has exited, or could not be started again.
+func (p *Supervisor) envoyFailed(reason string) {
+	source := p.core.Registry.Source("envoy exits", model.SiteProblem{Code: model.ProblemEnvoyRestarting})
+	source.Event(envoyFailures, "its Envoy keeps exiting, which closes all connections; last reason: "+reason)
+}
+
 // watchEnvoy polls the Envoy's state, to notice when it becomes live, dies or is replaced.
 func (p *Supervisor) watchEnvoy(ctx context.Context) error {
 	live, pid := false, 0
@@ -61,6 +72,8 @@ func (p *Supervisor) watchEnvoy(ctx context.Context) error {
 		pause := 20 * time.Millisecond
 		if live && !replacing {
 			p.catchUp(ctx)
+			// This ends the problems of past events, without a timer that would wake an idle proxy.
+			p.core.Registry.Refresh()
 			pause = p.envoyPoll()
 		}
 		select {

@@ -126,3 +126,13 @@ func TestAnEnvoyThatHangsIsToldFromABusyOne(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEnvoyThatKeepsExitingIsAProblem(t *testing.T) {
+	p := quietParts(proxy.Config{Dir: t.TempDir()}, model.Workload{})
+	for i, want := range [][]string{nil, nil, {"envoy-restarting"}} {
+		p.envoyFailed("signal: killed")
+		if got := model.CodesOfProblems(p.core.Registry.List()); !slices.Equal(got, want) {
+			t.Errorf("after %d exits: got %q, want %q", i+1, got, want)
+		}
+	}
+}

@@ -232,7 +232,7 @@ func (p *Supervisor) assemble() error {
 		Keeps: func(running []byte) bool { return bootstrap.SameNode(running, config) }, Runs: p.envoyStarts,
 		Equivalent:   func(running []byte) bool { return bootstrap.SameSettings(running, config) },
 		HandoverTime: p.cfg.HandoverTime, Kept: func(err error) { p.core.SetProblem("hot restart", err.Error()) },
-		ExtraArgs: p.role.envoyArgs, Changed: p.pollEnvoy,
+		ExtraArgs: p.role.envoyArgs, Changed: p.pollEnvoy, Failed: p.envoyFailed,
 		// Zero would be the default of the package, not what the operator asked for.
 		Concurrency: p.cfg.Concurrency, DrainTime: max(p.cfg.DrainTime, time.Millisecond), Clock: p.clock, Logger: p.logger,
 	})
