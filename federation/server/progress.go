@@ -72,11 +72,22 @@ func (s *Server) standing(node string) *hansev1.GetProgressResponse {
 func (s *Server) committedVersion(ctx context.Context, leader string) uint32 {
 	view := s.view()
 	if n, known := view.Nodes[leader]; known && leader != s.cfg.Node.Name && view.CommandVersion() < model.CommandVersion {
-		if p, err := s.progressOf(ctx, n); err == nil {
+		if p, err := s.sharedProgressOf(ctx, n); err == nil {
 			return max(view.CommandVersion(), p.GetCommandVersion())
 		}
 	}
 	return view.CommandVersion()
+}
+
+// sharedProgressOf is progressOf with one request for all concurrent callers, so that anonymous ones cannot multiply
+// the connections to a node. It asks twice, because the first response may be older than this call.
+func (s *Server) sharedProgressOf(ctx context.Context, n model.Node) (*hansev1.GetProgressResponse, error) {
+	ask := func() (any, error) { return s.progressOf(context.WithoutCancel(ctx), n) }
+	if _, err, _ := s.progressRequests.Do(n.Name, ask); err != nil {
+		return nil, err
+	}
+	response, err, _ := s.progressRequests.Do(n.Name, ask)
+	return response.(*hansev1.GetProgressResponse), err
 }
 
 // progressOf asks another node for its progress.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"golang.org/x/sync/singleflight"
 	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/codec"
@@ -151,6 +152,8 @@ type Server struct {
 	recent   recentOrigins
 	rules    rulebooks
 	lag      lag
+	// progressRequests are the shared requests in flight, by node name.
+	progressRequests singleflight.Group
 	// stopped closes when Run ends: sessions end with it.
 	stopped chan struct{}
 }
