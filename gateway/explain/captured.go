@@ -17,6 +17,30 @@ func (x *explainer) capturedPods() []model.Workload {
 	return slices.DeleteFunc(slices.Clone(x.port.Own), func(w model.Workload) bool { return !w.Captured })
 }
 
+// podOf returns a captured workload's pod, and the index of the explained port in its ports; -1 if either is unknown.
+func (x *explainer) podOf(w model.Workload) (*capture.Pod, int) {
+	name := strings.TrimPrefix(w.ID, x.q.Service.Path()+"/")
+	pod := x.in.Facts.Capture.Pods.At(model.PodWorkloadID(w.Namespace, name))
+	if pod == nil {
+		return nil, -1
+	}
+	return pod, slices.IndexFunc(pod.Ports, func(p capture.Port) bool {
+		return p.Service == x.q.Service && p.Number == x.port.Port.Number
+	})
+}
+
+// strictProblems says whether this cluster's pods reject clients without a sidecar.
+func (x *explainer) strictProblems() []string {
+	for _, w := range x.capturedPods() {
+		pod, own := x.podOf(w)
+		if own >= 0 && pod.Strict && !slices.Contains(pod.PlainPorts, pod.Ports[own].Target) {
+			return []string{model.Text("pods of %s in this cluster are in strict mode, and reject plain text: give "+
+				"their clients a sidecar, or list the port in %s", x.q.Service, capture.AnnotationPlainPorts)}
+		}
+	}
+	return nil
+}
+
 // localProblems tells why an ordinary name without endpoints does not fail over, although other clusters offer the service.
 func (x *explainer) localProblems() []string {
 	local := x.in.Facts.Capture.Services.At(x.q.Service.Path())
@@ -67,14 +91,13 @@ func asServed(ports []servicePort) []servicePort {
 // besides returns the other service ports that lead to the same port of a captured pod.
 func (x *explainer) besides(w model.Workload) (out []servicePort) {
 	known := x.in.Facts.Capture
-	pod, _ := known.Pods.Get(model.PodWorkloadID(w.Namespace, strings.TrimPrefix(w.ID, x.q.Service.Path()+"/")))
-	if pod == nil {
+	pod, own := x.podOf(w)
+	if own < 0 {
 		return nil
 	}
-	own := slices.IndexFunc(pod.Ports, func(p capture.Port) bool { return p.Service == x.q.Service && p.Number == x.port.Port.Number })
 	for i, p := range pod.Ports {
 		service := known.Services.At(p.Service.Path())
-		if own < 0 || i == own || p.Target != pod.Ports[own].Target || service == nil {
+		if i == own || p.Target != pod.Ports[own].Target || service == nil {
 			continue
 		}
 		for _, port := range service.Ports {

@@ -92,3 +92,27 @@ func TestProxyIsNamedByItsDeployment(t *testing.T) {
 		}
 	}
 }
+
+func TestStrictModeIsExplainedToClientsWithoutASidecar(t *testing.T) {
+	for _, c := range []struct {
+		strict, sidecar, want bool
+		plainPorts            []uint16
+	}{
+		{},
+		{strict: true, want: true},
+		{strict: true, sidecar: true},
+		{strict: true, plainPorts: []uint16{8080}},
+	} {
+		in, q := injected()
+		pod := in.Facts.Capture.Pods.At(model.PodWorkloadID("shop", "pay-1"))
+		pod.Strict = c.strict
+		pod.PlainPorts = c.plainPorts
+		if !c.sidecar {
+			q.Proxy = ""
+		}
+		problems := strings.Join(explained(t, in, q).Problems, "; ")
+		if strings.Contains(problems, "strict mode") != c.want {
+			t.Errorf("%+v: the problems are %q", c, problems)
+		}
+	}
+}

@@ -53,7 +53,9 @@ func (x *explainer) podProblems() []string {
 	if x.q.Proxy != "" {
 		return nil
 	}
-	return model.ProblemTexts(slices.DeleteFunc(slices.Clone(x.in.Pods), func(p model.SiteProblem) bool { return p.Code == model.ProblemPodsCutOff }))
+	cutOff := func(p model.SiteProblem) bool { return p.Code == model.ProblemPodsCutOff }
+	others := slices.DeleteFunc(slices.Clone(x.in.Pods), cutOff)
+	return append(model.ProblemTexts(others), x.strictProblems()...)
 }
 
 func egressPort(k model.ServiceKey, p model.Port) snapshot.EgressPort {
