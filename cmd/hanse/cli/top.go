@@ -162,7 +162,9 @@ func printOpaque(w io.Writer, calls rest.Calls) {
 	}
 	maps.DeleteFunc(sums, func(_ string, c model.Calls) bool { return c.Connections == 0 || c.Requests > 0 })
 	if len(sums) > 0 {
-		fmt.Fprintf(w, "opaque TCP, so failed requests are not seen: %s. For HTTP, set 'appProtocol: http', and call the Service's cluster IP\n", model.Few(slices.Sorted(maps.Keys(sums)), 5))
+		fmt.Fprintf(w, "opaque TCP, so failed requests are not seen: %s. If a port serves HTTP, declare it: "+
+			"protocol=http in a VM's --port, or 'appProtocol: http' in a Service that clients call by cluster IP\n",
+			model.Few(slices.Sorted(maps.Keys(sums)), 5))
 	}
 }
 
