@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/tcpinfo"
 )
 
 // TestSuspicionRaisesTheRate drives the schedule without Run.
@@ -319,5 +320,33 @@ func TestASlowHandshakeCountsOnceAnotherPathIsDegraded(t *testing.T) {
 	p.connected(tasks[2], usual)
 	if !at(1).own.Degraded || at(2).own.Degraded {
 		t.Errorf("the slow path is %+v, and the usual one %+v", at(1).own.Path, at(2).own.Path)
+	}
+}
+
+func TestASlowProbeConfirmsAnEarlierSlowHandshake(t *testing.T) {
+	const usual, slow = 80 * time.Millisecond, 300 * time.Millisecond
+	p := New(Config{
+		Clock: clock.NewFake(time.Unix(0, 0)), Logger: slog.New(slog.DiscardHandler),
+		Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+			near, far := net.Pipe()
+			return near, far.Close()
+		},
+		Greet: func(context.Context, net.Conn, string, model.ClusterName) (Repeat, error) { return nil, nil },
+	})
+	roundTrip := usual
+	p.info = func(net.Conn) tcpinfo.Info { return tcpinfo.Info{RoundTrip: roundTrip} }
+	p.SetTargets([]verdict.Target{
+		{Cluster: "us", Gateway: "a", Address: "192.0.2.1"},
+		{Cluster: "us", Gateway: "b", Address: "192.0.2.2"},
+	})
+	tasks, _ := p.due()
+	for _, first := range tasks {
+		p.probe(t.Context(), first)
+	}
+	roundTrip = slow
+	p.connected(tasks[1], slow)
+	p.probe(t.Context(), tasks[0])
+	if own := tasks[1].gateway.points[tasks[1].address].own; !own.Degraded {
+		t.Errorf("the path whose probe is still in flight is %+v", own.Path)
 	}
 }

@@ -44,7 +44,7 @@ func (p Path) Far(roundTrip time.Duration) bool { return p.distance > 0 && round
 // FarFrom returns the shortest round trip of a degraded path.
 func (p Path) FarFrom() time.Duration { return max(farFactor*p.distance, p.distance+farExcess) }
 
-// Degrade returns the path after trouble that was seen before the end of a probe.
+// Degrade returns the path after a loss or delay at some time.
 func (p Path) Degrade(at time.Time) Path {
 	p.Degraded, p.until = true, at.Add(Rest)
 	return p
@@ -66,7 +66,7 @@ func (p Path) step(o Outcome, at time.Time) Path {
 		p.lost |= 1
 	}
 	if p.Far(o.RoundTrip) || bits.OnesCount16(p.lost) >= lossyProbes {
-		p.until = at.Add(Rest)
+		p = p.Degrade(at)
 	}
 	p.Degraded = at.Before(p.until)
 	switch {

@@ -1,5 +1,5 @@
-// Package analyze owns the judgement of policy documents before they are applied: which names in them nothing goes by, what in them has no effect or
-// contradicts other policies, and whose calls they would end.
+// Package analyze owns the analysis of policies before they are applied: unknown names, settings that have no effect
+// or contradict other policies, and the requests that they would deny.
 //
 // It is pure. Whoever asks reads the documents and gathers what the federation has. What could not be had is not judged: without a federation, the
 // documents are judged by each other alone.

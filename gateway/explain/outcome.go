@@ -7,6 +7,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
 // fails returns the first reason why all calls fail that have somewhere to go; empty if none is known. Calls that are refused, or tried at what is known to be
@@ -72,7 +73,7 @@ func (x *explainer) upstreams() int {
 		n++
 	}
 	for _, u := range x.caller.Upstreams {
-		if x.upstreamOf(u) == x.q.Service {
+		if snapshot.ServiceOf(u, x.caller) == x.q.Service {
 			n++
 		}
 	}

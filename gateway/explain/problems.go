@@ -70,14 +70,6 @@ func (x *explainer) calls() bool {
 	return x.upstreams() > 0
 }
 
-// upstreamOf returns the service that an upstream of the caller names: without a namespace, one in the caller's own.
-func (x *explainer) upstreamOf(u model.Upstream) model.ServiceKey {
-	if u.Service.Namespace == "" {
-		u.Service.Namespace = x.caller.Namespace
-	}
-	return u.Service
-}
-
 // permissionProblems returns the reasons why nobody offers the service, or its port.
 func (x *explainer) permissionProblems() []string {
 	if x.portReason != "" {

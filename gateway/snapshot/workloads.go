@@ -50,7 +50,8 @@ func (b *builder) workloadParts() []*Workload {
 func (b *builder) workloadPart(own *model.Workload) *Workload {
 	old := b.memory.workloads[own.ID]
 	same := old != nil && sameWorkload(&old.Workload, own) && b.sameLimits(old)
-	if same && !slices.ContainsFunc(own.Upstreams, func(u model.Upstream) bool { return b.memory.redefined[serviceOf(u, own)] }) {
+	redefined := func(u model.Upstream) bool { return b.memory.redefined[ServiceOf(u, own)] }
+	if same && !slices.ContainsFunc(own.Upstreams, redefined) {
 		return old
 	}
 	w := &Workload{Workload: *own}
@@ -84,7 +85,7 @@ func (b *builder) callersOf(k model.ServiceKey) []string {
 func (b *builder) resolveCalls(w *Workload) {
 	bound := make(map[string]bool, len(w.Upstreams))
 	for _, u := range w.Upstreams {
-		u.Service = serviceOf(u, &w.Workload)
+		u.Service = ServiceOf(u, &w.Workload)
 		if bound[u.Bind] {
 			b.upstreamProblem(w, u, model.ProblemUpstreamWrong, u.Bind+" is already used by another upstream: give each upstream its own address")
 			continue
@@ -104,8 +105,8 @@ func (b *builder) resolveCalls(w *Workload) {
 	}
 }
 
-// serviceOf returns the service that an upstream names, which by default is in the workload's namespace.
-func serviceOf(u model.Upstream, w *model.Workload) model.ServiceKey {
+// ServiceOf returns the service that an upstream names, which by default is in the workload's namespace.
+func ServiceOf(u model.Upstream, w *model.Workload) model.ServiceKey {
 	return model.ServiceKey{Namespace: cmp.Or(u.Service.Namespace, w.Namespace), Name: u.Service.Name}
 }
 

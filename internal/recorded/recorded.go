@@ -1,4 +1,4 @@
-// Package recorded owns the data folders that releases have written, as test data: later builds must find in them what was there.
+// Package recorded owns the data directories that releases have written, as test data that later builds must read.
 package recorded
 
 import (

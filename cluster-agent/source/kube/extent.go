@@ -14,11 +14,16 @@ import (
 // and those pods come and go; their clients nearly always use a Service.
 const fewPods = 1000
 
+// listsAsUnmeshed reports whether a pod's addresses belong in capture.Extent.Unmeshed.
+func (x *index) listsAsUnmeshed(p pod) bool {
+	return !p.captured && !p.job && (p.named || len(x.pods.held) <= fewPods)
+}
+
 // affectsExtent reports whether the extent must be derived again when a pod comes or goes. In a large cluster that takes milliseconds, and most pods only
 // leave a range that is no longer needed, which does no harm.
 func (x *index) affectsExtent(p pod) bool {
 	e := x.mesh.cluster.Extent
-	if e == nil || len(x.pods.held) <= fewPods+1 || p.named && !p.captured && !p.job {
+	if e == nil || len(x.pods.held) <= fewPods+1 || x.listsAsUnmeshed(p) {
 		return true
 	}
 	return slices.ContainsFunc(parseIPs(strings.Fields(p.addresses)), func(ip netip.Addr) bool {
@@ -40,7 +45,7 @@ func (x *index) settleExtent(before capture.Cluster) {
 	for _, p := range x.pods.held {
 		ips := parseIPs(strings.Fields(p.addresses))
 		switch {
-		case p.captured || p.job || !p.named && len(x.pods.held) > fewPods:
+		case !x.listsAsUnmeshed(p):
 			all = append(all, ips...)
 		case p.named:
 			named = append(named, ips...)
