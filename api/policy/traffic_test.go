@@ -16,7 +16,7 @@ func trafficDocument(lines string) []byte {
 	return []byte("kind: TrafficPolicy\nname: x\nspec:\n  target: {namespaces: [shop], services: [payments]}\n  " + strings.ReplaceAll(lines, "\n", "\n  "))
 }
 
-func TestTrafficPolicies(t *testing.T) {
+func TestTrafficPolicyValidation(t *testing.T) {
 	for _, lines := range []string{
 		"timeouts: {connect: 2s, request: 1m30s, idle: 5m}", "timeouts: {}", "retry: {attempts: 0}", "retry: {when: ServerError, unsafe: true, perTry: 500ms, budget: {percent: 20, min: 3}}",
 		"circuit: {maxConnections: 10, maxRequests: 100, maxPending: 5}", "balance: {algorithm: RoundRobin, requestsPerConnection: 1}",

@@ -176,7 +176,7 @@ var scenarios = []scenario{
 	{"rollout of another version", toCart(toV1), rollout, []string{"\ncart:80 | /* -> v1:80*1.", "policy-ineffective HTTPRoute shop/r: the rollout of HTTPRoute d has no effect"}},
 }
 
-func TestRoutes(t *testing.T) {
+func TestRouteObjects(t *testing.T) {
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
 			in := cluster()
