@@ -397,6 +397,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -404,6 +406,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway

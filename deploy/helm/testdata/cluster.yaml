@@ -1221,6 +1221,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: agent
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -1228,6 +1230,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: agent
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -1358,6 +1362,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: dns
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -1365,6 +1371,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: dns
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -1498,6 +1506,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: egress
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -1505,6 +1515,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: egress
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -1653,6 +1665,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: gateway
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -1660,6 +1674,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: gateway
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway

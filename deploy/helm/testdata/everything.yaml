@@ -2656,6 +2656,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: dns
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -2663,6 +2665,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: dns
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -2798,6 +2802,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: egress
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -2805,6 +2811,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: egress
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -2955,6 +2963,8 @@ spec:
             app.kubernetes.io/component: namespace-egress
             app.kubernetes.io/name: hanse
             hanse.dev/namespace: bank
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -2963,6 +2973,8 @@ spec:
             app.kubernetes.io/component: namespace-egress
             app.kubernetes.io/name: hanse
             hanse.dev/namespace: bank
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -3113,6 +3125,8 @@ spec:
             app.kubernetes.io/component: namespace-egress
             app.kubernetes.io/name: hanse
             hanse.dev/namespace: shop
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -3121,6 +3135,8 @@ spec:
             app.kubernetes.io/component: namespace-egress
             app.kubernetes.io/name: hanse
             hanse.dev/namespace: shop
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -3271,6 +3287,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: gateway
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -3278,6 +3296,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: gateway
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -3352,7 +3372,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HANSE_POD_TEMPLATE
-          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"nodeSelector":{"kubernetes.io/os":"linux"},"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
+          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"nodeSelector":{"kubernetes.io/os":"linux"},"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
         image: registry.example.org:5000/hanse:v2
         imagePullPolicy: Always
         livenessProbe:
@@ -3421,6 +3441,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: ingress-controller
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -3428,6 +3450,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: ingress-controller
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -3576,6 +3600,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: name-server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -3583,6 +3609,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: name-server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
@@ -3761,6 +3789,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -3768,6 +3798,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway

@@ -389,6 +389,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
@@ -396,6 +398,8 @@ spec:
           matchLabels:
             app.kubernetes.io/component: server
             app.kubernetes.io/name: hanse
+        matchLabelKeys:
+        - pod-template-hash
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway

@@ -114,6 +114,8 @@ topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: {{ . }}
     whenUnsatisfiable: ScheduleAnyway
+    {{- /* If the pods that a rollout replaces counted, all new ones could end up on one node. */}}
+    matchLabelKeys: [pod-template-hash]
     labelSelector:
       matchLabels:
         {{- $selector | nindent 8 }}
