@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/internal/problems"
 )
 
 // The Secrets of a cache: two sets that are written in turn, so that a crash between two Secrets of one leaves the other whole. Part i of
@@ -79,7 +80,7 @@ func (s *Secrets) loadCache(ctx context.Context) error {
 		}
 	}
 	if newest > s.cache.generation {
-		s.cfg.Damage.SetText(
+		s.cfg.Damage.Event(problems.Threshold{Count: 1, Window: time.Hour},
 			"the newest copy in its agent's Secrets was corrupt, so the latest tokens and enrollments may be lost")
 	}
 	return nil
