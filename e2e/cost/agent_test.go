@@ -47,8 +47,7 @@ func TestIdleAgent(t *testing.T) {
 func (t trial) measureIdleAgent(proxies int, kind string) {
 	ctx, site := t.Context(), t.startOnlySite()
 	if kind == "pods" {
-		// An agent of 0.4.0 pings a connection with this header less often.
-		// rpc.Mark would read the kernel's socket table for each of thousands.
+		// This header is all that a sidecar's connection differs by. rpc.Mark would read the kernel's socket table for each of thousands.
 		ctx = metadata.AppendToOutgoingContext(ctx, "hanse-ttl-required", "true")
 	}
 	agent := t.Processes.Pid(site.AgentName())

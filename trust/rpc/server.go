@@ -31,6 +31,8 @@ type Limits struct {
 	options []grpc.ServerOption
 	// strangers are further options for callers without a certificate.
 	strangers []grpc.ServerOption
+	// pinged replaces gRPC's keepalive with a pinger.
+	pinged bool
 }
 
 var (
@@ -42,7 +44,7 @@ var (
 	}}
 	// Workloads are the limits of proxies, some of which run beside applications that nobody vouches for. A proxy has one connection with two streams,
 	// or two connections if it is older, and lists in one message the resources that it has: some 100 bytes for each. The Workload API adds a connection.
-	Workloads = Limits{message: 8 << 20, calls: 4, connections: 6, options: []grpc.ServerOption{
+	Workloads = Limits{message: 8 << 20, calls: 4, connections: 6, pinged: true, options: []grpc.ServerOption{
 		grpc.StaticStreamWindowSize(siteWindow), grpc.StaticConnWindowSize(siteWindow),
 		// TLS buffers what it reads. A second buffer would cost 32 KiB for each of thousands of connections.
 		grpc.ReadBufferSize(0),
@@ -70,6 +72,8 @@ type Server struct {
 	members, strangers *grpc.Server
 	// each is the number of connections that one member may have; 0 means any number.
 	each int
+	// pinger is nil if gRPC sends the keepalive pings.
+	pinger *pinger
 }
 
 // NewServer makes both servers. register adds the same services to each; they must authorize each call themselves.
@@ -82,6 +86,10 @@ func NewServer(config *tls.Config, known Limits, register ...func(grpc.ServiceRe
 			grpc.MaxRecvMsgSize(maxStrangerMessage), grpc.MaxConcurrentStreams(maxStrangerCalls), grpc.MaxHeaderListSize(8 << 10)}, known.strangers...)...),
 	}
 	options := append([]grpc.ServerOption{grpc.MaxRecvMsgSize(known.message), grpc.MaxConcurrentStreams(uint32(known.calls))}, known.options...)
+	if known.pinged {
+		b.pinger = &pinger{conns: map[*pingedConn]struct{}{}}
+		options = append(options, b.pinger.serverOptions()...)
+	}
 	b.members = newGRPCServer(0, options...)
 	for _, r := range register {
 		r(b.members)
@@ -105,6 +113,7 @@ func (b *Server) serve(ctx context.Context, l net.Listener) error {
 	members, strangers := newHandOver(l.Addr(), 0, b.each), newHandOver(l.Addr(), maxStrangers, maxFromOne)
 	var last issuers
 	return run.Group(ctx,
+		b.pinger.run,
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.members, members) },
 		func(ctx context.Context) error { return ServeGRPC(ctx, b.strangers, strangers) },
 		func(ctx context.Context) error {
