@@ -127,7 +127,8 @@ func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clie
 		}
 		workloads[i] = w
 	}
-	members, err := suite.Proxies{Separate: t.build == released}.Attach(ctx, t.Federation, site.Name, workloads, "--namespace", "shop", "--service", "*")
+	members, err := suite.Attach(ctx, t.Federation, site.Name, workloads, "--namespace", "shop", "--service",
+		"*")
 	t.must(err)
 	for _, m := range members {
 		clients = append(clients, xdsclient.Client{Connect: m.Share, Reconnects: true})

@@ -34,19 +34,10 @@ type Member struct {
 	refused  chan error
 }
 
-// Proxies describes how members connect to their agent.
-type Proxies struct {
-	// Separate gives each stream its own connection, as older proxies do.
-	Separate bool
-}
-
-// Attach is Proxies.Attach for proxies of this build.
-func Attach(ctx context.Context, f *local.Federation, site string, workloads []model.Workload, flags ...string) ([]*Member, error) {
-	return Proxies{}.Attach(ctx, f, site, workloads, flags...)
-}
-
 // Attach enrolls workloads in a site with one token of these flags, and keeps them registered until ctx ends.
-func (p Proxies) Attach(ctx context.Context, f *local.Federation, site string, workloads []model.Workload, flags ...string) ([]*Member, error) {
+func Attach(
+	ctx context.Context, f *local.Federation, site string, workloads []model.Workload, flags ...string,
+) ([]*Member, error) {
 	text, err := f.WorkloadToken(ctx, site, append(flags, "--uses", fmt.Sprint(len(workloads)))...)
 	if err != nil {
 		return nil, err
@@ -60,7 +51,7 @@ func (p Proxies) Attach(ctx context.Context, f *local.Federation, site string, w
 	all.SetLimit(16)
 	for i, w := range workloads {
 		all.Go(func() (err error) {
-			if members[i], err = p.newMember(t, w); err != nil {
+			if members[i], err = newMember(t, w); err != nil {
 				return err
 			}
 			return members[i].register(ctx)
@@ -69,16 +60,13 @@ func (p Proxies) Attach(ctx context.Context, f *local.Federation, site string, w
 	return members, all.Wait()
 }
 
-func (p Proxies) newMember(t token.Token, w model.Workload) (*Member, error) {
+func newMember(t token.Token, w model.Workload) (*Member, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
 	m := &Member{Workload: w, agent: t.Addresses[0], Identity: identity.NewSource(clock.Real{}), welcomed: make(chan struct{}), refused: make(chan error, 1)}
 	m.Share = (&rpc.Shared{Identity: m.Identity, Connect: m.Connect}).Acquire
-	if p.Separate {
-		m.Share = Unshared(m.Connect)
-	}
 	welcome := sync.OnceFunc(func() { close(m.welcomed) })
 	m.Client, err = enroll.New(enroll.Config{
 		ConnectPinned: func(context.Context) (*grpc.ClientConn, error) {
