@@ -112,10 +112,12 @@ func New(cfg Config, files *store.Store, known *problems.Registry) (*Cluster, er
 		events:   apply.NewEvents(client, cfg.Pod.Name, s.Clock, s.Logger),
 		lease:    &standby.Lease{Api: client.CoordinationV1().Leases(namespace), Self: cfg.Pod.Name, Problems: lease.source(known, s.Cluster), Clock: s.Clock, Logger: s.Logger},
 	}
-	damage := model.SiteProblem{Code: model.ProblemStoredFile, Subject: model.ClusterSubject(s.Cluster)}
+	damage := known.Source("secrets/damage", model.SiteProblem{
+		Code: model.ProblemStoredFile, Subject: model.ClusterSubject(s.Cluster),
+	})
 	k.secrets = standby.NewSecrets(standby.SecretsConfig{
 		API: client.CoreV1().Secrets(namespace), Store: files, Confirm: k.lease.Confirm,
-		Problems: secrets.source(known, s.Cluster), Damage: known.Source("secrets/damage", damage), Logger: s.Logger,
+		Problems: secrets.source(known, s.Cluster), Damage: damage, Logger: s.Logger,
 	})
 	k.applier = apply.New(apply.Config{Client: client, MCS: multi, Events: k.events, Clock: s.Clock, Logger: s.Logger})
 	return k, nil

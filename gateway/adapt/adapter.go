@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
@@ -47,14 +46,15 @@ var order = []string{
 }
 
 // Apply returns what Envoy gets for the agent's resources and the proxy's own, and changes neither. It decodes a
-// changed resource once, runs its passes in order, and encodes it once.
-func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []model.SiteProblem) {
+// changed resource once, runs its passes in order, and encodes it once. It also returns a problem for each resource
+// that it cannot decode.
+func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []string) {
 	r := round{Adapter: a, entries: a.load(agent, own, facts)}
 	r.forwarded = r.forward(agent)
 	r.followEndpoints()
 
 	out := resource.Set{}
-	var problems []model.SiteProblem
+	var problems []string
 	for _, typeURL := range order {
 		inputsOf := r.inputsFor(typeURL)
 		for _, e := range r.entries[typeURL] {
@@ -161,7 +161,7 @@ func (r round) adapt(e *entry, in inputs) {
 
 // undecodable returns what Envoy gets in place of a resource that cannot be decoded. Unchanged, it would lack the
 // limits that the passes add.
-func (a *Adapter) undecodable(e *entry) ([]*resource.Resource, model.SiteProblem) {
+func (a *Adapter) undecodable(e *entry) ([]*resource.Resource, string) {
 	var substitute []*resource.Resource
 	effect := "Envoy does not get this version"
 	previous := resource.Layers{a.served}.Find(e.typeURL, e.name)
@@ -171,8 +171,6 @@ func (a *Adapter) undecodable(e *entry) ([]*resource.Resource, model.SiteProblem
 	} else if previous != nil {
 		substitute = append(substitute, previous)
 	}
-	return substitute, model.SiteProblem{
-		Code: model.ProblemConfigUndecodable,
-		Text: fmt.Sprintf("the proxy cannot decode the resource %q from its agent, so %s: %v", e.name, effect, e.err),
-	}
+	const format = "the proxy cannot decode the resource %q from its agent, so %s: %v"
+	return substitute, fmt.Sprintf(format, e.name, effect, e.err)
 }

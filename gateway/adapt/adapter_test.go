@@ -97,7 +97,7 @@ func TestAnUndecodableResourceIsAProblemAndNeverServed(t *testing.T) {
 		set[c.typeURL][at] = resource.New(c.name, "damaged", &anypb.Any{TypeUrl: c.typeURL, Value: []byte{0xff}})
 		for range 2 {
 			after, problems := a.Apply(set, nil, newEnvoy)
-			if len(problems) != 1 || !strings.Contains(problems[0].Text, c.name) {
+			if len(problems) != 1 || !strings.Contains(problems[0], c.name) {
 				t.Errorf("%s: the problems are %v", c.typeURL, problems)
 			}
 			if got := lookUp(after, c.typeURL, c.name); got != want {

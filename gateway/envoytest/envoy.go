@@ -123,7 +123,7 @@ func (e *Envoy) change(edit func()) {
 	edit()
 	adapted, problems := e.adapter.Apply(e.given, nil, e.facts)
 	for _, p := range problems {
-		e.t.Error(p.Text)
+		e.t.Error(p)
 	}
 	e.adapted = adapted
 	e.cache.Set(class, adapted)

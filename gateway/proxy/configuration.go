@@ -29,7 +29,7 @@ type Configuration struct {
 
 	// Adapted are the resources to serve to Envoy, and problems name the agent's resources that are not among them.
 	Adapted  resource.Set
-	problems []model.SiteProblem
+	problems []string
 }
 
 func (c Configuration) complete() bool {

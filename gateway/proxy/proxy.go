@@ -94,8 +94,8 @@ func New(cfg Config) *Core {
 	c.loadAgents()
 	c.Registry.Changed = c.reportProblems
 	c.OnCredentials(c.setCredentials)
-	undecodable := c.Topic("resources")
-	c.OnConfiguration(func(next Configuration) { undecodable.Set(next.problems) })
+	undecodable := c.Registry.Source("resources", model.SiteProblem{Code: model.ProblemConfigUndecodable})
+	c.OnConfiguration(func(next Configuration) { undecodable.SetText(next.problems...) })
 	return c
 }
 
