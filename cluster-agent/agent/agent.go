@@ -59,7 +59,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	if cfg.Kube == nil {
-		return runOnMachine(ctx, cfg, files)
+		return withRestoreAdvice(runOnMachine(ctx, cfg, files), files)
 	}
 	known := problems.New(cfg.Clock, cfg.Logger)
 	var injector *webhook.Server

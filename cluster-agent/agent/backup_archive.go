@@ -20,7 +20,8 @@ import (
 func archive(files *store.Store, dir string, record []byte) ([]byte, error) {
 	contents, err := files.Copy(store.Replicated|store.Role, nil)
 	if err != nil {
-		return nil, fmt.Errorf("in the agent's data directory, %w: keep the last backup, and see 'hanse check'", err)
+		return nil, fmt.Errorf("in the agent's data directory, %w: keep the last backup; "+
+			"'hanse check' shows the remedy within a minute", err)
 	}
 	contents[store.BackupFile] = record
 	dir, err = filepath.Abs(dir)

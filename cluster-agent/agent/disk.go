@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -52,4 +54,16 @@ func (e *environment) damageProblems() []model.SiteProblem {
 		out = append(out, e.clusterProblem(model.ProblemStoredFile, place+err.Error()+effect))
 	}
 	return out
+}
+
+// withRestoreAdvice adds the remedy to the error of an agent whose identity is damaged.
+func withRestoreAdvice(err error, files *store.Store) error {
+	if err == nil || !files.Has(store.MemberFile) {
+		return err
+	}
+	damage := cmp.Or(files.Damage(store.Identity).Err(), files.Require(store.AgentKeyFile, store.AgentChainFile))
+	if damage == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %w: restore that from a backup", err, damage)
 }

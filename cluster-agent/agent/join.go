@@ -38,6 +38,11 @@ func (m *membership) join(ctx context.Context) (model.Membership, error) {
 		if err != nil {
 			return model.Membership{}, err
 		}
+		if text == "" && m.files.Has(store.AgentChainFile) {
+			return model.Membership{}, process.UsageError("--data-dir %s has no %s: restore it from a backup, or pass "+
+				"--token with a token from 'hanse token create cluster %s'", m.opts.DataDir, store.MemberFile,
+				m.opts.Cluster)
+		}
 		if text == "" {
 			return model.Membership{}, process.UsageError("--data-dir %s is empty: pass --token with a token from "+
 				"'hanse token create cluster %s'", m.opts.DataDir, m.opts.Cluster)

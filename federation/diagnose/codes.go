@@ -99,7 +99,7 @@ var (
 		code: "agent-files-damaged", severity: Error, group: Certificates,
 		remedy: "with a standby, run 'hanse agent promote' on its machine, which repairs the files (if it is stale, " +
 			"stop the active agent and add --force); in Kubernetes, delete the active agent's pod; otherwise stop " +
-			"the agent, restore the files from a backup, and start it",
+			"the agent, which writes the files in site/ again, restore any others from a backup, and start it",
 	}
 	storedFile = kind{
 		code: "agent-stored-file", severity: Warning, group: Feeds,

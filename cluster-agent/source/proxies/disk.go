@@ -190,6 +190,27 @@ func (s *Site) rewrite(version *uint64) {
 	run.Signal(s.unsaved)
 }
 
+// rewriteDamaged schedules a write of each damaged file. It runs when the agent stops, whose memory may be the only
+// intact copy. Until then the damage stays visible, so that operators learn of its cause.
+func (s *Site) rewriteDamaged() {
+	damage := s.cfg.Store.Damage(store.Replicated)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for f, version := range map[*file]*uint64{
+		s.files.tokens:        &s.versions.tokens,
+		s.files.enrolments:    &s.versions.enrolments,
+		s.files.unenrolled:    &s.versions.unenrolled,
+		s.files.revoked:       &s.versions.revoked,
+		s.files.registrations: &s.versions.registrations,
+		s.files.declared:      &s.versions.declared,
+		s.files.lost:          &s.versions.lost,
+	} {
+		if damage[f.name] != "" {
+			s.rewrite(version)
+		}
+	}
+}
+
 func (s *Site) loadWorkloads() error {
 	var registered, declared []model.Workload
 	if err := s.files.registrations.read(&registered); err != nil {
@@ -234,7 +255,8 @@ func checkStored(w model.Workload) error {
 
 // persist writes what changed, the less often the longer that takes, and once more when ctx ends.
 func (s *Site) persist(ctx context.Context) error {
-	defer func() { _ = s.flush() }()
+	defer s.Flush()
+	defer s.rewriteDamaged()
 	for {
 		select {
 		case <-s.unsaved:

@@ -33,3 +33,24 @@ func TestCorruptCachesAreWrittenAgain(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAStoppingSiteWritesItsDamagedFilesAgain(t *testing.T) {
+	dir := t.TempDir()
+	s := newSite(t, dir)
+	s.enrolled("payments-1")
+	s.enrolled("payments-2")
+	s.declared(nil)
+	if err := s.revokeWorkload("payments-2"); err != nil {
+		t.Fatal(err)
+	}
+	s.Flush()
+	for name := range s.cfg.Store.Manifest(store.Replicated) {
+		storetest.Plant(t, dir, name, []byte("{half"))
+	}
+	_, stop := s.run()
+	stop()
+	next := newSite(t, dir)
+	if len(next.enrolments) != 1 || len(next.entries) != 1 || len(next.tokens) != len(s.tokens) {
+		t.Errorf("after a restart: enrollments %v, workloads %v, tokens %v", next.enrolments, next.entries, next.tokens)
+	}
+}
