@@ -151,18 +151,20 @@ func (f filter) message() proto.Message {
 
 // encode sets the result, and frees the decoded form. An unchanged resource shares its memory with the source.
 func (e *entry) encode() {
+	name := e.name
 	body := e.source.Body
 	if e.decoded != nil {
 		for _, f := range e.filters {
 			f.chain.Filters[f.index].ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: conf.Pack(f.message())}
 		}
+		name = cmp.Or(e.secret.GetName(), name)
 		body = conf.Pack(e.message)
 		e.decoded = nil
 	}
 	e.result = e.source
 	// Envoy warms a changed cluster until it receives its endpoints again, so their version covers the cluster's.
 	if e.inputs.clusterVersion != "" || !bytes.Equal(body.GetValue(), e.source.Body.GetValue()) {
-		e.result = resource.Versioned(e.name, body, e.source.Version, e.inputs.clusterVersion)
+		e.result = resource.Versioned(name, body, e.source.Version, e.inputs.clusterVersion)
 	}
 }
 

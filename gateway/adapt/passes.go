@@ -28,6 +28,7 @@ type pass struct {
 var passes = map[string][]pass{
 	resource.SecretType: {
 		{run: moveRootsToFile, when: isRootsOfGateway},
+		{run: renameCertificate, when: isCertificate, since: bootstrapWithPacing, alsoOwn: true},
 	},
 	resource.ClusterType: {
 		{run: sizeWindow, when: hasWindow},

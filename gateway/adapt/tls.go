@@ -16,10 +16,28 @@ import (
 // xDS server reports it as removed.
 func awaitCertificates(c *tlsv3.CommonTlsContext) {
 	for _, certificate := range c.GetTlsCertificateSdsSecretConfigs() {
-		if source := certificate.GetSdsConfig(); source != nil {
+		source := certificate.GetSdsConfig()
+		if source != nil && resource.PurposeOf(resource.SecretType, certificate.GetName()) == resource.ForCertificate {
+			certificate.Name += awaitedSuffix
 			source.InitialFetchTimeout = durationpb.New(0)
 		}
 	}
+}
+
+// awaitedSuffix ends the names of those certificates. Envoy requests a name only once, so after a rollback or hot
+// restart, a reference with the same name and another timeout would never get its certificate.
+const awaitedSuffix = "|awaited"
+
+func isCertificate(j job) bool { return j.purpose == resource.ForCertificate }
+
+func renameCertificate(j job) { j.secret.Name += awaitedSuffix }
+
+// ServedName returns the name under which Envoy gets a resource of the last set.
+func (a *Adapter) ServedName(source *resource.Resource) string {
+	if e := a.cache[source]; e != nil && e.result != nil {
+		return e.result.Name
+	}
+	return source.Name
 }
 
 func awaitClientCertificates(j job) { changeClientTLS(j.cluster, awaitCertificates) }

@@ -69,7 +69,8 @@ func (c *Core) Certificates() []Certificate {
 	for _, name := range c.certificates.needed {
 		one := Certificate{Name: name}
 		if held := c.certificates.held[name]; held.Good != nil {
-			one.Secret, one.NotAfter = held.secret.Name, held.Good.NotAfter
+			one.Secret = c.servedName(held.secret)
+			one.NotAfter = held.Good.NotAfter
 		}
 		out = append(out, one)
 	}

@@ -179,3 +179,9 @@ func (s *State) OffersAll() bool {
 	defer s.mu.Unlock()
 	return len(s.current.problems) == 0 && len(s.adapter.Closures()) == 0
 }
+
+func (s *State) servedName(source *resource.Resource) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.adapter.ServedName(source)
+}

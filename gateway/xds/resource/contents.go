@@ -86,7 +86,7 @@ func (r Set) NamedCertificates() (out []string) {
 
 // ClientSecret returns the name of the secret for a client's or listener's certificate NAMESPACE/NAME. The agent only
 // refers to it; the proxy supplies it.
-func ClientSecret(name string) string { return "client-certificate(" + name + ")" }
+func ClientSecret(name string) string { return certificatePrefix + name + ")" }
 
 var clientSecretPattern = regexp.MustCompile(`client-certificate\(([a-z0-9-]+/[a-z0-9.-]+)\)`)
 

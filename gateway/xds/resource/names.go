@@ -11,6 +11,8 @@ const (
 	DefaultSecret = "default"
 	// TrustSecret is the validation context of all bundles. The names of those with fewer begin with TrustSecret+"|".
 	TrustSecret = "trust"
+	// certificatePrefix begins the results of ClientSecret.
+	certificatePrefix = "client-certificate("
 	// InboundListener is the listener of a workload at which other Envoys connect.
 	InboundListener = "inbound"
 	// PlainListener is the listener of a captured pod for clients without a sidecar.
@@ -77,6 +79,8 @@ const (
 	ForAllRoots
 	// ForSomeRoots are the other validation contexts of the mesh.
 	ForSomeRoots
+	// ForCertificate are the certificates of listeners and external services: see ClientSecret.
+	ForCertificate
 	// ForAuthorizer are the clusters of external authorizers.
 	ForAuthorizer
 	// ForService are the endpoints of a service port.
@@ -85,7 +89,7 @@ const (
 
 // purposes has the purposes of each type by name. A trailing "*" matches the rest of a name.
 var purposes = map[string]map[string]Purpose{
-	SecretType:   {TrustSecret: ForAllRoots, TrustSecret + "|*": ForSomeRoots},
+	SecretType:   {TrustSecret: ForAllRoots, TrustSecret + "|*": ForSomeRoots, certificatePrefix + "*": ForCertificate},
 	ClusterType:  {AuthorizerPrefix + "*": ForAuthorizer},
 	EndpointType: {"p.*": ForService}, // See model.PassthroughSNI.
 	ListenerType: {
