@@ -124,7 +124,9 @@ func (s *Site) handle(ctx context.Context, a *attachment, m *hansev1.AttachReque
 }
 
 func (s *Site) admit(who peer, a *attachment, r *hansev1.Registration) error {
-	s.locate(r)
+	if err := s.locate(r); err != nil {
+		return err
+	}
 	w, err := codec.WorkloadFromRegistration(r)
 	if err != nil {
 		return status.Errorf(codes.InvalidArgument, "registration: %v", err)

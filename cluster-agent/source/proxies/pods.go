@@ -2,6 +2,7 @@ package proxies
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -180,16 +181,21 @@ func (e enrolment) samePod(o enrolment) bool {
 	return e.Pod != nil && o.Pod != nil && e.Pod.Namespace == o.Pod.Namespace && e.Pod.Name == o.Pod.Name
 }
 
-// locate fills in where a pod runs, as far as its proxy does not say.
-func (s *Site) locate(r *hansev1.Registration) {
+// locate fills in where a pod runs, as far as its proxy does not say. Until a new agent has listed the nodes, it asks
+// the proxy to retry: a rejected one would become unready, and with it all gateways of the cluster.
+func (s *Site) locate(r *hansev1.Registration) error {
 	if s.cfg.Pods == nil || r.GetLocality().GetZone() != "" {
-		return
+		return nil
 	}
 	at, known := s.cfg.Pods.Locality(r.GetAddress())
-	if said := r.GetLocality().GetRegion(); !known || said != "" && !at.In(said) {
-		return
+	said := r.GetLocality().GetRegion()
+	if known && (said == "" || at.In(said)) {
+		r.Locality = codec.LocalityToProto(at)
 	}
-	r.Locality = codec.LocalityToProto(at)
+	if _, err := netip.ParseAddr(r.GetAddress()); err == nil && !known && said == "" {
+		return status.Error(codes.Unavailable, "the agent has not listed the cluster's nodes yet")
+	}
+	return nil
 }
 
 // maxInherited is the largest number of destinations that a new pod takes over. A pod with more is a scraper, or the like.

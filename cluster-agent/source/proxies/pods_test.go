@@ -247,7 +247,7 @@ func TestALocalityIsFilledIn(t *testing.T) {
 	w := payments()
 	w.Locality, w.Address = model.Locality{}, "10.9.9.9"
 	_, _, err := s.open(m, w)
-	wantStatus(t, err, codes.InvalidArgument, "locality.region")
+	wantStatus(t, err, codes.Unavailable, "nodes yet")
 }
 
 // TestAPodTakesItsNamesPlace enrols again with another key: the container lost its disk, or the pod was replaced by one of its name.
