@@ -163,9 +163,7 @@ func (p *Supervisor) countBefore(set resource.Set) {
 	before, now := p.clusters, p.clock.Now()
 	p.clusters = set[resource.ClusterType]
 	replaced := func(old *resource.Resource) bool {
-		at, found := slices.BinarySearchFunc(p.clusters, old.Name, func(r *resource.Resource, name string) int {
-			return strings.Compare(r.Name, name)
-		})
+		at, found := resource.Index(p.clusters, old.Name)
 		return !found || p.clusters[at].Version != old.Version
 	}
 	// Clusters may change all the time, and most changes must not wait.
