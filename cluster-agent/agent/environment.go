@@ -10,7 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/problems"
 )
 
-// environment is what all parts of an agent share.
+// environment holds the shared dependencies of the parts of an agent.
 type environment struct {
 	opts   Config
 	clock  clock.Clock
@@ -18,7 +18,7 @@ type environment struct {
 	files  *store.Store
 	// known holds all problems of the agent and its site.
 	known *problems.Registry
-	// waiting is what the agent waits for until it is assembled.
+	// waiting is the reason why a starting agent is not ready.
 	waiting atomic.Pointer[string]
 }
 

@@ -32,7 +32,7 @@ type Store struct {
 	files map[string]*file
 }
 
-// file is what the store knows of a file that should exist.
+// file is the record of an expected file.
 type file struct {
 	row Row
 	// sum is the checksum of the last intact version. It is empty if the file was already damaged at Open.

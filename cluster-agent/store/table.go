@@ -54,15 +54,15 @@ const (
 	RegistrationSuffix = ".registration"
 )
 
-// Class says what the loss of a file costs, and thus where it is copied. Classes combine into a set with |.
+// Class is the durability class of a file, which decides where it is copied. Classes combine into a set with |.
 type Class uint8
 
 const (
-	// Identity is who the agent is, and whom it trusts.
+	// Identity is the agent's membership, credentials and trust bundles.
 	Identity Class = 1 << iota
-	// Acknowledged is what operators and machines were told is stored. Nobody sends it again.
+	// Acknowledged is the confirmed writes of operators and machines. Nobody sends them again.
 	Acknowledged
-	// Cache is what the agent can start without. Damage to it fails no copy.
+	// Cache is optional state, without which the agent still starts. Damage to it fails no copy.
 	Cache
 	// Role is the agent's place in a pair. Only a backup has it, so that a restored agent knows of the other one.
 	Role

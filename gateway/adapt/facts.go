@@ -2,7 +2,7 @@ package adapt
 
 import "github.com/hanse-mesh/hanse/api/model"
 
-// Facts is what a proxy knows and its agent does not.
+// Facts are the local properties of one Envoy, which only its proxy knows.
 type Facts struct {
 	// Bootstrap is the version of the bootstrap that Envoy was started with.
 	Bootstrap uint32
