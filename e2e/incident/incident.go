@@ -1,0 +1,86 @@
+// Package incident owns the acceptance test of failover: descriptions of whole incidents, their generator, and their
+// score. The simulation and the benchmark with real Envoys play the same descriptions.
+//
+// It is pure.
+package incident
+
+import "time"
+
+const (
+	// WarmUp is the time of ordinary traffic before an incident. Its requests are not scored.
+	WarmUp = 15 * time.Second
+	// Aftermath is the time after the repair whose requests are scored.
+	Aftermath = time.Minute
+)
+
+// Sites are the clusters, each in a region of its own. Clients prefer their own, and then follow this order.
+var Sites = []string{"eu", "us", "ap"}
+
+// Incident is one service with its clients, and a fault that begins at time 0.
+type Incident struct {
+	Name      string
+	Workloads []Workload
+	Clients   []Client
+	// Lasts is the time of the repair.
+	Lasts time.Duration
+	// GRPC makes all requests unary gRPC requests, none of which is safe to repeat.
+	GRPC bool
+	// Ingress makes the clients in the first site use an ingress instead of a sidecar.
+	Ingress bool
+}
+
+// Workload is one instance of the service.
+type Workload struct {
+	// Zone is a letter; empty is "a", where the clients are.
+	Site, Zone string
+	// Latency is the time for which a request holds a slot, also if its client has left.
+	Latency time.Duration
+	// Slots is the number of requests that it serves at once; 0 for any number. Queue more wait in order of arrival,
+	// and the rest get 503.
+	Slots, Queue int
+	// Fault applies from time 0 until the repair.
+	Fault Fault
+}
+
+// Fault is a workload's behaviour during an incident. The zero value is healthy.
+type Fault struct {
+	// Errors is the share of requests that get Status at once, or 500 if that is 0.
+	Errors float64
+	Status int
+	// Hangs holds all requests until the repair. Those whose clients have left are then dropped.
+	Hangs bool
+	// Latency, if set, replaces the workload's.
+	Latency time.Duration
+	// Unready makes it fail its health check.
+	Unready bool
+}
+
+// Client sends requests at intervals that vary by 30 %, whatever has become of earlier ones.
+type Client struct {
+	Site string
+	// Rate is in requests per second. Surge is added from time 0 until the repair.
+	Rate, Surge float64
+	// Writes is the share of POST requests. The others are GET requests.
+	Writes float64
+	// Timeout applies to each try; 0 is none. Retries is the number of immediate further tries after a failure.
+	Timeout time.Duration
+	Retries int
+	// Threads, if set, limits its requests in flight. A request that finds no free thread fails.
+	Threads int
+	// Takes, if set, replaces the workload's latency.
+	Takes time.Duration
+	Kind  Kind
+}
+
+// Kind is what a client's requests need of a workload.
+type Kind int
+
+// The kinds.
+const (
+	// Ordinary requests need a slot.
+	Ordinary Kind = iota
+	// Monitor requests succeed at once, whatever the fault.
+	Monitor
+	// LongPoll requests wait without a slot.
+	LongPoll
+)
