@@ -5268,7 +5268,7 @@ type OutcomeCount struct {
 	// Inbound True if the server's Envoy counted this; absent if the client's did
 	Inbound bool `json:"inbound,omitempty"`
 
-	// Reason error-response, rejected, denied, rate-limited, invalid-request, authorizer-silent, no-route, no-healthy-upstream, not-ready, connection-refused, connection-failed, tls, reset, timeout, circuit-open, overloaded, injected or retried. Later releases may add values
+	// Reason error-response, rejected, denied, rate-limited, invalid-request, authorizer-silent, no-route, no-healthy-upstream, not-ready, connection-refused, connection-failed, tls, reset, timeout, circuit-open, overloaded, injected, diverted, shed, moved or retried. Later releases may add values
 	//
 	// Example: connection-refused
 	Reason string `json:"reason,omitempty"`
@@ -5656,8 +5656,11 @@ type RegionOrder struct {
 	// Paused With active, no cluster serves. Set by 'hanse switchover' until the former cluster has stopped serving
 	Paused bool `json:"paused,omitempty"`
 
-	// Shift Move traffic away from zones and clusters that are ready but failing or slow, and order unlisted regions by distance. Default true
+	// Shift Move traffic away from zones and clusters that are ready but failing, and from slow zones, and order unlisted regions by distance. False also stops servers from refusing requests and shedding load. Default true
 	Shift bool `json:"shift,omitempty"`
+
+	// ShiftSlow Also move requests out of a cluster that is slow but succeeds. Between the zones of a cluster, they move without this. Not valid with shift: false. Default false
+	ShiftSlow bool `json:"shiftSlow,omitempty"`
 
 	// SpillBelow Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71; in a file, 0 means the default
 	//

@@ -212,8 +212,8 @@ type NodeBuild struct {
 // is proposed only when every node can apply its version.
 const (
 	ProtocolMin    = 1
-	ProtocolMax    = 7
-	CommandVersion = 7
+	ProtocolMax    = 8
+	CommandVersion = 8
 	// BootstrapVersion is the version of the settings with which Envoys are started. A running Envoy keeps its settings, and listeners that fit them,
 	// until it is restarted: a changed listener closes its connections.
 	BootstrapVersion = 5

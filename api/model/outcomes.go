@@ -30,6 +30,13 @@ const (
 	OutcomeCircuitOpen       OutcomeReason = "circuit-open"
 	OutcomeOverloaded        OutcomeReason = "overloaded"
 	OutcomeInjected          OutcomeReason = "injected"
+	// OutcomeDiverted counts the attempts that a server's Envoy has refused before the application saw them, because
+	// the workload is failing or full. Their clients retry elsewhere, so they are not failed requests.
+	OutcomeDiverted OutcomeReason = "diverted"
+	// OutcomeShed is a request that was refused under overload and is not retried, so it has failed.
+	OutcomeShed OutcomeReason = "shed"
+	// OutcomeMoved counts the requests that a client's Envoy has retried after OutcomeDiverted. It is not a failure.
+	OutcomeMoved OutcomeReason = "moved"
 	// OutcomeRetried counts the attempts that a client's Envoy has repeated, whatever became of their requests.
 	OutcomeRetried OutcomeReason = "retried"
 	// OutcomeReceived counts all that a server's Envoy has received. Proxies report it, and their agent makes Backends of it.
@@ -43,7 +50,12 @@ func (r OutcomeReason) TurnsAway() bool {
 
 // Fails reports whether the request failed by no fault or choice of its client.
 func (r OutcomeReason) Fails() bool {
-	return !r.TurnsAway() && r != OutcomeInvalid && r != OutcomeRetried && r != OutcomeReceived && r != ""
+	switch r {
+	case "", OutcomeInvalid, OutcomeRetried, OutcomeReceived, OutcomeDiverted, OutcomeMoved:
+		return false
+	default:
+		return !r.TurnsAway()
+	}
 }
 
 // MaxOutcomeDetail is the largest length of Outcome.Detail in bytes.
@@ -56,7 +68,7 @@ type Outcome struct {
 	Inbound  bool          `json:"inbound,omitempty" doc:"True if the server's Envoy counted this; absent if the client's did"`
 	Workload string        `json:"workload,omitempty" doc:"The serving workload, for inbound outcomes. Absent for pods without a sidecar" example:"cart-1"`
 	TCP      bool          `json:"tcp,omitempty" doc:"True if the count is of TCP connections"`
-	Reason   OutcomeReason `json:"reason,omitempty" doc:"error-response, rejected, denied, rate-limited, invalid-request, authorizer-silent, no-route, no-healthy-upstream, not-ready, connection-refused, connection-failed, tls, reset, timeout, circuit-open, overloaded, injected or retried. Later releases may add values" example:"connection-refused"`
+	Reason   OutcomeReason `json:"reason,omitempty" doc:"error-response, rejected, denied, rate-limited, invalid-request, authorizer-silent, no-route, no-healthy-upstream, not-ready, connection-refused, connection-failed, tls, reset, timeout, circuit-open, overloaded, injected, diverted, shed, moved or retried. Later releases may add values" example:"connection-refused"`
 	Detail   string        `json:"detail,omitempty" doc:"The reason in words" example:"nothing listens on 127.0.0.1:8081"`
 }
 

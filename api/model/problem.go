@@ -155,6 +155,11 @@ const (
 	ProblemEnvoyRestarting ProblemCode = "envoy-restarting"
 	// ProblemConfigUndecodable: the proxy cannot decode a resource from its agent.
 	ProblemConfigUndecodable ProblemCode = "config-undecodable"
+	// ProblemRequestsRefused: the proxy refuses or sheds requests, as its application fails, hangs or is overloaded.
+	ProblemRequestsRefused ProblemCode = "requests-refused"
+	// ProblemRouteNoFailover: a route object sends the requests for an exported Service, the related one, to
+	// backends that cannot fail over.
+	ProblemRouteNoFailover ProblemCode = "route-no-failover"
 	// ProblemNodeTrouble: a node's background work fails, such as its backups.
 	ProblemNodeTrouble ProblemCode = "node-trouble"
 	// ProblemNodeDiskSlow: writes to a node's Raft log are repeatedly slow.

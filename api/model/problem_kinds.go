@@ -91,6 +91,8 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemStoredFile:          {Finding: "agent-stored-file", Severity: SeverityWarning},
 	ProblemEnvoyRestarting:     {Finding: "envoy-restarting", Severity: SeverityWarning},
 	ProblemConfigUndecodable:   {Finding: "config-undecodable", Severity: SeverityWarning},
+	ProblemRequestsRefused:     {Finding: "requests-refused", Severity: SeverityWarning},
+	ProblemRouteNoFailover:     {Finding: "route-no-failover", Severity: SeverityWarning},
 	ProblemNodeTrouble:         {Finding: "node-trouble", Severity: SeverityWarning},
 	ProblemNodeDiskSlow:        {Finding: "node-disk-slow", Severity: SeverityWarning},
 	ProblemBackupOutdated:      {"agent-backup-outdated", SeverityInfo, 0},

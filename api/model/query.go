@@ -51,6 +51,8 @@ const (
 	WriterProtocol = 7
 	// ConfirmationsProtocol is the first protocol in which one message confirms many origins.
 	ConfirmationsProtocol = 7
+	// ShiftSlowProtocol is the first one in which agents know shiftSlow in failover policies.
+	ShiftSlowProtocol = 8
 )
 
 // Protocol returns the first protocol version in which agents understand the question.

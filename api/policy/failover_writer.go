@@ -72,7 +72,8 @@ func (p FailoverPolicy) BySteps() FailoverPolicy {
 
 // empty reports whether the entry sets nothing.
 func (o RegionOrder) empty() bool {
-	return len(o.Steps)+len(o.To) == 0 && !o.Only && o.SpillBelow == 0 && o.Failback == nil && !o.needsWriterProtocol()
+	return len(o.Steps)+len(o.To) == 0 && !o.Only && o.SpillBelow == 0 && o.Failback == nil &&
+		!o.needsWriterProtocol() && !o.ShiftSlow
 }
 
 // StandbyDenial returns a policy that denies all requests to the services in the members that must not serve; false if there is no such member.

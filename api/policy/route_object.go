@@ -44,6 +44,8 @@ type RouteObject struct {
 	Granted []BackendReference
 	// Ingress is set if the route is made of a Kubernetes Ingress.
 	Ingress *IngressSettings
+	// LocalBackends keeps the requests for Service backends in this cluster, except for a backend that is the parent.
+	LocalBackends bool
 }
 
 // RouteParent is a parent of a route object.

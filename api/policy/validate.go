@@ -33,6 +33,7 @@ func (o RegionOrder) check(c *checker) {
 	}
 	o.checkSteps(c)
 	o.checkActive(c)
+	o.checkShiftSlow(c)
 }
 
 // Validate checks the rule. Clusters outside knownClusters give warnings, not errors: a rule may be written before they join. When knownClusters is

@@ -65,7 +65,7 @@ var kinds = []kind{
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
-	isolationBypassed, envoyRestarting, configUndecodable, nodeDiskSlow, storedFile,
+	isolationBypassed, envoyRestarting, configUndecodable, nodeDiskSlow, storedFile, requestsRefused, routeNoFailover,
 	gatewayMissing, gatewayUnreachable, clusterIsolated, gatewayDraining, gatewaysOut, gatewayUnpublished, pathDegraded, clusterDrained, globalName, ingressMissing,
 	nothingReady, failoverBlocked, trafficShifted, connectionsStranded, failbackPending, importersDisagree, switchoverPaused,
 	portConflict, exportRuleMissing, namespaceClosed, nobodyMayCall, nobodyImports, workloadUnexported,
@@ -109,6 +109,16 @@ var (
 		code: "envoy-restarting", severity: Warning, group: Proxies,
 		remedy: "read envoy/envoy.log in the proxy's --data-dir; 'killed' or exit status 137 usually means " +
 			"that the memory limit is too low. Each exit closes all connections",
+	}
+	requestsRefused = kind{
+		code: "requests-refused", severity: Warning, group: Proxies,
+		remedy: "the application fails, hangs or is overloaded: read its log, and fix it or add capacity. " +
+			"Requests return when it recovers; 'shift: false' in a FailoverPolicy turns the refusals off",
+	}
+	routeNoFailover = kind{
+		code: "route-no-failover", severity: Warning, group: Policies,
+		remedy: "export the route's backend Service in this cluster and in those that should take over; " +
+			"if its requests must stay in the cluster, annotate the route hanse.dev/failover=false",
 	}
 	configUndecodable = kind{
 		code: "config-undecodable", severity: Warning, group: Proxies,

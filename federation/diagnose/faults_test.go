@@ -109,6 +109,14 @@ var faults = map[string]fault{
 		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemEnvoyRestarting, Text: "text"}))),
 		severity: Warning, code: "envoy-restarting", subject: "cluster/eu",
 	},
+	"a proxy that refuses requests": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemRequestsRefused, Text: "text"}))),
+		severity: Warning, code: "requests-refused", subject: "cluster/eu",
+	},
+	"a route that ends failover": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemRouteNoFailover, Text: "text"}))),
+		severity: Warning, code: "route-no-failover", subject: "cluster/eu",
+	},
 	"an undecodable resource": {
 		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemConfigUndecodable, Text: "text"}))),
 		severity: Warning, code: "config-undecodable", subject: "cluster/eu",

@@ -32,7 +32,9 @@ type link struct {
 }
 
 func (f *federation) hello(a *agent, instance string) *hansev1.SessionHello {
-	return &hansev1.SessionHello{ProtocolMin: 1, ProtocolMax: 7, Cluster: string(a.name), Instance: instance, AgentVersion: "v1"}
+	return &hansev1.SessionHello{
+		ProtocolMin: 1, ProtocolMax: model.ProtocolMax, Cluster: string(a.name), Instance: instance, AgentVersion: "v1",
+	}
 }
 
 func (f *federation) open(t *testing.T, to string, a *agent, hello *hansev1.SessionHello) *link {

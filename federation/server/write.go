@@ -148,7 +148,7 @@ func (w *writer) follow(view *state.View, own model.Cluster) error {
 // stateMessage returns how the state has changed since the agent was told of it, or all of it.
 func (w *writer) stateMessage(view *state.View) *hansev1.SessionResponse {
 	// Changes carry policies as they are stored.
-	rewritten := func(v *state.View) bool { return w.protocol < model.WriterProtocol && v.NeedsWriterProtocol() }
+	rewritten := func(v *state.View) bool { return v.RewritesFailover(w.protocol) }
 	if w.view != nil && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
 		if change, all := view.ChangeSince(w.view.Index); all {
 			return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_StateChange{StateChange: change}}

@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
@@ -84,8 +85,32 @@ func TestOlderReleasesDoNotIgnoreAnActiveCluster(t *testing.T) {
 				}
 			}
 		}
-		if !slices.Equal(got, denied) || !s.View().NeedsWriterProtocol() {
+		if !slices.Equal(got, denied) || !s.View().RewritesFailover(model.WriterProtocol-1) {
 			t.Errorf("%s: requests are denied in %v, want %v", entry, got, denied)
+		}
+	}
+}
+
+func TestShiftSlowReachesOnlyReleasesThatKnowIt(t *testing.T) {
+	const text = `{"name":"slow","spec":{"failover":[{"from":"*","shiftSlow":true}]}}`
+	put := PutPolicy{Kind: "FailoverPolicy", Name: "slow", JSON: []byte(text)}
+	if _, err := (Entry{Command: put}).Versioned(slowShifts - 1); err == nil {
+		t.Error("shiftSlow is written before the upgrade is committed")
+	}
+	s := New(fakeRule)
+	s.view.Federation = "hanse"
+	if r := s.Apply(1, Entry{Version: slowShifts, Command: put}); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	for protocol := uint32(model.FailoverStepsProtocol); protocol <= model.ProtocolMax; protocol++ {
+		told := s.View().ProtoFor(protocol)
+		if _, err := ViewFromProto(told); err != nil {
+			t.Errorf("protocol %d: %v", protocol, err)
+		}
+		got := string(told.GetPolicies()[0].GetJson())
+		known := protocol >= model.ShiftSlowProtocol
+		if strings.Contains(got, "shiftSlow") != known || s.View().RewritesFailover(protocol) == known {
+			t.Errorf("protocol %d gets %s", protocol, got)
 		}
 	}
 }

@@ -166,9 +166,12 @@ func versionOfPolicy(c PutPolicy) uint32 {
 		return anyKind
 	}
 	if policy.Kind(c.Kind) == policy.KindFailoverPolicy {
-		if d, _ := readDocument[policy.FailoverPolicySpec](c); d.Spec.NeedsWriterProtocol() {
+		switch d, _ := readDocument[policy.FailoverPolicySpec](c); {
+		case d.Spec.ShiftsSlow():
+			return slowShifts
+		case d.Spec.NeedsWriterProtocol():
 			return singleWriters
-		} else if d.Spec.Extended() {
+		case d.Spec.Extended():
 			return failoverSteps
 		}
 	}
@@ -195,6 +198,9 @@ const unequalRollouts = 6
 
 // singleWriters is the first command version with active, paused, unready and shift in failover policies.
 const singleWriters = 7
+
+// slowShifts is the first command version with shiftSlow in failover policies.
+const slowShifts = 8
 
 func isCluster(s policy.Subject) bool { return s.Kind == policy.SubjectCluster }
 

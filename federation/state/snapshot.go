@@ -71,6 +71,9 @@ func withoutLabels(text json.RawMessage) json.RawMessage {
 // for agents that do not know them; nobody enforces other policies for them. Failover policies with steps are told by regions alone.
 func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 	old := *v
+	if protocol < model.ShiftSlowProtocol {
+		old.omitShiftSlow()
+	}
 	if protocol < model.WriterProtocol {
 		old.replaceWriters()
 	}
@@ -88,17 +91,29 @@ func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 	return old.Proto(false)
 }
 
-// NeedsWriterProtocol reports whether agents before model.WriterProtocol get other policies than the stored ones.
-func (v *View) NeedsWriterProtocol() bool {
+// RewritesFailover reports whether ProtoFor replaces shiftSlow, or the fields of model.WriterProtocol, in some policy.
+func (v *View) RewritesFailover(protocol uint32) bool {
+	if protocol >= model.ShiftSlowProtocol {
+		return false
+	}
 	for _, p := range v.Failover.All() {
-		if p.Spec.NeedsWriterProtocol() {
+		if p.Spec.ShiftsSlow() || protocol < model.WriterProtocol && p.Spec.NeedsWriterProtocol() {
 			return true
 		}
 	}
 	return false
 }
 
-// replaceWriters rewrites a copy of a view for such agents.
+// omitShiftSlow rewrites a copy of a view for agents before model.ShiftSlowProtocol.
+func (v *View) omitShiftSlow() {
+	for _, p := range v.FailoverList() {
+		if p.Spec.ShiftsSlow() {
+			v.Failover = v.Failover.With(p.Name, p.WithoutShiftSlow())
+		}
+	}
+}
+
+// replaceWriters rewrites a copy of a view for agents before model.WriterProtocol.
 func (v *View) replaceWriters() {
 	for _, p := range v.FailoverList() {
 		if !p.Spec.NeedsWriterProtocol() {

@@ -48,7 +48,9 @@ type trouble struct {
 
 // proxyCodes are the specific codes that a proxy may report. Any other becomes model.ProblemProxyTrouble, so that a
 // workload cannot raise findings about its whole site.
-var proxyCodes = []model.ProblemCode{model.ProblemEnvoyRestarting, model.ProblemConfigUndecodable}
+var proxyCodes = []model.ProblemCode{
+	model.ProblemEnvoyRestarting, model.ProblemConfigUndecodable, model.ProblemRequestsRefused,
+}
 
 func readTroubles(r *hansev1.ProxyReport) []trouble {
 	var out []trouble

@@ -154,6 +154,9 @@ func orderText(o policy.RegionOrder) string {
 	if o.Shift != nil && !*o.Shift {
 		text += ", no shift"
 	}
+	if o.ShiftSlow {
+		text += ", shift when slow"
+	}
 	return text
 }
 

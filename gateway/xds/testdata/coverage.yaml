@@ -168,7 +168,7 @@ sections:
   - {namespace: shop, services: [cart], failover: [{from: "*", active: alpha, paused: true}]}
   - {namespace: shop, services: [cart], failover: [{from: "*", active: gamma, unready: Reject}]}
   - {namespace: shop, services: [cart], failover: [{from: "*", to: [us], unready: Reject}]}
-  elsewhere: {The agent shifts the weights of every proxy: failover.shift failover.failback.hold failover.failback.manual failover.failback.over failover.failback.released}
+  elsewhere: {The agent shifts the weights of every proxy: failover.shift failover.shiftSlow failover.failback.hold failover.failback.manual failover.failback.over failover.failback.released}
 - {kind: ExportRule, examples: [&rule {from: [alpha, beta], namespaces: [shop], services: [cart], to: ["*"]}]}
 - {kind: ImportRule, examples: [{<<: *rule, from: [alpha]}]}
 - {kind: ClusterDrain, elsewhere: {The agent shifts the weights of every proxy: cluster over since until}}

@@ -1723,6 +1723,7 @@ export interface RegionOrder {
   "only"?: boolean
   "paused"?: boolean
   "shift"?: boolean
+  "shiftSlow"?: boolean
   "spillBelow"?: number
   "steps"?: Array<FailoverStep>
   "to"?: Array<string>

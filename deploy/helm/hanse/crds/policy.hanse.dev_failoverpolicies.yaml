@@ -100,8 +100,14 @@ spec:
                       type: boolean
                     shift:
                       description: Move traffic away from zones and clusters that
-                        are ready but failing or slow, and order unlisted regions
-                        by distance. Default true
+                        are ready but failing, and from slow zones, and order unlisted
+                        regions by distance. False also stops servers from refusing
+                        requests and shedding load. Default true
+                      type: boolean
+                    shiftSlow:
+                      description: 'Also move requests out of a cluster that is slow
+                        but succeeds. Between the zones of a cluster, they move without
+                        this. Not valid with shift: false. Default false'
                       type: boolean
                     spillBelow:
                       description: Percentage of ready capacity below which a zone,
