@@ -55,6 +55,8 @@ type Envoy struct {
 const class = "envoy"
 
 // Start runs an Envoy until the test ends. set has the agent's resources, and the secrets that a proxy would add.
+// It returns when the listeners accept connections, as a workload becomes ready only then. An earlier request would
+// spend a retry on this Envoy, and eject it.
 func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	t.Helper()
 	o.Facts.Bootstrap = cmp.Or(o.Facts.Bootstrap, model.BootstrapVersion)
@@ -71,6 +73,10 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	e.Set(set)
 	e.Process = Launch(t, o, e.server())
 	t.Cleanup(func() { e.checkComplaints(o) })
+	fixture.Until(t, "the listeners of "+o.Name, func() bool {
+		state, err := e.Admin.State(t.Context())
+		return err == nil && state == envoy.StateLive
+	})
 	return e
 }
 
