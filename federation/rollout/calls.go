@@ -81,6 +81,8 @@ type tally struct {
 	model.Calls
 	// rejected and retries are outcomes at the clients. notReady and failed are attempts, as the servers have counted them.
 	rejected, retries, notReady, failed uint64
+	// diverted are the attempts that the version's own Envoys have refused, and that other workloads have served.
+	diverted uint64
 	// injected and unrouted are responses of the clients' own Envoys. unserved4xx are the 4xx responses that came from no cluster.
 	injected, unrouted, unserved4xx uint64
 }
@@ -127,6 +129,8 @@ func (t *tally) add(o model.OutcomeCount) {
 		t.rejected += n
 	case o.Inbound && o.Reason == model.OutcomeNotReady:
 		t.notReady += n
+	case o.Inbound && o.Reason == model.OutcomeDiverted:
+		t.diverted += n
 	case o.Inbound && o.Reason.Fails():
 		t.failed += n
 	}
@@ -148,8 +152,10 @@ func (t *tally) counts(g policy.RolloutGuard, sharedRetries bool) Counts {
 	// Workloads that start, drain or die cause retries in any version.
 	retried := less(t.retries, t.notReady+t.FailedAttempts)
 	if sharedRetries {
-		retried = min(retried, t.failed)
+		retried = min(retried, t.failed+t.diverted)
 	}
+	// A failing canary soon refuses its requests, and then has no errors to show.
+	retried = max(retried, t.diverted)
 	// A rejected gRPC request has the HTTP status 200.
 	return Counts{Calls: requests, Failed: min(failed, requests), Rejected: max(t.ClientErrors-own4xx, t.rejected), Cancelled: t.Cancelled, Retried: retried}
 }

@@ -142,3 +142,22 @@ func TestUndoNeedsAStableVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestDivertedAttemptsCountAgainstTheirVersion(t *testing.T) {
+	p := cart(10)
+	p.Spec.Stable = &policy.BackendReference{Name: "cart", Clusters: []string{"eu"}}
+	p.Spec.Canary = policy.BackendReference{Name: "cart", Clusters: []string{"us"}}
+	stable := model.CallPair{Service: "shop/cart", CallerCluster: "eu", ServingCluster: "eu"}
+	canary := model.CallPair{Service: "shop/cart", CallerCluster: "eu", ServingCluster: "us"}
+	got := LookAt(p, Traffic{
+		Calls: []model.PairCalls{
+			{CallPair: stable, Calls: model.Calls{Requests: 90}}, {CallPair: canary, Calls: model.Calls{Requests: 10}},
+		},
+		Outcomes: []model.OutcomeCount{
+			{Outcome: model.Outcome{CallPair: canary, Reason: model.OutcomeDiverted, Inbound: true}, Count: 8},
+		},
+	}).Sum()
+	if got.Canary.Retried != 8 || got.Stable.Retried != 0 {
+		t.Errorf("got %+v, want 8 retries of the canary", got)
+	}
+}
