@@ -50,6 +50,7 @@ const (
 	// AnnotationSkipped is set on a pod that has no sidecar although its labels ask for one. Its value is the reason.
 	AnnotationSkipped = "hanse.dev/skipped"
 	// AnnotationFailover, if "false" on an exported Service, keeps its ordinary name in its own cluster.
+	// On a route object or an Ingress, it keeps the Service backends there.
 	AnnotationFailover = "hanse.dev/failover"
 	// AnnotationDetect, if "true", turns on protocol detection. That of a Service overrides that of its namespace.
 	AnnotationDetect = "hanse.dev/detect-protocols"

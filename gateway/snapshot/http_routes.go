@@ -54,6 +54,7 @@ type audience struct{ sni, consumer string }
 func (b *builder) routeCalls(callable func(model.ServiceKey) []*ServicePort) routingTable {
 	objects := b.in.objectInputs()
 	r := router{cluster: b.in.Cluster, callable: callable, services: objects.services, sidecars: objects.sidecars, rules: map[audience][]rankedRule{}}
+	r.limits = failoverLimits(b.in.Failover)
 	out, coverage := routingTable{rules: map[string]*ServicePort{}}, policy.NewCoverage(b.memory.set)
 	for _, o := range b.in.Routes.All() {
 		out.statuses = append(out.statuses, r.object(o, coverage))
@@ -130,6 +131,8 @@ type router struct {
 	sidecars bool
 	rules    map[audience][]rankedRule
 	problems []model.SiteProblem
+	// limits is the result of failoverLimits.
+	limits []policy.FailoverPolicy
 	// splits are the rules of rollouts, by the SNI of their service.
 	splits map[string]rankedRule
 	// atIngress is set while routes attach to gateways.
@@ -210,22 +213,30 @@ func (r *router) share(b policy.HTTPBackendRef, parent *ServicePort) Backend {
 // rule adds a rule for the calls to a port, once for each of its matches.
 func (r *router) rule(at int, rule policy.HTTPRouteRule, sp *ServicePort) {
 	to := audience{sni: sp.SNI}
+	one := r.resolve(at, rule, sp)
 	if r.attachment != nil {
 		to.consumer = r.attachment.parent.Consumer
+		r.checkFailover(one, sp)
 	}
-	r.rules[to] = append(r.rules[to], r.ranked(r.resolve(at, rule, sp), sp)...)
+	r.rules[to] = append(r.rules[to], r.ranked(one, sp)...)
 }
 
 // resolve returns a rule with its backends.
 func (r *router) resolve(at int, rule policy.HTTPRouteRule, sp *ServicePort) CallRule {
 	one := CallRule{Kind: r.kind, Route: r.name, Number: uint32(at + 1), Rule: rule}
 	for _, b := range rule.BackendRefs {
-		one.Backends = append(one.Backends, r.share(b, sp))
+		to := r.share(b, sp)
+		if isFlaggerCanary(b, rule) {
+			to = r.keptLocal(to, sp)
+		}
+		one.Backends = append(one.Backends, to)
 	}
 	r.renamed(rule, sp, one.Backends)
 	for _, f := range rule.Filters {
 		if f.RequestMirror != nil {
-			one.Mirrors = append(one.Mirrors, r.backend(f.RequestMirror.BackendRef, sp, "no requests are mirrored"))
+			// No client waits for a copy, so its failover would only load another cluster.
+			to := r.backend(f.RequestMirror.BackendRef, sp, "no requests are mirrored")
+			one.Mirrors = append(one.Mirrors, r.keptLocal(to, sp))
 		}
 	}
 	return one
@@ -311,7 +322,10 @@ func Rules(in Inputs, service model.ServiceKey, port model.Port, local bool, nam
 		var out []*ServicePort
 		s := b.settle(k, &d.next)
 		for _, c := range s.claims {
-			out = append(out, &ServicePort{Service: k, Port: c.port, SNI: c.sni(k), Local: c.local, Vacant: c.vacant, External: s.external})
+			out = append(out, &ServicePort{
+				Service: k, Port: c.port, SNI: c.sni(k), Local: c.local, Vacant: c.vacant, External: s.external,
+				remote: c.local && s.raw.local.Failover && len(s.imports) > 0,
+			})
 		}
 		return out
 	})

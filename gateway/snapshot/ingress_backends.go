@@ -22,9 +22,17 @@ func (r *router) ingressRule(at int, rule policy.HTTPRouteRule, gateway model.Se
 			if s := one.Ingress; s != nil && s.TLS && list[i].TLS == nil {
 				list[i].TLS = &policy.BackendTLS{Unverified: true}
 			}
+			r.keepTLSLocal(&list[i], parent)
 		}
 	}
 	return r.ranked(one, parent)
+}
+
+// keepTLSLocal confines a backend with the application's own TLS to this cluster, because others require mTLS.
+func (r *router) keepTLSLocal(to *Backend, parent *ServicePort) {
+	if to.TLS != nil {
+		*to = r.keptLocal(*to, parent)
+	}
 }
 
 // resolveAtIngress is resolve, with the named ports and the login proxy of a Kubernetes Ingress.
@@ -42,6 +50,7 @@ func (r *router) resolveAtIngress(at int, rule policy.HTTPRouteRule, parent *Ser
 		a.portName, r.kind = s.Login.PortName, policy.KindHTTPRoute
 		one.Login = r.backend(s.Login.Backend, parent, "no client can log in")
 		r.adapt(&one.Login)
+		r.keepTLSLocal(&one.Login, parent)
 		r.kind = kind
 	}
 	return one

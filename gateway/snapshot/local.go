@@ -131,6 +131,7 @@ func (b *builder) localPort(s *service, c *claim) *ServicePort {
 	return &ServicePort{
 		Service: s.key, Port: c.port, SNI: c.sni(s.key), Local: true, NoPods: len(c.own) == 0, Identities: b.identities(s.own, imports),
 		Terminators: b.withOwnGateways(terminators(imports), c), Plain: c.plain, Affinity: s.raw.local.Affinity, Traffic: c.traffic,
+		remote: len(imports) > 0,
 	}
 }
 

@@ -20,6 +20,8 @@ type routing struct {
 	objects objectInputs
 	// proxies is the result of ingressProxies.
 	proxies map[model.ServiceKey]uint64
+	// limits is the result of failoverLimits.
+	limits []policy.FailoverPolicy
 	routingTable
 	// ports are the service ports with rules, by SNI, and the ones without them from which they were made.
 	ports map[string][2]*ServicePort
@@ -75,6 +77,10 @@ func (b *builder) withRules(ports []*ServicePort) []*ServicePort {
 		return ports
 	}
 	former, objects, proxies := b.in.enforced().Former, b.in.objectInputs(), b.in.ingressProxies()
+	if limits := failoverLimits(b.in.Failover); !reflect.DeepEqual(limits, m.limits) {
+		m.limits = limits
+		b.memory.reshaped = true
+	}
 	if b.memory.reshaped || !slices.Equal(m.former, former) || m.objects != objects || !maps.EqualFunc(m.proxies, proxies, func(_, _ uint64) bool { return true }) {
 		before := m.ports
 		m.routingTable = b.routeCalls(b.callable)
@@ -130,7 +136,8 @@ func (m *Memory) reshape(d *derived, is *serviceParts) {
 		after = is.ports
 	}
 	if !slices.EqualFunc(before, after, func(x, y *ServicePort) bool {
-		return x.Port == y.Port && x.Local == y.Local && x.Vacant == y.Vacant && (x.External == nil) == (y.External == nil)
+		return x.Port == y.Port && x.Local == y.Local && x.Vacant == y.Vacant && x.remote == y.remote &&
+			(x.External == nil) == (y.External == nil)
 	}) {
 		m.reshaped = true
 		m.redefine(d.key)

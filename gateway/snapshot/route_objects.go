@@ -174,17 +174,14 @@ func (r *router) absent(kind string) string {
 // objectBackend is backend for a route object.
 func (r *router) objectBackend(ref policy.BackendReference, parent *ServicePort, otherwise string) Backend {
 	sp, reason, text := r.objectPort(ref, parent.Port.Number)
-	switch {
-	case sp == nil:
+	if sp == nil {
 		s := r.attachment.status
 		s.Unresolved, s.Reason = cmp.Or(s.Unresolved, text), cmp.Or(s.Reason, reason)
 		r.problem(ref.Service(), "%s, so %s", text, otherwise)
 		return Backend{}
-	case parent.Local && sp.Service == parent.Service:
-		// Requests go where they would go without the route, so they keep their failover.
-	case sp.Local && r.services.At(sp.Service.Path()).Failover:
-		// The ordinary name would fail over, but a Service backend means this cluster's endpoints.
-		return Backend{SNI: sp.SNI, Clusters: []string{string(r.cluster)}}
+	}
+	if r.optsOut(parent) || r.escapedLimit(parent, sp) != "" {
+		return r.keptLocal(Backend{SNI: sp.SNI}, parent)
 	}
 	return Backend{SNI: sp.SNI}
 }

@@ -187,6 +187,8 @@ type ServicePort struct {
 	Vacant bool
 	// NoPods is set for a local port without any pod.
 	NoPods bool
+	// remote is set for a local port that fails over, if another cluster exports its service.
+	remote bool
 	// Routed is set when callers get the routes to the port as a resource of their own, because it has rules or had some.
 	Routed bool
 	// Consumers replace Rules for the clients in the namespaces that have consumer routes for the port, or had some: see From.

@@ -149,8 +149,11 @@ var rules = []rule{
 	}},
 	{path: "cluster-agent/mcs", pure: true, ours: []string{"api/model"}},
 	{path: "cluster-agent/mcs/apply", ours: []string{"api/model", "cluster-agent/mcs", "internal/..."}},
-	{path: "cluster-agent/kube/ingressv1", pure: true, ours: []string{"api/model", "api/policy"}},
-	{path: "cluster-agent/kube/gatewayapi", ours: []string{"api/model", "api/policy", "cluster-agent/kube/ingressv1", "gateway/snapshot", "internal/..."}},
+	{path: "cluster-agent/kube/ingressv1", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture"}},
+	{path: "cluster-agent/kube/gatewayapi", ours: []string{
+		"api/model", "api/policy", "cluster-agent/kube/ingressv1", "gateway/capture", "gateway/snapshot",
+		"internal/...",
+	}},
 	{path: "cluster-agent/ingress", ours: []string{"api/model", "api/policy", "cluster-agent/kube/gatewayapi", "gateway/capture", "gateway/keypair", "internal/..."}},
 	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/kube/gatewayapi", "cluster-agent/kube/inject", "cluster-agent/kube/netpol", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/...", "internal/immutable"}},

@@ -51,6 +51,7 @@ func (s State) Collect(before *policy.RouteObjects, grants []Grant) *policy.Rout
 // sameRoute compares rules by identity, which Route.Succeeds preserves.
 func sameRoute(a, b *policy.RouteObject) bool {
 	return compareRoutes(a, b) == 0 && a.Generation == b.Generation && a.Created.Equal(b.Created) && immutable.Same(a.Rules, b.Rules) &&
+		a.LocalBackends == b.LocalBackends &&
 		slices.Equal(a.Hostnames, b.Hostnames) && slices.Equal(a.Parents, b.Parents) && reflect.DeepEqual(a.Granted, b.Granted)
 }
 

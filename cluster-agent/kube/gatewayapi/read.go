@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
 // Route is a route object with a parent that may be Hanse's, or with a status entry from when it had one.
@@ -40,6 +42,7 @@ func (k Kind) ReadRoute(u *unstructured.Unstructured, gateways bool) (*Route, bo
 	if len(r.parents) == 0 {
 		return r, len(r.status.own) > 0
 	}
+	r.Object.LocalBackends = strings.EqualFold(u.GetAnnotations()[capture.AnnotationFailover], "false")
 	r.Object.Hostnames = recode[[]string](items(u, "spec", "hostnames"))
 	for _, rule := range recode[[]any](items(u, "spec", "rules")) {
 		r.Object.AddRule(rule)

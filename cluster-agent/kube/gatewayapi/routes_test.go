@@ -144,7 +144,10 @@ func grant(namespace, from, to string) string {
 var scenarios = []scenario{
 	{"Service parent", toCart(toV1), "", []string{"\ncart:80 | /* -> v1:80*1.", "import/cart:80.", "\ncart:81.", "Accepted=True", "ResolvedRefs=True", "!Partially", "!policy-"}},
 	{"ServiceImport parent", []string{"HTTPRoute shop/r parentRefs: [{IMPORT, name: cart}], rules: [{backendRefs: [{name: cart}, {IMPORT, name: cart}, {IMPORT, name: v1}]}]"}, "",
-		[]string{"\ncart:80.", "import/cart:80 | /* -> cart:80eu*1 import/cart:80*1 none*1.", "ResolvedRefs=False BackendNotFound"}},
+		[]string{
+			"\ncart:80.", "import/cart:80 | /* -> cart:80*1 import/cart:80*1 none*1.",
+			"ResolvedRefs=False BackendNotFound",
+		}},
 	{"Gateway parent", []string{"HTTPRoute shop/r parentRefs: [{name: cart}], rules: [" + toV1 + "]"}, "", []string{"!->", "!Accepted"}},
 	{"parents without effect", []string{"HTTPRoute shop/r parentRefs: [{CART, port: 81}, {group: core, kind: Service, name: headless}, {IMPORT, name: v1}], rules: [" + toVault + "]"}, "",
 		[]string{"!->", "!=True", "NoMatchingParent", "matches no HTTP or gRPC port", "is headless", "is not exported"}},
@@ -232,4 +235,19 @@ func FuzzRouteRule(f *testing.F) {
 			}
 		}
 	})
+}
+
+// An annotation does not change an object's generation.
+func TestAnAnnotationKeepsBackendsLocal(t *testing.T) {
+	u := parseObject(t, 0, `HTTPRoute shop/r parentRefs: [{group: "", kind: Service, name: v1}], `+
+		`rules: [{backendRefs: [{name: cart}]}]`)
+	in := cluster()
+	for _, c := range []struct{ value, want string }{
+		{want: "-> cart:80*1."}, {value: "false", want: "-> cart:80eu*1."}, {value: "true", want: "-> cart:80*1."},
+	} {
+		u.SetAnnotations(map[string]string{capture.AnnotationFailover: c.value})
+		r, _ := Kind{route: policy.KindHTTPRoute}.ReadRoute(u, false)
+		in.Routes = State{Routes: []*Route{r}, Ingress: &Ingress{}}.Collect(in.Routes, nil)
+		expectTexts(t, describe(snapshot.Build(in), nil), []string{c.want})
+	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
 // HTTPSPort is the port of the listeners for spec.tls.
@@ -171,6 +172,7 @@ func (t *Translation) route(s *Served, host string) *policy.RouteObject {
 	o := &policy.RouteObject{
 		Kind: policy.KindHTTPRoute, Namespace: s.Namespace, Name: strings.TrimSuffix("ingress:"+s.Name+":"+host, ":"), Generation: s.Generation, Created: s.CreationTimestamp.UTC(),
 		Parents: t.parents(s, host), Ingress: new(s.settings),
+		LocalBackends: strings.EqualFold(s.Annotations[capture.AnnotationFailover], "false"),
 	}
 	if host != "" {
 		o.Hostnames = []string{host}
