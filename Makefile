@@ -120,8 +120,8 @@ dev: build #: The demo's three regions to work on: their processes are replaced 
 
 bench: bench-$(or $(SUITE),propagation) ## Run a benchmark (SUITE=propagation, peers, ingress, mesh, ...)
 
-bench-outages: build #: Measure partial outages beside a bare Envoy with outlier detection, in nine minutes (RUN=hangs for some; CHART=docs/images/outages.svg)
-	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/outages -hanse $(BIN) -envoy "$$envoy" -run '$(RUN)' -chart '$(CHART)'
+bench-outages: build #: Play whole incidents beside shift: false and a bare Envoy, in nine minutes (RUN=hangs for some; CHART=docs/images/outages.svg; FLAGS=-h lists more)
+	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/outages -hanse $(BIN) -envoy "$$envoy" -run '$(RUN)' -chart '$(CHART)' $(FLAGS)
 
 bench-propagation: build #: Measure how fast a change travels from one region's workload to another region's Envoy
 	@envoy="$$(deploy/scripts/envoy.sh)" && exec bin/demo -hanse $(BIN) -envoy "$$envoy" -bench

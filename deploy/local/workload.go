@@ -37,8 +37,6 @@ type Workload struct {
 	Delay time.Duration
 	// Next is a URL that it requests for each of them.
 	Next string
-	// GRPC, if set, is where the application serves a further port named grpc.
-	GRPC string
 
 	// The rest is set by Define and Start. HTTP and Lines are where the application listens, Inbound is its Envoy's port.
 	HTTP, Lines, Health string
@@ -99,7 +97,7 @@ func (f *Federation) StartWorkloadApp(w *Workload) error {
 	}
 	return f.StartApp(w.AppName(),
 		"-service", w.Service, "-instance", w.Name, "-region", w.Site, "-http", w.HTTP, "-tcp", w.Lines, "-failing", strconv.Itoa(w.Failing), "-delay", w.Delay.String(),
-		"-next", w.Next, "-grpc", w.GRPC)
+		"-next", w.Next)
 }
 
 // StartApp starts the sample application under a name.
@@ -116,9 +114,6 @@ func (w *Workload) proxyFlags() []string {
 			"--port", fmt.Sprintf("name=http,number=%d,protocol=http,target=%s", HTTPPort, w.HTTP),
 			"--port", fmt.Sprintf("name=lines,number=%d,protocol=tcp,target=%s", LinesPort, w.Lines),
 			"--check", "kind=http,target="+w.HTTP+",path=/healthz,interval=250ms,timeout=1s")
-	}
-	if w.GRPC != "" {
-		flags = append(flags, "--port", "name=grpc,number=9090,protocol=grpc,target="+w.GRPC)
 	}
 	if w.Export {
 		flags = append(flags, "--export")

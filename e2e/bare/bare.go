@@ -55,13 +55,20 @@ func Server(listen, application, credentials string) string {
 // The settings of Istio's task "Locality failover", with Istio's default retries and without panic mode. The task leaves the limit of ejected hosts at 10 %,
 // with which a small service could not leave a region; here there is none.
 const (
-	ejection = `outlier_detection: {consecutive_5xx: 1, interval: 1s, base_ejection_time: 60s, max_ejection_percent: 100, enforcing_success_rate: 0}
+	ejection = `outlier_detection: {consecutive_5xx: 1, interval: 1s, base_ejection_time: 60s,
+      max_ejection_percent: 100, enforcing_success_rate: 0, successful_active_health_check_uneject_host: false}
     common_lb_config: {healthy_panic_threshold: {value: 0}}`
 	retries = `, retry_policy: {retry_on: "connect-failure,refused-stream,unavailable,cancelled", num_retries: 2}`
+	// Istio turns off Envoy's timeout of 15 s.
+	noTimeout = ", timeout: 0s"
+	// readiness stands in for the control plane, which removes unready endpoints.
+	readiness = `
+    health_checks: [{interval: 1s, no_traffic_interval: 1s, timeout: 5s,
+      healthy_threshold: 1, unhealthy_threshold: 1, %s}]`
 )
 
 // Failover returns the configuration of one Envoy that forwards requests to applications, by their priorities.
-func Failover(listen string, priorities map[string]int, http2 bool) string {
+func Failover(listen string, priorities map[string]int, grpc bool) string {
 	var endpoints []string
 	// Envoy allows no gaps between priorities.
 	used := slices.Compact(slices.Sorted(maps.Values(priorities)))
@@ -69,10 +76,12 @@ func Failover(listen string, priorities map[string]int, http2 bool) string {
 		endpoints = append(endpoints, endpoint(address, slices.Index(used, priority)))
 	}
 	cluster := ejection
-	if http2 {
-		cluster += bareHTTP2
+	if grpc {
+		cluster += fmt.Sprintf(readiness, "grpc_health_check: {}") + bareHTTP2
+	} else {
+		cluster += fmt.Sprintf(readiness, "http_health_check: {path: /healthz}")
 	}
-	return fmt.Sprintf(bareConfig, socket(listen), strings.Join(endpoints, ", "), "", cluster, retries)
+	return fmt.Sprintf(bareConfig, socket(listen), strings.Join(endpoints, ", "), "", cluster, retries+noTimeout)
 }
 
 func endpoint(address string, priority int) string {

@@ -1,116 +1,130 @@
-// Command outages measures partial outages with Hanse's defaults, beside a bare Envoy with locality failover and outlier detection. It prints a table, draws a
-// chart, and fails if Hanse stays far below what is possible.
+// Command outages plays whole incidents with real Envoys: with Hanse's defaults, with shift: false, and with a bare
+// Envoy. It prints a table, draws a chart, and fails if the defaults make an incident worse or longer.
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hanse-mesh/hanse/deploy/local"
+	"github.com/hanse-mesh/hanse/e2e/incident"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
+// The names of the sides.
 const (
-	// A fault begins after warmUp and lasts for lasts. Results count from settled on.
-	warmUp, settled, lasts = 10 * time.Second, 60 * time.Second, 90 * time.Second
-	// tolerance is the largest distance from what is possible, in points.
-	tolerance = 8
+	hanseSide = "hanse"
+	offSide   = "off"
+	bareSide  = "bare"
 )
+
+// maxStall is the stall from which requests can time out without a fault.
+const maxStall = 500 * time.Millisecond
+
+var allSides = []string{hanseSide, offSide, bareSide}
 
 var (
-	only  = flag.String("run", "", "a regular expression for the situations")
-	chart = flag.String("chart", "", "the SVG file to write")
+	only       = flag.String("run", "", "a regular expression for the incidents")
+	sideNames  = flag.String("sides", strings.Join(allSides, ","), "the sides to play; off is shift: false")
+	verbose    = flag.Bool("v", false, "also print the failures by second, and their causes")
+	jsonFile   = flag.String("json", "", "the file for the scores by incident, side and clients' site")
+	chartFile  = flag.String("chart", "", "the SVG file to write")
+	seed       = flag.Uint64("seed", 1, "the seed of the requests' times, methods and errors")
+	roundLoad  = flag.Float64("load", 750, "the size of a round, in requests per second of all sides")
+	threads    = flag.Int("threads", 1, "the worker threads of each of Hanse's Envoys")
+	millicores = flag.Int("millicores", 0, "the CPU limit of each of Hanse's proxies with its Envoy; needs root")
 )
 
-func main() { suite.Main("outages", measure) }
-
-// world is a federation of three sites.
-type world struct {
-	*local.Federation
-	eu       *local.Site
-	services int
+// trial is an incident with its sides.
+type trial struct {
+	incident.Incident
+	// withoutControl kills the node before the incident, and restarts the first site's agent in the middle of it.
+	withoutControl bool
+	sides          map[string]*side
 }
 
-func measure(ctx context.Context, f *local.Federation) (missed error) {
-	wanted, err := regexp.Compile(*only)
+func main() {
+	// The heap is small, and each collection delays all clients and applications.
+	debug.SetGCPercent(1000)
+	suite.Main("outages", measure)
+}
+
+func measure(ctx context.Context, f *local.Federation) error {
+	if *roundLoad < 1 || *threads < 1 || *millicores < 0 {
+		return errors.New("-load and -threads must be at least 1, and -millicores must not be negative")
+	}
+	trials, err := selectTrials(*only, strings.Split(*sideNames, ","))
 	if err != nil {
 		return err
 	}
-	w := &world{Federation: f, eu: f.NewSite("eu")}
-	if err := w.start(ctx); err != nil {
+	w, err := newWorld(ctx, f)
+	if err != nil {
 		return err
 	}
-	fmt.Println("| Situation | Possible | Hanse | Bare Envoy | Hanse: 95 % after | Bare Envoy: 95 % after |\n|---|---|---|---|---|---|")
-	var all []*trial
+	var stall time.Duration
+	rounds := divide(trials, *roundLoad)
 	for i, round := range rounds {
-		trials, err := w.run(ctx, slices.DeleteFunc(round, func(s situation) bool { return !wanted.MatchString(s.name) }), i == withoutControl)
+		s, err := w.run(ctx, round)
 		if err != nil {
 			return err
 		}
-		for _, t := range trials {
-			possible := cmp.Or(t.possible, 100)
-			fmt.Printf("| %s | %.0f %% | %.1f %% | %.1f %% | %s | %s |\n", t.name, possible, t.hanse.settled(), t.bare.settled(), t.hanse.recovery(), t.bare.recovery())
-			missed = errors.Join(missed, suite.Expect(t.hanse.settled() >= possible-tolerance, "%s: over %d points below what is possible", t.name, tolerance))
+		fmt.Fprintf(os.Stderr, "Round %d of %d, with %d incidents: %v\n", i+1, len(rounds), len(round), s)
+		stall = max(stall, s.stall)
+	}
+	printTable(trials)
+	fmt.Printf("\nThe player's longest stall: %d ms.\n", stall.Milliseconds())
+	errs := []error{
+		writeFiles(trials),
+		suite.Expect(stall < maxStall, "the results are void, because the machine was overloaded: lower -load"),
+	}
+	for _, t := range trials {
+		if *verbose {
+			t.printFailures()
 		}
-		all = append(all, trials...)
+		if stall < maxStall {
+			errs = append(errs, t.judge())
+		}
 	}
-	if *chart != "" {
-		err = os.WriteFile(*chart, draw(all), 0o600)
-	}
-	return errors.Join(missed, err)
+	return errors.Join(errs...)
 }
 
-func (w *world) start(ctx context.Context) error {
-	if err := w.RaiseNodes(ctx, w.NewNode("node", "eu")); err != nil {
-		return err
-	}
-	for _, s := range []*local.Site{w.eu, w.NewSite("us"), w.NewSite("ap")} {
-		if err := w.Join(ctx, s); err != nil {
-			return err
-		}
-		if err := w.StartGateway(ctx, s); err != nil {
-			return err
+func allTrials() []*trial {
+	var trials, further []*trial
+	for _, in := range incident.Named() {
+		trials = append(trials, &trial{Incident: in})
+		if in.Name == "Region responds 500" {
+			in.Name += ", no node, agent killed"
+			further = append(further, &trial{Incident: in, withoutControl: true})
 		}
 	}
-	return w.Apply(ctx, `{kind: ExportRule, name: shop, spec: {from: ["*"], namespaces: [shop], to: ["*"]}}`)
+	return append(trials, further...)
 }
 
-// run measures situations at the same time.
-func (w *world) run(ctx context.Context, round []situation, killControl bool) (trials []*trial, err error) {
-	var sides []*side
-	for _, s := range round {
-		t, err := w.deploy(ctx, s)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", s.name, err)
+func selectTrials(pattern string, sides []string) ([]*trial, error) {
+	wanted, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("-run: %w", err)
+	}
+	trials := slices.DeleteFunc(allTrials(), func(t *trial) bool { return !wanted.MatchString(t.Name) })
+	if len(trials) == 0 {
+		return nil, fmt.Errorf("-run %q matches no incident: see e2e/incident/named.go", pattern)
+	}
+	for i, t := range trials {
+		t.sides = map[string]*side{}
+		for _, name := range sides {
+			if !slices.Contains(allSides, name) {
+				return nil, fmt.Errorf("-sides: %q is not one of %v", name, allSides)
+			}
+			t.sides[name] = newSide(t.Incident, name, i)
 		}
-		trials, sides = append(trials, t), append(sides, &t.hanse, &t.bare)
 	}
-	if len(sides) == 0 {
-		return nil, nil
-	}
-	var running errgroup.Group
-	for _, s := range sides {
-		running.Go(func() error { return s.suffer(ctx, w) })
-	}
-	if killControl {
-		suite.Sleep(ctx, warmUp/2)
-		w.Processes.Kill("node")
-		suite.Sleep(ctx, warmUp/2+settled/2)
-		w.Processes.Kill(w.eu.AgentName())
-		err = w.StartAgent(w.eu, "")
-	}
-	err = errors.Join(err, running.Wait(), ctx.Err())
-	for _, s := range sides {
-		w.Processes.Kill(s.processes...)
-	}
-	return trials, err
+	return trials, nil
 }
