@@ -124,14 +124,3 @@ func Shares(counts map[string]int) string {
 	}
 	return b.String()
 }
-
-// TimeToRecover returns the time from which 95 % of the requests succeed: in the next two seconds, in the next ten, and until the end of a run that lasts so
-// long. It is "never" if that is not so by latest. successes returns their percentage in a span of the run.
-func TimeToRecover(latest, lasts time.Duration, successes func(after, span time.Duration) float64) string {
-	for after := time.Duration(0); after <= latest; after += time.Second {
-		if min(successes(after, 2*time.Second), successes(after, 10*time.Second), successes(after, lasts-after)) >= 95 {
-			return fmt.Sprint(after.Seconds(), " s")
-		}
-	}
-	return "never"
-}
