@@ -1,0 +1,150 @@
+package reflex
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	// A queue has collapsed when its responses were slow, and then collapseRun clients have left without one.
+	collapseRun = 3
+	// leastRoom is the smallest limit, and leastDepth the fewest requests in flight that can be too many.
+	leastRoom, leastDepth = 2, 4
+	// shedRun is the number of 503s at one depth that set a ceiling.
+	shedRun = 3
+	// A limit ends when no attempt has exceeded it for limitLife.
+	limitLife = 10 * time.Second
+	// A ceiling rises each second once the application has shed nothing for ceilingLife.
+	ceilingLife = 15 * time.Second
+)
+
+// capacity limits the requests in flight of an overloaded application. Latency alone sets no limit: requests must have
+// failed, so that the limit refuses only those that would fail too.
+type capacity struct {
+	// patience is the time after which clients leave. It is set while the application's queue would be longer.
+	patience time.Duration
+	// slowest is the longest recent response, and unanswered the abandonments since then, less the responses.
+	slowest    peak[time.Duration]
+	unanswered int
+
+	// ceiling is the number of requests in flight at which the application itself sheds; 0 if it is not known.
+	ceiling        int
+	deepest        peak[int]
+	shedAt, raised time.Time
+	// shedDepth is the number in flight at the last 503, and deeper counts the later requests that were accepted at
+	// that depth. proof grows with each 503 that fits a fixed depth, and falls with any other.
+	shedDepth, deeper, proof int
+
+	// The last times at which an attempt exceeded the limit, half of it was in use, and the application responded.
+	exceeded, crowded, responded time.Time
+}
+
+// peak is the largest value of the last few seconds.
+type peak[T int | time.Duration] struct {
+	value T
+	at    time.Time
+}
+
+func (p *peak[T]) add(value T, now time.Time) {
+	if value >= p.value || now.Sub(p.at) > limitLife/2 {
+		*p = peak[T]{value: value, at: now}
+	}
+}
+
+func (c *capacity) limited() bool { return c.patience > 0 || c.ceiling > 0 }
+
+func (c *capacity) begin(depth int, now time.Time) {
+	c.deepest.add(depth, now)
+	if depth >= c.shedDepth {
+		c.deeper++
+	}
+}
+
+func (c *capacity) exceed(r *Rule, now time.Time) {
+	c.deeper = max(0, c.deeper-1)
+	// Guests exceed their own limit without any overload.
+	if r.Action != AdmitGuest || r.Final {
+		c.exceeded = now
+	}
+}
+
+func (c *capacity) respond(took, queueFrom time.Duration, now time.Time) {
+	c.responded = now
+	c.slowest.add(took, now)
+	c.unanswered = max(0, c.unanswered-1)
+	if took > queueFrom {
+		c.unanswered = 0
+	}
+}
+
+func (c *capacity) abandon(took, usual time.Duration, now time.Time) {
+	c.unanswered = min(c.unanswered+1, collapseRun)
+	// In a hang, no response was slow before. A limit would only fail the requests that outlast it.
+	grew := c.slowest.value >= took/2 && now.Sub(c.slowest.at) < took+limitLife/2
+	if c.unanswered == collapseRun && grew && usual < took/3 {
+		c.patience = took
+		c.exceeded = now
+	}
+}
+
+// overflow reports whether a 503 may be due to the other requests in flight. An application that sheds load does so
+// at its greatest depth, and there for every request. One that fails does so at any.
+func (c *capacity) overflow(depth int, now time.Time) bool {
+	if now.Sub(c.shedAt) > limitLife {
+		c.deeper = 0
+		c.proof = 0
+	}
+	fits := depth >= leastDepth && depth >= c.deepest.value*9/10-1 && c.deeper <= 2
+	c.shedAt = now
+	c.shedDepth = depth
+	c.deeper = 0
+	if fits {
+		c.proof = min(c.proof+1, 2*shedRun)
+	} else {
+		c.proof = max(c.proof-shedRun, -shedRun)
+	}
+	if c.proof < 0 {
+		c.ceiling = 0
+	} else if fits && c.proof >= shedRun {
+		c.ceiling = depth
+		c.exceeded = now
+	}
+	return c.proof > 0
+}
+
+// age ends and raises limits.
+func (c *capacity) age(now time.Time) {
+	if now.Sub(c.exceeded) > limitLife || now.Sub(c.responded) > memory+c.patience {
+		c.patience = 0
+		c.ceiling = 0
+	}
+	if c.ceiling > 0 && now.Sub(c.shedAt) > ceilingLife && now.Sub(c.raised) > time.Second {
+		c.ceiling = min(Unlimited, c.ceiling+1+c.ceiling/4)
+		c.raised = now
+	}
+}
+
+func (g *Gate) applyCapacity(s *Settings, now time.Time) {
+	c := &g.capacity
+	c.age(now)
+	if !c.limited() {
+		return
+	}
+	total := cmp.Or(c.ceiling, Unlimited)
+	if c.patience > 0 {
+		// As many requests as the application has served in half of the clients' patience will wait for as long. If it
+		// could serve more, the limit grows by itself. Older requests are streams.
+		room := max(leastRoom, 1+g.responses.between(now.Add(-c.patience/2), now))
+		total = min(total, room+g.olderThan(c.patience+Tick, now))
+		s.Percent[Shedding] = 100
+	}
+	s.Limit = max(leastRoom, total-g.forwarded)
+	s.GuestLimit = max(0, total-len(g.own.pending))
+	if 2*g.inFlight() >= total {
+		c.crowded = now
+	}
+	if now.Sub(g.local) < limitLife && now.Sub(c.crowded) < time.Second {
+		s.Percent[Crowded] = 100
+		s.Percent[ShedGuests] = s.Percent[Shedding]
+	}
+}

@@ -1,0 +1,218 @@
+// Package reflex owns a server's decision to refuse requests before its application sees them, so that clients retry
+// them elsewhere. Only the server sees all of its clients and its own queue.
+//
+// Envoy applies Rules and two circuit breakers, which all its threads share, and reports the beginning and end of each
+// request. A Gate reads that and returns Settings. So no script runs for a request, and no request waits for the proxy.
+//
+// It is pure. docs/concepts/failover.md explains the behaviour, and e2e/incident/sim scores it.
+package reflex
+
+import "time"
+
+const (
+	// Tick is the longest delay of Envoy's reports, and the interval of Step while a gate is Busy.
+	Tick = 100 * time.Millisecond
+	// streamAge is the duration from which a request counts as a stream or long poll, whose end says nothing.
+	streamAge = 10 * time.Second
+	// memory is the time without requests after which a gate's evidence is out of date.
+	memory = time.Minute
+)
+
+// Result is the way in which an attempt has ended.
+type Result uint8
+
+// The results.
+const (
+	// Undelivered is a response of Envoy itself, such as a refusal or a denial.
+	Undelivered Result = iota
+	// Overflowed is Envoy's response to an attempt beyond a limit.
+	Overflowed
+	Succeeded
+	// Rejected is a client error.
+	Rejected
+	// Failed is a server error or a reset, and Unavailable the one by which applications shed load.
+	Failed
+	Unavailable
+	// Abandoned means that the client left before a response, and TimedOut that ProbeTimeout has passed.
+	Abandoned
+	TimedOut
+)
+
+// Gate decides for one port. The zero value is open. It is not safe for concurrent use.
+type Gate struct {
+	// own has all requests but those of guests. forwarded counts those of them that Settings.Limit does not.
+	own       lane
+	forwarded int
+	guests    guests
+	health    health
+	capacity  capacity
+	arrivals  history
+	responses history
+	// latency is that of both lanes.
+	latency latency
+	// The times of the last event, of the last request from this cluster, and of the last counted abandonment.
+	active, local, abandoned time.Time
+}
+
+func (g *Gate) laneOf(r *Rule) *lane {
+	if r.Action == AdmitGuest {
+		return &g.guests.lane
+	}
+	return &g.own
+}
+
+func (g *Gate) inFlight() int { return len(g.own.pending) + len(g.guests.pending) }
+
+func (g *Gate) olderThan(age time.Duration, now time.Time) int {
+	return g.own.olderThan(age, now) + g.guests.olderThan(age, now)
+}
+
+// Take records one of Envoy's reports.
+func (g *Gate) Take(r Report, now time.Time) {
+	switch {
+	case r.Rule.Action == Bypass:
+		return
+	case !r.Ended:
+		g.begin(r.Rule, now)
+	case !r.Rule.Refuses():
+		g.end(r.Rule, r.Result, r.Took, now)
+	}
+	g.active = now
+}
+
+func (g *Gate) begin(r *Rule, now time.Time) {
+	g.arrivals.add(now)
+	if r.With&Local != 0 {
+		g.local = now
+	}
+	if r.Action == Forward {
+		g.forwarded++
+	}
+	g.health.begin(r, now)
+	if !r.Refuses() {
+		g.capacity.begin(g.inFlight(), now)
+		g.laneOf(r).begin(now)
+	}
+}
+
+func (g *Gate) end(r *Rule, result Result, took time.Duration, now time.Time) {
+	g.laneOf(r).end(now.Add(-took))
+	if r.Action == Forward {
+		g.forwarded = max(0, g.forwarded-1)
+	}
+	switch result {
+	case Overflowed:
+		g.capacity.exceed(r, now)
+	case Succeeded, Rejected:
+		g.respond(r, result, took, now)
+	case Failed, Unavailable:
+		g.fail(r, result, took, now)
+	case Abandoned:
+		g.abandon(r, took, now)
+	case TimedOut:
+		g.health.record(r, true, now)
+	case Undelivered:
+	}
+}
+
+func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time) {
+	g.responses.add(now)
+	g.capacity.respond(took, g.latency.queueFrom(), now)
+	g.health.endStall(took)
+	if took >= streamAge {
+		return
+	}
+	g.health.record(r, false, now)
+	g.guests.countRejection(r, result == Rejected, now)
+	if result == Rejected {
+		return
+	}
+	g.latency.add(took, now)
+	g.laneOf(r).latency.add(took, now)
+	if g.laneOf(r).latency.queueing() {
+		g.guests.shrink(took, now)
+	} else if r.Action == AdmitGuest {
+		g.guests.grow(took, &g.own, now)
+	}
+}
+
+func (g *Gate) fail(r *Rule, result Result, took time.Duration, now time.Time) {
+	immediate := took <= g.latency.usual/2+Tick/2
+	if result == Unavailable && immediate && g.capacity.overflow(g.inFlight(), now) {
+		g.guests.shrink(g.latency.usual, now)
+	} else if took < streamAge {
+		g.health.record(r, true, now)
+	}
+}
+
+// abandon counts a request whose client has waited unusually long. Those of one moment count once, because a client
+// that exits abandons all of its requests.
+func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
+	if took < max(2*g.latency.usual, 2*Tick) || now.Sub(g.abandoned) < Tick/2 {
+		return
+	}
+	g.abandoned = now
+	g.capacity.abandon(took, g.latency.usual, now)
+	if took >= g.latency.slowest() && took < streamAge {
+		g.health.record(r, true, now)
+	}
+}
+
+// Step returns the settings for the events so far.
+func (g *Gate) Step(now time.Time) Settings {
+	if now.Sub(g.active) >= memory {
+		g.health = health{usual: g.health.usual}
+	}
+	g.judgePending(now)
+	s := Open
+	if g.health.closed {
+		const span = 2 * time.Second
+		rate := float64(g.arrivals.between(now.Add(-span), now)) / span.Seconds()
+		g.health.apply(&s, rate, g.latency.slowest() < ProbeTimeout/2, now)
+	}
+	g.applyCapacity(&s, now)
+	if s != Open {
+		s.Percent[Quiet] = 0
+	}
+	if !g.health.closed && g.health.doubtful(now) {
+		s.Percent[NoOptional] = 100
+	}
+	g.guests.apply(&s, &g.own, now)
+	return s
+}
+
+// Busy reports whether the next Step may differ without a further event.
+func (g *Gate) Busy(now time.Time) bool {
+	return g.health.closed || g.capacity.limited() || g.inFlight() > g.olderThan(memory, now) ||
+		now.Before(g.guests.wrongUntil) || g.health.doubtful(now)
+}
+
+// State is the reason why a gate refuses its own requests.
+type State string
+
+// The states.
+const (
+	StateOpen       State = ""
+	StateFailing    State = "is failing"
+	StateHanging    State = "does not respond"
+	StateOverloaded State = "is overloaded"
+)
+
+// State returns the gate's state after the last Step.
+func (g *Gate) State() State {
+	switch {
+	case g.capacity.limited():
+		return StateOverloaded
+	case g.health.silence > 0:
+		return StateHanging
+	case g.health.closed:
+		return StateFailing
+	}
+	return StateOpen
+}
+
+// Replaceable reports whether the application still fails, and other places take all that the gate refuses.
+func (g *Gate) Replaceable(now time.Time) bool {
+	h := &g.health
+	return h.closed && h.successes == 0 && now.Sub(h.returnedAt) > memory
+}

@@ -1,0 +1,210 @@
+// Package keeper owns the loop between an Envoy and its gates: it reads Envoy's reports from a named pipe, and sets
+// Envoy's runtime.
+//
+// A file's access log costs Envoy a fraction of one over gRPC. A pipe needs no disk, and Envoy drops what it writes
+// while the proxy is gone.
+package keeper
+
+import (
+	"context"
+	"maps"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/run"
+)
+
+const (
+	// stepPause is the least time between two steps, which bounds their cost at high rates.
+	stepPause = 10 * time.Millisecond
+	// adminTimeout is the time that Envoy has for a change of its runtime.
+	adminTimeout = 5 * time.Second
+	// forgetAfter is the time without reports after which a gate is dropped, because its port may be gone.
+	forgetAfter = 10 * time.Minute
+)
+
+// Runtime is Envoy's runtime. An empty value removes a key.
+type Runtime interface {
+	Runtimes(context.Context) (map[string]string, error)
+	SetRuntimes(context.Context, map[string]string) error
+}
+
+// Keeper runs the gates of one Envoy.
+type Keeper struct {
+	// Changed, if set, gets the states of the gates that are not open, by name, whenever they change.
+	Changed func(map[string]reflex.State)
+
+	pipe  *os.File
+	clock clock.Clock
+	wake  chan struct{}
+
+	mu    sync.Mutex
+	gates map[string]*gate
+	// synced is false while Envoy's runtime may have other values than told.
+	synced bool
+	// refusals counts the first attempts that were refused for ill health, by gate.
+	refusals map[string]uint64
+
+	// These belong to Run.
+	told   map[string]reflex.Settings
+	states map[string]reflex.State
+}
+
+type gate struct {
+	reflex.Gate
+	name  string
+	heard time.Time
+}
+
+// Open returns a keeper that reads the pipe at a path. It must precede Envoy's configuration, because Envoy waits for
+// a reader.
+func Open(path string, clk clock.Clock) (*Keeper, error) {
+	pipe, err := openPipe(path)
+	if err != nil {
+		return nil, err
+	}
+	return &Keeper{
+		pipe: pipe, clock: clk, wake: make(chan struct{}, 1), gates: map[string]*gate{}, refusals: map[string]uint64{},
+	}, nil
+}
+
+// Reset opens all gates. It is for an Envoy that is new, or was taken over with the settings of an earlier proxy.
+func (k *Keeper) Reset() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	clear(k.gates)
+	k.synced = false
+	run.Signal(k.wake)
+}
+
+// TakeRefusals returns the number of requests that each gate has refused for ill health since the last call, while it
+// was Replaceable.
+func (k *Keeper) TakeRefusals() map[string]uint64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	out := k.refusals
+	k.refusals = map[string]uint64{}
+	return out
+}
+
+// Run keeps the gates until ctx ends, and closes the pipe.
+func (k *Keeper) Run(ctx context.Context, envoy Runtime) error {
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	defer func() { _ = k.pipe.Close() }()
+	reader.Go(func() { readLines(k.pipe, k.take) })
+
+	var tick <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-k.wake:
+		case <-tick:
+		}
+		// If the proxy was stalled, this also lets the reader catch up. Otherwise the application would seem to hang.
+		if err := clock.Sleep(ctx, k.clock, stepPause); err != nil {
+			return err
+		}
+		tick = nil
+		if k.step(ctx, envoy) {
+			tick = k.clock.After(reflex.Tick)
+		}
+	}
+}
+
+// take passes complete lines to their gates.
+func (k *Keeper) take(lines string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.clock.Now()
+	for line := range strings.SplitSeq(lines, "\n") {
+		r, ok := reflex.ParseReport(line)
+		if !ok || r.Rule.Action == reflex.Bypass {
+			continue
+		}
+		g := k.gates[r.Gate]
+		if g == nil {
+			g = &gate{name: strings.Clone(r.Gate)}
+			k.gates[g.name] = g
+		}
+		g.heard = now
+		g.Take(r, now)
+		if r.Ended && r.Rule.SendsAway() && g.Replaceable(now) {
+			k.refusals[g.name]++
+		}
+	}
+	run.Signal(k.wake)
+}
+
+// step brings Envoy's runtime up to date, and reports whether another step is due without a report.
+func (k *Keeper) step(ctx context.Context, envoy Runtime) bool {
+	d := k.decide()
+	if k.tell(ctx, envoy, d) != nil {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.synced = false
+		return true
+	}
+	k.told = d.settings
+	if k.Changed != nil && !maps.Equal(d.states, k.states) {
+		k.Changed(d.states)
+	}
+	k.states = d.states
+	return d.busy
+}
+
+// decision is the result of all gates' steps.
+type decision struct {
+	settings     map[string]reflex.Settings
+	states       map[string]reflex.State
+	busy, synced bool
+}
+
+func (k *Keeper) decide() decision {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.clock.Now()
+	d := decision{settings: map[string]reflex.Settings{}, states: map[string]reflex.State{}, synced: k.synced}
+	k.synced = true
+	for name, g := range k.gates {
+		if now.Sub(g.heard) > forgetAfter {
+			delete(k.gates, name)
+			d.settings[name] = reflex.Open
+			continue
+		}
+		d.settings[name] = g.Step(now)
+		d.busy = d.busy || g.Busy(now)
+		if state := g.State(); state != reflex.StateOpen {
+			d.states[name] = state
+		}
+	}
+	return d
+}
+
+func (k *Keeper) tell(ctx context.Context, envoy Runtime, d decision) error {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	values := map[string]string{}
+	if !d.synced {
+		present, err := envoy.Runtimes(ctx)
+		if err != nil {
+			return err
+		}
+		for key := range present {
+			if reflex.IsKey(key) {
+				values[key] = ""
+			}
+		}
+	}
+	for name, s := range d.settings {
+		if !d.synced || s != k.told[name] {
+			maps.Copy(values, s.Runtime(name))
+		}
+	}
+	return envoy.SetRuntimes(ctx, values)
+}

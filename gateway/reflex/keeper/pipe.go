@@ -1,0 +1,47 @@
+package keeper
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strconv"
+
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+)
+
+// EnvoyArgs returns the arguments with which Envoy writes its reports after a reflex.Tick, or after a few requests.
+func EnvoyArgs() []string {
+	interval := strconv.FormatInt(reflex.Tick.Milliseconds(), 10)
+	return []string{"--file-flush-interval-msec", interval, "--file-flush-min-size-kb", "1"}
+}
+
+// openPipe keeps an existing pipe, to which a running Envoy may be writing. It opens both ends, so that reading does
+// not end when an Envoy does.
+func openPipe(path string) (*os.File, error) {
+	info, err := os.Lstat(path)
+	if err != nil || info.Mode().Type() != fs.ModeNamedPipe {
+		_ = os.Remove(path) // makePipe reports what remains in the way.
+		if err := makePipe(path); err != nil {
+			return nil, fmt.Errorf("create the named pipe %s: %w", path, err)
+		}
+	}
+	return os.OpenFile(path, os.O_RDWR, 0)
+}
+
+// readLines passes on the complete lines of each read, until an error. It drops a line that exceeds its buffer.
+func readLines(from io.Reader, take func(lines string)) {
+	buffer := make([]byte, 32<<10)
+	held := 0
+	for {
+		n, err := from.Read(buffer[held:])
+		if err != nil {
+			return
+		}
+		held += n
+		end := bytes.LastIndexByte(buffer[:held], '\n') + 1
+		take(string(buffer[:end]))
+		held = copy(buffer, buffer[end:held]) % len(buffer)
+	}
+}

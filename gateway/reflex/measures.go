@@ -1,0 +1,120 @@
+package reflex
+
+import (
+	"slices"
+	"time"
+)
+
+// lane is the requests under one circuit breaker.
+type lane struct {
+	// pending are the times at which those in flight began, in order, and used is that of the last request.
+	pending []time.Time
+	used    time.Time
+	latency latency
+}
+
+func (l *lane) begin(now time.Time) {
+	l.pending = append(l.pending, now)
+	l.used = now
+}
+
+// end removes the request that began nearest to a time. Only ages matter, so requests need no identifiers.
+func (l *lane) end(began time.Time) {
+	if len(l.pending) == 0 {
+		return
+	}
+	at, _ := slices.BinarySearchFunc(l.pending, began, time.Time.Compare)
+	if at == len(l.pending) || at > 0 && began.Sub(l.pending[at-1]) < l.pending[at].Sub(began) {
+		at--
+	}
+	l.pending = slices.Delete(l.pending, at, at+1)
+}
+
+func (l *lane) olderThan(age time.Duration, now time.Time) int {
+	n, _ := slices.BinarySearchFunc(l.pending, now.Add(-age), time.Time.Compare)
+	return n
+}
+
+// history counts events by time, to within a Tick, for twice the time of memory.
+type history []mark
+
+// mark is the number of all events until shortly after a time.
+type mark struct {
+	at    time.Time
+	total int
+}
+
+func (h *history) add(now time.Time) {
+	marks := *h
+	if len(marks) == 0 {
+		marks = history{{at: now}, {at: now}}
+	}
+	if last := marks[len(marks)-1]; now.Sub(last.at) >= Tick/2 {
+		marks = append(marks, mark{at: now, total: last.total})
+	}
+	marks[len(marks)-1].total++
+	for now.Sub(marks[1].at) > 2*memory {
+		marks = marks[1:]
+	}
+	*h = marks
+}
+
+// between returns the number of events after from, and until to.
+func (h *history) between(from, to time.Time) int { return h.until(to) - h.until(from) }
+
+func (h *history) until(t time.Time) int {
+	if len(*h) == 0 {
+		return 0
+	}
+	later, _ := slices.BinarySearchFunc(*h, t.Add(1), func(m mark, t time.Time) int { return m.at.Compare(t) })
+	return (*h)[max(0, later-1)].total
+}
+
+// latency follows the durations of successful requests.
+type latency struct {
+	latest [32]time.Duration
+	count  int
+	// usual is the median. It follows a fall within seconds and a rise within minutes, so that a queue stands out.
+	usual   time.Duration
+	updated time.Time
+	// slow is the number of responses in a row beyond queueFrom.
+	slow int
+}
+
+const (
+	// queueRun is the number of slow responses in a row that show a queue. A long tail has quick ones in between.
+	queueRun = 3
+	// queueMargin is the least delay that counts as a queue.
+	queueMargin = 50 * time.Millisecond
+)
+
+func (l *latency) add(took time.Duration, now time.Time) {
+	const first, falling, rising = 5, 4, 100
+	l.latest[l.count%len(l.latest)] = took
+	l.count++
+	if l.count <= first {
+		l.usual = l.percentile(50)
+	} else if now.Sub(l.updated) >= time.Second {
+		change := l.percentile(50) - l.usual
+		l.usual += min(change/falling, change/rising)
+		l.updated = now
+	}
+	l.slow++
+	if took <= l.queueFrom() {
+		l.slow = 0
+	}
+}
+
+func (l *latency) percentile(p int) time.Duration {
+	latest := l.latest
+	sorted := latest[:min(max(1, l.count), len(latest))]
+	slices.Sort(sorted)
+	return sorted[len(sorted)*p/100]
+}
+
+// slowest returns a duration that few recent responses have exceeded.
+func (l *latency) slowest() time.Duration { return l.percentile(90) }
+
+func (l *latency) queueFrom() time.Duration { return 2*l.usual + queueMargin }
+
+func (l *latency) queueing() bool { return l.slow >= queueRun }
