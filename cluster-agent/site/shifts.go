@@ -1,7 +1,6 @@
 package site
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -40,7 +39,7 @@ func (c *Core) Hear(w model.Workload, r model.CallReport) {
 	if len(r.Results) > 0 && !r.Delayed {
 		c.shifting.Lock()
 		defer c.shifting.Unlock()
-		c.rule.Hear(w.ID, w.Locality, r.Results)
+		c.rule.Hear(w.Locality, r)
 	}
 }
 
@@ -75,7 +74,7 @@ func (c *Core) shift(now time.Time) (changed bool, next time.Time) {
 			in, _ := c.Inputs()
 			return c.memory.Options(in)
 		})
-		changed = c.rule.Step(func(k route.Flow) []route.Option { return options()(k) }, fmt.Sprint(c.cfg.Member.Cluster, period.Unix()))
+		changed = c.rule.Step(func(k route.Flow) []route.Option { return options()(k) })
 		c.loop.shifted = period
 		c.takeShifts(changed, now)
 	}

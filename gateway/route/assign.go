@@ -1,6 +1,8 @@
 package route
 
 import (
+	"slices"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -82,9 +84,17 @@ const (
 // Endpoints that are known to be bad have one last priority of their own. Beside healthy ones they would make Envoy scale priorities and localities
 // down, for which the shares have allowed already; in the last priority they are used only when nothing else is left (panic threshold 1).
 func Assign(r Request) Assignment {
+	a := r.assign()
+	a.Adaptive = r.adapts()
+	leaves := func(m Move) bool { return m.Gets > 0 && m.Cluster != r.Cluster }
+	a.Shifted = a.Adaptive && slices.ContainsFunc(r.Shift, leaves)
+	return a
+}
+
+func (r *Request) assign() Assignment {
 	// A federation's usual number of sources fits the stack.
 	var few [12]source
-	sources, endpoints := place(&r, collect(&r, few[:0]))
+	sources, endpoints := place(r, collect(r, few[:0]))
 	if len(sources) == 0 {
 		return Assignment{}
 	}

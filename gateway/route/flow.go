@@ -1,12 +1,7 @@
 package route
 
 import (
-	"maps"
-	"math"
-	"slices"
-
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/internal/chance"
 )
 
 const (
@@ -14,6 +9,8 @@ const (
 	maxPlaces = 64
 	// mostUsualFailures is the highest rate of failures that can become usual.
 	mostUsualFailures = 0.25
+	// refusalSteps is the time after a refusal in which no shift begins.
+	refusalSteps = 10
 )
 
 // Flow is the requests to one service port from the clients in one locality.
@@ -27,164 +24,90 @@ type Flow struct {
 
 // flowState is the rule's memory of a Flow.
 type flowState struct {
-	places map[Place]*placeState
-	// heard has the results of the current step by client, and clients their sums over the last steps.
-	heard   map[string][]model.PortResults
-	clients map[string]clientSum
-	// usualRate is the rate of bad requests that the service has even at its best place.
+	places map[Place]*evidence
+	// usualRate is the rate of failures that the service has without a shift.
 	usualRate float64
 	// served has the latest responses of the places that are no receivers.
 	served tally
 	shift  Shift
+	// refused counts the step's requests that a server has refused, and deferred the steps left of refusalSteps.
+	refused  float64
+	deferred int
 	// idle counts the steps without requests.
 	idle int
 }
 
-type clientSum struct{ requests, bad float64 }
-
-func newFlowState() *flowState {
-	return &flowState{places: map[Place]*placeState{}, heard: map[string][]model.PortResults{}, clients: map[string]clientSum{}}
-}
-
-func (f *flowState) at(p Place) *placeState {
+func (f *flowState) at(p Place) *evidence {
 	if f.places[p] == nil {
-		f.places[p] = &placeState{evidence: evidence{calm: 1}}
+		f.places[p] = &evidence{calm: 1}
 	}
 	return f.places[p]
 }
 
-// judge turns the step's results into evidence, and reports whether some place is sick.
-func (f *flowState) judge() (sick bool) {
-	if f.idle++; len(f.heard) > 0 {
-		f.idle = 0
-	}
-	f.sumClients()
-	delete(f.heard, f.loneFailure())
-	for _, results := range f.heard {
-		for _, r := range results {
-			f.at(Place{r.Cluster, r.Zone}).step.add(1, tallyOf(r))
-		}
-	}
-	clear(f.heard)
-	shifted, rejections := f.committed(), f.usualRejections()
+// judge turns the step's results into evidence, and reports whether the rule has anything to decide.
+func (f *flowState) judge() bool {
+	sick := false
+	rejections := f.usualRejections()
+	var all tally
 	for place, p := range f.places {
 		move := f.shift.of(place)
 		if move.Gets > 0 {
-			// A receiver may deny these clients, limit their rate, or lack their data.
+			// A receiver may deny these clients, lack their data, or have no room.
 			p.step.failRejections(rejections)
+			p.step.add(1, &tally{requests: move.Gets * f.refused, failed: move.Gets * f.refused})
 		} else if p.step.failed < p.step.requests {
 			f.served.add(1, &p.step)
 		}
-		p.judge(max(f.usualRate, p.tolerated), shifted && move.Gives > 0)
-		p.learn(shifted)
+		p.judge(f.usualRate)
+		if move.Gives == 0 {
+			p.learnLatency()
+		}
+		all.add(1, &p.step)
 		sick = sick || p.sick > 0
 	}
-	f.learn(shifted)
-	return sick
+	if all.requests > 0 && len(f.shift) == 0 {
+		f.usualRate += 2 * slowly * (min(mostUsualFailures, all.rate(all.failed)) - f.usualRate)
+	}
+	// Servers that refuse requests move them sooner than weights could, and take them back sooner.
+	if f.refused > 0 {
+		f.deferred = refusalSteps
+	}
+	return len(f.shift) > 0 || sick && f.deferred == 0
 }
 
-// usualRejections returns the rate of rejections among the responses that were no failures, and lets old ones go. Without evidence it is generous.
+func (f *flowState) endStep() {
+	for _, p := range f.places {
+		p.step = tally{}
+	}
+	f.refused = 0
+	f.deferred = max(0, f.deferred-1)
+	f.idle++
+}
+
+// usualRejections returns the rate of rejections among the responses that were no failures, and lets old ones go.
+// Without evidence it is generous.
 func (f *flowState) usualRejections() float64 {
+	const remembered = 250
 	t := &f.served
-	t.add(min(1, manyRequests/max(1, t.requests)), &tally{})
+	t.add(min(1, remembered/max(1, t.requests)), &tally{})
 	if t.requests-t.failed < fewestTimed {
 		return 0.5
 	}
 	return min(1, t.rejected/(t.requests-t.failed))
 }
 
-// committed reports whether some loan is more than a trial.
-func (f *flowState) committed() bool {
-	return slices.ContainsFunc(f.shift, func(m Move) bool { return m.Gets > 0 && f.at(m.Place).trial == 0 })
-}
-
-// learn updates the usual rate. During a shift it does not rise far, because the shift itself may cause the receivers' failures.
-func (f *flowState) learn(shifted bool) {
-	best := math.Inf(1)
-	for _, p := range f.places {
-		if p.step.requests > 0 && p.many.requests >= recentRequests {
-			best = min(best, p.tolerable())
-		}
-	}
-	// A rate is noisy, so it falls quickly only to a much lower one.
-	if best < f.usualRate/2 {
-		f.usualRate += quickly * (best - f.usualRate)
-	} else if best < sickRate/2 {
-		f.usualRate += quickly / 2 * (best - f.usualRate)
-	} else if best <= 1 && !shifted {
-		f.usualRate += 2 * slowly * (best - f.usualRate)
-	}
-}
-
-// tolerable returns the part of the place's rate of bad requests that can become usual.
-func (e *evidence) tolerable() float64 {
-	t := &e.many
-	return t.rate(t.bad(e.slowFrom)) - max(0, t.rate(t.failed)-mostUsualFailures)
-}
-
-// commonRate returns the rate of bad requests of the first place if trials have found a similar one at all others; else 0.
-func (ps parties) commonRate() float64 {
-	if len(ps) < 2 || ps[0].sick == 0 {
-		return 0
-	}
-	rate := ps[0].tolerable()
-	differs := func(p *party) bool {
-		if p.Base > 0 {
-			return p.tolerable() < rate/2
-		}
-		return p.share > negligible || p.strikes == 0 || p.tried < rate/2
-	}
-	// A rate that is too high to be tolerated may be an overload, which the trials have spread.
-	if t := &ps[0].many; t.rate(t.bad(ps[0].slowFrom)) > 2*mostUsualFailures || slices.ContainsFunc(ps, differs) {
-		return 0
-	}
-	return rate
-}
-
-func (f *flowState) sumClients() {
-	const keep = 0.8
-	for id, c := range f.clients {
-		f.clients[id] = clientSum{c.requests * keep, c.bad * keep}
-	}
-	maps.DeleteFunc(f.clients, func(_ string, c clientSum) bool { return c.requests < 0.1 })
-	for id, results := range f.heard {
-		for _, r := range results {
-			c, t := f.clients[id], tallyOf(r)
-			f.clients[id] = clientSum{c.requests + t.requests, c.bad + t.bad(f.at(Place{r.Cluster, r.Zone}).slowFrom)}
-		}
-	}
-}
-
-// loneFailure returns the client whose requests are bad while those of the others are not; empty if there is none. Of only two, the one with most requests is
-// believed, because the other may be no more than a health check.
-func (f *flowState) loneFailure() string {
-	var all clientSum
-	for _, c := range f.clients {
-		all = clientSum{all.requests + c.requests, all.bad + c.bad}
-	}
-	for id, c := range f.clients {
-		share := c.requests / all.requests
-		outvoted := share < 0.75 || len(f.clients) > 2
-		if outvoted && c.bad > 0.9*all.bad && c.bad > share*all.bad && !chance.Explains(uint64(c.bad), uint64(all.bad), share) {
-			return id
-		}
-	}
-	return ""
-}
-
 // decide applies the rule to the places that the flow has now, and returns them.
-func (f *flowState) decide(options []Option, jitter func() float64) parties {
+func (f *flowState) decide(options []Option) parties {
 	options = options[:min(len(options), maxPlaces)]
 	shares, known := f.shift.Shares(options), f.places
 	ps := make(parties, len(options))
 	// A place that is no option any more has died or was drained. It returns with a ramp, and without a past.
-	f.places = map[Place]*placeState{}
+	f.places = map[Place]*evidence{}
 	for i, o := range options {
 		f.places[o.Place] = known[o.Place]
 		ps[i] = &party{o, f.at(o.Place), shares[i]}
 	}
-	ps.step(jitter)
-	f.usualRate = max(f.usualRate, ps.commonRate())
+	ps.step()
 	for i, p := range ps {
 		shares[i] = p.share
 	}

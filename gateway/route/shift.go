@@ -54,8 +54,8 @@ type Option struct {
 	Base float64
 	// Room is the largest share that it may get besides: less than 1 while it drains or fails back.
 	Room float64
-	// Ready is the number of its ready workloads.
-	Ready int
+	// TakesSlow is set if it may get the requests that another cluster serves slowly.
+	TakesSlow bool
 }
 
 // Options returns the places between which requests may be shifted, in the order of failover; nil if they must stay where the policy puts them.
@@ -111,7 +111,8 @@ func (r *Request) options(sources []source, serving int) (out []Option) {
 			index[p], out = len(out), append(out, Option{Place: p, Room: (s.steady + s.climbing*s.ramp) / (s.steady + s.climbing)})
 		}
 		o := &out[index[p]]
-		if o.Ready += int(s.ready); i < serving {
+		o.TakesSlow = r.Order.ShiftSlow
+		if i < serving {
 			o.Base, sum = o.Base+s.part, sum+s.part
 		}
 	}

@@ -63,9 +63,11 @@ func TestAnyResultsGiveSoundAssignments(t *testing.T) {
 			for range 8 {
 				for _, o := range options {
 					n := rapid.SampledFrom([]uint64{0, 1, 50, 10_000_000}).Draw(t, "requests")
-					s.Hear("web", model.Locality{}, []model.PortResults{{Cluster: o.Cluster, Zone: o.Zone, Requests: n, Failed: n * rapid.Uint64Range(0, 2).Draw(t, "halves") / 2}})
+					failed := n * rapid.Uint64Range(0, 2).Draw(t, "halves") / 2
+					results := []model.PortResults{{Cluster: o.Cluster, Zone: o.Zone, Requests: n, Failed: failed}}
+					s.Hear(model.Locality{}, model.CallReport{Results: results})
 				}
-				s.Step(func(Flow) []Option { return options }, "")
+				s.Step(func(Flow) []Option { return options })
 				r.Shift = s.Current()[Flow{}].Shift
 				checkShape(t, Assign(r))
 				sum, shares := 0.0, r.Shift.Shares(options)
@@ -80,56 +82,92 @@ func TestAnyResultsGiveSoundAssignments(t *testing.T) {
 	})
 }
 
-// report runs some steps in which each client sends 200 requests, of which the clients named in failing see those in eu fail.
-func report(s *Shifts, steps int, clients, failing string) {
-	options := Options(threeRegions())
+// condition is how the clients' own place serves.
+type condition struct {
+	fails, slow bool
+	// everywhere extends it to all places.
+	everywhere bool
+	// refuses is set if servers refuse requests.
+	refuses bool
+}
+
+// report runs some steps with 200 requests each.
+func report(s *Shifts, steps int, request Request, c condition) {
+	options := Options(request)
 	for range steps {
+		var all model.CallReport
 		for i, share := range s.Current()[payFlow].Shift.Shares(options) {
-			for client := range strings.FieldsSeq(clients) {
-				r := model.PortResults{Service: pay, Port: 80, Cluster: options[i].Cluster, Zone: options[i].Zone, Requests: uint64(math.Round(200 * share))}
-				if i == 0 && strings.Contains(failing, client) {
-					r.Failed = r.Requests
-				}
-				s.Hear(client, euA, []model.PortResults{r})
+			n := uint64(math.Round(200 * share))
+			r := model.PortResults{Service: pay, Port: 80, Cluster: options[i].Cluster, Zone: options[i].Zone, Requests: n}
+			affected := i == 0 || c.everywhere
+			if affected && c.fails {
+				r.Failed = n
 			}
+			var durations model.DurationCounts
+			durations.Add(map[bool]int{false: 20, true: 1400}[affected && c.slow], n)
+			r.Durations = durations.Durations()
+			all.Results = append(all.Results, r)
 		}
-		s.Step(func(Flow) []Option { return options }, "")
+		if c.refuses {
+			moved := model.Outcome{CallPair: model.CallPair{Service: pay.Path()}, Reason: model.OutcomeMoved}
+			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: 100}}
+		}
+		s.Hear(euA, all)
+		s.Step(func(Flow) []Option { return options })
 	}
 }
 
 var payFlow = Flow{Service: pay, Port: 80, From: euA}
 
-func TestTheRestOfALoanDoesNotDelayTheNextOne(t *testing.T) {
-	var fresh, returning Shifts
-	rest := Shift{{Place: Place{"eu", "a"}, Gives: 0.005}, {Place: Place{Cluster: "us"}, Gets: 1}}
-	returning.Restore([]SavedShift{{Flow: payFlow, Shift: rest, UsualMillis: make([]float64, len(rest))}})
-	report(&fresh, 2, "a", "a")
-	report(&returning, 2, "a", "a")
-	if got, want := returning.Current()[payFlow].Moved, fresh.Current()[payFlow].Moved; got < want-negligible {
-		t.Errorf("%.3f has moved, and %.3f without an earlier shift", got, want)
-	}
-}
-
-func TestOneClientsFailuresMoveNothing(t *testing.T) {
-	for failing, want := range map[string]int{"a": 0, "a b": 1} {
+func TestWhatAShiftMoves(t *testing.T) {
+	allowing, zones := threeRegions(), threeRegions()
+	allowing.Order.ShiftSlow = true
+	zones.Local = append(zones.Local,
+		LocalEndpoint{Address: "10.9.9.9", Locality: model.Locality{Region: "eu", Zone: "b"}, Available: true})
+	for name, c := range map[string]struct {
+		request Request
+		condition
+		least, most float64
+	}{
+		"failures":                  {threeRegions(), condition{fails: true}, 0.95, 1},
+		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, 0.1},
+		"failures and refusals":     {threeRegions(), condition{fails: true, refuses: true}, 0, 0},
+		"slowness":                  {threeRegions(), condition{slow: true}, 0, 0},
+		"slowness with shiftSlow":   {allowing, condition{slow: true}, 0.95, 1},
+		"slowness with a next zone": {zones, condition{slow: true}, 0.95, 1},
+		"slowness everywhere":       {allowing, condition{slow: true, everywhere: true}, 0, 0.1},
+	} {
 		var s Shifts
-		if report(&s, 10, "a b c", failing); len(s.Current()) != want {
-			t.Errorf("with failures of %s: %+v", failing, s.Current())
+		report(&s, 5, c.request, condition{})
+		report(&s, 10, c.request, c.condition)
+		if moved := s.Current()[payFlow].Moved; moved < c.least || moved > c.most+negligible {
+			t.Errorf("%s: %.2f has moved", name, moved)
+		}
+		report(&s, 60, c.request, condition{})
+		if len(s.Current()) > 0 {
+			t.Errorf("%s: two minutes after the repair: %+v", name, s.Current())
 		}
 	}
 }
 
 func TestAShiftShowsItsEvidenceAndDecaysWithoutIt(t *testing.T) {
 	var s Shifts
-	report(&s, 10, "a", "a")
+	report(&s, 10, threeRegions(), condition{fails: true})
+	idle := func(steps int) {
+		for range steps {
+			s.Step(func(Flow) []Option { return Options(threeRegions()) })
+		}
+	}
 	want := "99 % of the requests from eu/a to shop/pay:80 go to us: eu/a fails 100 %, us fails 0 %; they begin to return after 10s without bad responses"
 	if got := s.Current()[payFlow].Text(payFlow); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if report(&s, 60, "", ""); len(s.Current()) > 0 {
+	idle(60)
+	if len(s.Current()) > 0 {
 		t.Errorf("without reports: %+v", s.Current())
 	}
-	if report(&s, idleSteps, "", ""); !s.Idle() {
+	idle(idleSteps)
+	if !s.Idle() {
 		t.Error("a flow without requests is kept")
 	}
 }

@@ -2,9 +2,7 @@ package route
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -29,8 +27,6 @@ type Shifted struct {
 	// Moved is the share of the requests that goes elsewhere.
 	Moved    float64
 	From, To []Observed
-	// Held is the time for which a relapse still limits the return.
-	Held time.Duration
 }
 
 // Observed is what clients have lately seen of a place.
@@ -41,26 +37,24 @@ type Observed struct {
 	Failed, Slow float64
 }
 
-func (ps parties) describe(shift Shift) Shifted {
-	out, proved, sick := Shifted{Shift: shift, Phase: PhaseTrial}, false, false
+// describe returns a shift with its evidence. proved is set if it has been more than a trial.
+func (ps parties) describe(shift Shift, proved bool) Shifted {
+	out := Shifted{Shift: shift, Phase: PhaseReturning}
 	for _, p := range ps {
 		t := &p.recent
 		o := Observed{p.Place, t.requests >= 1, t.rate(t.failed), t.rate(t.bad(p.slowFrom) - t.failed)}
-		if p.sick > 0 && p.strained() {
-			o.Slow = max(o.Slow, p.latest.rate(p.latest.from(p.strainFrom())))
-		}
-		if p.loan() > negligible {
-			out.To, out.Moved, proved = append(out.To, o), out.Moved+p.loan(), proved || p.trial == 0
-		} else if p.loan() < -negligible {
-			// A few probes cannot show health.
-			sick = sick || p.sick > 0 || t.requests < fewestTimed && p.calm < trialSteps/2
-			out.From, out.Held = append(out.From, o), max(out.Held, time.Duration(p.held)*model.CountPause)
+		if p.gain() > negligible {
+			out.To = append(out.To, o)
+			out.Moved += p.gain()
+		} else if p.gain() < -negligible {
+			out.From = append(out.From, o)
+			if p.sick > 0 {
+				out.Phase = PhaseShifted
+			}
 		}
 	}
-	if proved && sick {
-		out.Phase = PhaseShifted
-	} else if proved {
-		out.Phase = PhaseReturning
+	if !proved && out.Moved <= 2*trialShare+negligible {
+		out.Phase = PhaseTrial
 	}
 	return out
 }
@@ -85,8 +79,6 @@ func (s Shifted) outlook() string {
 		return "this is a trial, which grows only if its results are better"
 	case s.Phase == PhaseShifted:
 		return fmt.Sprintf("they begin to return after %v without bad responses", calmSteps*model.CountPause)
-	case s.Held > 0:
-		return fmt.Sprintf("the fault came back with more requests, so the next attempt to return them is in %.0f min", math.Ceil(s.Held.Minutes()))
 	default:
 		return "they are returning, which takes one or two minutes"
 	}

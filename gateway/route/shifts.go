@@ -1,8 +1,6 @@
 package route
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -28,14 +26,27 @@ func (s *Shifts) Current() map[Flow]Shifted { return s.current }
 // Idle reports whether Step has nothing to do.
 func (s *Shifts) Idle() bool { return len(s.flows) == 0 }
 
-// Hear takes a client's results since its last report.
-func (s *Shifts) Hear(client string, from model.Locality, results []model.PortResults) {
-	for _, r := range results {
-		f, p := s.flow(Flow{r.Service, r.Port, r.Ordinary, from}), Place{r.Cluster, r.Zone}
-		if f != nil && r.Requests > 0 && len(f.heard[client]) < 2*maxPlaces && (f.places[p] != nil || len(f.places) < maxPlaces) {
-			f.at(p)
-			f.heard[client] = append(f.heard[client], r)
+// Hear takes the report of a client in a locality.
+func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
+	refused := map[string]float64{}
+	for _, o := range report.Outcomes {
+		if o.Reason == model.OutcomeMoved {
+			refused[o.Service] += float64(o.Count)
 		}
+	}
+	requests := map[model.ServiceKey]float64{}
+	for _, r := range report.Results {
+		requests[r.Service] += float64(r.Requests)
+	}
+	for _, r := range report.Results {
+		f, p := s.flow(Flow{r.Service, r.Port, r.Ordinary, from}), Place{r.Cluster, r.Zone}
+		if f == nil || r.Requests == 0 || f.places[p] == nil && len(f.places) >= maxPlaces {
+			continue
+		}
+		f.idle = 0
+		f.at(p).step.add(1, tallyOf(r))
+		// Outcomes name no port.
+		f.refused += refused[r.Service.Path()] * float64(r.Requests) / requests[r.Service]
 	}
 }
 
@@ -45,39 +56,28 @@ func (s *Shifts) flow(k Flow) *flowState {
 		s.flows = map[Flow]*flowState{}
 	}
 	if s.flows[k] == nil && len(s.flows) < maxFlows {
-		s.flows[k] = newFlowState()
+		s.flows[k] = &flowState{places: map[Place]*evidence{}}
 	}
 	return s.flows[k]
 }
 
 // Step applies the shift rule, once in each model.CountPause, and reports whether a shift has changed. options is called only for flows that are sick or shifted.
-// seed must differ between steps and sites, so that importers do not act in unison.
-func (s *Shifts) Step(options func(Flow) []Option, seed string) (changed bool) {
+func (s *Shifts) Step(options func(Flow) []Option) (changed bool) {
 	next := map[Flow]Shifted{}
 	for k, f := range s.flows {
 		before := f.shift
-		if sick := f.judge(); sick || len(before) > 0 {
-			if ps := f.decide(options(k), jitterOf(seed, k)); len(f.shift) > 0 {
-				next[k] = ps.describe(f.shift)
+		if f.judge() {
+			if ps := f.decide(options(k)); len(f.shift) > 0 {
+				next[k] = ps.describe(f.shift, len(before) > 0 && s.current[k].Phase != PhaseTrial)
 			}
 		} else if f.idle > idleSteps {
 			delete(s.flows, k)
 		}
-		for _, p := range f.places {
-			p.endStep()
-		}
+		f.endStep()
 		changed = changed || !slices.Equal(before, f.shift)
 	}
 	s.current = next
 	return changed
-}
-
-func jitterOf(seed string, k Flow) func() float64 {
-	sum := sha256.Sum256(fmt.Append(nil, seed, k))
-	return func() float64 {
-		sum = sha256.Sum256(sum[:])
-		return float64(sum[0]) / 256
-	}
 }
 
 // SavedShift is a shift on disk.
@@ -90,8 +90,8 @@ type SavedShift struct {
 
 // Save returns what must survive a restart. Trials need not.
 func (s *Shifts) Save() (out []SavedShift) {
-	for k := range s.current {
-		if f := s.flows[k]; f.committed() {
+	for k, current := range s.current {
+		if f := s.flows[k]; current.Phase != PhaseTrial {
 			saved := SavedShift{Flow: k, Shift: f.shift}
 			for _, m := range f.shift {
 				saved.UsualMillis = append(saved.UsualMillis, f.at(m.Place).usualMillis)

@@ -60,9 +60,9 @@ func (t *tally) bad(slowFrom float64) float64 {
 	return min(t.requests, t.failed+t.from(slowFrom))
 }
 
-// median returns the median of the responses that took so many milliseconds or more.
-func (t *tally) median(millis float64) float64 {
-	i, left := len(t.durations), t.from(millis)/2
+// median returns the median duration in milliseconds.
+func (t *tally) median() float64 {
+	i, left := len(t.durations), t.from(0)/2
 	for i > 0 && left > 0 {
 		i--
 		left -= float64(t.durations[i])
@@ -73,10 +73,11 @@ func (t *tally) median(millis float64) float64 {
 	return max(1, float64(model.DurationBound(i)))
 }
 
-// excess returns the rate of bad requests beyond a usual rate; 0 if it is below least, or chance explains it.
-func (t *tally) excess(bad, usual, least float64) float64 {
+// excess returns the rate of bad requests beyond a usual rate; 0 if it is below sickRate, or chance explains it.
+func (t *tally) excess(bad, usual float64) float64 {
 	const deviations = 3
-	if more := bad - usual*t.requests; more >= max(fewestBad, least*t.requests, 1+deviations*math.Sqrt(t.requests*usual*(1-usual))) {
+	more := bad - usual*t.requests
+	if more >= max(fewestBad, sickRate*t.requests, 1+deviations*math.Sqrt(t.requests*usual*(1-usual))) {
 		return t.rate(more)
 	}
 	return 0

@@ -13,6 +13,9 @@ import (
 // in it, a relay's once for each cluster; priorities have no gaps, and every group has a weight of 1 or more.
 type Assignment struct {
 	Priorities []Priority `json:"priorities"`
+	// Adaptive is set if results may decide where requests go, and Shifted while a Shift gives some to other clusters.
+	Adaptive bool `json:"-"`
+	Shifted  bool `json:"-"`
 }
 
 // Priority is used when those before it are dead.
