@@ -6,6 +6,8 @@ package accesslog
 import (
 	"maps"
 	"strings"
+
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
 // Operator is one thing that Envoy says of a call, as text; "-" is nothing.
@@ -120,7 +122,7 @@ func (s Said) TriedIn(host string, at ClusterAt) (member, address string) {
 	if s.text(sni) != "" || at == nil || host == "" {
 		return "", host
 	}
-	return at(s.text(cluster), host)
+	return at(reflex.Original(s.text(cluster)), host)
 }
 
 func (s Said) text(name string) string {

@@ -81,6 +81,9 @@ type Counter struct {
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
 func ParseCounter(name string) (Counter, bool) {
+	if rest, ok := strings.CutPrefix(name, movedPrefix); ok {
+		return parseMoved(rest)
+	}
 	parts := strings.SplitN(name, countedSeparator, 2+len(counted))
 	if len(parts) != 2+len(counted) {
 		return Counter{}, false

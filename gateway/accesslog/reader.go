@@ -74,7 +74,7 @@ func Describe(own string, s Said) *Entry {
 		Side: CallerSide, Caller: own, Server: s.text(server), Address: s.text(address), Request: s.text(requestID), Trace: s.text(traceID),
 		Method: s.text(method), Path: s.text(path), Status: number(s, status), Attempts: number(s, attempts),
 		Received: uint64(number(s, received)), Sent: uint64(number(s, sent)), DurationMS: uint64(number(s, duration)),
-		Flags: s.text(flags), Details: s.text(details),
+		Flags: s.envoyFlags(), Details: s.text(details),
 	}
 	_, e.Reason = reasonOf(s)
 	if e.Details == "via_upstream" {

@@ -10,6 +10,9 @@ import (
 
 // reasonOf says why a call or an attempt failed, as a code and in plain words. Both are empty for one that did not, and the code is for one that was cancelled.
 func reasonOf(s Said) (model.OutcomeReason, string) {
+	if code, text := reasonByGate(s); code != "" {
+		return code, text
+	}
 	code, text := reasonByEnvoy(s)
 	if s.text(status) == "101" && (code == model.OutcomeReset || code == "") {
 		// To Envoy, each end of an upgraded connection is a reset.

@@ -5,9 +5,7 @@ import (
 
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -52,7 +50,7 @@ func (e *entry) logs(f filter) bool {
 func (j job) logFormat(f filter) string {
 	switch {
 	case j.facts.Ingress.IsZero():
-		return accesslog.Format()
+		return j.withRefusals(f, accesslog.Format())
 	case f.tcp != nil:
 		return accesslog.IngressFormat("")
 	}
@@ -116,11 +114,7 @@ func deniedOrRetried() []*accesslogv3.AccessLogFilter {
 
 // withGRPCStatus matches gRPC requests only: Envoy would infer a gRPC status for all others.
 func withGRPCStatus(f *accesslogv3.GrpcStatusFilter) *accesslogv3.AccessLogFilter {
-	grpc := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "application/grpc"}}
-	contentType := &routev3.HeaderMatcher{
-		Name:                 "content-type",
-		HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: grpc},
-	}
+	contentType := hasPrefix("content-type", "application/grpc")
 	status := &accesslogv3.AccessLogFilter_GrpcStatusFilter{GrpcStatusFilter: f}
 	return conf.AllFilters(conf.WithHeader(contentType), &accesslogv3.AccessLogFilter{FilterSpecifier: status})
 }

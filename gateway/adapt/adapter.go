@@ -68,6 +68,9 @@ func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []s
 			problems = append(problems, problem)
 		}
 	}
+	for typeURL, copies := range r.gateCopies() {
+		out[typeURL] = resource.Sorted(append(out[typeURL], copies...))
+	}
 	a.rejected.close(out)
 	a.served = out
 	return out, problems
@@ -148,7 +151,9 @@ func (r round) adapt(e *entry, in inputs) {
 		if !p.applies(j) {
 			continue
 		}
-		e.decode()
+		if !p.extends {
+			e.decode()
+		}
 		if e.err != nil {
 			return
 		}

@@ -37,6 +37,8 @@ type entry struct {
 	// decoded is nil outside Apply, because it is many times as large as the encoded form.
 	*decoded
 	err error
+	// extension is merged into the result, for which a large resource need not be decoded.
+	extension proto.Message
 
 	// result was made with inputs.
 	result *resource.Resource
@@ -46,6 +48,7 @@ type entry struct {
 	upstream upstream
 	hosts    hosts
 	moved    movedFilters
+	gate     *gate
 }
 
 // decoded is a decoded resource. Only the field of its type is set, and message points to the same value.
@@ -160,6 +163,11 @@ func (e *entry) encode() {
 		name = cmp.Or(e.secret.GetName(), name)
 		body = conf.Pack(e.message)
 		e.decoded = nil
+	}
+	if e.extension != nil {
+		body = proto.CloneOf(body)
+		conf.Extend(body, e.extension)
+		e.extension = nil
 	}
 	e.result = e.source
 	// Envoy warms a changed cluster until it receives its endpoints again, so their version covers the cluster's.

@@ -19,6 +19,8 @@ type Facts struct {
 	Memory, MaxConnections uint64
 	// ClusterIdentity makes an egress gateway use the cluster's identity for all pods, whatever their addresses.
 	ClusterIdentity bool
+	// Reports is the pipe from which the proxy's gates read; empty if it has none.
+	Reports string
 }
 
 // The bootstrap versions that have added passes.
@@ -27,6 +29,7 @@ const (
 	BootstrapWithOutcomes = 3
 	bootstrapWithLimits   = 4
 	bootstrapWithPacing   = 5
+	bootstrapWithGates    = 5
 )
 
 // The minor releases of Envoy that differ.

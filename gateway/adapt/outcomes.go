@@ -23,11 +23,12 @@ func countOutcomes(j job, f filter) {
 		return
 	}
 	if f.http != nil {
-		f.http.AccessLog = append(f.http.AccessLog, outcomeLog(at, j.facts, unsuccessful()))
+		format := j.withRefusals(f, at.CounterFormat())
+		f.http.AccessLog = append(f.http.AccessLog, outcomeLog(format, j.facts, unsuccessful()))
 		return
 	}
 	at.TCP = true
-	f.tcp.AccessLog = append(f.tcp.AccessLog, outcomeLog(at, j.facts, failedConnections(at.Inbound)))
+	f.tcp.AccessLog = append(f.tcp.AccessLog, outcomeLog(at.CounterFormat(), j.facts, failedConnections(at.Inbound)))
 }
 
 // countedAs describes a filter for its counters. It returns false for one that is no end of a request to a service.
@@ -67,11 +68,11 @@ func failedConnections(inbound bool) *accesslogv3.AccessLogFilter {
 	return conf.AnyFilter(failed, conf.CELFilter(accesslog.DeniedHandshake))
 }
 
-func outcomeLog(at accesslog.Listener, facts Facts, filter *accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
+func outcomeLog(format string, facts Facts, filter *accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
 	config := &statsv3.Config{Counters: []*statsv3.Config_Counter{{
 		Stat: &statsv3.Config_Stat{
 			Name: meter.OutcomeStat,
-			Tags: []*statsv3.Config_Tag{{Name: meter.OutcomeTag, ValueFormat: at.CounterFormat()}},
+			Tags: []*statsv3.Config_Tag{{Name: meter.OutcomeTag, ValueFormat: format}},
 		},
 		ValueFixed: wrapperspb.UInt64(1),
 	}}}

@@ -19,6 +19,8 @@ type pass struct {
 	tcpOnly bool
 	// alsoOwn includes the proxy's own resources.
 	alsoOwn bool
+	// extends is set if the pass only sets entry.extension.
+	extends bool
 }
 
 // passes lists the changes to each type, in order.
@@ -40,6 +42,8 @@ var passes = map[string][]pass{
 	},
 	resource.RouteType: {
 		{run: ignoreAddressesInRoutes, when: usesClusterIdentity},
+		{run: addGateRoutes, when: hasGates, since: bootstrapWithGates},
+		{run: markRoutesMovable, when: isOfClient, since: bootstrapWithGates, extends: true},
 		{run: downgradeRoutes, when: isOlderEnvoy},
 	},
 	resource.ListenerType: {
@@ -51,6 +55,8 @@ var passes = map[string][]pass{
 		{run: eachManager(leaveOnErrorOnly), since: bootstrapWithLimits},
 		{run: eachManager(limitRepeats), since: bootstrapWithLimits},
 		{run: eachManager(markBrokenRetries), since: bootstrapWithLimits},
+		{run: eachManager(reportToGates), since: bootstrapWithGates},
+		{run: eachManager(followRefusals), since: bootstrapWithGates},
 		{run: eachManager(narrowForLocalClients), since: bootstrapWithLimits},
 		{run: limitUnsentBytes, since: bootstrapWithLimits, tcpOnly: true},
 		{run: copyChains, since: bootstrapWithLimits},

@@ -19,13 +19,19 @@ import (
 
 // limitRepeats adds the client's part of the limit of two deliveries, and retry throttling: see conf.RepeatFilter.
 func limitRepeats(j job, f filter) {
-	if f.Kind != resource.OutboundStat && !f.ToAllServices() {
+	if !f.isClient() {
 		return
 	}
+	newFilter := conf.RepeatFilter
+	if j.facts.Bootstrap >= bootstrapWithGates {
+		newFilter = conf.RefusalFilter
+	}
 	f.changeRouter(func(r *routerv3.Router) {
-		r.UpstreamHttpFilters = []*hcmv3.HttpFilter{conf.RepeatFilter(!isOlderEnvoy(j)), conf.UpstreamCodec()}
+		r.UpstreamHttpFilters = []*hcmv3.HttpFilter{newFilter(!isOlderEnvoy(j)), conf.UpstreamCodec()}
 	})
 }
+
+func (f filter) isClient() bool { return f.Kind == resource.OutboundStat || f.ToAllServices() }
 
 func (f filter) changeRouter(change func(*routerv3.Router)) {
 	for _, one := range f.http.GetHttpFilters() {
@@ -52,7 +58,7 @@ func markBrokenRetries(_ job, f filter) {
 
 // leaveOnErrorOnly puts conf.LeaveFilter behind a matcher, which costs a response less than half as much as the script.
 // The status would not do, because gRPC's errors have 200. The original remains for routes that give it another script.
-func leaveOnErrorOnly(_ job, f filter) {
+func leaveOnErrorOnly(j job, f filter) {
 	filters := f.http.GetHttpFilters()
 	if !f.hasDistantClients() || len(filters) == 0 || filters[0].GetName() != conf.LeaveFilter {
 		return
@@ -62,6 +68,10 @@ func leaveOnErrorOnly(_ job, f filter) {
 	header := &matcherv3.HttpResponseHeaderMatchInput{HeaderName: conf.NotReachedHeader}
 	skip := &xdscorev3.TypedExtensionConfig{Name: "skip", TypedConfig: conf.Pack(&actionv3.SkipFilter{})}
 	rule := &conf.FieldRule{Predicate: conf.Not(conf.Matches("header", header, ".*")), OnMatch: conf.Action(skip)}
+	if j.isGated(f) {
+		// A handshake for each refusal would cost more than the requests.
+		rule.Predicate = conf.AnyOf(rule.GetPredicate(), conf.IsRefusal())
+	}
 	script := &corev3.TypedExtensionConfig{Name: conf.LeaveOnErrorFilter, TypedConfig: always.GetTypedConfig()}
 	onError := conf.HTTPFilter(conf.LeaveOnErrorFilter, &matchingv3.ExtensionWithMatcher{
 		ExtensionConfig: script,

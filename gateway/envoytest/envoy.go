@@ -1,5 +1,5 @@
 // Package envoytest owns the way in which tests run Hanse's configuration in a real Envoy. It is that of a proxy: the
-// same bootstrap, adaptation and xDS server.
+// same bootstrap, adaptation, gates and xDS server.
 package envoytest
 
 import (
@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
@@ -63,6 +64,8 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	o.Facts.Minor = envoy.Minor(Release(t))
 	o.Facts.Cluster = cmp.Or(o.Facts.Cluster, clusterOf(set))
 	o.Facts.Region = o.Locality.Region
+	o.Facts.Reports = filepath.Join(fixture.ShortDir(t), "reports")
+	gates := fixture.Must(keeper.Open(o.Facts.Reports, clock.Real{}))
 	e := &Envoy{Minor: o.Facts.Minor, t: t, cache: serve.NewCache(), facts: o.Facts}
 	e.cache.ForEnvoy = true
 	roots := fixture.ShortDir(t)
@@ -72,6 +75,13 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	}
 	e.Set(set)
 	e.Process = Launch(t, o, e.server())
+	var keeping sync.WaitGroup
+	var runtime keeper.Runtime = e.Admin
+	if o.ManualGates {
+		runtime = readOnly{runtime}
+	}
+	keeping.Go(func() { _ = gates.Run(t.Context(), runtime) })
+	t.Cleanup(keeping.Wait)
 	t.Cleanup(func() { e.checkComplaints(o) })
 	fixture.Until(t, "the listeners of "+o.Name, func() bool {
 		state, err := e.Admin.State(t.Context())
@@ -79,6 +89,11 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	})
 	return e
 }
+
+// readOnly is a runtime that ignores changes.
+type readOnly struct{ keeper.Runtime }
+
+func (readOnly) SetRuntimes(context.Context, map[string]string) error { return nil }
 
 // clusterOf returns the cluster in the workload's certificate, if the set has one.
 func clusterOf(set resource.Set) model.ClusterName {

@@ -19,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	Facts adapt.Facts
 	// DrainSeconds is the time for which a replaced filter chain keeps its connections; 0 means one second.
 	DrainSeconds int
+	// ManualGates leaves the settings of the gates to the test.
+	ManualGates bool
 	// Wrapper is a command that runs Envoy, and Within starts it, for example in a network namespace.
 	Wrapper []string
 	Within  func(start func() error) error
@@ -88,7 +91,7 @@ func (p *Process) run(t *testing.T, o Options, config []byte) {
 	args := slices.Concat(o.Wrapper, []string{
 		fixture.Envoy(t), "--config-yaml", string(config), "--disable-hot-restart", "--concurrency", "2",
 		"--drain-time-s", strconv.Itoa(max(1, o.DrainSeconds)), "--log-level", "warning",
-	})
+	}, keeper.EnvoyArgs())
 	log := fixture.Must(os.Create(p.logPath))
 	defer func() { _ = log.Close() }()
 	// The test's context ends before the cleanups that still need Envoy.

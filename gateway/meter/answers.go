@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
 // application is what an Envoy has counted of the calls to the application beside it, at one port.
@@ -24,7 +25,7 @@ const podClusters = `pod\|(http|http2|grpc)`
 // applicationPort returns the port of an Envoy cluster of the application, "in|PORT". The ports of a captured pod share their clusters, and all count as
 // PodPort.
 func applicationPort(cluster string) (uint16, bool) {
-	kind, rest, _ := strings.Cut(cluster, "|")
+	kind, rest, _ := strings.Cut(reflex.Original(cluster), "|")
 	if kind == "pod" {
 		return PodPort, model.Protocol(rest).IsHTTP()
 	}
@@ -69,6 +70,19 @@ func (m *Meter) addUnfinished(c accesslog.Counter, n uint64) {
 			a.calls += n // The cluster counts a request at its response's headers.
 		}
 		m.unfinished[port] = a
+	}
+}
+
+// addRefused counts the requests that gates have refused for ill health as errors of the application. Outlier
+// detection then ejects a workload whose peers are healthy, and these get its requests instead of the next zone.
+func (m *Meter) addRefused(byGate map[string]uint64) {
+	for gate, n := range byGate {
+		if port, ok := applicationPort(gate); ok {
+			a := m.unfinished[port]
+			a.calls += n
+			a.errors += n
+			m.unfinished[port] = a
+		}
 	}
 }
 

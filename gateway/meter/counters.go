@@ -12,6 +12,9 @@ import (
 
 // Counters are an Envoy's counters at one time, by their names.
 type Counters struct {
+	// Refused counts the requests that each gate has refused for ill health since the last reading.
+	Refused map[string]uint64
+
 	numbers map[string]uint64
 	// latencies have only the histograms set.
 	latencies map[string]model.Calls

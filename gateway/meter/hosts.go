@@ -20,15 +20,16 @@ func hostsPath(stats, ports []string) string {
 	if len(stats) > mostNamed {
 		return "/clusters"
 	}
+	const orCopies = `(\||$)` // See reflex.Name.
 	var wanted []string
 	if len(stats) > 0 {
 		wanted = append(wanted, "^("+strings.ReplaceAll(strings.Join(stats, "|"), "_", `\.`)+`)\.svc\.`)
 	}
 	if len(ports) > 0 {
-		wanted = append(wanted, `^in\|(`+strings.Join(ports, "|")+")$")
+		wanted = append(wanted, `^in\|(`+strings.Join(ports, "|")+")"+orCopies)
 	}
 	if slices.Contains(ports, strconv.Itoa(PodPort)) {
-		wanted = append(wanted, "^"+podClusters+"$")
+		wanted = append(wanted, "^"+podClusters+orCopies)
 	}
 	if len(wanted) == 0 {
 		return ""

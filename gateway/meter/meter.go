@@ -123,6 +123,7 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 	}
 	m.failures, m.aborted, m.abandoned = map[string]*failures{}, map[string]uint64{}, map[string]uint64{}
 	m.unzoned, m.unfinished = nil, map[uint16]application{}
+	m.addRefused(now.Refused)
 	d := differences{calls: map[callKey]model.Calls{}, refusals: map[model.CallRule]model.Refusals{}, outcomes: map[model.Outcome]model.Count{}, results: results{}}
 	for name, n := range now.numbers {
 		if n = grown(m.last.numbers[name], n); n > 0 && !m.addOutcome(d, name, n) {

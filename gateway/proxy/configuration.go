@@ -108,6 +108,11 @@ func (s *State) SetSite(cluster model.ClusterName, region string, memory, maxCon
 	})
 }
 
+// SetReports records the pipe of the proxy's gates. It must precede the first configuration.
+func (s *State) SetReports(path string) {
+	s.change(func(c *Configuration) { c.facts.Reports = path })
+}
+
 // Outdated reports whether Envoy was started by a release before the counters of outcomes. The agent gives it other listeners than a new one.
 func (s *State) Outdated() bool {
 	s.mu.Lock()

@@ -39,19 +39,28 @@ func (m *Memory) Options(in Inputs) func(route.Flow) []route.Option {
 	}
 }
 
-// isCanary reports whether a service is the new version in a split, whose failures a shift would hide from its rollout. Agents do not get rollouts, so in a
-// route that the user has written it is the smaller of two backends with percentages.
+// Canary returns the index of the backend that is the new version in a split, if a rule is one. Agents do not get
+// rollouts, so in a route that the user has written it is the smaller of two backends with percentages.
+func Canary(rule policy.HTTPRouteRule) (int, bool) {
+	b := rule.BackendRefs
+	if len(b) != 2 || b[0].Name == b[1].Name || b[0].Share()+b[1].Share() != 100 || b[0].Share()%100 == 0 {
+		return 0, false
+	}
+	if rule.Name != policy.RolloutRule && b[0].Share() < b[1].Share() {
+		return 0, true
+	}
+	return 1, true
+}
+
+// isCanary reports whether a service is the Canary of some rule. A shift would hide its failures from its rollout.
 func (m *Memory) isCanary(k model.ServiceKey) bool {
 	for _, r := range m.set.Routes() {
 		for _, rule := range r.Spec.Rules {
-			b := rule.BackendRefs
-			if len(b) != 2 || b[0].Name == b[1].Name || b[0].Share()+b[1].Share() != 100 || min(b[0].Share(), b[1].Share()) == 0 {
+			at, ok := Canary(rule)
+			if !ok {
 				continue
 			}
-			canary := b[1]
-			if rule.Name != policy.RolloutRule && b[0].Share() < b[1].Share() {
-				canary = b[0]
-			}
+			canary := rule.BackendRefs[at]
 			inNamespace := func(p policy.ParentReference) bool { return cmp.Or(canary.Namespace, p.Namespace) == k.Namespace }
 			if canary.Name == k.Name && slices.ContainsFunc(r.Spec.ServiceParents(), inNamespace) {
 				return true

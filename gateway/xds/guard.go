@@ -207,7 +207,7 @@ var disabledFilter = conf.Pack(&routev3.FilterConfig{Disabled: true})
 // stays enabled for all, because Envoy picks the filters by a request's first route and keeps them if the route changes.
 func disableIdle(c *routev3.RouteConfiguration) {
 	idle := map[string]*anypb.Any{
-		conf.ChainFilter: disabledFilter, limitFilter: disabledFilter, trialLimitFilter: disabledFilter,
+		conf.ChainFilter: disabledFilter, conf.LimitFilter: disabledFilter, conf.TrialLimitFilter: disabledFilter,
 		conf.AskFilter: disabledFilter,
 	}
 	keep := func(used map[string]*anypb.Any) {

@@ -212,7 +212,7 @@ type applicationCluster struct {
 }
 
 // clientsHTTP is the protocol of an applicationCluster that uses the HTTP version of each request.
-const clientsHTTP model.Protocol = "any-http"
+const clientsHTTP model.Protocol = resource.ClientsHTTP
 
 func (a applicationCluster) name() string {
 	if a.plainText {

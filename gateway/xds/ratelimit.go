@@ -22,9 +22,6 @@ import (
 )
 
 const (
-	// limitFilter refuses calls over a limit, trialLimitFilter only counts them: one filter cannot do both, because its mode holds for all of its limits.
-	limitFilter      = "envoy.filters.http.local_ratelimit"
-	trialLimitFilter = limitFilter + ".trial"
 	// callerBuckets is the number of callers or keys whose calls one limit counts at an Envoy. When there are more, the one that has not called for the longest
 	// time is forgotten, and begins with a full bucket if it comes back.
 	callerBuckets = 10000
@@ -35,8 +32,8 @@ const (
 // withLimits adds the filters for rate limits to a listener's, behind all that refuse calls for other reasons.
 func withLimits(m *hcmv3.HttpConnectionManager) {
 	idle := &localratelimitv3.LocalRateLimit{StatPrefix: "unlimited"}
-	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, conf.HTTPFilter(limitFilter, idle),
-		conf.HTTPFilter(trialLimitFilter, idle))
+	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, conf.HTTPFilter(conf.LimitFilter, idle),
+		conf.HTTPFilter(conf.TrialLimitFilter, idle))
 }
 
 // limited adds rate limits to the configuration of a route or virtual host, whose buckets are its own. The name is that of the route configuration.
@@ -48,11 +45,11 @@ func limited(filters map[string]*anypb.Any, name string, l snapshot.Limits) map[
 		filters = map[string]*anypb.Any{}
 	}
 	if len(l.Trial) > 0 {
-		filters[trialLimitFilter] = conf.Pack(limiter(trialStats+limitStat(name), l.Trial))
+		filters[conf.TrialLimitFilter] = conf.Pack(limiter(trialStats+limitStat(name), l.Trial))
 	}
 	chain := enforcedLimits("limit/", name, l)
 	if len(chain) > 0 {
-		filters[limitFilter], chain = chain[0].GetTypedConfig(), chain[1:]
+		filters[conf.LimitFilter], chain = chain[0].GetTypedConfig(), chain[1:]
 	}
 	return conf.Chained(filters, conf.AskFilter, chain)
 }

@@ -56,6 +56,7 @@ func TestWhatEnvoyReceives(t *testing.T) {
 func (e proxyExample) adapted(t *testing.T, set resource.Set, bootstrap uint32, minor int) resource.Set {
 	t.Helper()
 	facts := adapt.Facts{
+		Reports:   "/reports",
 		Bootstrap: bootstrap, Minor: minor, Traced: e.traced, ClusterIdentity: e.clusterIdentity,
 		Cluster: "alpha", Region: "eu", Memory: sidecarMemory, MaxConnections: 900,
 	}

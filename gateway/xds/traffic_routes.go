@@ -97,7 +97,7 @@ func ownRoutes(sp *snapshot.ServicePort) bool { return len(sp.Rules) > 0 || rout
 // routes' rule says itself takes precedence.
 func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.HTTPRouteRule) []*routev3.Route {
 	if !routed(sp) {
-		return routes
+		return pinRoutes(routes, sp, rule)
 	}
 	t := cmp.Or(sp.Traffic, &policy.TrafficPolicySpec{})
 	var out []*routev3.Route
@@ -125,7 +125,7 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 		}
 		out = append(out, r)
 	}
-	return out
+	return pinRoutes(out, sp, rule)
 }
 
 // grpcRetryOn has Envoy's conditions for the gRPC statuses that each value of retry.when includes. gRPC requests are POSTs, so they need retry.unsafe.

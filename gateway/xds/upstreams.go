@@ -117,6 +117,7 @@ func (u upstream) build(b *builder) bool {
 	local, _ := sp.For(u.from)
 	kinds = b.ifLost(kinds, sp, local.Assignment)
 	c, endpoints := serviceCluster(sp, kinds), kinds.of(local.Assignment)
+	b.allowRefusals(c, sp, local.Assignment)
 	if u.kubeProxy && b.kubeProxyCanPick(sp) {
 		endpoints = byKubeProxy(c, sp, endpoints)
 	}

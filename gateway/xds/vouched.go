@@ -24,7 +24,7 @@ import (
 //
 //	conf.ChainFilter   Hanse's own headers, tokens, claim headers
 //	conf.RBACFilter    the guard's first stage
-//	limitFilter        rate limits
+//	conf.LimitFilter        rate limits
 //	conf.AskFilter     further rate limits, removal of the authorizers' headers, authorizers, the second stage,
 //	                   remaining rate limits, an ingress's route
 

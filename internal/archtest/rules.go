@@ -78,17 +78,19 @@ var rules = []rule{
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},
-	{path: "gateway/route", pure: true, ours: []string{"api/...", "trust/authz", "internal/chance"}},
+	{path: "gateway/route", pure: true, ours: []string{"api/...", "trust/authz"}},
 	{path: "gateway/snapshot", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "internal/treap", "internal/immutable"}},
 	{path: "gateway/explain", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "gateway/snapshot"}},
 	{
 		path: "gateway/xds", pure: true,
 		ours: []string{
 			"api/...", "trust/authz", "gateway/accesslog", "gateway/capture", "gateway/meter", "gateway/snapshot",
-			"gateway/route", "gateway/xds/...", "internal/pemtext",
+			"gateway/reflex", "gateway/route", "gateway/xds/...", "internal/pemtext",
 		},
 	},
-	{path: "gateway/xds/conf", pure: true, ours: []string{"api/model"}},
+	{path: "gateway/xds/conf", pure: true, ours: []string{"api/model", "gateway/reflex"}},
+	{path: "gateway/reflex", pure: true},
+	{path: "gateway/reflex/keeper", ours: []string{"gateway/reflex", "internal/..."}},
 	{
 		path: "gateway/xds/resource", pure: true,
 		ours: []string{"api/model", "gateway/capture", "gateway/meter", "gateway/xds/conf"},
@@ -97,7 +99,7 @@ var rules = []rule{
 		path: "gateway/adapt", pure: true,
 		ours: []string{
 			"api/model", "gateway/accesslog", "gateway/meter", "gateway/xds/conf", "gateway/xds/resource",
-			"internal/pemtext",
+			"gateway/reflex", "internal/pemtext",
 		},
 	},
 	{path: "gateway/envoytest", ours: []string{"api/model", "gateway/...", "internal/..."}},
@@ -121,8 +123,11 @@ var rules = []rule{
 	{path: "gateway/keypair/keypairtest", ours: []string{"gateway/keypair", "internal/fixture"}},
 	{path: "gateway/workloadapi", ours: []string{"api/...", "trust/identity", "trust/rpc", "trust/svid", "internal/..."}},
 	{path: "gateway/ledger", pure: true},
-	{path: "gateway/accesslog", pure: true, ours: []string{"api/model"}},
-	{path: "gateway/meter", pure: true, ours: []string{"api/model", "gateway/accesslog", "gateway/capture"}},
+	{path: "gateway/accesslog", pure: true, ours: []string{"api/model", "gateway/reflex"}},
+	{
+		path: "gateway/meter", pure: true,
+		ours: []string{"api/model", "gateway/accesslog", "gateway/capture", "gateway/reflex"},
+	},
 	{path: "gateway/vitals", pure: true},
 	{path: "gateway/telemetry", ours: []string{"gateway/accesslog", "internal/..."}},
 	{path: "gateway/tap", ours: []string{"api/model", "gateway/accesslog"}},

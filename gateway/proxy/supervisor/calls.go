@@ -196,6 +196,9 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 	if p.process.Pid() != pid {
 		return errors.New("it has been replaced meanwhile")
 	}
+	if p.gates != nil {
+		now.Refused = p.gates.TakeRefusals()
+	}
 	var report model.CallReport
 	if c.pid == 0 && p.process.Adopted() {
 		c.meter.Skip(now, hosts)

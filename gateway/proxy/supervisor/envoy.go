@@ -128,6 +128,9 @@ func (p *Supervisor) envoyChanged(ctx context.Context, live bool) {
 		p.listening.Store(false)
 		p.checkListener(ctx)
 	}
+	if p.gates != nil {
+		p.gates.Reset()
+	}
 	p.core.SetUnready("envoy", reason)
 	p.identified("")
 	p.switches.told, p.fences.synced = nil, false

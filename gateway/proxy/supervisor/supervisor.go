@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/health"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/relay"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/tap"
@@ -89,6 +90,8 @@ type Supervisor struct {
 	// switches are the runtime values by which the Envoy tells of the calls that are logged.
 	switches switches
 	fences   fences
+	// gates is nil if their pipe could not be opened.
+	gates *keeper.Keeper
 	// taps select single requests for operators, from the filters in logSources.
 	taps       tap.Taps
 	logSources logSources
@@ -202,6 +205,7 @@ func (p *Supervisor) assemble() error {
 		return err
 	}
 	p.core.SetSite(model.ClusterOfIdentity(p.core.Identity.ID().String()), p.workload.Locality.Region, p.cfg.Memory, p.connections)
+	p.openGates()
 	p.cache = serve.NewCache()
 	p.cache.ForEnvoy = true
 	p.xds = serve.NewServer(p.cache, serve.Config{
@@ -232,7 +236,7 @@ func (p *Supervisor) assemble() error {
 		Keeps: func(running []byte) bool { return bootstrap.SameNode(running, config) }, Runs: p.envoyStarts,
 		Equivalent:   func(running []byte) bool { return bootstrap.SameSettings(running, config) },
 		HandoverTime: p.cfg.HandoverTime, Kept: func(err error) { p.core.SetProblem("hot restart", err.Error()) },
-		ExtraArgs: p.role.envoyArgs, Changed: p.pollEnvoy, Failed: p.envoyFailed,
+		ExtraArgs: append(keeper.EnvoyArgs(), p.role.envoyArgs...), Changed: p.pollEnvoy, Failed: p.envoyFailed,
 		// Zero would be the default of the package, not what the operator asked for.
 		Concurrency: p.cfg.Concurrency, DrainTime: max(p.cfg.DrainTime, time.Millisecond), Clock: p.clock, Logger: p.logger,
 	})
@@ -289,6 +293,7 @@ func (p *Supervisor) live(ctx context.Context) error {
 		p.acks.run,
 		p.runCapture,
 		p.countCalls,
+		func(context.Context) error { return p.keepGates(telling) },
 		func(context.Context) error { return p.writeLog(telling) },
 		func(context.Context) error { return p.sendTraces(telling) },
 		p.core.Client.RunRenewal,

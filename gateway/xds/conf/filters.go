@@ -27,6 +27,10 @@ const (
 	// AskFilter runs a route's external authorizers, and before them further rate limits. It is the last filter before
 	// the router, so that no authorizer sees a request that is denied anyway.
 	AskFilter = "hanse.authorizers"
+	// LimitFilter enforces the first rate limit of a port, and TrialLimitFilter counts those in dry-run mode. One
+	// filter cannot do both, because its mode holds for all of its limits.
+	LimitFilter      = "envoy.filters.http.local_ratelimit"
+	TrialLimitFilter = LimitFilter + ".trial"
 	// LeaveFilter drains a client's connection after a response with NotReachedHeader.
 	LeaveFilter = "envoy.filters.http.lua"
 	// LeaveOnErrorFilter is the cheaper copy of LeaveFilter that the proxy adds.

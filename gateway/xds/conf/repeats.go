@@ -96,7 +96,12 @@ end`
 // RepeatFilter returns the upstream filter that runs RepeatScript and throttleScript. With sharedVM, all listeners use
 // one Lua interpreter.
 func RepeatFilter(sharedVM bool) *hcmv3.HttpFilter {
-	script := &luav3.Lua{DefaultSourceCode: InlineString(RepeatScript + throttleScript)}
+	return repeatFilter(RepeatScript+throttleScript, sharedVM)
+}
+
+// repeatFilter runs a script for retries, for throttled requests, and on further conditions.
+func repeatFilter(source string, sharedVM bool, further ...*Predicate) *hcmv3.HttpFilter {
+	script := &luav3.Lua{DefaultSourceCode: InlineString(source)}
 	if sharedVM {
 		script.SharedVmId = RepeatsKey
 	}
@@ -107,8 +112,9 @@ func RepeatFilter(sharedVM bool) *hcmv3.HttpFilter {
 	header := func(name, pattern string) *Predicate {
 		return Matches("header", &matcherv3.HttpRequestHeaderMatchInput{HeaderName: name}, pattern)
 	}
+	conditions := []*Predicate{header(AttemptHeader, "[2-9]|1[01]"), header(ThrottleHeader, "true")}
 	retry := &FieldRule{
-		Predicate: AnyOf(header(AttemptHeader, "[2-9]|1[01]"), header(ThrottleHeader, "true")),
+		Predicate: AnyOf(append(conditions, further...)...),
 		OnMatch:   run.GetXdsMatcher().GetOnNoMatch(),
 	}
 	return HTTPFilter(RepeatsKey, &matchingv3.ExtensionWithMatcher{

@@ -10,6 +10,8 @@ import (
 	previousprioritiesv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/priority/previous_priorities/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
 const (
@@ -30,7 +32,7 @@ var (
 func RetryPolicy(on string) *routev3.RetryPolicy {
 	return &routev3.RetryPolicy{
 		RetryOn:       on,
-		NumRetries:    wrapperspb.UInt32(4),
+		NumRetries:    wrapperspb.UInt32(reflex.LastAttempt - 1),
 		RetryPriority: NextPriorityAfter(1),
 		RetryHostPredicate: []*routev3.RetryPolicy_RetryHostPredicate{{
 			Name: "envoy.retry_host_predicates.previous_hosts",

@@ -36,6 +36,8 @@ const (
 	FirstPrefix = "first|"
 	// InboundRoutesPrefix begins the names of the route configurations of a workload's ports.
 	InboundRoutesPrefix = "inbound|"
+	// ClientsHTTP ends the names of a pod's clusters for clients that are applications, not Envoys.
+	ClientsHTTP = "any-http"
 	// OpenRoutes is the listener that offers every HTTP service by Host, and its route configuration.
 	OpenRoutes = "open-http"
 	// EgressRoutes is the route configuration of an egress gateway's HTTP ports.

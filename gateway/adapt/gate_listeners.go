@@ -1,0 +1,133 @@
+package adapt
+
+import (
+	"slices"
+	"strings"
+
+	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	logdatav3 "github.com/envoyproxy/go-control-plane/envoy/data/accesslog/v3"
+	filev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/file/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hanse-mesh/hanse/gateway/accesslog"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+)
+
+// isGated reports whether a filter's requests can be refused.
+func (j job) isGated(f filter) bool {
+	return j.facts.Bootstrap >= bootstrapWithGates && hasGates(j) && f.hasDistantClients()
+}
+
+// withRefusals adds the cause of a refusal to the format of a gated filter's log or counters.
+func (j job) withRefusals(f filter, format string) string {
+	if j.isGated(f) {
+		return accesslog.WithRefusals(format)
+	}
+	return format
+}
+
+// reportToGates makes Envoy report each request to the proxy, and mark the responses of a gate's limits. It must follow
+// the passes that add access logs.
+func reportToGates(j job, f filter) {
+	if !j.isGated(f) {
+		return
+	}
+	begin, end := atStage(logdatav3.AccessLogType_DownstreamStart), atStage(logdatav3.AccessLogType_DownstreamEnd)
+	for _, log := range f.http.GetAccessLog() {
+		log.Filter = conf.AllFilters(end, log.GetFilter())
+	}
+	f.http.AccessLog = append(f.http.AccessLog,
+		fileLog(j.facts.Reports, reflex.BeginFormat, begin), fileLog(j.facts.Reports, reflex.EndFormat, end))
+	f.http.AccessLogOptions = &hcmv3.HttpConnectionManager_HcmAccessLogOptions{FlushAccessLogOnNewRequest: true}
+	replies := f.http.GetLocalReplyConfig()
+	replies.Mappers = slices.Concat(gateMappers(string(j.facts.Cluster)), replies.GetMappers())
+}
+
+func atStage(stage logdatav3.AccessLogType) *accesslogv3.AccessLogFilter {
+	filter := &accesslogv3.LogTypeFilter{Types: []logdatav3.AccessLogType{stage}}
+	return &accesslogv3.AccessLogFilter{
+		FilterSpecifier: &accesslogv3.AccessLogFilter_LogTypeFilter{LogTypeFilter: filter},
+	}
+}
+
+func fileLog(path, format string, filter *accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
+	text := &corev3.SubstitutionFormatString{
+		Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: conf.InlineString(format)},
+	}
+	config := &filev3.FileAccessLog{Path: path, AccessLogFormat: &filev3.FileAccessLog_LogFormat{LogFormat: text}}
+	return &accesslogv3.AccessLog{
+		Name: "envoy.access_loggers.file", Filter: filter,
+		ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: conf.Pack(config)},
+	}
+}
+
+// onRoutes matches the requests of some rules.
+func onRoutes(of func(reflex.Rule) bool) *accesslogv3.AccessLogFilter {
+	var names []string
+	for _, rule := range reflex.Rules {
+		if of(rule) {
+			names = append(names, "xds.route_name.startsWith('"+rule.RouteName("")+"')")
+		}
+	}
+	return conf.CELFilter(strings.Join(names, " || "))
+}
+
+// gateMappers mark the responses that Envoy itself makes on a gate's routes.
+func gateMappers(cluster string) []*hcmv3.ResponseMapper {
+	final := onRoutes(func(r reflex.Rule) bool { return r.Final })
+	probes := onRoutes(func(r reflex.Rule) bool { return r.Action == reflex.Probe })
+	overflow := conf.ResponseFlags("UO")
+	body := conf.InlineString("hanse: the workload is overloaded\n")
+	traits := traitMatchers(cluster)
+	rejected := conf.AnyFilter(withStatus(accesslogv3.ComparisonFilter_EQ, 403), conf.ResponseFlags("RL"))
+	return []*hcmv3.ResponseMapper{{
+		Filter:       conf.AllFilters(overflow, final),
+		HeadersToAdd: []*corev3.HeaderValueOption{conf.SetHeader(reflex.RefusedHeader, reflex.CauseShed+cluster)},
+		Body:         body,
+	}, {
+		Filter:       overflow,
+		HeadersToAdd: refusalHeaders(reflex.CauseFull + cluster),
+		Body:         body,
+	}, {
+		Filter:       conf.AllFilters(conf.ResponseFlags("UT"), probes),
+		HeadersToAdd: refusalHeaders(reflex.CauseProbe + cluster),
+	}, {
+		// The cluster that has refused such a request allows it, and may still serve it.
+		Filter: conf.AllFilters(
+			conf.WithHeader(traits[reflex.Refused]), conf.WithHeader(inverted(traits[reflex.RefusedHere])), rejected),
+		HeadersToAdd: refusalHeaders(reflex.CauseDenied + cluster),
+	}}
+}
+
+// movableRoutes returns what a client's route configuration needs, so that servers may refuse its requests. Only a
+// client that runs conf.RefusalFilter may say so.
+func movableRoutes() *routev3.RouteConfiguration {
+	const from = "%CLUSTER_METADATA(" + reflex.MetadataKey + ":" + reflex.MetadataField + ")%"
+	return &routev3.RouteConfiguration{
+		RequestHeadersToRemove: []string{reflex.FromHeader, reflex.RefusedHeader},
+		RequestHeadersToAdd:    []*corev3.HeaderValueOption{conf.AddHeader(reflex.FromHeader, from)},
+	}
+}
+
+func isOfClient(j job) bool {
+	return j.purpose != resource.ForInbound && j.purpose != resource.ForGateway
+}
+
+func markRoutesMovable(j job) { j.extension = movableRoutes() }
+
+// followRefusals marks the requests of inline routes, and counts the requests that a server has refused.
+func followRefusals(j job, f filter) {
+	if !f.isClient() {
+		return
+	}
+	if routes := f.http.GetRouteConfig(); routes != nil {
+		proto.Merge(routes, movableRoutes())
+	}
+	refused := conf.WithHeader(isPresent(reflex.RefusedHeader))
+	f.http.AccessLog = append(f.http.AccessLog, outcomeLog(accesslog.MovedFormat, j.facts, refused))
+}

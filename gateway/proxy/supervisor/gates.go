@@ -1,0 +1,62 @@
+package supervisor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+)
+
+// reportsName is the named pipe in the data directory through which Envoy reports its requests.
+const reportsName = "reports.pipe"
+
+// openGates lets Envoy refuse requests for a failing or full application. If that is impossible, it admits all.
+func (p *Supervisor) openGates() {
+	path := filepath.Join(p.cfg.Dir, reportsName)
+	gates, err := keeper.Open(path, p.clock)
+	if err != nil {
+		p.core.SetProblem("gates", "it cannot refuse requests when its application fails or is overloaded: "+err.Error())
+		return
+	}
+	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})
+	gates.Changed = func(states map[string]reflex.State) { source.SetText(refusalTexts(states)...) }
+	p.gates = gates
+	p.core.SetReports(path)
+}
+
+// keepGates reads Envoy's reports until ctx ends, which must be after Envoy has.
+func (p *Supervisor) keepGates(ctx context.Context) error {
+	if p.gates == nil {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return p.gates.Run(ctx, p.admin)
+}
+
+func refusalTexts(states map[string]reflex.State) []string {
+	var out []string
+	for _, gate := range slices.Sorted(maps.Keys(states)) {
+		effect := "refuses the requests that a better place has room for"
+		if states[gate] == reflex.StateOverloaded {
+			effect = "refuses the excess, which fails with 503 if no other place has room"
+		}
+		out = append(out, fmt.Sprintf("%s %s, so Envoy %s", gatedPort(gate), states[gate], effect))
+	}
+	return out
+}
+
+// gatedPort names what a gate protects.
+func gatedPort(gate string) string {
+	name := strings.TrimPrefix(reflex.Routes(gate), resource.InboundRoutesPrefix)
+	if service, port, ok := model.ServedAs(name); ok {
+		return fmt.Sprintf("%s:%d", service.Path(), port)
+	}
+	return "its application at port " + name
+}

@@ -1,0 +1,228 @@
+package xds
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/envoytest"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+)
+
+// gated is a client with a workload in its own zone, and one in the next.
+type gated struct {
+	steering
+	home, next *gatedWorkload
+}
+
+// gatedWorkload responds with its status, or holds requests while that is 0.
+type gatedWorkload struct {
+	*envoytest.Envoy
+	status, received atomic.Int32
+}
+
+func (w *gatedWorkload) serve(t *testing.T, name string) string {
+	w.status.Store(http.StatusOK)
+	s := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		w.received.Add(1)
+		_, _ = io.Copy(io.Discard, r.Body)
+		for header := range r.Header {
+			if strings.HasPrefix(header, "X-Hanse-") {
+				t.Errorf("the application has received %s", header)
+			}
+		}
+		status := int(w.status.Load())
+		switch {
+		case status == 0:
+			<-r.Context().Done()
+			return
+		case r.URL.Path == "/breaks/"+name:
+			panic(http.ErrAbortHandler)
+		}
+		out.WriteHeader(status)
+		_, _ = fmt.Fprint(out, name)
+	}))
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
+}
+
+func startGated(t *testing.T, o envoytest.Options) *gated {
+	needEnvoy(t)
+	alpha := newAuthority(t, "alpha.acme")
+	g := &gated{home: &gatedWorkload{}, next: &gatedWorkload{}}
+	g.client = &http.Client{Transport: &http.Transport{}}
+	t.Cleanup(g.client.CloseIdleConnections)
+	g.tally = &tally{}
+	g.calls = loopback(freePort(t))
+	g.in = snapshot.Inputs{
+		Federation: "acme", Cluster: "alpha", TrustDomain: "alpha.acme", Bundles: []model.Bundle{alpha.bundle()},
+		Members: map[model.ClusterName]model.Cluster{"alpha": {Name: "alpha", TrustDomain: "alpha.acme"}},
+	}
+	server := func(w *gatedWorkload, id, zone string) model.Workload {
+		return model.Workload{
+			ID: id, Service: payments, Namespace: "shop", ServiceAccount: "payments", Address: "127.0.0.1",
+			InboundPort: freePort(t), Locality: model.Locality{Region: here.Region, Zone: zone},
+			Health: model.WorkloadHealth{Ready: true},
+			Ports:  []model.WorkloadPort{{Port: httpPort(8080), Target: w.serve(t, id)}},
+		}
+	}
+	g.in.Workloads = []model.Workload{server(g.home, "home", here.Zone), server(g.next, "next", "other"), {
+		ID: "web", Namespace: "shop", ServiceAccount: "web", Locality: here, Address: "127.0.0.1",
+		Upstreams: []model.Upstream{{Service: payments, Port: "http", Bind: g.calls}},
+	}}
+	built := snapshot.Build(g.in)
+	for i, envoy := range []**envoytest.Envoy{&g.home.Envoy, &g.next.Envoy, &g.caller} {
+		w := &g.in.Workloads[i]
+		set := generate(t, built, w.ID)
+		secret := NewDefaultSecret(alpha.issue(t, w.SPIFFEID("alpha.acme")))
+		set[resource.SecretType] = append(set[resource.SecretType], secret)
+		o.Name = w.ID
+		*envoy = envoytest.Start(t, o, set)
+	}
+	eventually(t, "a first request", g.expects("GET", "/", 200, "home"))
+	return g
+}
+
+func (g *gated) expects(method, path string, status int, body string) func() error {
+	return expect(g.client, method, "http://"+g.calls+path, status, body)
+}
+
+// delivers is a check of a request's response, and of its deliveries to both applications.
+func (g *gated) delivers(method, path string, status int, body string, times int32) func() error {
+	return func() error {
+		before := g.home.received.Load() + g.next.received.Load()
+		if err := g.expects(method, path, status, body)(); err != nil {
+			return err
+		}
+		n := g.home.received.Load() + g.next.received.Load() - before
+		return suite.Expect(n == times, "%d deliveries", n)
+	}
+}
+
+// set puts settings in force in a gate's place.
+func (w *gatedWorkload) set(t *testing.T, s reflex.Settings) {
+	t.Helper()
+	if err := w.Admin.SetRuntimes(t.Context(), s.Runtime(reflex.Name(appName(8080), inboundRoutes(8080)))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func switchedOn(limit int, switches ...reflex.Switch) reflex.Settings {
+	s := reflex.Open
+	s.Percent[reflex.Quiet] = 0
+	s.Limit = limit
+	s.GuestLimit = limit
+	for _, on := range switches {
+		s.Percent[on] = 100
+	}
+	return s
+}
+
+func TestEnvoyAppliesAGatesSettings(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true})
+	failing := switchedOn(reflex.Unlimited, reflex.Failing, reflex.NoOptional)
+	down := switchedOn(reflex.Unlimited, reflex.Down, reflex.NoOptional, reflex.NoMoved)
+	probing := switchedOn(reflex.Unlimited, reflex.Probing)
+	full, open := switchedOn(0), reflex.Open
+	// Each row differs from the one before in its result, so that it cannot pass with the old settings.
+	for _, c := range []struct {
+		name       string
+		home, next reflex.Settings
+		status     int32
+		check      func() error
+	}{
+		{"a failing zone is left", failing, open, 200, g.delivers("POST", "/", 200, "next", 1)},
+		{"but not for another", failing, failing, 200, g.delivers("POST", "/", 200, "home", 1)},
+		{"the least bad serves", down, failing, 200, g.delivers("POST", "/", 200, "next", 1)},
+		{"a guest without room returns", failing, full, 200, g.delivers("POST", "/", 200, "home", 1)},
+		{"excess moves", full, open, 200, g.delivers("POST", "/", 200, "next", 1)},
+		{"and else returns", full, full, 200, g.delivers("POST", "/", 200, "home", 1)},
+		{"or is shed", switchedOn(0, reflex.Shedding), full, 200, g.delivers("POST", "/", 503, "overloaded", 0)},
+		{"a failed probe is retried", probing, open, 500, g.delivers("GET", "/", 200, "next", 2)},
+		{"a POST is no probe", probing, open, 500, g.delivers("POST", "/", 500, "home", 1)},
+		{"a hanging probe is retried", probing, open, 0, g.delivers("GET", "/", 200, "next", 2)},
+		{"a good probe is served", probing, open, 200, g.delivers("GET", "/", 200, "home", 1)},
+		{"a probe is a delivery", probing, open, 500, g.delivers("GET", "/breaks/next", 503, "", 2)},
+		{"a refusal is none", failing, open, 200, g.delivers("GET", "/breaks/next", 200, "home", 2)},
+	} {
+		g.home.set(t, c.home)
+		g.next.set(t, c.next)
+		g.home.status.Store(c.status)
+		eventually(t, c.name, c.check)
+	}
+	if g.stat(t, "outcome.total.of.moved") == 0 {
+		t.Error("the client counts no moved request")
+	}
+
+	g.home.set(t, switchedOn(0, reflex.Down, reflex.Shedding))
+	for _, spec := range []string{"retry: {attempts: 0}", "retry: {attempts: 2}", "retry: {budget: {percent: 20}}"} {
+		g.enforce(t, "")
+		eventually(t, "a refusal", g.expects("POST", "/", 200, "next"))
+		g.enforce(t, spec)
+		eventually(t, "no refusal with "+spec, g.expects("POST", "/", 200, "home"))
+	}
+	g.enforce(t, "")
+	eventually(t, "a refusal", g.expects("POST", "/", 200, "next"))
+	g.home.status.Store(http.StatusAccepted)
+	got, err := g.upload(t.Context(), reflex.LargeBody+1, true)
+	if got.status != http.StatusAccepted {
+		t.Errorf("a large body: %+v, %v", got, err)
+	}
+	g.home.status.Store(http.StatusOK)
+	off := policy.FailoverPolicySpec{Failover: []policy.RegionOrder{{From: policy.Any, Shift: new(false)}}}
+	g.in.Failover = []policy.FailoverPolicy{{Spec: off}}
+	g.enforce(t, "")
+	eventually(t, "no refusal with shift: false", g.expects("POST", "/", 200, "home"))
+}
+
+func TestAGateFollowsItsApplication(t *testing.T) {
+	g := startGated(t, envoytest.Options{})
+	// The gate needs a past to know a hang, and these wait for as long as the application does.
+	hang := func() (end func()) {
+		for range 20 {
+			eventually(t, "a response", g.expects("POST", "/", 200, "home"))
+		}
+		g.home.status.Store(0)
+		ctx, cancel := context.WithCancel(t.Context())
+		var waiting sync.WaitGroup
+		for range 8 {
+			waiting.Go(func() {
+				r, _ := http.NewRequestWithContext(ctx, "POST", "http://"+g.calls, nil)
+				if a, err := g.client.Do(r); err == nil {
+					_ = a.Body.Close()
+				}
+			})
+		}
+		return func() {
+			cancel()
+			waiting.Wait()
+		}
+	}
+	runtime := func(want string) func() error {
+		return func() error {
+			values, err := g.home.Admin.Runtimes(t.Context())
+			got := values[reflex.Quiet.Key(reflex.Name(appName(8080), inboundRoutes(8080)))]
+			return suite.Expect(err == nil && got == want, "%v, %v", values, err)
+		}
+	}
+	g.home.status.Store(500)
+	eventually(t, "a request to leave", g.delivers("POST", "/", 200, "next", 1))
+	g.home.status.Store(200)
+	eventually(t, "the gate to open", func() error {
+		_ = g.expects("POST", "/", 200, "")()
+		return runtime("")()
+	})
+	defer hang()()
+	eventually(t, "the hang to close the gate", runtime("0"))
+}

@@ -1,0 +1,50 @@
+package xds
+
+import (
+	"slices"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+)
+
+// allowRefusals lets servers refuse a cluster's requests if the failover policy does: see gateway/reflex. Under a retry
+// budget, a refused request might get no retry.
+func (b *builder) allowRefusals(c *clusterv3.Cluster, sp *snapshot.ServicePort, a route.Assignment) {
+	budgeted := sp.Traffic != nil && sp.Traffic.Retry != nil && sp.Traffic.Retry.Budget != nil
+	if !a.Adaptive || budgeted && !a.Shifted {
+		return
+	}
+	from := textField(reflex.MetadataField, reflex.From(string(b.site().cluster), a.Shifted))
+	c.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{reflex.MetadataKey: from}}
+}
+
+// pinRoutes forbids refusals on the routes of a rule that lack the default retries or keep sessions, and for its
+// canary, whose rollout must see its failures.
+func pinRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.HTTPRouteRule) []*routev3.Route {
+	pin := conf.SetHeader(reflex.PinnedHeader, "true")
+	for _, r := range routes {
+		if r.GetRoute() == nil || sp.External != nil {
+			continue
+		}
+		retry := r.GetRoute().GetRetryPolicy()
+		enough := retry.GetNumRetries().GetValue() >= reflex.LastAttempt-1
+		prompt := proto.Equal(retry.GetRetryBackOff(), conf.DefaultRetry.GetRetryBackOff())
+		if !enough || !prompt || rule.SessionPersistence != nil {
+			r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd), pin)
+		}
+		shares := r.GetRoute().GetWeightedClusters().GetClusters()
+		if at, ok := snapshot.Canary(rule); ok && len(shares) == len(rule.BackendRefs) {
+			shares[at].RequestHeadersToAdd = append(slices.Clip(shares[at].RequestHeadersToAdd), pin)
+		}
+	}
+	return routes
+}
