@@ -123,6 +123,10 @@ bench: bench-$(or $(SUITE),propagation) ## Run a benchmark (SUITE=propagation, p
 bench-outages: build #: Play whole incidents beside shift: false and a bare Envoy, in nine minutes (RUN=hangs for some; CHART=docs/images/outages.svg; FLAGS=-h lists more)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/outages -hanse $(BIN) -envoy "$$envoy" -run '$(RUN)' -chart '$(CHART)' $(FLAGS)
 
+bench-incidents: #: Simulate 2,000 generated incidents beside shift: false, in five minutes (SEEDS=200, FIRST=0)
+	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents -control \
+		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),100000)
+
 bench-propagation: build #: Measure how fast a change travels from one region's workload to another region's Envoy
 	@envoy="$$(deploy/scripts/envoy.sh)" && exec bin/demo -hanse $(BIN) -envoy "$$envoy" -bench
 

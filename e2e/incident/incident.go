@@ -27,6 +27,21 @@ type Incident struct {
 	GRPC bool
 	// Ingress makes the clients in the first site use an ingress instead of a sidecar.
 	Ingress bool
+
+	// Only the simulation plays the rest.
+
+	// Plain makes the workloads pods without sidecars, which other sites reach through a gateway.
+	Plain bool
+	// Chain puts a healthy service between the clients and this one.
+	Chain bool
+	// Irregular draws the intervals of requests from an exponential distribution, and varies latencies widely.
+	Irregular bool
+	// Cold is added to the latency of other sites' requests for 10 s after the first, as by a cold cache.
+	Cold time.Duration
+	// Rolling restarts one workload after the other, each of which is then slow for some seconds.
+	Rolling bool
+	// RoundTrip is the delay between sites, and ReportDelay that of the proxies' reports to their agents.
+	RoundTrip, ReportDelay time.Duration
 }
 
 // Workload is one instance of the service.
