@@ -27,7 +27,7 @@ func (s *story) grayFailure(ctx context.Context) error {
 			return suite.Expect(w.Calls >= loadRate/2 && w.Regions["us"]*100 >= w.Calls*95, "%s", w)
 		})
 	})
-	_ = s.check("hanse status names the failing zone", suite.Wait(ctx, func(ctx context.Context) error {
+	_ = s.check("hanse status names the failing workloads", suite.Wait(ctx, func(ctx context.Context) error {
 		out, err := s.Run(ctx, "status")
 		if line := shiftLine.FindString(out); line != "" {
 			s.say("%s", line)
@@ -35,8 +35,8 @@ func (s *story) grayFailure(ctx context.Context) error {
 		}
 		return errors.Join(err, errors.New(out))
 	}))
-	s.say("the fault ends; requests return over one or two minutes")
+	s.say("the fault ends; requests return when the next trial succeeds")
 	return set("failing/0")
 }
 
-var shiftLine = regexp.MustCompile(`\d+ % of the requests .* go to us: eu\S* fails \d+ %[^;\n]*`)
+var shiftLine = regexp.MustCompile(`cart-eu-[^;\n]* in eu: [^\n]* are served in us`)

@@ -18,10 +18,14 @@ func (t *traffic) explain(s *symptom, match func(model.Outcome) bool) string {
 	if s.reason = causes[0].Outcome; s.reason.Inbound {
 		s.clusters, s.workloads = causes[0].clusters, causes[0].workloads
 	}
+	s.addEvidence(causes)
+	return causes[0].String() + "; "
+}
+
+func (s *symptom) addEvidence(causes []*cause) {
 	for _, c := range causes[:min(len(causes), mostEvidence)] {
 		s.evidence = append(s.evidence, fmt.Sprintf("%d in ten seconds: %s", c.count, c))
 	}
-	return causes[0].String() + "; "
 }
 
 // cause is the sum of the outcomes that have one reason and detail.

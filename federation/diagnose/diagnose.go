@@ -41,6 +41,8 @@ type Finding struct {
 
 	// fails are the calls that the fault fails, if anybody makes them.
 	fails []calling
+	// proxies are the subjects of the proxies whose refusals the finding explains.
+	proxies []string
 }
 
 // Diagnose returns what is wrong, worst first; equally bad findings by group, code and subject. Of one code and subject there is one.
@@ -67,7 +69,7 @@ func Diagnose(r Report) []Finding {
 	d.problems()
 	d.unseen()
 	d.attribute()
-	return Weighed(append(d.sorted(), r.Traffic.Value()...), r.Calls.Value().Pairs)
+	return Weighed(WithTraffic(d.sorted(), r.Traffic.Value()), r.Calls.Value().Pairs)
 }
 
 // diagnosis gathers findings.

@@ -36,6 +36,8 @@ type symptom struct {
 	offeredBy      []model.ClusterName
 	// workloads are those in which the fault lies, if their Envoys have reported it.
 	workloads map[string]bool
+	// proxies is Finding.proxies.
+	proxies []string
 	// suspects has, for each client that may be among anyTCP, the largest number of its connections that can be affected.
 	suspects map[string]uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
@@ -111,7 +113,8 @@ func symptomsOf(r Report, calls view.Calls, usual Usual) (out []*symptom) {
 	faults := slices.DeleteFunc(slices.Clone(policy.Of[policy.TrafficPolicy](r.Policies.Value())), func(p policy.TrafficPolicy) bool { return p.Spec.Fault == nil })
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		t := services[name]
-		out = append(out, cmp.Or(t.failing(), t.retried()), t.rejected(), cmp.Or(t.cancelled(), longer(t.delayed(faults, r.At), t.slow(usual))))
+		out = append(out, t.faults()...)
+		out = append(out, t.rejected(), cmp.Or(t.cancelled(), longer(t.delayed(faults, r.At), t.slow(usual))))
 	}
 	return slices.DeleteFunc(out, func(s *symptom) bool { return s == nil })
 }
@@ -211,6 +214,9 @@ func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) (s *s
 		return nil, 0
 	}
 	delete(s.from, "")
+	if k != requestsRejected {
+		s.proxies = slices.Sorted(maps.Keys(t.servers(isUnserved)))
+	}
 	s.clusters, s.suspects = s.from, t.suspects(s.clients[anyTCP])
 	amount := fmt.Sprintf("%d%% of requests", sum.part*100/sum.all)
 	if !counted {
@@ -265,8 +271,11 @@ func (t *traffic) failing() *symptom {
 }
 
 // retried finds workloads whose failures clients do not notice, because another attempt succeeds. That a workload is not ready is the order of a deployment.
-func (t *traffic) retried() *symptom {
-	failed := func(o model.Outcome) bool { return o.Inbound && o.Reason.Fails() && o.Reason != model.OutcomeNotReady }
+// It omits the proxies that another symptom has explained.
+func (t *traffic) retried(explained map[string]bool) *symptom {
+	failed := func(o model.Outcome) bool {
+		return o.Inbound && o.Reason.Fails() && o.Reason != model.OutcomeNotReady && !explained[serverOf(o)]
+	}
 	s, _ := t.symptom(failuresRetried, t.shares(noPart, failed), ErrorPercent)
 	var retries uint64
 	for _, of := range t.shares(noPart, func(o model.Outcome) bool { return o.Reason == model.OutcomeRetried }) {

@@ -78,11 +78,13 @@ func (s *symptom) blamed(names []string, called map[string][]*symptom) *symptom 
 // cause right there.
 func (s *symptom) mayFollow(other *symptom) bool {
 	switch {
+	case s.kind == trafficShifted || other.kind == trafficShifted:
+		return false
 	case s.kind == serviceSlow:
 		// A service that has a fallback responds when its own request has timed out.
 		timesOut := other.kind == requestsCancelled || other.reason.Reason == model.OutcomeTimeout
 		return s.reason.Reason != model.OutcomeInjected && (timesOut || other.kind == serviceSlow && s.waitsFor(other)*2 >= float64(s.delay))
-	case s.kind == requestsCancelled:
+	case s.kind == requestsCancelled || s.reason.Reason == model.OutcomeShed:
 		return other.kind == requestsCancelled || other.kind == serviceSlow
 	case s.reason.TooMany():
 		return other.reason.TooMany() || other.reason.Reason == model.OutcomeRateLimited
@@ -122,6 +124,7 @@ func (s *symptom) finding(losses []Finding, queried []view.CallsOfCluster) Findi
 	f := Finding{
 		Severity: s.severity, Code: s.kind.code, Group: s.kind.group, Subject: s.subject(), Message: s.message, Evidence: s.evidence,
 		Remedy: remedyFor(s.kind, s.subject()), Clusters: slices.Sorted(maps.Keys(s.clusters)),
+		proxies: s.proxies,
 	}
 	if origin := s.origin(); origin != s {
 		f.Cause = origin.subject()

@@ -112,6 +112,7 @@ func TestShiftsAreNotDroppedEvents(t *testing.T) {
 	var s model.SiteStatus
 	s.SetProblems([]model.SiteProblem{
 		{Code: model.ProblemTrafficShifted, Text: "shifted"}, {Code: model.ProblemSidecarOutdated, Text: "outdated"},
+		{Code: model.ProblemRequestsRefused, Text: "refused"},
 	})
 	if got := reports(&s); !slices.Equal(got, []string{"outdated"}) {
 		t.Errorf("got %q", got)

@@ -49,7 +49,8 @@ func (m *Monitor) survey(ctx context.Context, look Look, only model.ClusterName,
 // findings is the only source of findings: the check, the overview, events and metrics are views of its result.
 func (m *Monitor) findings(look Look, s survey, calls view.Calls, admin bool) []diagnose.Finding {
 	known := slices.DeleteFunc(s.Apply(look.local), func(f diagnose.Finding) bool { return f.Confidential() && !admin })
-	return diagnose.Weighed(append(known, diagnose.OfTraffic(look.Report, calls, *m.usual.Load(), known)...), calls.Calls)
+	traffic := diagnose.OfTraffic(look.Report, calls, *m.usual.Load(), known)
+	return diagnose.Weighed(diagnose.WithTraffic(known, traffic), calls.Calls)
 }
 
 // Check surveys the federation now, and keeps the result, so that the next overview agrees with it. If only is set, no other cluster's agent is surveyed.

@@ -169,7 +169,7 @@ func (g *Gatherer) traffic(ctx context.Context) diagnose.Known[[]diagnose.Findin
 	_, err := g.Api.Get(ctx, "/v1/overview", &o)
 	var out []diagnose.Finding
 	for _, p := range o.Problems {
-		if p.Group == diagnose.Traffic {
+		if p.Group == diagnose.Traffic || p.Code == diagnose.TrafficShifted {
 			out = append(out, p.Finding)
 		}
 	}
