@@ -77,6 +77,8 @@ type Counter struct {
 	Errors  model.Calls
 	// Cancelled is set if the client left before a response, and BrokenOff if the response failed after its headers.
 	Cancelled, BrokenOff bool
+	// Excess is set for a request beyond a gate's limit, which Cluster has counted as an error without delivering it.
+	Excess bool
 }
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
@@ -119,6 +121,7 @@ func ParseCounter(name string) (Counter, bool) {
 		return c, true
 	}
 	c.Cluster, c.Errors, c.Cancelled, c.BrokenOff = s.text(cluster), errorsOf(s), s[status] == "0", breaksOff(s, c.Reason)
+	c.Excess = exceedsLimit(s)
 	if c.BrokenOff && !c.Inbound {
 		c.Local.ServerErrors = 1
 	}

@@ -36,6 +36,9 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 		return model.OutcomeDiverted, "refused for a retry elsewhere: the application fails or hangs"
 	case reflex.CauseFull:
 		return model.OutcomeDiverted, "refused for a retry elsewhere: the application has no spare capacity"
+	case reflex.CauseDenied:
+		_, text := reasonByEnvoy(s)
+		return model.OutcomeDiverted, "refused for a retry elsewhere: " + text
 	case reflex.CauseShed:
 		return model.OutcomeShed, "shed: the application is overloaded, and no other place took the request"
 	case reflex.CauseProbe:
@@ -44,6 +47,12 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 		}
 	}
 	return "", ""
+}
+
+// exceedsLimit reports whether a gate's circuit breaker has refused or shed a request.
+func exceedsLimit(s Said) bool {
+	_, refusal, _ := strings.Cut(s[flags], refusalSeparator)
+	return strings.HasPrefix(refusal, reflex.CauseFull) || strings.HasPrefix(refusal, reflex.CauseShed)
 }
 
 // parseMoved reads the rest of a name that MovedFormat has made.

@@ -15,6 +15,8 @@ import (
 // application is what an Envoy has counted of the calls to the application beside it, at one port.
 type application struct {
 	calls, errors uint64
+	// excess counts the requests beyond a gate's limit.
+	excess uint64
 	// http2 is set when it was called over HTTP/2, as gRPC needs it. Errors of gRPC calls are counted by endpoint only.
 	http2 bool
 }
@@ -73,6 +75,16 @@ func (m *Meter) addUnfinished(c accesslog.Counter, n uint64) {
 	}
 }
 
+// addExcess takes the requests beyond a gate's limit off the application's errors. Ejecting a workload for being full
+// would overload its peers.
+func (m *Meter) addExcess(c accesslog.Counter, n uint64) {
+	if port, ok := applicationPort(c.Cluster); ok {
+		a := m.unfinished[port]
+		a.excess += n
+		m.unfinished[port] = a
+	}
+}
+
 // addRefused counts the requests that gates have refused for ill health as errors of the application. Outlier
 // detection then ejects a workload whose peers are healthy, and these get its requests instead of the next zone.
 func (m *Meter) addRefused(byGate map[string]uint64) {
@@ -112,6 +124,8 @@ func (m *Meter) answers(before, now map[uint16]application, hostsAnswer []byte) 
 				errors = less(n, m.failed[port])
 			}
 		}
+		calls = less(calls, m.unfinished[port].excess)
+		errors = less(errors, m.unfinished[port].excess)
 		if calls, errors = calls+m.unfinished[port].calls, errors+m.unfinished[port].errors; calls > 0 {
 			out = append(out, model.PortAnswers{Port: port, Calls: calls, Errors: min(errors, calls)})
 		}

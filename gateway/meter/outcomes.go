@@ -34,6 +34,8 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 		}
 		switch stat := Name(c.Cluster); {
 		case stat == "":
+		case c.Excess:
+			m.addExcess(c, n)
 		case c.Inbound:
 			m.addUnfinished(c, n)
 		case c.BrokenOff:
