@@ -139,7 +139,8 @@ func figuresCounted(calls rest.Calls, at string, why reason) map[figure]int {
 			add(at, string(why.is), -n)
 		}
 		// In a cycle, a service also passes its own errors on, with another status.
-		own := o.Reason != model.OutcomeError || strings.HasSuffix(o.Detail, fmt.Sprint(why.result))
+		own := o.Reason != model.OutcomeError || why.result == serverErrors ||
+			strings.HasSuffix(o.Detail, fmt.Sprint(why.result))
 		if o.Service == at && o.Reason == why.is && o.Inbound == why.inbound && own {
 			add(at, string(why.is), uint64(o.Count))
 		}

@@ -136,13 +136,15 @@ const (
 	failingAlert  = "HanseProblem requests-failing"
 	rejectedAlert = "HanseProblem requests-rejected"
 	slowAlert     = "HanseTrafficProblem service-slow"
+	shiftedAlert  = "HanseTrafficProblem traffic-shifted"
 )
 
 // incidents begins with those of the short form. The long form compares the errors and resets of all applications anyway.
 func incidents() []incident {
 	return slices.Concat([]incident{
 		{name: "one workload fails", plant: func(c scene) { c.behave(behavior{status: 500}, c.at.workloads[0]) },
-			says: "; SERVICE: WORKLOAD in SITE: responded with status 500", reason: reason{is: model.OutcomeError, inbound: true, result: 500}, alert: failingAlert},
+			says: "; SERVICE: WORKLOAD in SITE: .*are refused and retried", alert: shiftedAlert,
+			reason: reason{is: model.OutcomeError, inbound: true, result: serverErrors}},
 		{name: "a policy forgets the client", plant: applying("AuthorizationPolicy", "TARGET, action: Allow, rules: [{from: [{namespaces: [other]}]}]"),
 			says: "; SERVICE: .*no AuthorizationPolicy allows", reason: reason{is: model.OutcomeDenied, inbound: true, result: 403}, alert: rejectedAlert},
 	}, ofApplications(), ofPolicies(), ofRoutes(), ofInfrastructure())
@@ -166,9 +168,13 @@ func ofApplications() []incident {
 			says: "; SERVICE: .*gRPC status INTERNAL", alert: failingAlert},
 		{name: "a TCP service refuses", at: func(s *shop) *service { return s.db }, plant: scene.hangUp, says: "; SERVICE: .*nothing listens on",
 			reason: reason{is: model.OutcomeConnectionRefused, inbound: true, result: broken}, alert: failingAlert},
+		{name: "a cluster fails", at: func(s *shop) *service { return s.cart },
+			plant: func(c scene) { c.behave(behavior{status: 500}, c.at.workloads[0]) },
+			says:  "; SERVICE: WORKLOAD in SITE: .*are refused and retried, and .* are served in", alert: shiftedAlert},
 		{name: "retries hide a failing cluster", at: func(s *shop) *service { return s.cart },
 			plant: func(c scene) {
-				c.apply("TrafficPolicy", "TARGET, retry: {when: GatewayError}")
+				// With so few retries, the workload cannot refuse requests.
+				c.apply("TrafficPolicy", "TARGET, retry: {when: GatewayError, attempts: 3}")
 				c.behave(behavior{status: 503}, c.at.workloads[0])
 			},
 			says: "; SERVICE: WORKLOAD in SITE: responded with status 503.*succeed only when retried", alert: "HanseTrafficProblem failures-retried"},
