@@ -5509,6 +5509,7 @@ type PolicyChoice struct {
 	Order  RegionOrder `json:"order,omitempty"`
 	Others []string    `json:"others,omitempty"`
 	Reason string      `json:"reason"`
+	Shift  []string    `json:"shift,omitempty"`
 }
 
 // Port defines model for Port.
@@ -5626,6 +5627,9 @@ type RecentCalls struct {
 
 	// Failed Those that failed with a server error or found no endpoint
 	Failed int64 `json:"failed"`
+
+	// Moved Those that were retried after a failing or full workload had refused them
+	Moved int64 `json:"moved,omitempty"`
 
 	// Rejected Those that got 401, 403 or 429, or their gRPC equivalents
 	Rejected int64 `json:"rejected,omitempty"`

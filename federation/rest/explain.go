@@ -39,6 +39,7 @@ type RecentCalls struct {
 	Failed    uint64 `json:"failed" doc:"Those that failed with a server error or found no endpoint"`
 	Cancelled uint64 `json:"cancelled" doc:"Those that the client cancelled before the response started"`
 	Rejected  uint64 `json:"rejected,omitempty" doc:"Those that got 401, 403 or 429, or their gRPC equivalents"`
+	Moved     uint64 `json:"moved,omitempty" doc:"Those that were retried after a failing or full workload had refused them"`
 }
 
 // recentPatience is the time that the callers' agent has to count: it has answered already.
@@ -56,6 +57,9 @@ func (s *service) recent(ctx context.Context, in *explainInput) *RecentCalls {
 	for _, o := range calls.Outcomes {
 		if o.Service == in.Service && !o.Inbound && o.Reason.TurnsAway() {
 			out.Rejected += uint64(o.Count)
+		}
+		if o.Service == in.Service && o.Reason == model.OutcomeMoved {
+			out.Moved += uint64(o.Count)
 		}
 	}
 	if out.Calls == 0 {
@@ -92,7 +96,11 @@ func (s *service) explain(ctx context.Context, in *explainInput) (*struct{ Body 
 	if cause, away := diagnose.Away(found); away {
 		out.Because(cause.Subject + " " + cause.Message)
 	}
-	return &struct{ Body Explanation }{Explanation{out, found, s.recent(ctx, in)}}, nil
+	recent := s.recent(ctx, in)
+	if recent != nil && recent.Moved > 0 {
+		out.Summary += "; those that a workload refuses are retried at the next priority"
+	}
+	return &struct{ Body Explanation }{Explanation{out, found, recent}}, nil
 }
 
 // lookFor returns what is wrong now, as an overview does.

@@ -139,6 +139,7 @@ func Explain(in Input, q Question) (Explanation, error) {
 		x.of.Routes = x.routes()
 		x.of.Foreign = x.foreignAccess()
 		assignment := route.Assign(x.port.Request)
+		x.of.Policy.Shift = x.shiftSettings(assignment)
 		x.of.Priorities = x.priorities(assignment)
 		x.of.LeftOut = x.leftOut(assignment)
 		x.of.Fails = x.fails(assignment)
@@ -168,6 +169,9 @@ type explainer struct {
 	settled []string
 	// fault is the block of that name that counts for the calls; nil without one.
 	fault *policy.TrafficFault
+	// retry is the block of that name, and rules are those of the routes for the requests.
+	retry policy.TrafficRetry
+	rules []snapshot.CallRule
 	// ownShare is set if a route sends requests to the service itself.
 	ownShare bool
 }

@@ -20,6 +20,8 @@ type PolicyChoice struct {
 	Reason string `json:"reason"`
 	// Others are the policies that would apply without it, in that order.
 	Others []string `json:"others,omitempty"`
+	// Shift says whether requests leave a failing, full or slow place, and why not.
+	Shift []string `json:"shift,omitempty"`
 }
 
 func (x *explainer) policy() PolicyChoice {

@@ -36,6 +36,7 @@ func (x *explainer) routes() []RouteRule {
 	for _, p := range problems {
 		x.of.Problems = append(x.of.Problems, p.Text)
 	}
+	x.rules = rules
 	var out []RouteRule
 	for _, r := range rules {
 		out = append(out, x.routeRule(r))

@@ -70,6 +70,9 @@ func (x *explainer) traffic() []TrafficSetting {
 		out = append(out, s)
 	}
 	x.fault = t.Settings.Fault
+	if t.Settings.Retry != nil {
+		x.retry = *t.Settings.Retry
+	}
 	return out
 }
 

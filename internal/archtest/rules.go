@@ -80,7 +80,9 @@ var rules = []rule{
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},
 	{path: "gateway/route", pure: true, ours: []string{"api/...", "trust/authz"}},
 	{path: "gateway/snapshot", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "internal/treap", "internal/immutable"}},
-	{path: "gateway/explain", pure: true, ours: []string{"api/...", "trust/authz", "gateway/capture", "gateway/route", "gateway/snapshot"}},
+	{path: "gateway/explain", pure: true, ours: []string{
+		"api/...", "trust/authz", "gateway/capture", "gateway/reflex", "gateway/route", "gateway/snapshot",
+	}},
 	{
 		path: "gateway/xds", pure: true,
 		ours: []string{

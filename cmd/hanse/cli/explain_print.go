@@ -25,6 +25,9 @@ func recentLine(e rest.Explanation) string {
 	if r.Cancelled > 0 {
 		text += fmt.Sprintf(" and %d were cancelled by the client", r.Cancelled)
 	}
+	if r.Moved > 0 {
+		text += fmt.Sprintf("; %d were retried after a failing or full workload had refused them", r.Moved)
+	}
 	return text
 }
 
@@ -53,7 +56,7 @@ func printExplanation(w io.Writer, e explain.Explanation, recent string, found .
 	section(w, "ROUTES", routeLines(e.Routes))
 	printExternal(w, e.External)
 	if e.External == nil {
-		section(w, "POLICY", []string{e.Policy.Reason})
+		section(w, "POLICY", append([]string{e.Policy.Reason}, e.Policy.Shift...))
 	}
 	var traffic []string
 	for _, s := range e.Traffic {

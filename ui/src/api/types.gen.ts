@@ -1645,6 +1645,7 @@ export interface PolicyChoice {
   "order"?: RegionOrder
   "others"?: Array<string>
   "reason": string
+  "shift"?: Array<string>
 }
 
 export interface Port {
@@ -1708,6 +1709,7 @@ export interface RecentCalls {
   "calls": number
   "cancelled": number
   "failed": number
+  "moved"?: number
   "rejected"?: number
 }
 

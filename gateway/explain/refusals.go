@@ -1,0 +1,95 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+)
+
+// defaultBackoff is the only base interval of retries with which a request may be refused.
+const defaultBackoff = 10 * time.Millisecond
+
+// shiftSettings says whether the requests leave a failing, full or slow place. It follows gateway/xds/refusals.go.
+func (x *explainer) shiftSettings(a route.Assignment) []string {
+	if !x.port.Port.Protocol.IsHTTP() {
+		return nil
+	}
+	if !a.Adaptive {
+		return []string{"requests are neither refused by failing or full workloads nor shifted: " + x.fixedBecause()}
+	}
+	slow := "requests stay in a cluster that is slow but succeeds (shiftSlow: false)"
+	if x.port.Request.Order.ShiftSlow {
+		slow = "requests also leave a cluster that is slow but succeeds (shiftSlow: true)"
+	}
+	return append(x.refusals(), slow)
+}
+
+// fixedBecause returns the reason why an HTTP port's assignment is not adaptive.
+func (x *explainer) fixedBecause() string {
+	order := x.port.Request.Order
+	named := "FailoverPolicy " + x.of.Policy.Name
+	switch {
+	case !x.port.Request.Adaptive:
+		return "the service has session affinity"
+	case order.Shift != nil && !*order.Shift:
+		return named + " has shift: false"
+	case order.Fenced():
+		return named + " has an active cluster or unready: Reject"
+	case order.Failback != nil && order.Failback.Manual:
+		return named + " has manual failback"
+	}
+	return named + " has weights"
+}
+
+// refusals says which requests of an adaptive port its workloads may refuse.
+func (x *explainer) refusals() []string {
+	const (
+		allowed   = "a failing or full workload's Envoy refuses requests, which are then retried elsewhere"
+		forbidden = "failing or full workloads do not refuse requests: "
+	)
+	if x.retry.Budget != nil {
+		return []string{forbidden + "a TrafficPolicy sets a retry budget"}
+	}
+	verdict := func(rule policy.HTTPRouteRule) string {
+		if why := x.pinnedBecause(rule); why != "" {
+			return forbidden + why
+		}
+		return allowed
+	}
+	out := []string{verdict(policy.HTTPRouteRule{})}
+	for _, r := range x.rules {
+		text := verdict(r.Rule)
+		if at, ok := snapshot.Canary(r.Rule); ok && text == allowed {
+			canary := x.named(r.Rule.BackendRefs[at].Ref())
+			text = "the canary " + canary + " does not refuse requests, so that its failures stay visible"
+		}
+		line := fmt.Sprintf("%s %s, rule %d: %s", r.Kind, r.Route, r.Number, text)
+		if text != out[0] && !slices.Contains(out, line) {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// pinnedBecause returns the reason why a rule's requests must not be refused; empty if there is none.
+func (x *explainer) pinnedBecause(rule policy.HTTPRouteRule) string {
+	const needed = reflex.LastAttempt - 1
+	retry := rule.Retry
+	if retry == nil {
+		retry = &policy.HTTPRouteRetry{Attempts: x.retry.Attempts}
+	}
+	switch {
+	case rule.SessionPersistence != nil:
+		return "the rule has session persistence"
+	case retry.Attempts != nil && *retry.Attempts < needed:
+		return fmt.Sprintf("retry.attempts is %d, and a refusal needs %d", *retry.Attempts, needed)
+	case retry.Backoff != "" && policy.Duration(retry.Backoff).Length() != defaultBackoff:
+		return "the rule sets retry.backoff"
+	}
+	return ""
+}
