@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 )
 
 // object is a JSON object of Envoy's configuration.
@@ -117,9 +118,12 @@ func (t trial) startCounted(name, config string) {
 		file = filepath.Join(t.Dir, name+".json") // Envoy reads JSON much faster.
 	}
 	watchdog := fmt.Sprintf("{miss_timeout: %s, megamiss_timeout: %[1]s}", never)
-	t.must(os.WriteFile(file, []byte(config), 0o600), t.Start(name,
-		"valgrind", "--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no", "--callgrind-out-file=/dev/null", "--vgdb-prefix="+t.Data("vgdb"),
-		t.Envoy, "-c", file, "--config-yaml", "watchdogs: {worker_watchdog: "+watchdog+"}", "--concurrency", "1", "--disable-hot-restart"))
+	args := []string{
+		"--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no", "--callgrind-out-file=/dev/null",
+		"--vgdb-prefix=" + t.Data("vgdb"), t.Envoy, "-c", file, "--concurrency", "1", "--disable-hot-restart",
+		"--config-yaml", "watchdogs: {worker_watchdog: " + watchdog + "}",
+	}
+	t.must(os.WriteFile(file, []byte(config), 0o600), t.Start(name, "valgrind", append(args, keeper.EnvoyArgs()...)...))
 }
 
 // awaitWorkers waits until an Envoy under callgrind accepts requests, and starts its count.

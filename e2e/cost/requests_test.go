@@ -150,6 +150,8 @@ func (l *requestLab) restartCounted(configs map[string]string) (client, server f
 	l.must(os.WriteFile(credentials, bare.Credentials(), 0o600))
 	configs["bare-client"], configs["bare-server"] = bare.Client(front, back, credentials), bare.Server(back, l.app, credentials)
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		// Envoy would wait for a reader of the pipe, and now creates a file instead.
+		l.must(os.RemoveAll(l.Data(name) + "/reports.pipe"))
 		l.startCounted(name, configs[name])
 	}
 	for name := range configs {

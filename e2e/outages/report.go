@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/incident"
+	"github.com/hanse-mesh/hanse/e2e/incident/sim"
 )
 
 // grace is the time after the repair from which failures outlast their cause.
@@ -40,7 +41,8 @@ func (t *trial) judge() error {
 
 func printTable(trials []*trial) {
 	fmt.Printf("| Incident | Clients | Requests | Failed: Hanse | `shift: false` | Bare Envoy | Hanse: served away "+
-		"| Failed over %.0f s after the repair, by side |\n|---|---|---|---|---|---|---|---|\n", grace.Seconds())
+		"| Failed over %.0f s after the repair, by side | Simulated |\n", grace.Seconds())
+	fmt.Println("|---|---|---|---|---|---|---|---|---|")
 	for _, t := range trials {
 		for _, site := range incident.Sites {
 			t.printRow(site)
@@ -70,8 +72,9 @@ func (t *trial) printRow(site string) {
 			away = fmt.Sprintf("%.0f %%", 100*float64(score.Away)/float64(requests))
 		}
 	}
-	fmt.Printf("| %s | %s | %d | %s | %s | %s |\n",
-		t.Name, site, requests, strings.Join(failed, " | "), away, strings.Join(late, " / "))
+	simulated := sim.Run(t.Incident, true, *seed, 0)[site].Failed
+	fmt.Printf("| %s | %s | %d | %s | %s | %s | %d |\n",
+		t.Name, site, requests, strings.Join(failed, " | "), away, strings.Join(late, " / "), simulated)
 }
 
 // printFailures prints each side's failed requests as SECOND:COUNT, and their causes.

@@ -80,6 +80,7 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 	own := string(j.facts.Cluster)
 	r := proto.CloneOf(application)
 	r.RequestHeadersToRemove = append(r.RequestHeadersToRemove, reflex.FromHeader)
+	r.ResponseHeadersToRemove = append(r.ResponseHeadersToRemove, reflex.RefusedHeader)
 	if rule.When != reflex.Quiet {
 		r.RequestHeadersToRemove = append(r.RequestHeadersToRemove, reflex.PinnedHeader, reflex.RefusedHeader)
 	}

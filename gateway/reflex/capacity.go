@@ -63,7 +63,7 @@ func (c *capacity) begin(depth int, now time.Time) {
 func (c *capacity) exceed(r *Rule, now time.Time) {
 	c.deeper = max(0, c.deeper-1)
 	// Guests exceed their own limit without any overload.
-	if r.Action != AdmitGuest || r.Final {
+	if r.Action != AdmitGuest || now.Sub(c.crowded) < time.Second {
 		c.exceeded = now
 	}
 }

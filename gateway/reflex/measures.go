@@ -14,7 +14,9 @@ type lane struct {
 }
 
 func (l *lane) begin(now time.Time) {
-	l.pending = append(l.pending, now)
+	// Ends can be lost, for example in a hot restart.
+	const most = 100_000
+	l.pending = append(l.pending[len(l.pending)/most:], now)
 	l.used = now
 }
 
