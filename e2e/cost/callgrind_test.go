@@ -119,11 +119,12 @@ func (t trial) startCounted(name, config string) {
 	}
 	watchdog := fmt.Sprintf("{miss_timeout: %s, megamiss_timeout: %[1]s}", never)
 	args := []string{
-		"--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no", "--callgrind-out-file=/dev/null",
-		"--vgdb-prefix=" + t.Data("vgdb"), t.Envoy, "-c", file, "--concurrency", "1", "--disable-hot-restart",
+		"valgrind", "--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no",
+		"--callgrind-out-file=/dev/null", "--vgdb-prefix=" + t.Data("vgdb"),
+		t.Envoy, "-c", file, "--concurrency", "1", "--disable-hot-restart",
 		"--config-yaml", "watchdogs: {worker_watchdog: " + watchdog + "}",
 	}
-	t.must(os.WriteFile(file, []byte(config), 0o600), t.Start(name, "valgrind", append(args, keeper.EnvoyArgs()...)...))
+	t.must(os.WriteFile(file, []byte(config), 0o600), t.Start(name, append(args, keeper.EnvoyArgs()...)...))
 }
 
 // awaitWorkers waits until an Envoy under callgrind accepts requests, and starts its count.

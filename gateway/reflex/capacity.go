@@ -26,6 +26,8 @@ type capacity struct {
 	// slowest is the longest recent response, and unanswered the abandonments since then, less the responses.
 	slowest    peak[time.Duration]
 	unanswered int
+	// queued is the last time at which a request had waited long.
+	queued time.Time
 
 	// ceiling is the number of requests in flight at which the application itself sheds; 0 if it is not known.
 	ceiling        int
@@ -75,13 +77,20 @@ func (c *capacity) respond(took, queueFrom time.Duration, now time.Time) {
 	if took > queueFrom {
 		c.unanswered = 0
 	}
+	if took > c.patience/4 && took < c.patience {
+		c.queued = now
+	}
 }
 
-func (c *capacity) abandon(took, usual time.Duration, now time.Time) {
+func (c *capacity) abandon(took, usual time.Duration, responses *history, now time.Time) {
+	c.queued = now
 	c.unanswered = min(c.unanswered+1, collapseRun)
-	// In a hang, no response was slow before. A limit would only fail the requests that outlast it.
+	// A queue goes on responding while it grows. In a hang, a limit would only fail the requests that outlast it.
+	began := now.Add(-took)
+	before := responses.between(began.Add(-4*took), began) / 4
+	responding := responses.between(began, now) > before/3
 	grew := c.slowest.value >= took/2 && now.Sub(c.slowest.at) < took+limitLife/2
-	if c.unanswered == collapseRun && grew && usual < took/3 {
+	if c.unanswered == collapseRun && responding && grew && usual < took/3 {
 		c.patience = took
 		c.exceeded = now
 	}
@@ -118,6 +127,10 @@ func (c *capacity) age(now time.Time) {
 		c.patience = 0
 		c.ceiling = 0
 	}
+	// Long polls alone can exceed a limit.
+	if now.Sub(c.queued) > limitLife/2+c.patience {
+		c.patience = 0
+	}
 	if c.ceiling > 0 && now.Sub(c.shedAt) > ceilingLife && now.Sub(c.raised) > time.Second {
 		c.ceiling = min(Unlimited, c.ceiling+1+c.ceiling/4)
 		c.raised = now
@@ -133,13 +146,16 @@ func (g *Gate) applyCapacity(s *Settings, now time.Time) {
 	total := cmp.Or(c.ceiling, Unlimited)
 	if c.patience > 0 {
 		// As many requests as the application has served in half of the clients' patience will wait for as long. If it
-		// could serve more, the limit grows by itself. Older requests are streams.
+		// could serve more, the limit grows by itself.
 		room := max(leastRoom, 1+g.responses.between(now.Add(-c.patience/2), now))
-		total = min(total, room+g.olderThan(c.patience+Tick, now))
+		// Older requests are streams or long polls, and as many as in the span before are still young.
+		streams := 2*g.olderThan(c.patience+Tick, now) - g.olderThan(2*c.patience, now)
+		total = min(total, room+streams)
 		s.Percent[Shedding] = 100
 	}
 	s.Limit = max(leastRoom, total-g.forwarded)
-	s.GuestLimit = max(0, total-len(g.own.pending))
+	// Guests leave a margin for bursts.
+	s.GuestLimit = max(0, total-total/5-len(g.own.pending))
 	if 2*g.inFlight() >= total {
 		c.crowded = now
 	}

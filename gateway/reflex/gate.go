@@ -138,9 +138,13 @@ func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time
 
 func (g *Gate) fail(r *Rule, result Result, took time.Duration, now time.Time) {
 	immediate := took <= g.latency.usual/2+Tick/2
-	if result == Unavailable && immediate && g.capacity.overflow(g.inFlight(), now) {
+	if result == Unavailable && immediate {
 		g.guests.shrink(g.latency.usual, now)
-	} else if took < streamAge {
+		if g.capacity.overflow(g.inFlight(), now) {
+			return
+		}
+	}
+	if took < streamAge {
 		g.health.record(r, true, now)
 	}
 }
@@ -152,7 +156,9 @@ func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
 		return
 	}
 	g.abandoned = now
-	g.capacity.abandon(took, g.latency.usual, now)
+	if g.health.silence == 0 || g.capacity.patience > 0 {
+		g.capacity.abandon(took, g.latency.usual, &g.responses, now)
+	}
 	if took >= g.latency.slowest() && took < streamAge {
 		g.health.record(r, true, now)
 	}

@@ -39,9 +39,9 @@ func (g *Gate) silentFor(span time.Duration, now time.Time) bool {
 	}
 	began := now.Add(-span)
 	expected := g.responses.between(began.Add(-span), began)
-	if g.latency.count == 0 {
+	if now.Sub(g.own.used) > memory {
 		// A standby has no past, but the place that has refused its guests expected responses.
-		expected = len(g.guests.pending)
+		expected = max(expected, waiting)
 	}
 	tolerated := 0
 	if span > shortestSilence {

@@ -33,6 +33,9 @@ type flowState struct {
 	// refused counts the step's requests that a server has refused, and deferred the steps left of refusalSteps.
 	refused  float64
 	deferred int
+	// unaided counts the step's failures of clients that had no refusal, and unaidedSteps such steps in a row.
+	unaided      float64
+	unaidedSteps int
 	// idle counts the steps without requests.
 	idle int
 }
@@ -48,13 +51,14 @@ func (f *flowState) at(p Place) *evidence {
 func (f *flowState) judge() bool {
 	sick := false
 	rejections := f.usualRejections()
+	refused := f.refusedByReceivers()
 	var all tally
 	for place, p := range f.places {
 		move := f.shift.of(place)
 		if move.Gets > 0 {
 			// A receiver may deny these clients, lack their data, or have no room.
 			p.step.failRejections(rejections)
-			p.step.add(1, &tally{requests: move.Gets * f.refused, failed: move.Gets * f.refused})
+			p.step.add(1, &tally{requests: move.Gets * refused, failed: move.Gets * refused})
 		} else if p.step.failed < p.step.requests {
 			f.served.add(1, &p.step)
 		}
@@ -68,11 +72,31 @@ func (f *flowState) judge() bool {
 	if all.requests > 0 && len(f.shift) == 0 {
 		f.usualRate += 2 * slowly * (min(mostUsualFailures, all.rate(all.failed)) - f.usualRate)
 	}
-	// Servers that refuse requests move them sooner than weights could, and take them back sooner.
+	leftToGates := f.deferToGates()
+	return len(f.shift) > 0 || sick && !leftToGates
+}
+
+// refusedByReceivers returns the step's refusals beyond those that the shift's sources can have made.
+func (f *flowState) refusedByReceivers() float64 {
+	requests, kept := 0.0, 1.0
+	for place, p := range f.places {
+		requests += p.step.requests
+		kept = min(kept, 1-f.shift.of(place).Gives)
+	}
+	return max(0, f.refused-kept*requests)
+}
+
+// deferToGates reports whether servers refuse the requests of all clients. That moves them sooner than weights could,
+// and brings them back sooner.
+func (f *flowState) deferToGates() bool {
 	if f.refused > 0 {
 		f.deferred = refusalSteps
+		f.unaidedSteps++
 	}
-	return len(f.shift) > 0 || sick && f.deferred == 0
+	if f.unaided == 0 {
+		f.unaidedSteps = 0
+	}
+	return f.deferred > 0 && f.unaidedSteps < patience
 }
 
 func (f *flowState) endStep() {
@@ -80,6 +104,7 @@ func (f *flowState) endStep() {
 		p.step = tally{}
 	}
 	f.refused = 0
+	f.unaided = 0
 	f.deferred = max(0, f.deferred-1)
 	f.idle++
 }

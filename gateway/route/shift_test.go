@@ -87,8 +87,8 @@ type condition struct {
 	fails, slow bool
 	// everywhere extends it to all places.
 	everywhere bool
-	// refuses is set if servers refuse requests.
-	refuses bool
+	// refuses is set if servers refuse the requests of one client, and pinned if another cannot be refused.
+	refuses, pinned bool
 }
 
 // report runs some steps with 200 requests each.
@@ -108,9 +108,12 @@ func report(s *Shifts, steps int, request Request, c condition) {
 			r.Durations = durations.Durations()
 			all.Results = append(all.Results, r)
 		}
+		if c.pinned {
+			s.Hear(euA, all)
+		}
 		if c.refuses {
 			moved := model.Outcome{CallPair: model.CallPair{Service: pay.Path()}, Reason: model.OutcomeMoved}
-			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: 100}}
+			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: model.Count(all.Results[0].Requests)}}
 		}
 		s.Hear(euA, all)
 		s.Step(func(Flow) []Option { return options })
@@ -132,6 +135,7 @@ func TestWhatAShiftMoves(t *testing.T) {
 		"failures":                  {threeRegions(), condition{fails: true}, 0.95, 1},
 		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, 0.1},
 		"failures and refusals":     {threeRegions(), condition{fails: true, refuses: true}, 0, 0},
+		"a client without refusals": {threeRegions(), condition{fails: true, refuses: true, pinned: true}, 0.95, 1},
 		"slowness":                  {threeRegions(), condition{slow: true}, 0, 0},
 		"slowness with shiftSlow":   {allowing, condition{slow: true}, 0.95, 1},
 		"slowness with a next zone": {zones, condition{slow: true}, 0.95, 1},

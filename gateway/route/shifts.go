@@ -45,6 +45,9 @@ func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
 		}
 		f.idle = 0
 		f.at(p).step.add(1, tallyOf(r))
+		if refused[r.Service.Path()] == 0 {
+			f.unaided += float64(r.Failed)
+		}
 		// Outcomes name no port.
 		f.refused += refused[r.Service.Path()] * float64(r.Requests) / requests[r.Service]
 	}
