@@ -19,7 +19,8 @@ const refusalSeparator = ",+"
 // WithRefusals makes a format append a gate's cause to the response flags. A further field would keep the proxy of an
 // earlier release from reading it.
 func WithRefusals(format string) string {
-	return strings.Replace(format, formatOf(flags), formatOf(flags)+refusalSeparator+"%RESP("+reflex.RefusedHeader+")%", 1)
+	const cause = refusalSeparator + "%RESP(" + reflex.RefusedHeader + ")%"
+	return strings.Replace(format, formatOf(flags), formatOf(flags)+cause, 1)
 }
 
 // envoyFlags returns the response flags without a gate's cause.

@@ -15,7 +15,7 @@ const (
 	// A limit ends when no attempt has exceeded it for limitLife.
 	limitLife = 10 * time.Second
 	// A ceiling rises each second once the application has shed nothing for ceilingLife.
-	ceilingLife = 15 * time.Second
+	ceilingLife = 30 * time.Second
 )
 
 // capacity limits the requests in flight of an overloaded application. Latency alone sets no limit: requests must have

@@ -127,8 +127,9 @@ func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time
 	if result == Rejected {
 		return
 	}
-	g.latency.add(took, now)
-	g.laneOf(r).latency.add(took, now)
+	held := g.capacity.limited() || now.Sub(g.guests.shrunk) < memory
+	g.latency.add(took, held, now)
+	g.laneOf(r).latency.add(took, held, now)
 	if g.laneOf(r).latency.queueing() {
 		g.guests.shrink(took, now)
 	} else if r.Action == AdmitGuest {
@@ -166,8 +167,8 @@ func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
 
 // Step returns the settings for the events so far.
 func (g *Gate) Step(now time.Time) Settings {
-	if now.Sub(g.active) >= memory {
-		g.health = health{usual: g.health.usual}
+	if now.Sub(g.active) >= memory && g.health.closed {
+		g.health.expire()
 	}
 	g.judgePending(now)
 	s := Open

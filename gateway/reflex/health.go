@@ -19,7 +19,7 @@ const (
 	// The pause before a trial grows by pauseGrowth with each failed one.
 	shortestPause, longestPause = 2 * time.Second, 32 * time.Second
 	pauseGrowth                 = 4
-	// sampleRate is the number of probes a second, and of a trial's requests at first.
+	// sampleRate is the number of attempts a second that probes and trials select. Each success adds one.
 	sampleRate = 4
 	// A failed probe delays the trial until goodProbes have succeeded.
 	goodProbes = 8
@@ -136,9 +136,15 @@ func (h *health) open() {
 	*h = health{usual: h.usual, recorded: h.recorded, pause: h.pause, nextTrial: h.nextTrial, returnedAt: h.returnedAt}
 }
 
+// expire opens a gate that gets no requests, as while its workload is ejected. An early failure closes it again.
+func (h *health) expire() {
+	h.open()
+	h.suspicion = certainty
+}
+
 func (h *health) close(now time.Time) {
 	h.closed = true
-	if now.Sub(h.nextTrial) > memory {
+	if now.Sub(h.nextTrial) > usualSpan {
 		h.pause = 0
 	}
 	h.postponeTrial(now)
@@ -202,8 +208,8 @@ func (h *health) apply(s *Settings, rate float64, quick bool, now time.Time) {
 		return
 	}
 	// Requests that return show the application's health, and probes would multiply along a chain of services.
-	if quick && now.Sub(h.returnedAt) > 2*longestRest && h.successes == 0 && h.nextTrial.Sub(now) < time.Second {
-		s.Percent[Probing] = percent(2 * sampleRate)
+	if quick && now.Sub(h.returnedAt) > 2*longestRest && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
+		s.Percent[Probing] = percent(sampleRate + goodProbes - h.probesNeeded)
 	}
 	if h.down() {
 		s.Percent[Down] = refuse

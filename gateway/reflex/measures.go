@@ -90,7 +90,8 @@ const (
 	queueMargin = 50 * time.Millisecond
 )
 
-func (l *latency) add(took time.Duration, now time.Time) {
+// add records a response. held keeps the usual duration from rising, or a lasting queue would become usual.
+func (l *latency) add(took time.Duration, held bool, now time.Time) {
 	const first, falling, rising = 5, 4, 100
 	l.latest[l.count%len(l.latest)] = took
 	l.count++
@@ -98,6 +99,9 @@ func (l *latency) add(took time.Duration, now time.Time) {
 		l.usual = l.percentile(50)
 	} else if now.Sub(l.updated) >= time.Second {
 		change := l.percentile(50) - l.usual
+		if held {
+			change = min(0, change)
+		}
 		l.usual += min(change/falling, change/rising)
 		l.updated = now
 	}

@@ -119,9 +119,12 @@ var Rules = []Rule{
 	{Name: "failing", When: Failing, Without: Shifted, Last: 1, Action: RefuseOptional},
 	{Name: "down", When: Down, Last: 1, Action: Refuse},
 	// With two places, this also gives the other one a second chance.
-	{Name: "no-moved", When: NoMoved, With: Refused, Last: ReturnAttempt, Action: Refuse},
+	{Name: "no-moved", When: NoMoved, First: 2, Last: ReturnAttempt, Action: Refuse},
 	{Name: "no-optional-near", When: NoOptional, With: Optional, Last: ReturnAttempt - 1, Action: Refuse},
-	{Name: "no-optional", When: NoOptional, With: Optional, Without: RefusedHere, Last: LastAttempt - 1, Action: Refuse},
+	{
+		Name: "no-optional", When: NoOptional, With: Optional, Without: RefusedHere, Last: LastAttempt - 1,
+		Action: Refuse,
+	},
 
 	// An upgraded connection would hold its place in a limit for hours.
 	{Name: "upgrade", With: Upgrade, Action: Bypass},

@@ -98,7 +98,9 @@ func report(s *Shifts, steps int, request Request, c condition) {
 		var all model.CallReport
 		for i, share := range s.Current()[payFlow].Shift.Shares(options) {
 			n := uint64(math.Round(200 * share))
-			r := model.PortResults{Service: pay, Port: 80, Cluster: options[i].Cluster, Zone: options[i].Zone, Requests: n}
+			r := model.PortResults{
+				Service: pay, Port: 80, Cluster: options[i].Cluster, Zone: options[i].Zone, Requests: n,
+			}
 			affected := i == 0 || c.everywhere
 			if affected && c.fails {
 				r.Failed = n

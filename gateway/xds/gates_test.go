@@ -186,6 +186,16 @@ func TestEnvoyAppliesAGatesSettings(t *testing.T) {
 	eventually(t, "no refusal with shift: false", g.expects("POST", "/", 200, "home"))
 }
 
+func TestRefusalsDoNotLiftRetryThrottling(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true})
+	g.enforce(t, "retry: {when: ServerError}")
+	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Failing, reflex.NoOptional))
+	g.next.status.Store(500)
+	eventually(t, "a refusal", g.expects("POST", "/", 500, "next"))
+	g.home.status.Store(500)
+	eventually(t, "the end of the retries", g.delivers("GET", "/", 500, "next", 1))
+}
+
 func TestAGateFollowsItsApplication(t *testing.T) {
 	g := startGated(t, envoytest.Options{})
 	// The gate needs a past to know a hang, and these wait for as long as the application does.

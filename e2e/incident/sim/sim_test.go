@@ -74,6 +74,17 @@ func TestNamedIncidents(t *testing.T) {
 	}
 }
 
+func TestALastingQueueDoesNotBecomeUsual(t *testing.T) {
+	named := incident.Named()
+	in := named[slices.IndexFunc(named, func(in incident.Incident) bool { return len(in.Clients) > 1 })]
+	in.Lasts = 10 * time.Minute
+	for _, in.Plain = range []bool{false, true} {
+		if us := Run(in, true, 1, 0)["us"]; us.Failed > 0 {
+			t.Errorf("%s, plain %v: %d requests of the healthy region fail", in.Name, in.Plain, us.Failed)
+		}
+	}
+}
+
 func TestARunIsReproducible(t *testing.T) {
 	in := incident.Generate(3)
 	if !reflect.DeepEqual(Run(in, true, 3, 0), Run(in, true, 3, 0)) {

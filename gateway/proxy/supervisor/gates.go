@@ -22,7 +22,7 @@ func (p *Supervisor) openGates() {
 	path := filepath.Join(p.cfg.Dir, reportsName)
 	gates, err := keeper.Open(path, p.clock)
 	if err != nil {
-		p.core.SetProblem("gates", "it cannot refuse requests when its application fails or is overloaded: "+err.Error())
+		p.core.SetProblem("gates", "it cannot refuse requests for a failing or overloaded application: "+err.Error())
 		return
 	}
 	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})

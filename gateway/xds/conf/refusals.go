@@ -9,6 +9,7 @@ import (
 
 // refusalScript extends throttleScript. It repeats a request's first refusal in its further attempts. It also knows
 // when no earlier attempt was delivered, which the server cannot tell, and then allows the repeat of a broken retry.
+// For throttling, the first response after refusals is that of a first attempt.
 const refusalScript = `
 local throttle_request, throttle_response = envoy_on_request, envoy_on_response
 local key, refused, not_reached = "` + RepeatsKey + `", "` + reflex.RefusedHeader + `", "` + NotReachedHeader + `"
@@ -36,6 +37,12 @@ function envoy_on_response(response)
     state.last.deliveries = 1
     metadata:set(key, "last", state.last)
     headers:replace(not_reached, "true")
+  end
+  if state.attempt and not headers:get(not_reached) then
+    if state.refusal and not state.responded then
+      metadata:set(key, "attempt", {cluster = state.attempt.cluster, retry = false})
+    end
+    metadata:set(key, "responded", true)
   end
   return throttle_response(response)
 end`
