@@ -130,7 +130,7 @@ func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time
 	held := g.capacity.limited() || now.Sub(g.guests.shrunk) < memory
 	g.latency.add(took, held, now)
 	g.laneOf(r).latency.add(took, held, now)
-	if g.laneOf(r).latency.queueing() {
+	if g.laneOf(r).latency.queueing(now) {
 		g.guests.shrink(took, now)
 	} else if r.Action == AdmitGuest {
 		g.guests.grow(took, &g.own, now)
@@ -160,7 +160,7 @@ func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
 	if g.health.silence == 0 || g.capacity.patience > 0 {
 		g.capacity.abandon(took, g.latency.usual, &g.responses, now)
 	}
-	if took >= g.latency.slowest() && took < streamAge {
+	if g.capacity.patience == 0 && took >= g.latency.slowest() && took < streamAge {
 		g.health.record(r, true, now)
 	}
 }
@@ -190,8 +190,9 @@ func (g *Gate) Step(now time.Time) Settings {
 
 // Busy reports whether the next Step may differ without a further event.
 func (g *Gate) Busy(now time.Time) bool {
-	return g.health.closed || g.capacity.limited() || g.inFlight() > g.olderThan(memory, now) ||
-		now.Before(g.guests.wrongUntil) || g.health.doubtful(now)
+	waiting := g.inFlight() - g.olderThan(memory, now)
+	wary := now.Before(g.guests.wrongUntil) || g.health.doubtful(now)
+	return g.health.closed || g.capacity.limited() || wary || waiting >= mostOverdue
 }
 
 // State is the reason why a gate refuses its own requests.

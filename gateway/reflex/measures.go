@@ -79,13 +79,16 @@ type latency struct {
 	// usual is the median. It follows a fall within seconds and a rise within minutes, so that a queue stands out.
 	usual   time.Duration
 	updated time.Time
-	// slow is the number of responses in a row beyond queueFrom.
-	slow int
+	// slow is the number of responses in a row beyond queueFrom, and slowSince the time of the first.
+	slow      int
+	slowSince time.Time
 }
 
 const (
 	// queueRun is the number of slow responses in a row that show a queue. A long tail has quick ones in between.
 	queueRun = 3
+	// queueSpan is the time for which they must last. After a pause of a throttled process, they come at once.
+	queueSpan = 250 * time.Millisecond
 	// queueMargin is the least delay that counts as a queue.
 	queueMargin = 50 * time.Millisecond
 )
@@ -105,6 +108,9 @@ func (l *latency) add(took time.Duration, held bool, now time.Time) {
 		l.usual += min(change/falling, change/rising)
 		l.updated = now
 	}
+	if l.slow == 0 {
+		l.slowSince = now
+	}
 	l.slow++
 	if took <= l.queueFrom() {
 		l.slow = 0
@@ -123,4 +129,6 @@ func (l *latency) slowest() time.Duration { return l.percentile(90) }
 
 func (l *latency) queueFrom() time.Duration { return 2*l.usual + queueMargin }
 
-func (l *latency) queueing() bool { return l.slow >= queueRun }
+func (l *latency) queueing(now time.Time) bool {
+	return l.slow >= queueRun && now.Sub(l.slowSince) >= queueSpan
+}

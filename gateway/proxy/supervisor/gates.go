@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
@@ -17,6 +18,9 @@ import (
 // reportsName is the named pipe in the data directory through which Envoy reports its requests.
 const reportsName = "reports.pipe"
 
+// refusalGrace is the time after which a closed gate is a problem.
+const refusalGrace = 15 * time.Second
+
 // openGates lets Envoy refuse requests for a failing or full application. If that is impossible, it admits all.
 func (p *Supervisor) openGates() {
 	path := filepath.Join(p.cfg.Dir, reportsName)
@@ -26,6 +30,8 @@ func (p *Supervisor) openGates() {
 		return
 	}
 	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})
+	// The nodes name the origin of a fault within that time. This workload may be only its victim.
+	source = source.WithGrace(refusalGrace)
 	gates.Changed = func(states map[string]reflex.State) { source.SetText(refusalTexts(states)...) }
 	p.gates = gates
 	p.core.SetReports(path)
