@@ -83,8 +83,10 @@ func (s *stage) deployGray(t *testing.T) {
 			manifests += app{name: name, labels: c.labels}.pod() + httpService(name, name)
 		}
 	}
-	spec := fmt.Sprintf(`spec: {services: %s, failover: [{from: "*", shift: false}]}`, brief(off))
-	s.run(t, manifest("policy.hanse.dev/v1", "FailoverPolicy", "no-shift", spec)+grayGateway())
+	const noShift = `{kind: FailoverPolicy, name: %[1]s,
+  spec: {namespace: %[1]s, services: %s, failover: [{from: "*", shift: false}]}}`
+	must(t, s.applyDocuments(fmt.Sprintf(noShift, s.namespace, brief(off))))
+	s.run(t, grayGateway())
 	s.run(t, app{name: "meshed"}.pod()+app{name: "unmeshed", labels: withoutSidecar}.pod())
 	must(t, s.each(func(m *member) error {
 		if err := s.apply(m, manifests); err != nil {
@@ -98,15 +100,12 @@ func (s *stage) deployGray(t *testing.T) {
 		return nil
 	}))
 	s.run(t, "", "meshed", "unmeshed")
-	_, err := s.awaitObject(s.first, policyResource("failoverpolicies"), "no-shift", "Accepted=True")
-	must(t, err)
 }
 
 // grayGateway returns the Gateway public, whose ports 80 and 81 lead to the services of the case of that name.
 func grayGateway() string {
-	// A Service as a backend would mean this cluster alone.
 	const route = `parentRefs: [{name: public, sectionName: %[1]s}],
-  rules: [{backendRefs: [{IMPORT, name: %[1]s, port: 80}]}]`
+  rules: [{backendRefs: [{name: %[1]s, port: 80}]}]`
 	const gateway = `gatewayClassName: hanse,
   listeners: [{name: public, port: 80, protocol: HTTP}, {name: public-off, port: 81, protocol: HTTP}]`
 	return gatewayManifest("Gateway", "public", gateway) +

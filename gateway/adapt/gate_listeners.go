@@ -84,7 +84,8 @@ func gateMappers(cluster string) []*hcmv3.ResponseMapper {
 	overflow := conf.ResponseFlags("UO")
 	body := conf.InlineString("hanse: the workload is overloaded\n")
 	traits := traitMatchers(cluster)
-	rejected := conf.AnyFilter(withStatus(accesslogv3.ComparisonFilter_EQ, 403), conf.ResponseFlags("RL"))
+	rejected := conf.AnyFilter(
+		withStatus(accesslogv3.ComparisonFilter_EQ, 403), withStatus(accesslogv3.ComparisonFilter_EQ, 429))
 	return []*hcmv3.ResponseMapper{{
 		Filter:       conf.AllFilters(overflow, final),
 		HeadersToAdd: []*corev3.HeaderValueOption{conf.SetHeader(reflex.RefusedHeader, reflex.CauseShed+cluster)},

@@ -56,17 +56,17 @@ func addGateRoutes(j job) {
 	maps.Copy(host.TypedPerFilterConfig, application.GetTypedPerFilterConfig())
 	application.TypedPerFilterConfig = nil
 	host.Routes = host.Routes[:last]
-	for i := range reflex.Rules {
-		host.Routes = append(host.Routes, j.gateRoute(&reflex.Rules[i], application))
-	}
 	for _, r := range host.GetRoutes() {
 		if r.GetDirectResponse() != nil {
 			skipRateLimits(r)
 		}
 	}
+	for i := range reflex.Rules {
+		host.Routes = append(host.Routes, j.gateRoute(&reflex.Rules[i], application))
+	}
 }
 
-// skipRateLimits keeps a refused attempt from using up a token, which its request needs if it returns.
+// skipRateLimits keeps a refused attempt from using up a token.
 func skipRateLimits(r *routev3.Route) {
 	if r.TypedPerFilterConfig == nil {
 		r.TypedPerFilterConfig = map[string]*anypb.Any{}
@@ -105,6 +105,10 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 			r.ResponseHeadersToAdd = append(r.ResponseHeadersToAdd, h)
 		}
 	case reflex.Bypass, reflex.Forward, reflex.Admit:
+	}
+	// A first attempt counts, or a client could escape this cluster's limits by making its application fail.
+	if rule.Refuses() && !rule.SendsAway() {
+		skipRateLimits(r)
 	}
 	r.Name = rule.RouteName(j.gate.name)
 	r.Match = ruleMatch(rule, j.gate.name, own)
@@ -150,6 +154,9 @@ func traitMatchers(cluster string) map[reflex.Traits]*routev3.HeaderMatcher {
 		reflex.Movable:     isPresent(reflex.FromHeader),
 		reflex.Pinned:      isPresent(reflex.PinnedHeader),
 		reflex.Large:       inRange("content-length", reflex.LargeBody+1, 0),
+		reflex.Sized:       isPresent("content-length"),
+		reflex.Typed:       isPresent("content-type"),
+		reflex.Message:     hasPattern("content-type", `.*[/+](grpc|json|xml|x-protobuf|x-www-form-urlencoded).*`),
 		reflex.Upgrade:     isPresent("upgrade"),
 		reflex.Safe:        conf.SafeMethod(),
 		reflex.Local:       hasPrefix(reflex.FromHeader, reflex.From(cluster, false)),

@@ -22,6 +22,11 @@ func hasSuffix(header, suffix string) *routev3.HeaderMatcher {
 	return hasText(header, &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Suffix{Suffix: suffix}})
 }
 
+func hasPattern(header, pattern string) *routev3.HeaderMatcher {
+	regex := &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: pattern}}
+	return hasText(header, &matcherv3.StringMatcher{MatchPattern: regex})
+}
+
 func hasText(header string, m *matcherv3.StringMatcher) *routev3.HeaderMatcher {
 	text := &routev3.HeaderMatcher_StringMatch{StringMatch: m}
 	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: text}

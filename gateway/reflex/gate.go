@@ -160,7 +160,11 @@ func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
 	if g.health.silence == 0 || g.capacity.patience > 0 {
 		g.capacity.abandon(took, g.latency.usual, &g.responses, now)
 	}
-	if g.capacity.patience == 0 && took >= g.latency.slowest() && took < streamAge {
+	// While responses go on as before, it is more likely a long poll.
+	began := now.Add(-took)
+	fewer := 2*g.responses.between(began, now) <= g.responses.between(began.Add(-took), began)
+	unusual := took >= g.latency.slowest() && took < streamAge && (fewer || g.health.closed)
+	if unusual && g.capacity.patience == 0 {
 		g.health.record(r, true, now)
 	}
 }
@@ -211,6 +215,8 @@ func (g *Gate) State() State {
 	switch {
 	case g.capacity.limited():
 		return StateOverloaded
+	case g.health.unconfirmed:
+		return StateOpen
 	case g.health.silence > 0:
 		return StateHanging
 	case g.health.closed:

@@ -34,8 +34,9 @@ const (
 // health closes a gate while its application fails or hangs.
 type health struct {
 	closed bool
-	// silence is set if a hang has closed it.
-	silence time.Duration
+	// silence is set if a hang has closed it, and unconfirmed while that may be a batch of long requests.
+	silence     time.Duration
+	unconfirmed bool
 	// usual is the usual rate of failures, and suspicion the evidence for a higher one.
 	usual, suspicion float64
 	recorded         time.Time
@@ -50,7 +51,9 @@ type health struct {
 	pause            time.Duration
 	// probesNeeded is the number of successful probes that the trial waits for.
 	probesNeeded int
-	probed       time.Time
+	// probed is the time of the last probe, and unprobed counts the refusals since then.
+	probed   time.Time
+	unprobed int
 
 	// refused and returned count the requests that were sent away and have come back, last at the times asked
 	// and returnedAt.
@@ -64,8 +67,10 @@ func (h *health) begin(r *Rule, now time.Time) {
 	case !h.closed:
 	case r.Action == Probe:
 		h.probed = now
+		h.unprobed = 0
 	case r.SendsAway():
 		h.refused++
+		h.unprobed++
 		h.asked = now
 	case r.Final:
 		h.countReturn(now)
@@ -112,7 +117,7 @@ func (h *health) record(r *Rule, failed bool, now time.Time) {
 		h.postponeTrial(now)
 	default:
 		h.successes++
-		if h.successes >= recoveryRun || float64(h.successes)*h.usual >= 2 {
+		if h.unconfirmed || h.successes >= recoveryRun || float64(h.successes)*h.usual >= 2 {
 			h.open()
 		}
 	}
@@ -138,8 +143,11 @@ func (h *health) open() {
 
 // expire opens a gate that gets no requests, as while its workload is ejected. An early failure closes it again.
 func (h *health) expire() {
+	confirmed := !h.unconfirmed
 	h.open()
-	h.suspicion = certainty
+	if confirmed {
+		h.suspicion = certainty
+	}
 }
 
 func (h *health) close(now time.Time) {
@@ -152,6 +160,7 @@ func (h *health) close(now time.Time) {
 
 func (h *health) postponeTrial(now time.Time) {
 	h.successes = 0
+	h.unconfirmed = false
 	if now.Before(h.nextTrial) {
 		return
 	}
@@ -160,10 +169,18 @@ func (h *health) postponeTrial(now time.Time) {
 	h.tried = time.Time{}
 }
 
-func (h *health) stall(silence time.Duration, now time.Time) {
+// stall closes the gate for a hang. If no request has arrived lately, the waiting ones may be downloads or long polls,
+// and the next one decides.
+func (h *health) stall(silence time.Duration, arriving bool, now time.Time) {
 	h.open()
-	h.close(now)
 	h.silence = silence
+	if arriving {
+		h.close(now)
+		return
+	}
+	h.closed = true
+	h.unconfirmed = true
+	h.nextTrial = now
 }
 
 // endStall opens the gate if a request has succeeded after a silence: the application was only slow.
@@ -192,7 +209,9 @@ func (h *health) down() bool {
 func (h *health) apply(s *Settings, rate float64, quick bool, now time.Time) {
 	percent := func(perSecond int) int { return int(min(100, math.Ceil(100*float64(perSecond)/max(1, rate)))) }
 	refuse := 100
-	if h.inTrial(now) {
+	if h.unconfirmed && h.inTrial(now) {
+		refuse = 0
+	} else if h.inTrial(now) {
 		refuse -= percent(sampleRate + h.successes)
 	}
 	// Only a workload without requests of its own tries those of others.
@@ -208,7 +227,8 @@ func (h *health) apply(s *Settings, rate float64, quick bool, now time.Time) {
 		return
 	}
 	// Requests that return show the application's health, and probes would multiply along a chain of services.
-	if quick && now.Sub(h.returnedAt) > 2*longestRest && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
+	useful := quick && !h.unconfirmed && now.Sub(h.returnedAt) > 2*longestRest
+	if useful && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
 		s.Percent[Probing] = percent(sampleRate + goodProbes - h.probesNeeded)
 	}
 	if h.down() {
@@ -226,7 +246,8 @@ func (h *health) inTrial(now time.Time) bool {
 		return true
 	}
 	// Probes may fail for a reason of their own, so they cannot delay a trial for ever.
-	delayed := h.probesNeeded > 0 && now.Sub(h.probed) < streamAge && now.Sub(h.nextTrial) < memory
+	probing := now.Sub(h.probed) < shortestPause || h.unprobed < goodProbes
+	delayed := h.probesNeeded > 0 && probing && now.Sub(h.nextTrial) < memory
 	awaited := now.Sub(h.tried) < longestPause
 	return !delayed && !awaited
 }

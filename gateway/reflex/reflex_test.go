@@ -125,3 +125,34 @@ func TestWhatDoesNotCloseAGate(t *testing.T) {
 		}
 	}
 }
+
+func TestLongRequestsAreNoHang(t *testing.T) {
+	for name, long := range map[string]func(tick int) (begun, abandoned int, quick bool){
+		"a batch of downloads": func(tick int) (int, int, bool) { return map[int]int{0: 8}[tick], 0, tick > 25 },
+		"cancelled long polls": func(tick int) (int, int, bool) { return 1, min(1, tick/30), true },
+	} {
+		var g Gate
+		now := time.Unix(1<<30, 0)
+		take := func(n int, r Report) {
+			r.Rule = &Rules[0]
+			for range n {
+				g.Take(r, now)
+			}
+		}
+		for tick := -50; tick < 100; tick++ {
+			now = now.Add(Tick)
+			begun, abandoned, quick := long(tick)
+			if tick >= 0 {
+				take(begun, Report{})
+				take(abandoned, Report{Ended: true, Result: Abandoned, Took: 30 * Tick})
+			}
+			if quick || tick < 0 {
+				take(1, Report{})
+				take(1, Report{Ended: true, Result: Succeeded})
+			}
+			if rule := g.Step(now).Route(Movable|Local|Safe, 1, 0); rule.Action != Admit {
+				t.Fatalf("%s: after %d ticks, the rule is %s", name, tick, rule.Name)
+			}
+		}
+	}
+}

@@ -27,6 +27,10 @@ const (
 	Pinned
 	// Large is set for a body beyond LargeBody.
 	Large
+	// Sized is set if the body has a declared length, Typed if it has a type, and Message if that is one of APIs.
+	Sized
+	Typed
+	Message
 	// Upgrade is set for WebSockets and other upgrades.
 	Upgrade
 	// Safe is set for GET and HEAD.
@@ -111,6 +115,7 @@ var Rules = []Rule{
 
 	{Name: "unmarked", Without: Movable, Action: Bypass},
 	{Name: "large", With: Large, Action: Bypass},
+	{Name: "upload", With: Typed, Without: Sized | Message | Safe, Action: Bypass},
 	// Only Hanse's shift has brought these here, so they must not harm the cluster's own clients.
 	{Name: "pinned-shifted", With: Pinned | Shifted, Without: Local | Upgrade, Action: AdmitGuest},
 	{Name: "pinned", With: Pinned, Action: Bypass},
@@ -120,6 +125,7 @@ var Rules = []Rule{
 	{Name: "down", When: Down, Last: 1, Action: Refuse},
 	// With two places, this also gives the other one a second chance.
 	{Name: "no-moved", When: NoMoved, First: 2, Last: ReturnAttempt, Action: Refuse},
+	{Name: "no-moved-far", When: NoMoved, With: Refused, Without: RefusedHere, Last: LastAttempt - 1, Action: Refuse},
 	{Name: "no-optional-near", When: NoOptional, With: Optional, Last: ReturnAttempt - 1, Action: Refuse},
 	{
 		Name: "no-optional", When: NoOptional, With: Optional, Without: RefusedHere, Last: LastAttempt - 1,

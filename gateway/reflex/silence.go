@@ -23,7 +23,8 @@ func (g *Gate) judgePending(now time.Time) {
 	// Longer spans are for rare requests, and for applications that still respond to monitors.
 	for span := shortestSilence; span < memory/2; span *= 2 {
 		if g.silentFor(span, now) {
-			h.stall(span, now)
+			arriving := g.olderThan(2*Tick, now) > g.olderThan(span*2/3, now)
+			h.stall(span, arriving, now)
 			return
 		}
 	}

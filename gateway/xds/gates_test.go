@@ -18,6 +18,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // gated is a client with a workload in its own zone, and one in the next.
@@ -57,7 +58,8 @@ func (w *gatedWorkload) serve(t *testing.T, name string) string {
 	return s.Listener.Addr().String()
 }
 
-func startGated(t *testing.T, o envoytest.Options) *gated {
+// startGated applies changes before it starts each Envoy.
+func startGated(t *testing.T, o envoytest.Options, changes ...func(*gated, *envoytest.Options)) *gated {
 	needEnvoy(t)
 	alpha := newAuthority(t, "alpha.acme")
 	g := &gated{home: &gatedWorkload{}, next: &gatedWorkload{}}
@@ -81,14 +83,17 @@ func startGated(t *testing.T, o envoytest.Options) *gated {
 		ID: "web", Namespace: "shop", ServiceAccount: "web", Locality: here, Address: "127.0.0.1",
 		Upstreams: []model.Upstream{{Service: payments, Port: "http", Bind: g.calls}},
 	}}
-	built := snapshot.Build(g.in)
 	for i, envoy := range []**envoytest.Envoy{&g.home.Envoy, &g.next.Envoy, &g.caller} {
 		w := &g.in.Workloads[i]
-		set := generate(t, built, w.ID)
+		own := o
+		own.Name = w.ID
+		for _, change := range changes {
+			change(g, &own)
+		}
+		set := generate(t, snapshot.Build(g.in), w.ID)
 		secret := NewDefaultSecret(alpha.issue(t, w.SPIFFEID("alpha.acme")))
 		set[resource.SecretType] = append(set[resource.SecretType], secret)
-		o.Name = w.ID
-		*envoy = envoytest.Start(t, o, set)
+		*envoy = envoytest.Start(t, own, set)
 	}
 	eventually(t, "a first request", g.expects("GET", "/", 200, "home"))
 	return g
@@ -194,6 +199,28 @@ func TestRefusalsDoNotLiftRetryThrottling(t *testing.T) {
 	eventually(t, "a refusal", g.expects("POST", "/", 500, "next"))
 	g.home.status.Store(500)
 	eventually(t, "the end of the retries", g.delivers("GET", "/", 500, "next", 1))
+}
+
+func TestRefusalsKeepRateLimits(t *testing.T) {
+	const text = `{kind: RateLimit, name: few,
+  spec: {target: {namespaces: [shop]}, limits: [{per: Workload, requests: 20, every: 1h}]}}`
+	limit := *fixture.Must(policy.ParseDocuments("f", []byte(text)))[0].Policy.(*policy.RateLimit)
+	for limited, status := range map[string]int{"home": 429, "next": 202} {
+		t.Run(limited, func(t *testing.T) {
+			g := startGated(t, envoytest.Options{ManualGates: true}, func(g *gated, o *envoytest.Options) {
+				// To their gates, the workloads are in different clusters.
+				o.Facts.Cluster = model.ClusterName(o.Name)
+				g.in.Policies = &policy.Enforced{}
+				if o.Name == limited {
+					g.in.Policies.RateLimits = []policy.RateLimit{limit}
+				}
+			})
+			g.home.status.Store(202)
+			g.home.set(t, switchedOn(reflex.Unlimited, reflex.Failing))
+			eventually(t, "a refusal", g.expects("POST", "/", 200, "next"))
+			eventually(t, "the limit", g.expects("POST", "/", status, ""))
+		})
+	}
 }
 
 func TestAGateFollowsItsApplication(t *testing.T) {
