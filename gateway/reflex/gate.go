@@ -112,6 +112,8 @@ func (g *Gate) end(r *Rule, result Result, took time.Duration, now time.Time) {
 	case TimedOut:
 		g.health.record(r, true, now)
 	case Undelivered:
+		// It was no trial.
+		g.health.tried = time.Time{}
 	}
 }
 
@@ -122,7 +124,10 @@ func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time
 	if took >= streamAge {
 		return
 	}
-	g.health.record(r, false, now)
+	// Errors come sooner than the successes of earlier requests.
+	if now.Sub(g.health.closedAt) >= took {
+		g.health.record(r, false, now)
+	}
 	g.guests.countRejection(r, result == Rejected, now)
 	if result == Rejected {
 		return

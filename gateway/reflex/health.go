@@ -33,7 +33,8 @@ const (
 
 // health closes a gate while its application fails or hangs.
 type health struct {
-	closed bool
+	closed   bool
+	closedAt time.Time
 	// silence is set if a hang has closed it, and unconfirmed while that may be a batch of long requests.
 	silence     time.Duration
 	unconfirmed bool
@@ -152,6 +153,7 @@ func (h *health) expire() {
 
 func (h *health) close(now time.Time) {
 	h.closed = true
+	h.closedAt = now
 	if now.Sub(h.nextTrial) > usualSpan {
 		h.pause = 0
 	}

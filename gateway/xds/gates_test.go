@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -225,27 +224,6 @@ func TestRefusalsKeepRateLimits(t *testing.T) {
 
 func TestAGateFollowsItsApplication(t *testing.T) {
 	g := startGated(t, envoytest.Options{})
-	// The gate needs a past to know a hang, and these wait for as long as the application does.
-	hang := func() (end func()) {
-		for range 20 {
-			eventually(t, "a response", g.expects("POST", "/", 200, "home"))
-		}
-		g.home.status.Store(0)
-		ctx, cancel := context.WithCancel(t.Context())
-		var waiting sync.WaitGroup
-		for range 8 {
-			waiting.Go(func() {
-				r, _ := http.NewRequestWithContext(ctx, "POST", "http://"+g.calls, nil)
-				if a, err := g.client.Do(r); err == nil {
-					_ = a.Body.Close()
-				}
-			})
-		}
-		return func() {
-			cancel()
-			waiting.Wait()
-		}
-	}
 	runtime := func(want string) func() error {
 		return func() error {
 			values, err := g.home.Admin.Runtimes(t.Context())
@@ -260,6 +238,18 @@ func TestAGateFollowsItsApplication(t *testing.T) {
 		_ = g.expects("POST", "/", 200, "")()
 		return runtime("")()
 	})
-	defer hang()()
-	eventually(t, "the hang to close the gate", runtime("0"))
+
+	// These clients have no timeout.
+	g.home.status.Store(0)
+	var waiting sync.WaitGroup
+	t.Cleanup(waiting.Wait)
+	eventually(t, "the hang to close the gate", func() error {
+		waiting.Go(func() {
+			r := fixture.Must(http.NewRequestWithContext(t.Context(), "POST", "http://"+g.calls, nil))
+			if a, err := g.client.Do(r); err == nil {
+				_ = a.Body.Close()
+			}
+		})
+		return runtime("0")()
+	})
 }
