@@ -48,8 +48,9 @@ test-scenarios: ## Run the long scenarios: federations of real processes, Envoys
 test-long: ## Run the suites that CI omits, as root, and record each result in .run/results.tsv (ONLY='sim|trust')
 	@deploy/scripts/long.sh '$(ONLY)'
 
-test-outages: #: Compare the shift rule with an oracle in 1,000 generated outages, where make test-scenarios takes 20
-	$(GO) test ./gateway/route -run TestShifts -v -situations 1000
+test-outages: #: Simulate 2,000 generated incidents beside shift: false, in five minutes (SEEDS=200, FIRST=0)
+	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents -control \
+		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),100000)
 
 test-lifetimes: #: Follow a federation's certificates through twenty years day by day, where make test-scenarios skips the days without a change
 	$(GO) test ./federation/node -stride 1
@@ -122,10 +123,6 @@ bench: bench-$(or $(SUITE),propagation) ## Run a benchmark (SUITE=propagation, p
 
 bench-outages: build #: Play whole incidents beside shift: false and a bare Envoy, in nine minutes (RUN=hangs for some; CHART=docs/images/outages.svg; FLAGS=-h lists more)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/outages -hanse $(BIN) -envoy "$$envoy" -run '$(RUN)' -chart '$(CHART)' $(FLAGS)
-
-bench-incidents: #: Simulate 2,000 generated incidents beside shift: false, in five minutes (SEEDS=200, FIRST=0)
-	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents -control \
-		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),100000)
 
 bench-propagation: build #: Measure how fast a change travels from one region's workload to another region's Envoy
 	@envoy="$$(deploy/scripts/envoy.sh)" && exec bin/demo -hanse $(BIN) -envoy "$$envoy" -bench
