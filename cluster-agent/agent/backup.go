@@ -5,8 +5,10 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +32,26 @@ type backupRecord struct {
 	Expiry time.Time `json:"expiry"`
 	// Machines are the workloads that a token has enrolled, sorted. Others enroll again by themselves.
 	Machines []string `json:"machines,omitempty"`
+	// Files are its files of acknowledged changes, which an agent never removes.
+	Files []string `json:"files,omitempty"`
+}
+
+// acknowledgedFiles returns backupRecord.Files for a store.
+func acknowledgedFiles(files *store.Store) []string {
+	names := slices.Sorted(maps.Keys(files.Manifest(store.Acknowledged)))
+	return slices.DeleteFunc(names, func(name string) bool { return !store.RowOf(name).Essential() })
+}
+
+// lostFrom returns an error if a store lacks some of the backup's Files. The store itself cannot know of files that
+// were deleted before it was opened.
+func (b backupRecord) lostFrom(files *store.Store) error {
+	lost := slices.DeleteFunc(slices.Clone(b.Files), files.Has)
+	if len(lost) == 0 {
+		return nil
+	}
+	const format = "the agent has started without %s: stop it, and restore that from the backup of %s, " +
+		"or delete %s to accept the loss"
+	return fmt.Errorf(format, strings.Join(lost, ", "), b.At.UTC().Format(time.RFC3339), store.BackupFile)
 }
 
 // problems compares a backup with the present state.
@@ -61,6 +83,8 @@ type backups struct {
 	site       *proxies.Site
 
 	last atomic.Pointer[backupRecord]
+	// lost is the result of lostFrom at the start. While it is set, the last backup must not be replaced.
+	lost error
 }
 
 // presentState returns the record of a backup that is made now, with its machines in any order.
@@ -81,6 +105,9 @@ func (b *backups) presentState() backupRecord {
 // backupProblems judges the last backup. If 'hanse agent backup' has made none, it can only remind those who copy the
 // directory themselves.
 func (b *backups) backupProblems() []model.SiteProblem {
+	if b.lost != nil {
+		return []model.SiteProblem{b.clusterProblem(model.ProblemFilesDamaged, b.lost.Error())}
+	}
 	if last := b.last.Load(); last != nil {
 		return last.problems(b.presentState(), b.membership.member.Cluster)
 	}
@@ -92,6 +119,7 @@ func (b *backups) loadRecord() {
 	var r backupRecord
 	if err := b.files.ReadJSON(store.BackupFile, &r); err == nil {
 		b.last.Store(&r)
+		b.lost = r.lostFrom(b.files)
 	}
 }
 
@@ -101,7 +129,7 @@ func (b *backups) serveBackup(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "an agent in Kubernetes keeps its state in Secrets, and needs no backup of its own", http.StatusUnprocessableEntity)
 		return
 	}
-	if err := b.authority.outdated(); err != nil {
+	if err := b.refusal(); err != nil {
 		http.Error(w, "no backup is made: "+err.Error(), http.StatusConflict)
 		return
 	}
@@ -111,6 +139,14 @@ func (b *backups) serveBackup(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	process.WriteJSON(w, made)
+}
+
+// refusal returns an error while a new backup would be worse than the last one.
+func (b *backups) refusal() error {
+	if b.lost != nil {
+		return b.lost
+	}
+	return b.authority.outdated()
 }
 
 // backup takes the record before the files, so that the archive has at least what the record says.
@@ -123,6 +159,7 @@ func (b *backups) backup() (site.Backup, error) {
 	// On a full disk, the files still have all that was acknowledged.
 	b.site.Flush()
 	b.core.Save()
+	r.Files = acknowledgedFiles(b.files)
 	record, err := json.Marshal(r)
 	if err != nil {
 		return site.Backup{}, err

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,5 +113,42 @@ func TestDamageIsReportedAndNeverBackedUp(t *testing.T) {
 			}
 			storetest.Plant(t, dir, name, storetest.Sample(name, 1))
 		}
+	}
+}
+
+func TestAFileLostWhileTheAgentWasDownKeepsTheLastBackup(t *testing.T) {
+	dir := t.TempDir()
+	start := func() *backups {
+		b := &backups{environment: &environment{files: fixture.Must(store.Open(dir))}}
+		b.loadRecord()
+		return b
+	}
+	const journal = store.Journal + "web" + store.EnrolmentSuffix
+	storetest.Plant(t, dir, store.EnrolmentsFile, []byte("[]"))
+	storetest.Plant(t, dir, journal, []byte("{}"))
+	files := start().files
+	record := backupRecord{Files: acknowledgedFiles(files)}
+	if err := errors.Join(files.WriteJSON(store.BackupFile, record), files.Remove(journal), start().lost); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := files.Remove(store.EnrolmentsFile); err != nil {
+		t.Fatal(err)
+	}
+	b := start()
+	if b.lost == nil || !strings.Contains(b.lost.Error(), store.EnrolmentsFile) {
+		t.Fatalf("the loss is not named: %v", b.lost)
+	}
+	if got := b.backupProblems(); len(got) != 1 || got[0].Code != model.ProblemFilesDamaged {
+		t.Errorf("the loss is not reported: %v", got)
+	}
+	response := httptest.NewRecorder()
+	b.serveBackup(response, nil)
+	if response.Code != http.StatusConflict {
+		t.Errorf("a backup gets status %d", response.Code)
+	}
+
+	if err := errors.Join(files.Remove(store.BackupFile), start().lost); err != nil {
+		t.Errorf("the loss cannot be accepted: %v", err)
 	}
 }

@@ -127,8 +127,12 @@ func (a *agentParts) assemble(ctx context.Context) error {
 	if err := a.core.Load(); err != nil {
 		return err
 	}
+	counter, err := openEpochs(a.files)
+	if err != nil {
+		return err
+	}
 	a.assembleServing()
-	a.assembleUplink()
+	a.assembleUplink(counter)
 	if err := a.assembleRotator(ctx); err != nil {
 		return err
 	}
@@ -150,7 +154,7 @@ func (a *agentParts) assembleServing() {
 }
 
 // assembleUplink makes the session with the federation, and the parts that handle its messages.
-func (a *agentParts) assembleUplink() {
+func (a *agentParts) assembleUplink(counter *epochs) {
 	var random [16]byte
 	_, _ = rand.Read(random[:]) // It never fails.
 	a.instance = hex.EncodeToString(random[:])
@@ -165,7 +169,7 @@ func (a *agentParts) assembleUplink() {
 	}
 	a.uplink = uplink.New(uplink.Config{
 		Cluster: a.member.Cluster, Instance: a.instance, AgentVersion: process.Version,
-		Servers: a.membership.servers, Dial: a.membership.dialNode, Epochs: a.files,
+		Servers: a.membership.servers, Dial: a.membership.dialNode, Epochs: counter,
 		Handler: a.core, Known: a.core.StateIndex, Answer: a.queries.answer, Revocations: a.revocations.takeRevocations,
 		Outdated: a.withheld, Clock: a.clock, Logger: a.logger,
 		Sign:    func(r model.Record) (model.SignedRecord, error) { return records.Sign(a.membership.signer(), r) },
