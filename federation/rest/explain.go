@@ -98,7 +98,8 @@ func (s *service) explain(ctx context.Context, in *explainInput) (*struct{ Body 
 	}
 	recent := s.recent(ctx, in)
 	if recent != nil && recent.Moved > 0 {
-		out.Summary += "; those that a workload refuses are retried at the next priority"
+		const format = "; in the last minute, workloads refused %d of %d, which were retried at the next priority"
+		out.Summary += fmt.Sprintf(format, min(recent.Moved, recent.Calls), recent.Calls)
 	}
 	return &struct{ Body Explanation }{Explanation{out, found, recent}}, nil
 }
