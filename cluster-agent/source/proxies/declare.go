@@ -35,15 +35,14 @@ func (s *Site) Workload(id string) (model.SiteWorkload, error) {
 // disk when it returns. Errors are *model.QueryError, or the disk's.
 func (s *Site) Declare(w model.WorkloadWrite) (model.WorkloadWritten, error) {
 	out, err := s.declare(w)
-	if err != nil || w.DryRun {
+	// A node stops after a dry run without a change. That may repeat a change which is only in memory.
+	if err != nil || w.DryRun && out.Changed {
 		return out, err
 	}
-	if !out.Changed {
-		// This may repeat a change that was not committed.
-		return out, s.commitChange()
+	if out.Changed {
+		s.cfg.Logger.Info("a workload's registration was changed by an operator", "workload", w.Workload,
+			"registered", w.Registration != nil, "actor", w.Actor.Name, "request_id", w.Actor.RequestID)
 	}
-	s.cfg.Logger.Info("a workload's registration was changed by an operator", "workload", w.Workload, "registered", w.Registration != nil,
-		"actor", w.Actor.Name, "request_id", w.Actor.RequestID)
 	if err := errors.Join(s.saveDeclared(), s.saveLost()); err != nil {
 		run.Signal(s.unsaved)
 		return out, fmt.Errorf("the change is in effect but not yet saved to disk: %w", err)

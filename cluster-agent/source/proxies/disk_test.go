@@ -1,6 +1,7 @@
 package proxies
 
 import (
+	"errors"
 	"os"
 	"testing"
 
@@ -19,6 +20,40 @@ func TestAFailedWriteIsAFailingDisk(t *testing.T) {
 	err := s.flush()
 	if got := s.cfg.Problems.Registry().List(); err == nil || len(got) != 1 || got[0].Code != model.ProblemDiskFailing {
 		t.Errorf("%v: %v", err, got)
+	}
+}
+
+func TestARepeatedChangeFailsUntilItIsOnDisk(t *testing.T) {
+	for name, change := range map[string]func(s *site, dryRun bool) error{
+		"revocation": func(s *site, dryRun bool) error {
+			_, err := s.Revoke(model.RevokeRequest{Workload: "payments-1", DryRun: dryRun})
+			return err
+		},
+		"declaration": func(s *site, dryRun bool) error {
+			_, err := s.Declare(write(func(w *model.WorkloadWrite) { w.DryRun = dryRun }))
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			s := newSite(t, dir)
+			s.enrolled("payments-1")
+			if err := os.RemoveAll(dir); err != nil {
+				t.Fatal(err)
+			}
+			// A node begins each repetition with a dry run.
+			for i, dryRun := range []bool{false, true, false} {
+				if change(s, dryRun) == nil {
+					t.Errorf("request %d succeeds without a disk", i+1)
+				}
+			}
+			if err := errors.Join(os.Mkdir(dir, 0o700), change(s, true)); err != nil {
+				t.Fatal(err)
+			}
+			if !s.cfg.Store.Has(store.RevokedFile) && !s.cfg.Store.Has(store.DeclaredFile) {
+				t.Error("the change is acknowledged, but not on disk")
+			}
+		})
 	}
 }
 

@@ -25,7 +25,8 @@ func (s *Site) Revoke(r model.RevokeRequest) (model.Revoked, error) {
 		return model.Revoked{}, refuse(model.QueryConflict, "nothing is revoked: %v", err)
 	}
 	out, err := s.revoke(r)
-	if err != nil || r.DryRun {
+	// A node stops after a dry run without a change. That may repeat a revocation which is only in memory.
+	if err != nil || r.DryRun && out.Changed {
 		return out, err
 	}
 	if out.Changed {
