@@ -63,6 +63,12 @@ func (a *Admin) PassHealthcheck(ctx context.Context) error {
 	return err
 }
 
+// ReopenLogs makes the Envoy open its log files again by their paths.
+func (a *Admin) ReopenLogs(ctx context.Context) error {
+	_, err := a.call(ctx, http.MethodPost, "/reopen_logs")
+	return err
+}
+
 // SetRuntime sets a key of the Envoy's runtime, in its admin layer.
 func (a *Admin) SetRuntime(ctx context.Context, key, value string) error {
 	return a.SetRuntimes(ctx, map[string]string{key: value})

@@ -37,6 +37,8 @@ type Envoy struct {
 	*Process
 	// Minor is its minor release.
 	Minor int
+	// Gates reads its reports.
+	Gates *keeper.Keeper
 	// MayReject is set by a test that expects rejections or warnings. Otherwise they fail the test.
 	MayReject bool
 
@@ -66,7 +68,7 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	o.Facts.Region = o.Locality.Region
 	o.Facts.Reports = filepath.Join(fixture.ShortDir(t), "reports")
 	gates := fixture.Must(keeper.Open(o.Facts.Reports, clock.Real{}))
-	e := &Envoy{Minor: o.Facts.Minor, t: t, cache: serve.NewCache(), facts: o.Facts}
+	e := &Envoy{Minor: o.Facts.Minor, Gates: gates, t: t, cache: serve.NewCache(), facts: o.Facts}
 	e.cache.ForEnvoy = true
 	roots := fixture.ShortDir(t)
 	e.adapter.StoreRoots = func(version string, content []byte) (string, error) {
@@ -76,11 +78,11 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	e.Set(set)
 	e.Process = Launch(t, o, e.server())
 	var keeping sync.WaitGroup
-	var runtime keeper.Runtime = e.Admin
+	var admin keeper.Admin = e.Admin
 	if o.ManualGates {
-		runtime = readOnly{runtime}
+		admin = readOnly{admin}
 	}
-	keeping.Go(func() { _ = gates.Run(t.Context(), runtime) })
+	keeping.Go(func() { _ = gates.Run(t.Context(), admin) })
 	t.Cleanup(keeping.Wait)
 	t.Cleanup(func() { e.checkComplaints(o) })
 	fixture.Until(t, "the listeners of "+o.Name, func() bool {
@@ -90,8 +92,8 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	return e
 }
 
-// readOnly is a runtime that ignores changes.
-type readOnly struct{ keeper.Runtime }
+// readOnly ignores changes of Envoy's runtime.
+type readOnly struct{ keeper.Admin }
 
 func (readOnly) SetRuntimes(context.Context, map[string]string) error { return nil }
 
@@ -175,6 +177,9 @@ func (e *Envoy) Reject(name, version string, nack model.Nack) {
 
 // Reopen offers the rejected resources again.
 func (e *Envoy) Reopen() { e.change(e.adapter.Reopen) }
+
+// Reports returns the path of the pipe to Gates.
+func (e *Envoy) Reports() string { return read(e, &e.facts).Reports }
 
 // Given returns the last argument of Start or Set.
 func (e *Envoy) Given() resource.Set { return read(e, &e.given) }

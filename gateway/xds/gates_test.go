@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -220,6 +221,21 @@ func TestRefusalsKeepRateLimits(t *testing.T) {
 			eventually(t, "the limit", g.expects("POST", "/", status, ""))
 		})
 	}
+}
+
+func TestAGateSurvivesTheLossOfItsPipe(t *testing.T) {
+	g := startGated(t, envoytest.Options{})
+	suite.Must(t, os.Remove(g.home.Reports()))
+	// This is what an Envoy leaves if it starts without the pipe.
+	suite.Must(t, g.home.Admin.ReopenLogs(t.Context()))
+	eventually(t, "a regular file", func() error {
+		_ = g.expects("POST", "/", 200, "home")()
+		_, err := os.Stat(g.home.Reports())
+		return err
+	})
+	g.home.Gates.Reset()
+	g.home.status.Store(500)
+	eventually(t, "a request to leave", g.delivers("POST", "/", 200, "next", 1))
 }
 
 func TestAGateFollowsItsApplication(t *testing.T) {

@@ -26,15 +26,24 @@ func (p *Supervisor) openGates() {
 	path := filepath.Join(p.cfg.Dir, reportsName)
 	gates, err := keeper.Open(path, p.clock)
 	if err != nil {
-		p.core.SetProblem("gates", "it cannot refuse requests for a failing or overloaded application: "+err.Error())
+		p.reportPipe(err)
 		return
 	}
+	gates.Restored = p.reportPipe
 	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})
 	// The nodes name the origin of a fault within that time. This workload may be only its victim.
 	source = source.WithGrace(refusalGrace)
 	gates.Changed = func(states map[string]reflex.State) { source.SetText(refusalTexts(states)...) }
 	p.gates = gates
 	p.core.SetReports(path)
+}
+
+func (p *Supervisor) reportPipe(err error) {
+	text := ""
+	if err != nil {
+		text = "it cannot refuse requests for a failing or overloaded application: " + err.Error()
+	}
+	p.core.SetProblem("gates", text)
 }
 
 // keepGates reads Envoy's reports until ctx ends, which must be after Envoy has.

@@ -8,7 +8,6 @@ package keeper
 import (
 	"context"
 	"maps"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -27,8 +26,9 @@ const (
 	forgetAfter = 10 * time.Minute
 )
 
-// Runtime is Envoy's runtime. An empty value removes a key.
-type Runtime interface {
+// Admin is Envoy's admin interface. An empty value removes a key from its runtime.
+type Admin interface {
+	ReopenLogs(context.Context) error
 	Runtimes(context.Context) (map[string]string, error)
 	SetRuntimes(context.Context, map[string]string) error
 }
@@ -37,8 +37,10 @@ type Runtime interface {
 type Keeper struct {
 	// Changed, if set, gets the states of the gates that are not open, by name, whenever they change.
 	Changed func(map[string]reflex.State)
+	// Restored, if set, gets the result of each check of the pipe. After an error, all requests are admitted.
+	Restored func(error)
 
-	pipe  *os.File
+	pipe  *pipe
 	clock clock.Clock
 	wake  chan struct{}
 
@@ -63,12 +65,13 @@ type gate struct {
 // Open returns a keeper that reads the pipe at a path. It must precede Envoy's configuration, because Envoy waits for
 // a reader.
 func Open(path string, clk clock.Clock) (*Keeper, error) {
-	pipe, err := openPipe(path)
+	file, err := openPipe(path)
 	if err != nil {
 		return nil, err
 	}
 	return &Keeper{
-		pipe: pipe, clock: clk, wake: make(chan struct{}, 1), gates: map[string]*gate{}, refusals: map[string]uint64{},
+		pipe: &pipe{path: path, file: file}, clock: clk, wake: make(chan struct{}, 1),
+		gates: map[string]*gate{}, refusals: map[string]uint64{},
 	}, nil
 }
 
@@ -92,11 +95,9 @@ func (k *Keeper) TakeRefusals() map[string]uint64 {
 }
 
 // Run keeps the gates until ctx ends, and closes the pipe.
-func (k *Keeper) Run(ctx context.Context, envoy Runtime) error {
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	defer func() { _ = k.pipe.Close() }()
-	reader.Go(func() { readLines(k.pipe, k.take) })
+func (k *Keeper) Run(ctx context.Context, envoy Admin) error {
+	k.pipe.read(k.take)
+	defer k.pipe.close()
 
 	var tick <-chan time.Time
 	for {
@@ -142,7 +143,7 @@ func (k *Keeper) take(lines string) {
 }
 
 // step brings Envoy's runtime up to date, and reports whether another step is due without a report.
-func (k *Keeper) step(ctx context.Context, envoy Runtime) bool {
+func (k *Keeper) step(ctx context.Context, envoy Admin) bool {
 	d := k.decide()
 	if k.tell(ctx, envoy, d) != nil {
 		k.mu.Lock()
@@ -186,11 +187,23 @@ func (k *Keeper) decide() decision {
 	return d
 }
 
-func (k *Keeper) tell(ctx context.Context, envoy Runtime, d decision) error {
+// reconnect makes Envoy write to the pipe that the keeper reads. Either may have opened one that is deleted by now.
+func (k *Keeper) reconnect(ctx context.Context, envoy Admin) error {
+	err := k.pipe.restore(k.take)
+	if k.Restored != nil {
+		k.Restored(err)
+	}
+	return envoy.ReopenLogs(ctx)
+}
+
+func (k *Keeper) tell(ctx context.Context, envoy Admin, d decision) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	values := map[string]string{}
 	if !d.synced {
+		if err := k.reconnect(ctx, envoy); err != nil {
+			return err
+		}
 		present, err := envoy.Runtimes(ctx)
 		if err != nil {
 			return err

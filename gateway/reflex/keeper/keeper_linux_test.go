@@ -23,6 +23,8 @@ type flakyRuntime struct {
 	failed bool
 }
 
+func (f *flakyRuntime) ReopenLogs(context.Context) error { return nil }
+
 func (f *flakyRuntime) Runtimes(context.Context) (map[string]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

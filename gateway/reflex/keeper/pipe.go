@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+	"sync"
 
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
@@ -15,6 +16,40 @@ import (
 func EnvoyArgs() []string {
 	interval := strconv.FormatInt(reflex.Tick.Milliseconds(), 10)
 	return []string{"--file-flush-interval-msec", interval, "--file-flush-min-size-kb", "1"}
+}
+
+// pipe is the named pipe at a path, with its reader.
+type pipe struct {
+	path   string
+	file   *os.File
+	reader sync.WaitGroup
+}
+
+func (p *pipe) read(take func(lines string)) {
+	file := p.file
+	p.reader.Go(func() { readLines(file, take) })
+}
+
+func (p *pipe) close() {
+	_ = p.file.Close()
+	p.reader.Wait()
+}
+
+// restore replaces a pipe that has been deleted. A new Envoy would create a regular file in its place.
+func (p *pipe) restore(take func(lines string)) error {
+	atPath, missing := os.Lstat(p.path)
+	open, err := p.file.Stat()
+	if missing == nil && err == nil && os.SameFile(atPath, open) {
+		return nil
+	}
+	next, err := openPipe(p.path)
+	if err != nil {
+		return err
+	}
+	p.close()
+	p.file = next
+	p.read(take)
+	return nil
 }
 
 // openPipe keeps an existing pipe, to which a running Envoy may be writing. It opens both ends, so that reading does
