@@ -48,7 +48,7 @@ test-scenarios: ## Run the long scenarios: federations of real processes, Envoys
 test-long: ## Run the suites that CI omits, as root, and record each result in .run/results.tsv (ONLY='sim|trust')
 	@deploy/scripts/long.sh '$(ONLY)'
 
-test-outages: #: Simulate 2,000 generated incidents beside shift: false, in five minutes (SEEDS=200, FIRST=0)
+test-outages: #: Simulate 2,000 generated incidents beside shift: false, in ten minutes (SEEDS=200, FIRST=0)
 	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents -control \
 		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),100000)
 
