@@ -1,6 +1,10 @@
 package route
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
 
 // The shift rule moves what servers cannot refuse (see gateway/reflex): requests to pods without a sidecar, those of
 // clients that do not retry, and those that are only slow. It compares rates of bad requests:
@@ -20,6 +24,8 @@ const (
 	mostGrowth = 3
 	// After calmSteps, requests return in steps that grow by returnGrowth.
 	calmSteps, returnGrowth = 5, 0.003
+	// farMillis is the longest duration that the distance to another cluster explains.
+	farMillis = 1000
 )
 
 // party is a place during a step.
@@ -85,13 +91,26 @@ func (p *party) excessFor(to *party) (excess, slowFrom float64) {
 	return p.failing, 0
 }
 
+// slowAt returns the duration from which a receiver's response is worse than a place's usual ones; 0 if none is. A
+// receiver's own past does not show that, because it may have had a queue since its first request.
+func (p *party) slowAt(to *party) float64 {
+	_, slowFrom := p.excessFor(to)
+	switch {
+	case slowFrom > 0 || p.usualMillis == 0 || p.down():
+		return slowFrom
+	case to.Cluster == p.Cluster:
+		return model.SlowFrom(p.usualMillis)
+	}
+	return max(farMillis, model.SlowFrom(p.usualMillis))
+}
+
 // giveBack returns requests to a place, from the farthest receiver first.
 func (ps parties) giveBack(p *party) {
 	for _, from := range slices.Backward(ps) {
 		if from.gain() <= negligible {
 			continue
 		}
-		_, slowFrom := p.excessFor(from)
+		slowFrom := p.slowAt(from)
 		amount := returnGrowth * float64(p.calm-calmSteps)
 		if from.step.failed+from.step.bad(slowFrom) > 0 && from.compare(p.evidence, slowFrom) == noBetter {
 			amount = max(2*trialShare, from.gain()/2)

@@ -82,13 +82,15 @@ func TestAnyResultsGiveSoundAssignments(t *testing.T) {
 	})
 }
 
-// condition is how the clients' own place serves.
+// condition is the health of the clients' own place.
 type condition struct {
 	fails, slow bool
 	// everywhere extends it to all places.
 	everywhere bool
 	// refuses is set if servers refuse the requests of one client, and pinned if another cannot be refused.
 	refuses, pinned bool
+	// queueMillis, if set, is the duration of the other places' responses.
+	queueMillis int
 }
 
 // report runs some steps with 200 requests each.
@@ -106,7 +108,11 @@ func report(s *Shifts, steps int, request Request, c condition) {
 				r.Failed = n
 			}
 			var durations model.DurationCounts
-			durations.Add(map[bool]int{false: 20, true: 1400}[affected && c.slow], n)
+			millis := map[bool]int{false: 20, true: 1400}[affected && c.slow]
+			if i > 0 {
+				millis = max(millis, c.queueMillis)
+			}
+			durations.Add(millis, n)
 			r.Durations = durations.Durations()
 			all.Results = append(all.Results, r)
 		}
@@ -141,6 +147,7 @@ func TestWhatAShiftMoves(t *testing.T) {
 		"slowness":                  {threeRegions(), condition{slow: true}, 0, 0},
 		"slowness with shiftSlow":   {allowing, condition{slow: true}, 0.95, 1},
 		"slowness with a next zone": {zones, condition{slow: true}, 0.95, 1},
+		"a next zone with a queue":  {zones, condition{slow: true, queueMillis: 20_000}, 0, 0.1},
 		"slowness everywhere":       {allowing, condition{slow: true, everywhere: true}, 0, 0.1},
 	} {
 		var s Shifts
@@ -152,6 +159,18 @@ func TestWhatAShiftMoves(t *testing.T) {
 		report(&s, 60, c.request, condition{})
 		if len(s.Current()) > 0 {
 			t.Errorf("%s: two minutes after the repair: %+v", name, s.Current())
+		}
+	}
+}
+
+func TestRequestsReturnQuicklyFromAQueue(t *testing.T) {
+	for millis, returned := range map[int]bool{400: false, 3000: true} {
+		var s Shifts
+		report(&s, 5, threeRegions(), condition{})
+		report(&s, 10, threeRegions(), condition{fails: true, queueMillis: millis})
+		report(&s, 8, threeRegions(), condition{queueMillis: millis})
+		if moved := s.Current()[payFlow].Moved; (moved < 0.1) != returned {
+			t.Errorf("a receiver that takes %d ms keeps %.2f", millis, moved)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 type tally struct {
 	requests, failed, rejected float64
 	durations                  [len(model.DurationCounts{})]float32
+	// long counts the responses from streamMillis on, which durations omits.
+	long float64
 }
 
 func tallyOf(r model.PortResults) *tally {
@@ -17,6 +19,8 @@ func tallyOf(r model.PortResults) *tally {
 	for i, n := range r.Durations.Counts() {
 		if model.DurationBound(i) < streamMillis {
 			t.durations[i] = float32(min(n, r.Requests))
+		} else {
+			t.long += float64(min(n, r.Requests))
 		}
 	}
 	return &t
@@ -25,6 +29,7 @@ func tallyOf(r model.PortResults) *tally {
 // add adds o to the part keep of t.
 func (t *tally) add(keep float64, o *tally) {
 	t.requests, t.failed, t.rejected = t.requests*keep+o.requests, t.failed*keep+o.failed, t.rejected*keep+o.rejected
+	t.long = t.long*keep + o.long
 	for i, n := range &o.durations {
 		t.durations[i] = t.durations[i]*float32(keep) + n
 	}
@@ -57,7 +62,12 @@ func (t *tally) bad(slowFrom float64) float64 {
 	if slowFrom == 0 {
 		return t.failed
 	}
-	return min(t.requests, t.failed+t.from(slowFrom))
+	slow := t.from(slowFrom)
+	// Without any quick response, long ones are more likely from a queue than from streams.
+	if t.from(0)-slow < 1 {
+		slow += t.long
+	}
+	return min(t.requests, t.failed+slow)
 }
 
 // median returns the median duration in milliseconds.
