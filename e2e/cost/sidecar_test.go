@@ -40,6 +40,10 @@ func TestIdleSidecar(t *testing.T) {
 		t.record("… millicores of proxy + Envoy; of the empty Envoy", "%.2f + %.2f; %.2f", proxy.millicores, envoy.millicores, empty.millicores)
 		t.record("… wake-ups a second", "%.0f + %.0f; %.0f", proxy.wakeUps, envoy.wakeUps, empty.wakeUps)
 		t.record("… anonymous memory, MiB", "%.1f + %.1f; %.1f", proxy.mebibytes, envoy.mebibytes, empty.mebibytes)
+		serverEnvoy, err := t.EnvoyPID("s-0")
+		t.must(err)
+		server := t.idleCosts(time.Second, t.Processes.Pid("s-0"), serverEnvoy)
+		t.record("… of a server's proxy + Envoy on a VM, MiB", "%.1f + %.1f", server[0].mebibytes, server[1].mebibytes)
 		const proxies = 11
 		t.record("Idle connection of a VM's proxy to its agent, telemetry included, B/s", "%.0f", float64(sent())/proxies/idleWindow.Seconds())
 	})
