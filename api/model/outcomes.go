@@ -113,3 +113,7 @@ func ClusterOfIdentity(spiffeID string) ClusterName {
 	name, _, _ := strings.Cut(domain, ".")
 	return ClusterName(name)
 }
+
+// DetailDeclined is the detail of OutcomeDiverted for a request that another workload has sent away. It shows no fault
+// of the workload that declines it.
+const DetailDeclined = "refused for a retry elsewhere: the workload takes no requests of other places now"

@@ -12,7 +12,10 @@ import (
 
 func isMoved(o model.Outcome) bool { return o.Reason == model.OutcomeMoved }
 
-func isDiverted(o model.Outcome) bool { return o.Reason == model.OutcomeDiverted }
+// isDiverted matches the refusals that show a fault of their server.
+func isDiverted(o model.Outcome) bool {
+	return o.Reason == model.OutcomeDiverted && o.Detail != model.DetailDeclined
+}
 
 // isUnserved matches the attempts that a server has refused or failed.
 func isUnserved(o model.Outcome) bool { return isDiverted(o) || o.Inbound && o.Reason.Fails() }

@@ -54,6 +54,9 @@ func TestRefusalsAreAShift(t *testing.T) {
 	check("all are probes", probed.inEU("cart-1", model.OutcomeError, 90),
 		strings.Replace(toUS, "it fails", "error-response", 1))
 	check("a busy neighbour", served.refused(90).seen("web", "cart", "cart-9", model.OutcomeDiverted, 9), toUS)
+	declined := atHome(0).refused(90).seen("web", "cart", "cart-9", model.OutcomeDiverted, 180)
+	declined.Outcomes[len(declined.Outcomes)-1].Detail = model.DetailDeclined
+	check("neighbours that decline", declined, shifted)
 	check("another fault", served.refused(90).inEU("cart-2", model.OutcomeReset, 10),
 		"failures-retried: cart-2 in eu: reset; 10% of requests from shop/web succeed only when retried", toUS)
 	check("an imperfect neighbour", window{}.broken("web", "cart", 10).refused(90),

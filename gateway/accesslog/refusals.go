@@ -37,6 +37,8 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 		return model.OutcomeDiverted, "refused for a retry elsewhere: the application fails or hangs"
 	case reflex.CauseFull:
 		return model.OutcomeDiverted, "refused for a retry elsewhere: the application has no spare capacity"
+	case reflex.CauseDeclined:
+		return model.OutcomeDiverted, model.DetailDeclined
 	case reflex.CauseDenied:
 		_, text := reasonByEnvoy(s)
 		return model.OutcomeDiverted, "refused for a retry elsewhere: " + text

@@ -18,6 +18,7 @@ func TestResponsesOfAGate(t *testing.T) {
 	}
 	check("503;;-,+down/eu", "direct_response", model.OutcomeDiverted, "fails or hangs")
 	check("200;14;-,+failing/eu", "direct_response", model.OutcomeDiverted, "fails or hangs")
+	check("503;;-,+declined/eu", "direct_response", model.OutcomeDiverted, model.DetailDeclined)
 	check("503;;UO,+full/eu", overflow, model.OutcomeDiverted, "no spare capacity")
 	check("503;;UO,+shed/eu", overflow, model.OutcomeShed, "overloaded")
 	check("504;;UT,+probe/eu", "upstream_per_try_timeout", model.OutcomeTimeout, "probe")

@@ -20,7 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
-// gate is what the routes of a served port need for reflex.Rules.
+// gate has the resources that the routes of a served port need for reflex.Rules.
 type gate struct {
 	// name is that of reflex.Name.
 	name string
@@ -93,6 +93,8 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 		r = refusal(reflex.CauseDown + own)
 	case reflex.RefuseOptional:
 		r = refusal(reflex.CauseFailing + own)
+	case reflex.Decline:
+		r = refusal(reflex.CauseDeclined + own)
 	case reflex.AdmitGuest:
 		// Each priority has a circuit breaker, and no other effect.
 		to.Priority = corev3.RoutingPriority_HIGH
@@ -116,7 +118,7 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 }
 
 func refusal(value string) *routev3.Route {
-	r := conf.DirectResponse(nil, 503, "hanse: the workload is failing, and refuses requests that can be retried\n")
+	r := conf.DirectResponse(nil, 503, "hanse: the workload refuses requests that can be retried elsewhere\n")
 	r.ResponseHeadersToAdd = refusalHeaders(value)
 	return r
 }
@@ -159,11 +161,12 @@ func traitMatchers(cluster string) map[reflex.Traits]*routev3.HeaderMatcher {
 		reflex.Message:     hasPattern("content-type", `.*[/+](grpc|json|xml|x-protobuf|x-www-form-urlencoded).*`),
 		reflex.Upgrade:     isPresent("upgrade"),
 		reflex.Safe:        conf.SafeMethod(),
-		reflex.Local:       hasPrefix(reflex.FromHeader, reflex.From(cluster, false)),
+		reflex.Local:       hasPrefix(reflex.FromHeader, reflex.From(cluster)),
 		reflex.Shifted:     hasSuffix(reflex.FromHeader, reflex.ShiftedSuffix),
+		reflex.Home:        contains(reflex.FromHeader, "/"+cluster+"/"),
 		reflex.Refused:     isPresent(reflex.RefusedHeader),
 		reflex.RefusedHere: hasSuffix(reflex.RefusedHeader, "/"+cluster),
-		reflex.Optional:    hasPrefix(reflex.RefusedHeader, reflex.CauseFailing),
+		reflex.Optional:    hasPattern(reflex.RefusedHeader, "("+reflex.CauseFailing+"|"+reflex.CauseFull+").*"),
 	}
 }
 

@@ -22,6 +22,10 @@ func hasSuffix(header, suffix string) *routev3.HeaderMatcher {
 	return hasText(header, &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Suffix{Suffix: suffix}})
 }
 
+func contains(header, part string) *routev3.HeaderMatcher {
+	return hasText(header, &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Contains{Contains: part}})
+}
+
 func hasPattern(header, pattern string) *routev3.HeaderMatcher {
 	regex := &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: pattern}}
 	return hasText(header, &matcherv3.StringMatcher{MatchPattern: regex})

@@ -23,15 +23,15 @@ const (
 type capacity struct {
 	// patience is the time after which clients leave. It is set while the application's queue would be longer.
 	patience time.Duration
-	// slowest is the longest recent response, and unanswered the abandonments since then, less the responses.
-	slowest    peak[time.Duration]
+	// unanswered counts the abandonments since the last slow response, less the quick ones.
 	unanswered int
+	durations  durations
 	// queued is the last time at which a request had waited long.
 	queued time.Time
 
 	// ceiling is the number of requests in flight at which the application itself sheds; 0 if it is not known.
 	ceiling        int
-	deepest        peak[int]
+	deepest        peak
 	shedAt, raised time.Time
 	// shedDepth is the number in flight at the last 503, and deeper counts the later requests that were accepted at
 	// that depth. proof grows with each 503 that fits a fixed depth, and falls with any other.
@@ -42,14 +42,14 @@ type capacity struct {
 }
 
 // peak is the largest value of the last few seconds.
-type peak[T int | time.Duration] struct {
-	value T
+type peak struct {
+	value int
 	at    time.Time
 }
 
-func (p *peak[T]) add(value T, now time.Time) {
+func (p *peak) add(value int, now time.Time) {
 	if value >= p.value || now.Sub(p.at) > limitLife/2 {
-		*p = peak[T]{value: value, at: now}
+		*p = peak{value: value, at: now}
 	}
 }
 
@@ -70,9 +70,13 @@ func (c *capacity) exceed(r *Rule, now time.Time) {
 	}
 }
 
-func (c *capacity) respond(took, queueFrom time.Duration, now time.Time) {
+func (c *capacity) respond(r *Rule, took, queueFrom time.Duration, now time.Time) {
 	c.responded = now
-	c.slowest.add(took, now)
+	c.durations.add(took, now)
+	// A returned request has succeeded beyond the ceiling. That happens when long polls have become more.
+	if r.Action == Forward && c.ceiling > 0 && now.Sub(c.shedAt) > took+time.Second {
+		c.ceiling++
+	}
 	c.unanswered = max(0, c.unanswered-1)
 	if took > queueFrom {
 		c.unanswered = 0
@@ -89,7 +93,7 @@ func (c *capacity) abandon(took, usual time.Duration, responses *history, now ti
 	began := now.Add(-took)
 	before := responses.between(began.Add(-4*took), began) / 4
 	responding := responses.between(began, now) > before/3
-	grew := c.slowest.value >= took/2 && now.Sub(c.slowest.at) < took+limitLife/2
+	grew := c.durations.seen(took/2, took, began.Add(-limitLife/2))
 	if c.unanswered == collapseRun && responding && grew && usual < took/3 {
 		c.patience = took
 		c.exceeded = now
@@ -144,6 +148,8 @@ func (g *Gate) applyCapacity(s *Settings, now time.Time) {
 		return
 	}
 	total := cmp.Or(c.ceiling, Unlimited)
+	// Guests leave a margin for bursts.
+	margin := total / 5
 	if c.patience > 0 {
 		// As many requests as the application has served in half of the clients' patience will wait for as long. If it
 		// could serve more, the limit grows by itself.
@@ -151,11 +157,11 @@ func (g *Gate) applyCapacity(s *Settings, now time.Time) {
 		// Older requests are streams or long polls, and as many as in the span before are still young.
 		streams := 2*g.olderThan(c.patience+Tick, now) - g.olderThan(2*c.patience, now)
 		total = min(total, room+streams)
+		margin = min(margin, room/5)
 		s.Percent[Shedding] = 100
 	}
 	s.Limit = max(leastRoom, total-g.forwarded)
-	// Guests leave a margin for bursts.
-	s.GuestLimit = max(0, total-total/5-len(g.own.pending))
+	s.GuestLimit = max(0, total-margin-len(g.own.pending))
 	if 2*g.inFlight() >= total {
 		c.crowded = now
 	}

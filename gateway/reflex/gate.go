@@ -40,6 +40,9 @@ const (
 
 // Gate decides for one port. The zero value is open. It is not safe for concurrent use.
 type Gate struct {
+	// InGateway is set for pods without a sidecar, whose local clients the gate does not see.
+	InGateway bool
+
 	// own has all requests but those of guests. forwarded counts those of them that Settings.Limit does not.
 	own       lane
 	forwarded int
@@ -52,6 +55,8 @@ type Gate struct {
 	latency latency
 	// The times of the last event, of the last request from this cluster, and of the last counted abandonment.
 	active, local, abandoned time.Time
+	// answered is the beginning of the newest request that has got a response.
+	answered time.Time
 }
 
 func (g *Gate) laneOf(r *Rule) *lane {
@@ -119,7 +124,10 @@ func (g *Gate) end(r *Rule, result Result, took time.Duration, now time.Time) {
 
 func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time) {
 	g.responses.add(now)
-	g.capacity.respond(took, g.latency.queueFrom(), now)
+	if began := now.Add(-took); began.After(g.answered) {
+		g.answered = began
+	}
+	g.capacity.respond(r, took, g.latency.queueFrom(), now)
 	g.health.endStall(took)
 	if took >= streamAge {
 		return
@@ -138,7 +146,7 @@ func (g *Gate) respond(r *Rule, result Result, took time.Duration, now time.Time
 	if g.laneOf(r).latency.queueing(now) {
 		g.guests.shrink(took, now)
 	} else if r.Action == AdmitGuest {
-		g.guests.grow(took, &g.own, now)
+		g.growGuests(took, now)
 	}
 }
 
@@ -146,6 +154,7 @@ func (g *Gate) fail(r *Rule, result Result, took time.Duration, now time.Time) {
 	immediate := took <= g.latency.usual/2+Tick/2
 	if result == Unavailable && immediate {
 		g.guests.shrink(g.latency.usual, now)
+		g.blameGuests(r, now)
 		if g.capacity.overflow(g.inFlight(), now) {
 			return
 		}
@@ -162,6 +171,10 @@ func (g *Gate) abandon(r *Rule, took time.Duration, now time.Time) {
 		return
 	}
 	g.abandoned = now
+	g.health.abandoned = true
+	if took < streamAge {
+		g.blameGuests(r, now)
+	}
 	if g.health.silence == 0 || g.capacity.patience > 0 {
 		g.capacity.abandon(took, g.latency.usual, &g.responses, now)
 	}
@@ -190,17 +203,14 @@ func (g *Gate) Step(now time.Time) Settings {
 	if s != Open {
 		s.Percent[Quiet] = 0
 	}
-	if !g.health.closed && g.health.doubtful(now) {
-		s.Percent[NoOptional] = 100
-	}
-	g.guests.apply(&s, &g.own, now)
+	g.applyGuests(&s, now)
 	return s
 }
 
 // Busy reports whether the next Step may differ without a further event.
 func (g *Gate) Busy(now time.Time) bool {
 	waiting := g.inFlight() - g.olderThan(memory, now)
-	wary := now.Before(g.guests.wrongUntil) || g.health.doubtful(now)
+	wary := now.Before(g.guests.barredUntil) || g.declinesOptional(now)
 	return g.health.closed || g.capacity.limited() || wary || waiting >= mostOverdue
 }
 

@@ -5,7 +5,7 @@ import (
 )
 
 const (
-	// firstGuests is the limit with which a workload that has requests of its own begins; one less if they are slow.
+	// firstGuests is the limit with which a workload that has requests of its own begins; 1 if they are slow.
 	firstGuests = 3
 	// mostOverdue is the number of unusually long requests of guests after which no further one is admitted. They may
 	// be what has brought their own place down.
@@ -25,18 +25,29 @@ type guests struct {
 	// rejections counts the client errors in a row of Optional requests, which are then refused until wrongUntil.
 	rejections int
 	wrongUntil time.Time
+	// barredUntil is the end of the time in which other clusters' guests are declined, because they have done harm.
+	barredUntil time.Time
+	// longPolls is the number of overdue guests that a gateway tolerates, which was last raised at the time raised.
+	longPolls int
+	raised    time.Time
 }
 
-func (g *guests) grow(took time.Duration, own *lane, now time.Time) {
-	limit := g.current(own, now)
-	used := float64(2*(len(g.pending)+1)) >= limit
-	quick := took <= g.latency.queueFrom() && (own.latency.slow == 0 || now.Sub(own.used) > limitLife)
+// growGuests raises the limit after a guest's response that has not waited in a queue.
+func (g *Gate) growGuests(took time.Duration, now time.Time) {
+	limit := g.guestLimit(now)
+	used := float64(2*(len(g.guests.pending)+1)) >= limit
+	// The limit doubles before a response can show its effect, so it stops growing at half of a queue's delay.
+	quick := took <= (g.guests.latency.usual+g.guests.latency.queueFrom())/2
+	if own := &g.own.latency; now.Sub(g.own.used) < limitLife {
+		// Guests can be slow from the start, as with a cold cache. Then only a request beside them shows room.
+		quick = quick && own.slow == 0 && (took <= own.queueFrom() || now.Sub(own.quickAt) < took/2)
+	}
 	switch {
 	case !used || !quick:
-	case now.Sub(g.shrunk) > limitLife:
-		g.limit = limit + 1
+	case now.Sub(g.guests.shrunk) > limitLife:
+		g.guests.limit = limit + 1
 	default:
-		g.limit = limit + 1/limit/2
+		g.guests.limit = limit + 1/limit/2
 	}
 }
 
@@ -54,16 +65,33 @@ func (g *guests) shrink(took time.Duration, now time.Time) {
 	g.shrunk = now
 }
 
-func (g *guests) current(own *lane, now time.Time) float64 {
+// isStandby reports whether the application has no requests of its own that guests could harm.
+func (g *Gate) isStandby(now time.Time) bool { return !g.InGateway && now.Sub(g.own.used) >= memory }
+
+func (g *Gate) guestLimit(now time.Time) float64 {
 	switch {
-	case g.limit > 0:
-		return g.limit
-	case now.Sub(own.used) < memory && own.latency.usual > Tick:
-		return firstGuests - 1
-	case now.Sub(own.used) < memory:
-		return firstGuests
+	case g.guests.limit > 0:
+		return g.guests.limit
+	case g.isStandby(now):
+		return Unlimited
+	case g.own.latency.usual > Tick:
+		return 1
 	}
-	return Unlimited
+	return firstGuests
+}
+
+// overdue returns the number of guests that have waited for longer than a time, and are no streams.
+func (g *guests) overdue(long time.Duration, now time.Time) int {
+	return g.olderThan(long, now) - g.olderThan(2*streamAge, now)
+}
+
+// blameGuests bars guests if a local request has failed for lack of capacity while one of them was overdue. A lower
+// limit would not help, because a single expensive request can occupy a small workload.
+func (g *Gate) blameGuests(failed *Rule, now time.Time) {
+	long := 4*max(g.own.latency.usual, g.guests.latency.usual) + 2*Tick
+	if failed.With&Local != 0 && g.guests.overdue(long, now) > 0 {
+		g.guests.barredUntil = now.Add(memory)
+	}
 }
 
 func (g *guests) countRejection(r *Rule, rejected bool, now time.Time) {
@@ -79,22 +107,51 @@ func (g *guests) countRejection(r *Rule, rejected bool, now time.Time) {
 	}
 }
 
-func (g *guests) apply(s *Settings, own *lane, now time.Time) {
-	if now.Sub(g.used) > memory {
-		g.limit = 0
-		g.latency = latency{}
+// declinesOptional reports whether there is any sign that a request would do no better here than where it was refused.
+func (g *Gate) declinesOptional(now time.Time) bool {
+	queued := now.Sub(g.local) < time.Second && g.own.latency.queueing(now)
+	return queued || now.Before(g.guests.wrongUntil) || g.health.doubtful(now) || g.mayHang(now)
+}
+
+func (g *Gate) applyGuests(s *Settings, now time.Time) {
+	if now.Sub(g.guests.used) > memory {
+		g.guests.limit = 0
+		g.guests.longPolls = 0
+		g.guests.latency = latency{}
 	}
-	if now.Before(g.wrongUntil) {
+	crowded := s.Percent[Crowded] > 0
+	if crowded || g.declinesOptional(now) {
 		s.Percent[NoOptional] = 100
 	}
-	streams := g.olderThan(2*streamAge, now)
-	limit := int(g.current(own, now)) + streams
-	if now.Sub(own.used) < memory && len(g.pending) >= mostOverdue {
-		long := 2*max(g.latency.slowest(), own.latency.slowest()) + 2*Tick
-		usual := 2 * own.olderThan(max(long, shortestSilence), now)
-		if g.olderThan(long, now)-streams >= mostOverdue+usual {
-			limit = 0
-		}
+	if crowded || now.Before(g.guests.barredUntil) {
+		s.Percent[NoForeign] = 100
 	}
-	s.GuestLimit = min(s.GuestLimit, limit)
+	switch {
+	case crowded:
+		// The remaining guests would be here without any gate, so they get all the capacity that is left.
+	case g.holdsGuests(now):
+		s.GuestLimit = 0
+		g.tolerateLongPolls(now)
+	default:
+		s.GuestLimit = min(s.GuestLimit, int(g.guestLimit(now))+g.guests.olderThan(2*streamAge, now))
+	}
+}
+
+// holdsGuests reports whether more guests are overdue than long polls explain.
+func (g *Gate) holdsGuests(now time.Time) bool {
+	if g.isStandby(now) || len(g.guests.pending) < mostOverdue {
+		return false
+	}
+	long := 2*max(g.guests.latency.slowest(), g.own.latency.slowest()) + 2*Tick
+	usual := 2*g.own.olderThan(max(long, shortestSilence), now) + g.guests.longPolls
+	return g.guests.overdue(long, now) >= mostOverdue+usual
+}
+
+// tolerateLongPolls allows one more overdue guest each second until there is a queue. A gateway cannot learn their
+// usual number from local clients.
+func (g *Gate) tolerateLongPolls(now time.Time) {
+	if g.InGateway && now.Sub(g.guests.raised) > time.Second && now.Sub(g.guests.shrunk) > memory {
+		g.guests.longPolls++
+		g.guests.raised = now
+	}
 }

@@ -15,6 +15,8 @@ const (
 	usualSpan             = 2 * time.Minute
 	// downRate is the rate of failures from which any place that is not down is better.
 	downRate = 0.7
+	// doubtfulFailures is the number of failures among the last 64 results from which a workload is doubtful.
+	doubtfulFailures = 4
 
 	// The pause before a trial grows by pauseGrowth with each failed one.
 	shortestPause, longestPause = 2 * time.Second, 32 * time.Second
@@ -26,7 +28,7 @@ const (
 	// recoveryRun is the number of successes in a row that open the gate.
 	recoveryRun = 30
 
-	// When returnRun refused requests have nearly all come back, no place is better, and refusals rest for a while.
+	// When returnRun refused requests have come back, and few others were taken, refusals rest for a while.
 	returnRun                 = 8
 	shortestRest, longestRest = time.Second, 16 * time.Second
 )
@@ -38,11 +40,13 @@ type health struct {
 	// silence is set if a hang has closed it, and unconfirmed while that may be a batch of long requests.
 	silence     time.Duration
 	unconfirmed bool
+	// abandoned is set once a client has given up on a request.
+	abandoned bool
 	// usual is the usual rate of failures, and suspicion the evidence for a higher one.
 	usual, suspicion float64
 	recorded         time.Time
-	// failures has a bit for each of the last results since suspicion arose, of which there are so many.
-	failures uint32
+	// failures has a bit for each of the last results, and results counts those since suspicion arose.
+	failures uint64
 	results  int
 	// successes counts those in a row, without probes.
 	successes int
@@ -86,7 +90,12 @@ func (h *health) countReturn(now time.Time) {
 	if h.returned < returnRun {
 		return
 	}
-	if h.refused > returnRun+1 {
+	// Each return costs round trips. That is worth it for few requests only if they would surely fail here.
+	few := returnRun
+	if h.down() {
+		few = 1
+	}
+	if h.refused-h.returned > few {
 		h.rest = 0
 	} else if now.After(h.restUntil) {
 		h.rest = min(max(2*h.rest, shortestRest), longestRest)
@@ -139,7 +148,10 @@ func (h *health) suspect(failed bool, now time.Time) {
 }
 
 func (h *health) open() {
-	*h = health{usual: h.usual, recorded: h.recorded, pause: h.pause, nextTrial: h.nextTrial, returnedAt: h.returnedAt}
+	*h = health{
+		usual: h.usual, recorded: h.recorded, failures: h.failures,
+		pause: h.pause, nextTrial: h.nextTrial, returnedAt: h.returnedAt,
+	}
 }
 
 // expire opens a gate that gets no requests, as while its workload is ejected. An early failure closes it again.
@@ -192,9 +204,10 @@ func (h *health) endStall(took time.Duration) {
 	}
 }
 
-// doubtful reports whether two recent failures suggest that the workload is no better than one that is failing.
+// doubtful reports whether recent failures suggest that the workload is no better than one that is failing.
 func (h *health) doubtful(now time.Time) bool {
-	return h.suspicion > certainty/3 && now.Sub(h.recorded) < shortestPause
+	failed := h.suspicion > certainty/3 || bits.OnesCount64(h.failures) >= doubtfulFailures
+	return failed && !h.closed && now.Sub(h.recorded) < limitLife
 }
 
 func (h *health) down() bool {
@@ -203,7 +216,8 @@ func (h *health) down() bool {
 	}
 	const latest = 0b111
 	recovering := h.results >= bits.OnesCount32(latest) && h.failures&latest == 0
-	return !recovering && float64(bits.OnesCount32(h.failures)) >= downRate*float64(h.results)
+	failed := bits.OnesCount64(h.failures & (1<<h.results - 1))
+	return !recovering && float64(failed) >= downRate*float64(h.results)
 }
 
 // apply sets the switches of a closed gate. rate is that of all attempts, and quick is set if responses usually take
@@ -224,16 +238,21 @@ func (h *health) apply(s *Settings, rate float64, quick bool, now time.Time) {
 	s.Percent[NoOptional] = refuseOthers
 	if h.down() {
 		s.Percent[NoMoved] = refuseOthers
+		s.Percent[NoForeign] = refuseOthers
 	}
 	if now.Before(h.restUntil) {
 		return
 	}
 	// Requests that return show the application's health, and probes would multiply along a chain of services.
 	useful := quick && !h.unconfirmed && now.Sub(h.returnedAt) > 2*longestRest
-	if useful && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
+	// A failed probe is no Optional request, so a workload that was never down makes none.
+	wasDown := h.down() || h.probesNeeded > 0
+	if useful && wasDown && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
 		s.Percent[Probing] = percent(sampleRate + goodProbes - h.probesNeeded)
 	}
-	if h.down() {
+	// Clients that outwait a hang lose nothing by it, but would by a neighbour's errors.
+	outwaited := h.silence > 0 && !h.abandoned && now.Sub(h.closedAt) < memory
+	if h.down() && !outwaited {
 		s.Percent[Down] = refuse
 	} else {
 		s.Percent[Failing] = refuse

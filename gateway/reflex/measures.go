@@ -1,6 +1,7 @@
 package reflex
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -72,6 +73,26 @@ func (h *history) until(t time.Time) int {
 	return (*h)[max(0, later-1)].total
 }
 
+// covers reports whether the first event was at least so long ago.
+func (h *history) covers(span time.Duration, now time.Time) bool {
+	return len(*h) > 0 && now.Sub((*h)[0].at) >= span
+}
+
+// durations has the time of the last response of each duration, in steps of half an octave. A maximum would show only
+// the long polls.
+type durations [24]time.Time
+
+func (d *durations) index(took time.Duration) int {
+	return min(len(d)-1, int(2*math.Log2(1+float64(took)/float64(Tick))))
+}
+
+func (d *durations) add(took time.Duration, now time.Time) { d[d.index(took)] = now }
+
+// seen reports whether a response since a time has taken about from shortest to longest.
+func (d *durations) seen(shortest, longest time.Duration, since time.Time) bool {
+	return slices.ContainsFunc(d[d.index(shortest):d.index(longest)+1], since.Before)
+}
+
 // latency follows the durations of successful requests.
 type latency struct {
 	latest [32]time.Duration
@@ -79,9 +100,10 @@ type latency struct {
 	// usual is the median. It follows a fall within seconds and a rise within minutes, so that a queue stands out.
 	usual   time.Duration
 	updated time.Time
-	// slow is the number of responses in a row beyond queueFrom, and slowSince the time of the first.
-	slow      int
-	slowSince time.Time
+	// slow is the number of responses in a row beyond queueFrom, slowSince the time of the first, and quickAt that of
+	// the last other response.
+	slow               int
+	slowSince, quickAt time.Time
 }
 
 const (
@@ -114,6 +136,7 @@ func (l *latency) add(took time.Duration, held bool, now time.Time) {
 	l.slow++
 	if took <= l.queueFrom() {
 		l.slow = 0
+		l.quickAt = now
 	}
 }
 

@@ -37,17 +37,19 @@ const (
 	Safe
 	// Local is set if the client is in the server's cluster.
 	Local
-	// Shifted is set while the client's agent shifts requests to other clusters.
+	// Shifted is set while the client's agent shifts requests to other clusters, and Home if it takes them from the
+	// server's.
 	Shifted
+	Home
 	// Refused is set after a gate has refused an earlier attempt. The next two describe the first refusal.
 	Refused
 	// RefusedHere is set if that gate is in the server's cluster.
 	RefusedHere
-	// Optional is set if that gate's workload still serves most requests.
+	// Optional is set if that gate's workload might have served the request, because it is not down.
 	Optional
 )
 
-// Action is what Envoy does with an attempt.
+// Action is Envoy's treatment of an attempt.
 type Action uint8
 
 // The actions.
@@ -66,6 +68,8 @@ const (
 	Refuse
 	// RefuseOptional is Refuse, and makes further attempts Optional.
 	RefuseOptional
+	// Decline is Refuse for another workload's request. It says nothing about this workload's health.
+	Decline
 )
 
 // Switch is a percentage of attempts that a gate sets.
@@ -81,9 +85,10 @@ const (
 	// Failing and Down send the workload's own requests elsewhere.
 	Failing
 	Down
-	// NoOptional and NoMoved keep the requests of other workloads out.
+	// NoOptional and NoMoved keep the requests of other workloads out, and NoForeign those of other clusters.
 	NoOptional
 	NoMoved
+	NoForeign
 	// Crowded makes other clusters' requests guests until they return.
 	Crowded
 	// Shedding applies the limit to requests that no other place has taken, and ShedGuests that of guests.
@@ -117,7 +122,7 @@ var Rules = []Rule{
 	{Name: "large", With: Large, Action: Bypass},
 	{Name: "upload", With: Typed, Without: Sized | Message | Safe, Action: Bypass},
 	// Only Hanse's shift has brought these here, so they must not harm the cluster's own clients.
-	{Name: "pinned-shifted", With: Pinned | Shifted, Without: Local | Upgrade, Action: AdmitGuest},
+	{Name: "pinned-shifted", With: Pinned | Shifted, Without: Local | Home | Upgrade, Action: AdmitGuest},
 	{Name: "pinned", With: Pinned, Action: Bypass},
 
 	{Name: "probe", When: Probing, With: Safe, Without: Upgrade, Last: 1, Action: Probe},
@@ -125,16 +130,19 @@ var Rules = []Rule{
 	{Name: "down", When: Down, Last: 1, Action: Refuse},
 	// With two places, this also gives the other one a second chance.
 	{Name: "no-moved", When: NoMoved, First: 2, Last: ReturnAttempt, Action: Refuse},
-	{Name: "no-moved-far", When: NoMoved, With: Refused, Without: RefusedHere, Last: LastAttempt - 1, Action: Refuse},
-	{Name: "no-optional-near", When: NoOptional, With: Optional, Last: ReturnAttempt - 1, Action: Refuse},
+	// A request that a shift's receiver has refused is no guest in the cluster that it was taken from.
+	{Name: "shifted-back", With: Home | Refused, Without: RefusedHere | Upgrade, Action: Admit, Final: true},
+	{Name: "no-foreign", When: NoForeign, With: Refused, Without: RefusedHere, Last: LastAttempt - 1, Action: Decline},
+	{Name: "no-shifted", When: NoForeign, With: Shifted, Without: Local | Home, Last: LastAttempt - 1, Action: Decline},
+	{Name: "no-optional-near", When: NoOptional, With: Optional, Last: ReturnAttempt - 1, Action: Decline},
 	{
 		Name: "no-optional", When: NoOptional, With: Optional, Without: RefusedHere, Last: LastAttempt - 1,
-		Action: Refuse,
+		Action: Decline,
 	},
 
 	// An upgraded connection would hold its place in a limit for hours.
 	{Name: "upgrade", With: Upgrade, Action: Bypass},
-	{Name: "shifted", With: Shifted, Without: Local, Action: AdmitGuest},
+	{Name: "shifted", With: Shifted, Without: Local | Home, Action: AdmitGuest},
 	{
 		Name: "returned-guest", When: ShedGuests, With: RefusedHere, Without: Local, First: ReturnAttempt,
 		Action: AdmitGuest, Final: true,
@@ -150,7 +158,9 @@ var Rules = []Rule{
 }
 
 // Refuses reports whether Envoy itself responds.
-func (r *Rule) Refuses() bool { return r.Action == Refuse || r.Action == RefuseOptional }
+func (r *Rule) Refuses() bool {
+	return r.Action == Refuse || r.Action == RefuseOptional || r.Action == Decline
+}
 
 // SendsAway reports whether a rule refuses first attempts.
 func (r *Rule) SendsAway() bool { return r.Refuses() && r.Last == 1 }

@@ -30,6 +30,13 @@ func (g *Gate) judgePending(now time.Time) {
 	}
 }
 
+// mayHang reports whether the newest requests are overdue. That comes too early to refuse the workload's own requests.
+func (g *Gate) mayHang(now time.Time) bool {
+	overdue := g.olderThan(2*g.latency.slowest()+Tick, now)
+	overtaken := g.olderThan(min(memory, now.Sub(g.answered)-Tick/2), now)
+	return overdue-overtaken >= mostOverdue
+}
+
 func (g *Gate) silentFor(span time.Duration, now time.Time) bool {
 	streams := g.olderThan(2*span, now)
 	// Long polls arrive at a steady rate, so as many are waiting from the same time before.
@@ -43,6 +50,9 @@ func (g *Gate) silentFor(span time.Duration, now time.Time) bool {
 	if now.Sub(g.own.used) > memory {
 		// A standby has no past, but the place that has refused its guests expected responses.
 		expected = max(expected, waiting)
+	} else if !g.arrivals.covers(4*span, now) {
+		// After a start, long polls pile up as the requests of a hang do.
+		return false
 	}
 	tolerated := 0
 	if span > shortestSilence {

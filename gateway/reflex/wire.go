@@ -22,6 +22,8 @@ const (
 	CauseFailing = "failing/"
 	CauseDown    = "down/"
 	CauseFull    = "full/"
+	// CauseDeclined marks a guest that the workload does not take.
+	CauseDeclined = "declined/"
 	// CauseShed is final.
 	CauseShed = "shed/"
 	// CauseProbe marks a failed probe, which has reached the application.
@@ -38,12 +40,16 @@ const (
 	ShiftedSuffix = "/shifted"
 )
 
-// From returns the value of FromHeader for the clients in a cluster.
-func From(cluster string, shifted bool) string {
-	if shifted {
-		return cluster + ShiftedSuffix
+// From returns the value of FromHeader for the clients in a cluster: "eu/", or "eu/us/shifted" while their agent
+// shifts requests away from us.
+func From[Name ~string](cluster Name, shiftedFrom ...Name) string {
+	if len(shiftedFrom) == 0 {
+		return string(cluster) + "/"
 	}
-	return cluster + "/"
+	for _, home := range shiftedFrom {
+		cluster += "/" + home
+	}
+	return string(cluster) + ShiftedSuffix
 }
 
 // gateMark separates the two parts of a gate's name.

@@ -1,8 +1,6 @@
 package route
 
 import (
-	"slices"
-
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -86,8 +84,9 @@ const (
 func Assign(r Request) Assignment {
 	a := r.assign()
 	a.Adaptive = r.adapts()
-	leaves := func(m Move) bool { return m.Gets > 0 && m.Cluster != r.Cluster }
-	a.Shifted = a.Adaptive && slices.ContainsFunc(r.Shift, leaves)
+	if a.Adaptive {
+		a.ShiftedFrom = r.Shift.sources(r.Cluster)
+	}
 	return a
 }
 

@@ -32,6 +32,21 @@ func (s Shift) of(p Place) Move {
 	return Move{}
 }
 
+// sources returns the clusters that give requests; nil if the clients' own cluster gets them all.
+func (s Shift) sources(own model.ClusterName) []model.ClusterName {
+	if !slices.ContainsFunc(s, func(m Move) bool { return m.Gets > 0 && m.Cluster != own }) {
+		return nil
+	}
+	var out []model.ClusterName
+	for _, m := range s {
+		if m.Gives > 0 {
+			out = append(out, m.Cluster)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
 // near reports whether two shifts differ by rounding errors at most.
 func (s Shift) near(o Shift) bool {
 	return slices.EqualFunc(s, o, func(a, b Move) bool {

@@ -13,9 +13,10 @@ import (
 // in it, a relay's once for each cluster; priorities have no gaps, and every group has a weight of 1 or more.
 type Assignment struct {
 	Priorities []Priority `json:"priorities"`
-	// Adaptive is set if results may decide where requests go, and Shifted while a Shift gives some to other clusters.
+	// Adaptive is set if results may decide where requests go.
 	Adaptive bool `json:"-"`
-	Shifted  bool `json:"-"`
+	// ShiftedFrom has the clusters whose requests a Shift moves, while it gives some to other clusters.
+	ShiftedFrom []model.ClusterName `json:"-"`
 }
 
 // Priority is used when those before it are dead.

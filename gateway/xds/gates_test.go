@@ -16,6 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/envoytest"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/fixture"
@@ -154,6 +155,7 @@ func TestEnvoyAppliesAGatesSettings(t *testing.T) {
 		{"excess moves", full, open, 200, g.delivers("POST", "/", 200, "next", 1)},
 		{"and else returns", full, full, 200, g.delivers("POST", "/", 200, "home", 1)},
 		{"or is shed", switchedOn(0, reflex.Shedding), full, 200, g.delivers("POST", "/", 503, "overloaded", 0)},
+		{"excess is optional", full, failing, 200, g.delivers("POST", "/", 200, "home", 1)},
 		{"a failed probe is retried", probing, open, 500, g.delivers("GET", "/", 200, "next", 2)},
 		{"a POST is no probe", probing, open, 500, g.delivers("POST", "/", 500, "home", 1)},
 		{"a hanging probe is retried", probing, open, 0, g.delivers("GET", "/", 200, "next", 2)},
@@ -189,6 +191,34 @@ func TestEnvoyAppliesAGatesSettings(t *testing.T) {
 	g.in.Failover = []policy.FailoverPolicy{{Spec: off}}
 	g.enforce(t, "")
 	eventually(t, "no refusal with shift: false", g.expects("POST", "/", 200, "home"))
+}
+
+func TestWhoIsAGuestInAnotherCluster(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true}, func(_ *gated, o *envoytest.Options) {
+		// To their gates, the workloads and the client are in three clusters.
+		o.Facts.Cluster = model.ClusterName(o.Name)
+	})
+	closed := switchedOn(reflex.Unlimited, reflex.NoForeign)
+	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Down))
+	eventually(t, "a guest", g.delivers("POST", "/", 200, "next", 1))
+	g.next.set(t, closed)
+	eventually(t, "a declined guest to return", g.delivers("POST", "/", 200, "home", 1))
+
+	// These shifts change no weight, because the client knows neither cluster.
+	shiftFrom := func(cluster model.ClusterName) {
+		flow := route.Flow{Service: payments, Port: 8080, From: here}
+		g.in.Shifts = map[route.Flow]route.Shifted{flow: {Shift: route.Shift{
+			{Place: route.Place{Cluster: cluster}, Gives: 0.5}, {Place: route.Place{Cluster: "far"}, Gets: 1},
+		}}}
+		g.enforce(t, "")
+	}
+	closed.GuestLimit = 0
+	g.home.set(t, closed)
+	g.next.set(t, closed)
+	shiftFrom("next")
+	eventually(t, "a declined request to reach the shift's source", g.delivers("POST", "/", 200, "next", 1))
+	shiftFrom("home")
+	eventually(t, "the source to serve its share", g.delivers("POST", "/", 200, "home", 1))
 }
 
 func TestRefusalsDoNotLiftRetryThrottling(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 // budget, a refused request might get no retry.
 func (b *builder) allowRefusals(c *clusterv3.Cluster, sp *snapshot.ServicePort, a route.Assignment) {
 	budgeted := sp.Traffic != nil && sp.Traffic.Retry != nil && sp.Traffic.Retry.Budget != nil
-	if !a.Adaptive || budgeted && !a.Shifted {
+	if !a.Adaptive || budgeted && len(a.ShiftedFrom) == 0 {
 		return
 	}
-	from := textField(reflex.MetadataField, reflex.From(string(b.site().cluster), a.Shifted))
+	from := textField(reflex.MetadataField, reflex.From(b.site().cluster, a.ShiftedFrom...))
 	c.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{reflex.MetadataKey: from}}
 }
 

@@ -92,7 +92,7 @@ var rules = []rule{
 	},
 	{path: "gateway/xds/conf", pure: true, ours: []string{"api/model", "gateway/reflex"}},
 	{path: "gateway/reflex", pure: true},
-	{path: "gateway/reflex/keeper", ours: []string{"gateway/reflex", "internal/..."}},
+	{path: "gateway/reflex/keeper", ours: []string{"gateway/reflex", "gateway/xds/resource", "internal/..."}},
 	{
 		path: "gateway/xds/resource", pure: true,
 		ours: []string{"api/model", "gateway/capture", "gateway/meter", "gateway/xds/conf"},

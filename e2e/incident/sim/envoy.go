@@ -5,11 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/incident"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
-// content is what a request asks of an application.
+// content is the part of a request that an application sees.
 type content struct {
 	serial uint64
 	safe   bool
@@ -118,8 +119,10 @@ func (a *attempt) traits() reflex.Traits {
 		}
 		return 0
 	}
+	shiftedFrom := a.service.agents[a.from].shiftedFrom
 	return reflex.Movable | when(a.safe, reflex.Safe) | when(a.from == a.to.Site, reflex.Local) |
-		when(a.service.agents[a.from].shifted, reflex.Shifted) | when(a.refusedIn != "", reflex.Refused) |
+		when(slices.Contains(shiftedFrom, model.ClusterName(a.to.Site)), reflex.Home) |
+		when(len(shiftedFrom) > 0, reflex.Shifted) | when(a.refusedIn != "", reflex.Refused) |
 		when(a.refusedIn == a.to.Site, reflex.RefusedHere) | when(a.optional, reflex.Optional)
 }
 
@@ -155,7 +158,7 @@ func (a *attempt) end(status int) {
 	if a.inner != nil {
 		a.inner.cancel()
 	}
-	if a.rule == nil || !a.rule.Refuses() || a.rule.SendsAway() && a.to.gate.gate.Replaceable(a.service.clock()) {
+	if a.rule == nil || a.held != nil || a.rule.SendsAway() && a.to.gate.gate.Replaceable(a.service.clock()) {
 		a.to.answers.Calls++
 		if status >= statusError || status == statusCancelled {
 			a.to.answers.Errors++
@@ -186,7 +189,7 @@ func (a *attempt) leaveGate(status int) bool {
 	a.to.gate.report(reflex.Report{Rule: a.rule, Ended: true, Result: result, Took: a.service.now - a.arrived})
 	if retry && a.refusedIn == "" {
 		a.refusedIn = a.to.Site
-		a.optional = a.rule.Action == reflex.RefuseOptional
+		a.optional = a.rule.Action == reflex.RefuseOptional || a.held == nil && !a.rule.Refuses()
 	}
 	return retry
 }

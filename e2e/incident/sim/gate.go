@@ -23,7 +23,7 @@ type gate struct {
 }
 
 func (w *world) newGate() *gate {
-	g := &gate{world: w, settings: reflex.Open}
+	g := &gate{world: w, gate: reflex.Gate{InGateway: w.Plain}, settings: reflex.Open}
 	phase := scale(reflex.Tick, w.envoys.Float64())
 	if w.shift {
 		w.after(phase, func() { w.every(reflex.Tick, g.flush) })

@@ -58,9 +58,9 @@ type agent struct {
 	results map[route.Place]*counts
 	moved   model.Count
 
-	request    route.Request
-	priorities [][]group
-	shifted    bool
+	request     route.Request
+	priorities  [][]group
+	shiftedFrom []model.ClusterName
 }
 
 type counts struct {
@@ -149,7 +149,7 @@ func (a *agent) assign() {
 		}
 	}
 	assignment := route.Assign(a.request)
-	a.shifted = assignment.Shifted
+	a.shiftedFrom = assignment.ShiftedFrom
 	a.priorities = nil
 	for _, p := range assignment.Priorities {
 		if !p.Groups[0].Endpoints[0].Healthy {

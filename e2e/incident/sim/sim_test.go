@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -14,7 +15,7 @@ import (
 var (
 	seeds   = flag.Uint64("seeds", 140, "the number of generated incidents")
 	first   = flag.Uint64("first", 0, "the first seed; the gates were tuned on those below 10,000")
-	control = flag.Bool("control", false, "also compare two runs with shift: false, which differ by chance")
+	control = flag.Bool("control", false, "also compare two runs with shift: false, and repeat the worse incidents")
 )
 
 // recovery is the time after a repair in which requests may still fail.
@@ -83,6 +84,41 @@ func TestALastingQueueDoesNotBecomeUsual(t *testing.T) {
 			t.Errorf("%s, plain %v: %d requests of the healthy region fail", in.Name, in.Plain, us.Failed)
 		}
 	}
+}
+
+// Each of these incidents is worse than with shift: false unless the gates and the shift rule handle its case.
+func TestIncidentsThatCanSpread(t *testing.T) {
+	for seed, name := range map[uint64]string{
+		47:   "clients outwait a hang beside an imperfect neighbour",
+		129:  "guests meet a cold cache at a workload that serves one request at a time",
+		1088: "monitors and long polls make a hang look like a queue",
+		1587: "guests are slow from their first request on",
+		2261: "guests that have no other place are shed while there is room",
+		3837: "long polls pile up after a start",
+		5807: "the next zone is small, and its queue is as long as a stream",
+	} {
+		if share, late := meanExcess(seed); share > 0.01 || late {
+			t.Errorf("seed %d, %s: a site loses %.1f %% more; outlasting: %v", seed, name, 100*share, late)
+		}
+	}
+}
+
+// meanExcess is excess and outlasts over further runs of a generated incident. The load balancers' choices alone can
+// make one run worse than another.
+func meanExcess(seed uint64) (share float64, late bool) {
+	const runs = 8
+	in := incident.Generate(seed)
+	more := map[string]float64{}
+	var lateOn, lateOff int
+	for luck := uint64(1); luck <= runs; luck++ {
+		on, off := Run(in, true, seed, luck), Run(in, false, seed, luck)
+		for site, o := range off {
+			more[site] += float64(on[site].Failed-o.Failed) / float64(o.Requests) / runs
+		}
+		lateOn += on.FailedSince(in.Lasts + recovery)
+		lateOff += off.FailedSince(in.Lasts + recovery)
+	}
+	return slices.Max(slices.Collect(maps.Values(more))), lateOn > 0 && lateOff == 0
 }
 
 func TestARunIsReproducible(t *testing.T) {
@@ -156,6 +192,10 @@ func TestGeneratedIncidents(t *testing.T) {
 		if share > 0.01 || harmed {
 			t.Logf("seed %d, %s: a site loses %d requests more, %.1f %%", seed, in.Name, requests, 100*share)
 		}
+		if *control && (share > 0.01 || outlasts(in, on, off)) {
+			mean, late := meanExcess(seed)
+			t.Logf("seed %d, in further runs: %.1f %%; outlasting: %v", seed, 100*mean, late)
+		}
 		if harmed {
 			t.Errorf("seed %d: healthy traffic loses requests", seed)
 		}
@@ -166,7 +206,7 @@ func TestGeneratedIncidents(t *testing.T) {
 		table += byCause[i].row(cause)
 	}
 	t.Log("\n" + table + all.row("all"))
-	if 100*all.worse > 4*all.incidents || 100*all.outlasting > all.incidents || all.on > 0.7*all.off {
-		t.Error("want at most 4 % worse, 1 % outlasting, and 70 % of the failures")
+	if 100*all.worse > 3*all.incidents || 100*all.outlasting > all.incidents || all.on > 0.7*all.off {
+		t.Error("want at most 3 % worse, 1 % outlasting, and 70 % of the failures")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/gateway/reflex"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -131,6 +132,7 @@ func (k *Keeper) take(lines string) {
 		g := k.gates[r.Gate]
 		if g == nil {
 			g = &gate{name: strings.Clone(r.Gate)}
+			g.InGateway = !strings.HasPrefix(reflex.Routes(g.name), resource.InboundRoutesPrefix)
 			k.gates[g.name] = g
 		}
 		g.heard = now
