@@ -280,7 +280,7 @@ func (a *agentParts) dialService(ctx context.Context, address string) (net.Conn,
 	host, port, _ := net.SplitHostPort(address)
 	if _, local, _ := model.ServiceOfHost(host); local && a.kube != nil && errors.Is(err, meshclient.ErrUnknown) {
 		// A Service outside the mesh is called at its cluster IP, as by a sidecar.
-		return new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(host+".", port))
+		return connect.TCP(ctx, net.JoinHostPort(host+".", port))
 	}
 	return conn, err
 }

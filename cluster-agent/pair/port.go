@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
@@ -93,7 +94,8 @@ func (p *port) forward(ctx context.Context, conn net.Conn) {
 	if p.pair.cfg.Clock.Now().Sub(pushed) > pushTimeout {
 		return
 	}
-	active, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", p.pair.keeper.record().PeerAddress)
+	dialer := connect.Dialer{Timeout: connectTimeout}
+	active, err := dialer.DialContext(ctx, "tcp", p.pair.keeper.record().PeerAddress)
 	if err != nil {
 		return
 	}

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
@@ -134,7 +134,7 @@ func (g SeedGuard) askPeers(ctx context.Context, pin []byte) error {
 	var all sync.WaitGroup
 	for n, peer := range g.Peers {
 		all.Go(func() {
-			if conn, err := (&tls.Dialer{Config: identity.PinnedClientTLS(pin)}).DialContext(limited, "tcp", peer.Address); err == nil {
+			if conn, err := connect.TLS(limited, peer.Address, identity.PinnedClientTLS(pin)); err == nil {
 				_ = conn.Close()
 				found[n] = fmt.Errorf("the federation already exists at %s", peer.Address)
 			}

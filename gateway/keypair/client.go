@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
 
@@ -79,7 +79,9 @@ func (c *Client) poll(ctx context.Context) error {
 	}
 	request.Header.Set("If-None-Match", c.version)
 	transport := &http.Transport{
-		DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSClientConfig: c.Identity.ClientTLS(c.isController), TLSHandshakeTimeout: connectTimeout, DisableKeepAlives: true,
+		DialContext:         (&connect.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig:     c.Identity.ClientTLS(c.isController),
+		TLSHandshakeTimeout: connectTimeout, DisableKeepAlives: true,
 	}
 	transport.TLSClientConfig.NextProtos = nil
 	response, err := transport.RoundTrip(request)

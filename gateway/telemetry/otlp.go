@@ -98,7 +98,9 @@ func newCollector(address string, proxies connect.Proxies) (*Collector, error) {
 	if proxies(u.Host) != nil {
 		// Only the proxy may be able to resolve the name.
 		scheme, options = "passthrough:///", append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) {
-			return proxies.ProxyFirst(ctx, to, connect.ProxyHeadStart, func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", to) })
+			return proxies.ProxyFirst(ctx, to, connect.ProxyHeadStart, func(ctx context.Context) (net.Conn, error) {
+				return connect.TCP(ctx, to)
+			})
 		}))
 	}
 	// With its scheme, no name of a host is taken for one, and the zone of an IPv6 address may stand in it.

@@ -198,7 +198,7 @@ func (p *Private) open(ctx context.Context, to resource.RelayAddress) (*link, er
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	raw, proxied, err := p.Proxies.DirectFirst(ctx, to.Address, func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{Timeout: directTimeout}).DialContext(ctx, "tcp", to.Address)
+		return (&connect.Dialer{Timeout: directTimeout}).DialContext(ctx, "tcp", to.Address)
 	})
 	if err != nil {
 		return nil, err

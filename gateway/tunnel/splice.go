@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/hanse-mesh/hanse/internal/connect"
 )
 
 // A connection waits with a small buffer, and borrows a large one while data flows.
@@ -102,7 +104,7 @@ func awaitRoom(conn net.Conn) {
 }
 
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	return connect.TCP(ctx, address)
 }
 
 // serve handles the connections of a listener until it is closed.

@@ -1,4 +1,5 @@
-// Package connect owns connections through HTTP proxies (RFC 9110, section 9.3.6), and the choice between those and direct ones.
+// Package connect owns outgoing connections: to names with several addresses, through HTTP proxies (RFC 9110, section
+// 9.3.6), and the choice between a proxy and a direct connection.
 package connect
 
 import (
@@ -44,7 +45,7 @@ func Through(ctx context.Context, proxy *url.URL, address string) (net.Conn, err
 	if proxy.Port() != "" {
 		port = proxy.Port()
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(proxy.Hostname(), port))
+	conn, err := TCP(ctx, net.JoinHostPort(proxy.Hostname(), port))
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func Trusting(roots string) *tls.Config {
 func Get(ctx context.Context, from string, config *tls.Config, timeout time.Duration) ([]byte, error) {
 	transport := &http.Transport{
 		TLSClientConfig: config, Proxy: connect.ForRequest, DisableKeepAlives: true, ForceAttemptHTTP2: true,
-		DialContext: (&net.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
+		DialContext: (&connect.Dialer{Timeout: timeout}).DialContext, TLSHandshakeTimeout: timeout,
 	}
 	return get(ctx, from, http.Header{}, &http.Client{Transport: transport, Timeout: timeout, CheckRedirect: checkRedirect})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/hanse-mesh/hanse/internal/connect"
 )
 
 // redialAfter is the time without an answer after which another socket is tried.
@@ -17,7 +19,7 @@ type attempt struct {
 
 // dialDirect makes a TCP connection without a proxy.
 func dialDirect(ctx context.Context, address string) (net.Conn, error) {
-	return redial(ctx, func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) })
+	return redial(ctx, func(ctx context.Context) (net.Conn, error) { return connect.TCP(ctx, address) })
 }
 
 // redial starts another attempt beside those that have no answer, again and again, and returns the first result.

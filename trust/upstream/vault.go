@@ -108,8 +108,11 @@ func (v Vault) client() (*http.Client, error) {
 		}
 	}
 	return &http.Client{
-		Timeout:   20 * time.Second,
-		Transport: &http.Transport{TLSClientConfig: config, Proxy: connect.ForRequest, DisableKeepAlives: true},
+		Timeout: 20 * time.Second,
+		Transport: &http.Transport{
+			TLSClientConfig: config, Proxy: connect.ForRequest, DisableKeepAlives: true,
+			DialContext: new(connect.Dialer).DialContext,
+		},
 		// A standby server may redirect to the active one, once. The token must not travel in plain text.
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if len(via) > 1 || next.URL.Scheme != "https" {

@@ -16,6 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
@@ -62,6 +63,7 @@ func (f *forwarder) to(node model.Node) *http.Transport {
 	config.NextProtos = []string{"http/1.1"}
 	transport := &http.Transport{
 		TLSClientConfig: config, ResponseHeaderTimeout: rpc.CallTimeout, IdleConnTimeout: forwardIdle, MaxIdleConnsPerHost: rest.IdleConnections,
+		DialContext: new(connect.Dialer).DialContext,
 	}
 	f.known[node.Name] = forwardTo{node, transport, own.Chain}
 	return transport

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
@@ -73,12 +74,12 @@ func (p *serverParts) peerTLS(name string) *tls.Config {
 }
 
 func (p *serverParts) dialGossip(ctx context.Context, name, address string) (net.Conn, error) {
-	d := tls.Dialer{Config: forGossip(p.peerTLS(name))}
-	return d.DialContext(ctx, "tcp", address)
+	return connect.TLS(ctx, address, forGossip(p.peerTLS(name)))
 }
 
 func (p *serverParts) dialRaft(ctx context.Context, name, address string) (net.Conn, error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: p.group.Restrict(p.peerTLS(name))}
-	conn, err := d.DialContext(ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	conn, err := connect.TLS(ctx, address, p.group.Restrict(p.peerTLS(name)))
 	return conn, p.guard.JudgeDial(address, err)
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/hanse-mesh/hanse/federation/auditlog"
+	"github.com/hanse-mesh/hanse/internal/connect"
 )
 
 // answerWithin bounds a connection attempt and a write to a syslog server.
@@ -32,7 +33,7 @@ func (s *syslog) Write(ctx context.Context, at time.Time, line []byte) error {
 		_ = s.Close()
 	}
 	if s.conn == nil {
-		conn, err := (&net.Dialer{Timeout: answerWithin}).DialContext(ctx, s.network, s.address)
+		conn, err := (&connect.Dialer{Timeout: answerWithin}).DialContext(ctx, s.network, s.address)
 		if err != nil {
 			return err
 		}

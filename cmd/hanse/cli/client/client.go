@@ -23,6 +23,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/tracing"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/identity"
 )
@@ -63,7 +64,7 @@ func (o *Options) Client() (*Client, error) {
 	}
 	c := &Client{Bearer: w.Bearer, Known: w.known, timeout: o.Timeout, Clock: clock.Real{}, Progress: o.stderr()}
 	transport := &http.Transport{ResponseHeaderTimeout: o.Timeout}
-	dialer := &net.Dialer{Timeout: dialTimeout}
+	dialer := &connect.Dialer{Timeout: dialTimeout}
 	c.HTTP, c.streams = &http.Client{Transport: transport, Timeout: o.Timeout}, &http.Client{Transport: transport}
 	if w.Socket != "" {
 		c.Nodes = []string{SocketNode}

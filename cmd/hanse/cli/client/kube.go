@@ -19,6 +19,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
@@ -39,7 +40,7 @@ const (
 type kubeDialer struct {
 	clusters []kubeclient.Context
 	tls      *tls.Config
-	direct   *net.Dialer
+	direct   *connect.Dialer
 	// routed is set once a direct dial has succeeded. A node that does not respond is then most likely down, and gets no extra time for forwarding.
 	routed atomic.Bool
 }
