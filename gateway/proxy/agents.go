@@ -50,7 +50,7 @@ func (c *Core) storeAgents(addresses []string) {
 // dial connects to whichever of the site's agents responds first. While no standby is known, it uses single with the configured address.
 func (c *Core) dial(single func(string, *tls.Config) (*grpc.ClientConn, error), config *tls.Config) (*grpc.ClientConn, error) {
 	// gRPC drops duplicates.
-	addresses := append(slices.Clip(c.knownAgents()), c.cfg.Agent)
+	addresses := slices.Concat(c.knownAgents(), []string{c.cfg.Agent}, c.cfg.OtherAgents)
 	if !slices.ContainsFunc(addresses, func(a string) bool { return a != c.cfg.Agent }) {
 		return single(c.cfg.Agent, config)
 	}

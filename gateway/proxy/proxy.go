@@ -33,6 +33,8 @@ type Config struct {
 	TLSDir keypair.Dir
 	// Agent is the agent's address. If it is empty, the workload token's is used.
 	Agent string
+	// OtherAgents are further addresses of the site's agents, which are tried after Agent.
+	OtherAgents []string
 
 	Workload, Service string
 	Gateway           bool

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"encoding/hex"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -59,6 +60,32 @@ func (o *proxyOptions) validateRule() error {
 	if err := model.ValidateLabel("--enrolment-rule", r.Rule); err != nil {
 		return process.UsageError("%w", err)
 	}
-	_, _, err := daemon.SplitPort("--agent", o.agent)
+	_, _, err := daemon.SplitPort("--agent", o.agents()[0])
 	return err
+}
+
+// agents returns the addresses of --agent. Without the flag, it returns one empty address.
+func (o *proxyOptions) agents() []string {
+	addresses := strings.Split(o.agent, ",")
+	for i, address := range addresses {
+		addresses[i] = strings.TrimSpace(address)
+	}
+	return addresses
+}
+
+// validateAgents checks a list in --agent.
+func (o *proxyOptions) validateAgents() error {
+	addresses := o.agents()
+	if len(addresses) == 1 {
+		return nil
+	}
+	if o.inPod() {
+		return process.UsageError("--agent takes one address with --service-account-token: name the agents' Service")
+	}
+	for _, address := range addresses {
+		if _, _, err := daemon.SplitPort("--agent", address); err != nil {
+			return err
+		}
+	}
+	return nil
 }

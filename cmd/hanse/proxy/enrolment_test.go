@@ -13,6 +13,7 @@ func TestEnrolmentRuleFlags(t *testing.T) {
 	for flag, want := range map[string]string{
 		"": "<nil>", "--enrolment-rule=": "require --enrolment-rule", "--token=t": "cannot be combined", "--gateway": "with a token", "--identity-key=k": "each other",
 		"--identity-token-command=c": "exactly one", "--identity-token-file=": "exactly one", "--site-pin=ab": "fingerprint", "--agent=": "--agent", "--name=A": "--name",
+		"--agent=a:7710,b:7710": "<nil>", "--agent=a:7710,b": `"b" is not host:port`, "--agent=a:7710,": "host:port",
 	} {
 		var o proxyOptions
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)

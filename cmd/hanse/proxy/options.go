@@ -80,7 +80,8 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.tokenFile, "token-file", "", "file containing the workload token; the proxy waits for it to appear, and does not need it once it has a certificate")
 	f.StringVar(&o.accountToken, "service-account-token", "", "in a Kubernetes pod, instead of --token: file containing a projected service account token with audience "+model.TokenAudience)
 	f.StringVar(&o.siteRoots, "site-roots", "", "PEM file with the site's root certificates, for --service-account-token; the agent publishes them in the ConfigMap hanse-roots")
-	f.StringVar(&o.agent, "agent", "", "host:port of the site's agent (default: from the token, or with --service-account-token "+defaultPodAgent+")")
+	f.StringVar(&o.agent, "agent", "", "host:port of the site's agent, or a comma-separated list with its standby "+
+		"(default: from the token, or with --service-account-token "+defaultPodAgent+")")
 	f.StringVar(&o.name, "name", "", "name of this workload, unique within the site (derived from the pod with --service-account-token, and from the proof with --enrolment-rule)")
 	f.StringVar(&o.locality, "locality", "", "locality of the workload: REGION or REGION/ZONE (with --service-account-token, omitted parts come from the pod's node)")
 	f.StringVar(&o.address, "address", os.Getenv(podIPVariable), "IP address at which the site's other Envoys and gateways reach this one (default: $"+podIPVariable+")")
@@ -325,7 +326,7 @@ func (o *proxyOptions) checkSpec() (health.Spec, error) {
 
 func (o *proxyOptions) validate() error {
 	o.leaveAgentsToken()
-	if err := cmp.Or(o.validateRule(), o.validateProof()); err != nil {
+	if err := cmp.Or(o.validateRule(), o.validateProof(), o.validateAgents()); err != nil {
 		return err
 	}
 	if !o.inPod() && (o.rule.Rule == "" || o.name != "") {

@@ -111,8 +111,10 @@ func (o *proxyOptions) config(logger *slog.Logger) (supervisor.Config, error) {
 	svids, err := o.svids.config(o.dataDir)
 	cfg := supervisor.Config{
 		Config: proxy.Config{
-			Dir: o.dataDir, Agent: o.agent, Workload: o.name, Service: o.service, Gateway: o.gateway, MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),
-			Ingress: o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir), Proof: o.rule.Source, SitePin: o.rule.pin(),
+			Agent: o.agents()[0], OtherAgents: o.agents()[1:],
+			Dir: o.dataDir, Workload: o.name, Service: o.service, Gateway: o.gateway,
+			MetricsAddress: daemon.MetricsAddress(o.healthListen, o.address),
+			Ingress:        o.ingress.gateway, TLSDir: keypair.Dir(o.tlsDir), Proof: o.rule.Source, SitePin: o.rule.pin(),
 			Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, Clock: clock.Real{}, Logger: logger,
 		},
 		Registration: o.workload, Check: check, Probes: o.probes, SVIDs: svids, Proxies: o.relays.proxies(), AccessLog: o.accessLog, Traces: o.traces, IngressController: o.ingress.controller,

@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/gateway/proxy"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/process/processtest"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/token"
@@ -191,5 +192,13 @@ func TestAWrongServiceCostsNoToken(t *testing.T) {
 	}
 	if _, err := startedProxy(t, t.TempDir(), text, "--service=till", port); err != nil {
 		t.Errorf("the token is spent: %v", err)
+	}
+}
+
+func TestASilentFirstAgentStopsNoEnrollment(t *testing.T) {
+	eu := newVMSite(t)
+	agents := "--agent=" + fixture.Listen(t).Addr().String() + "," + eu.address
+	if _, err := startedProxy(t, t.TempDir(), "--token="+eu.token(t, "till").String(), agents); err != nil {
+		t.Fatal(err)
 	}
 }
