@@ -132,6 +132,8 @@ const (
 	ProblemFilesDamaged ProblemCode = "files-damaged"
 	// ProblemStandbyStale: the standby agent of a VM site could not take over.
 	ProblemStandbyStale ProblemCode = "standby-stale"
+	// ProblemStandbyUnfit: the standby agent of a VM site has its files, but would not serve as the active one does.
+	ProblemStandbyUnfit ProblemCode = "standby-unfit"
 	// ProblemAgentIsolated: proxies cannot reach the agent, which keeps their workloads registered.
 	ProblemAgentIsolated ProblemCode = "agent-isolated"
 	// ProblemRevocationKept: another cluster no longer lists a revocation, and the site still enforces it.

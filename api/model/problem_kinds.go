@@ -57,6 +57,7 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemMemoryLow:           {"agent-memory-low", SeverityWarning, 0},
 	ProblemFilesDamaged:        {"agent-files-damaged", SeverityError, 5 * time.Second},
 	ProblemStandbyStale:        {"standby-stale", SeverityWarning, 5 * time.Second},
+	ProblemStandbyUnfit:        {"standby-unfit", SeverityWarning, 5 * time.Second},
 	ProblemAgentIsolated:       {"agent-isolated", SeverityWarning, 0},
 	ProblemCARotation:          {"ca-rotation", SeverityWarning, 0},
 	ProblemClaimDoubted:        {"site-problem", SeverityWarning, 0},

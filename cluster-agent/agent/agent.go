@@ -27,6 +27,8 @@ type Config struct {
 	Token, TokenFile         string
 	// Standby makes the token that of a standby agent.
 	Standby bool
+	// SiteSettings are the flags, with their values, on which the two agents of a VM site should agree.
+	SiteSettings map[string]string
 	// ReadToken reads a token file, and returns an empty text for a missing one.
 	ReadToken func(path string) (string, error)
 	Servers   []string

@@ -27,6 +27,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/process"
+	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/records"
 	"github.com/hanse-mesh/hanse/trust/rpc"
@@ -41,7 +42,7 @@ func runOnMachine(ctx context.Context, cfg Config, files *store.Store) error {
 	lease := &leaseClient{cfg: cfg, files: files}
 	p, err := pair.Open(pair.Config{
 		Store: files, Address: cfg.Address, Cluster: model.ClusterName(cfg.Cluster),
-		Swap: lease.swap, Clock: cfg.Clock, Logger: cfg.Logger,
+		Settings: cfg.SiteSettings, Swap: lease.swap, Clock: cfg.Clock, Logger: cfg.Logger,
 		ExpireTokens: func() error {
 			return proxies.ExpireTokens(files, cfg.Clock.Now())
 		},
@@ -129,7 +130,9 @@ func (a *agentParts) serveStandby(ctx context.Context) error {
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "this agent is on standby: run the command on the host of the active one", http.StatusServiceUnavailable)
 	})
-	return process.ServeHTTP(ctx, socket, process.WithProfiles(mux))
+	return run.Group(ctx, a.checkNodes, a.checkUpstream, func(ctx context.Context) error {
+		return process.ServeHTTP(ctx, socket, process.WithProfiles(mux))
+	})
 }
 
 // followPair passes the pair's state on to proxies and to /readyz.
@@ -140,12 +143,17 @@ func (a *agentParts) followPair() {
 		a.pair.SetServers(a.core.Servers(nil))
 	} else if s != nil && !s.Active {
 		a.waitFor(cmp.Or(s.Problem, "on standby: the agent at "+s.Other+" is active"))
+		a.pair.SetObstacles(a.ownProblems())
 	}
 	a.standby.Store(!a.assembled.Load() && s != nil && !s.Active && s.Problem == "")
 }
 
 func (a *agentParts) pairProblems() []model.SiteProblem {
 	s := a.pair.Status()
+	if s != nil && len(s.Unfit) > 0 {
+		text := "its standby agent at " + s.Other + " is unfit to take over: " + strings.Join(s.Unfit, "; ")
+		return []model.SiteProblem{a.clusterProblem(model.ProblemStandbyUnfit, text)}
+	}
 	if s == nil || s.Problem == "" {
 		return nil
 	}
@@ -182,13 +190,9 @@ func (c *leaseClient) swap(ctx context.Context, servers []string, next model.Age
 	if r.Signature, err = records.SignAgentLease(held.Key, member.Cluster, next); err != nil {
 		return model.AgentLease{}, err
 	}
-	if len(c.cfg.Servers) > 0 {
-		servers = c.cfg.Servers
-	} else if len(servers) == 0 {
-		servers = member.Servers
-	}
-	if len(servers) == 0 {
-		return model.AgentLease{}, errors.New("no federation node is known")
+	servers, err = c.servers(servers, member)
+	if err != nil {
+		return model.AgentLease{}, err
 	}
 	for range 2 {
 		first := int(c.failures.Load()) % len(servers)
@@ -199,6 +203,16 @@ func (c *leaseClient) swap(ctx context.Context, servers []string, next model.Age
 		c.failures.Add(1)
 	}
 	return model.AgentLease{}, err
+}
+
+// servers returns the nodes to ask: those of --server, else those that the active agent knew, else those of the join.
+func (c *leaseClient) servers(known []string, member model.Membership) ([]string, error) {
+	for _, list := range [][]string{c.cfg.Servers, known, member.Servers} {
+		if len(list) > 0 {
+			return list, nil
+		}
+	}
+	return nil, errors.New("no federation node is known")
 }
 
 func (c *leaseClient) credentials() (model.Membership, *identity.Source, error) {

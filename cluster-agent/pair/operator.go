@@ -117,6 +117,7 @@ func (p *Pair) Status() *site.PairStatus {
 	case s.Active && !s.Current:
 		s.Problem = fmt.Sprintf("its standby agent at %s cannot take over: the federation has not recorded it as current yet", s.Other)
 	case s.Active:
+		s.Unfit = p.unfit
 	case r.Peer == "" || r.Lease.Standby != r.Self:
 		s.Problem = "another agent holds the lease, and this one is not its standby: it was removed, or restored from a backup" + enrollAgain + promote
 	case !s.Current && silent && p.isEmpty():

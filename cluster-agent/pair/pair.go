@@ -62,6 +62,8 @@ type Config struct {
 	// Address is the one at which proxies and the other agent reach this one.
 	Address string
 	Cluster model.ClusterName
+	// Settings are the values that both agents should share, by the names of their flags.
+	Settings map[string]string
 	// Swap proposes a lease to the federation, or none with the zero value, and returns the one in force. servers may be empty.
 	Swap func(ctx context.Context, servers []string, next model.AgentLease) (model.AgentLease, error)
 	// ExpireTokens ends the workload tokens in Store. Room returns an error if its disk is full.
@@ -97,6 +99,8 @@ type Pair struct {
 	interim, absent bool
 	// displaced is true if this agent has been the standby since the other one last responded to a push.
 	displaced bool
+	// obstacles are those of this agent's profile, and unfit is the verdict on the standby's at the last push.
+	obstacles, unfit []string
 }
 
 // Open reads what a data directory knows of the other agent. It writes nothing at a site without one.
@@ -369,6 +373,9 @@ func (p *Pair) SetServers(servers []string) {
 		_ = p.keeper.update(func(r *record) { r.Servers = servers })
 	}
 }
+
+// Servers returns the addresses that the active agent has passed to SetServers.
+func (p *Pair) Servers() []string { return p.keeper.record().Servers }
 
 // Addresses returns this agent's address and that of its standby; nil unless it is the active one of a site that has had two.
 func (p *Pair) Addresses() []string {

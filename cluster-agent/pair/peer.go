@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
 	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/token"
@@ -52,6 +53,8 @@ type message struct {
 type response struct {
 	reply
 	Files store.Manifest `json:"files"`
+	// Profile is set in the response to a push.
+	Profile profile `json:"profile,omitzero"`
 }
 
 // loadKey reads or creates store.PairKeyFile, and returns its hash. The agents pin each other's keys instead of using
@@ -114,7 +117,7 @@ func (p *Pair) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	to, _ := ctx.Value(destinationKey{}).(destination)
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.address)
+	conn, err := connect.TCP(ctx, to.address)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +181,10 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 		Lease: r.Lease, Servers: r.Servers, Turn: turn, Offered: r.Offered,
 		Files: snapshot.Files, Contents: snapshot.Contents,
 	}
+	sent := p.cfg.Clock.Now()
 	got, err := p.call(ctx, destination{r.Peer, r.PeerAddress}, "/v1/mirror", m, pushTimeout)
+	unfit := got.Profile.unfit(p.cfg.Settings, sent, p.cfg.Clock.Now())
+	p.locked(func() { p.unfit = unfit })
 	// After a failure, no contents are sent until the standby responds again.
 	if p.peerHas = got.Files; err == nil {
 		p.locked(func() { p.displaced = false })
@@ -309,6 +315,7 @@ func (p *Pair) take(m message) (got response) {
 		p.hear()
 	}
 	got.Files = p.cfg.Store.Intact(store.Replicated)
+	got.Profile = p.profile()
 	return got
 }
 

@@ -8,6 +8,8 @@ type PairStatus struct {
 	// Current is true while the standby may take over by itself.
 	Current bool   `json:"current"`
 	Problem string `json:"problem,omitempty"`
+	// Unfit has the reasons why a current standby would not serve as the active agent does, which reports them.
+	Unfit []string `json:"unfit,omitempty"`
 }
 
 // Promotion is the request of 'hanse agent promote'.

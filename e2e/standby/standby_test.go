@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -43,6 +44,24 @@ func TestTakeover(t *testing.T) {
 		t.Error("the first agent has taken the lease back")
 	}
 	w.finds("standby-stale", "")
+}
+
+func TestTakeoverIsCheckedInAdvance(t *testing.T) {
+	w := newWorld(t)
+	_, second := w.raise()
+	second.kill()
+	repair := sync.OnceFunc(cut(second.uplink))
+	defer repair()
+	second.start("--enrolment-namespaces", "shop",
+		"--vault-address", "http://"+w.Ports.Address(), "--vault-token-file", filepath.Join(t.TempDir(), "missing"))
+	w.finds("standby-unfit", "its --enrolment-namespaces is")
+	w.finds("standby-unfit", "no node responds at "+second.uplink.address)
+	w.finds("standby-unfit", "log in to Vault")
+	repair()
+	second.kill()
+	second.start()
+	w.settled()
+	w.finds("standby-unfit", "")
 }
 
 // A machine that fails resets no connection. When it returns, both agents believe that they are active.

@@ -63,6 +63,7 @@ var kinds = []kind{
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, foreignMissing, foreignOld, caInvalid, caRotation, revocationNotEnforced,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
+	standbyUnfit,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	isolationBypassed, envoyRestarting, configUndecodable, nodeDiskSlow, storedFile, requestsRefused, routeNoFailover,
@@ -246,3 +247,7 @@ var (
 	siteProblem = kind{"site-problem", Warning, Services, "fix the reported problem in the cluster"}
 	notSeen     = kind{"not-looked-at", Warning, Unseen, "fix the reported problem, or use a credential with read access, then run the check again"}
 )
+
+// standbyUnfit is the finding of model.ProblemStandbyUnfit.
+var standbyUnfit = kind{"standby-unfit", Warning, Certificates,
+	"give both agents the same settings, synchronized clocks, and access to the nodes and the upstream CA"}

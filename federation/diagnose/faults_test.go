@@ -272,6 +272,10 @@ var faults = map[string]fault{
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStandbyStale, Text: "text"}))),
 		Warning, "standby-stale", "cluster/eu", []string{"hanse agent promote --force"}, 0,
 	},
+	"a standby agent with other settings": {
+		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStandbyUnfit, Text: "text"}))),
+		Warning, "standby-unfit", "cluster/eu", []string{"the same settings"}, 0,
+	},
 	"an agent with damaged files": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemFilesDamaged, Text: "text"}))),
 		Error, "agent-files-damaged", "cluster/eu", []string{"hanse agent promote"}, 0,

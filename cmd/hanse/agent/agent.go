@@ -52,7 +52,10 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
   hanse agent --cluster eu --region eu --token hanse-cluster-1.…`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return daemon.Run(cmd, o.validate, o.log, func(ctx context.Context, logger *slog.Logger) error { return runAgent(ctx, o, logger) })
+			return daemon.Run(cmd, o.validate, o.log, func(ctx context.Context, logger *slog.Logger) error {
+				o.SiteSettings = siteSettings(cmd.Flags())
+				return runAgent(ctx, o, logger)
+			})
 		},
 	}
 	f := cmd.Flags()

@@ -85,6 +85,9 @@ and of the agent: delete it, or rotate both.`,
 func printPair(w io.Writer, s site.AgentStatus) {
 	if p := s.Pair; p.Active {
 		fmt.Fprintln(w, "active; "+cmp.Or(p.Problem, "its standby agent at "+p.Other+" is current"))
+		for _, reason := range p.Unfit {
+			fmt.Fprintln(w, "the standby is unfit: "+reason)
+		}
 	} else {
 		fmt.Fprintf(w, "standby agent of cluster %s; %s\n", s.Cluster, cmp.Or(p.Problem, "it is current, and the agent at "+p.Other+" is active"))
 	}
