@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -41,6 +42,9 @@ func Dial(ctx context.Context, s *snapshot.Snapshot, own tls.Certificate, addres
 	}
 	var first error
 	for _, t := range targets(sp) {
+		if ip, err := netip.ParseAddr(t.Address); err == nil {
+			t.host = s.Proxied[netip.AddrPortFrom(ip, t.Port)]
+		}
 		conn, err := t.dial(ctx, s.Trust, own)
 		if err == nil {
 			return conn, nil
@@ -72,6 +76,8 @@ type target struct {
 	route.Endpoint
 	cluster model.ClusterName
 	port    *snapshot.ServicePort
+	// host is the name of a gateway that is reached through an HTTP proxy.
+	host string
 }
 
 // targets returns one healthy endpoint of each group, nearest first. It is chosen at random, so that a dead one does not fail every attempt.
@@ -82,7 +88,7 @@ func targets(sp *snapshot.ServicePort) (out []target) {
 	for _, p := range sp.Assignments[0].Assignment.Priorities {
 		for _, g := range p.Groups {
 			if healthy := slices.DeleteFunc(slices.Clone(g.Endpoints), func(e route.Endpoint) bool { return !e.Healthy }); len(healthy) > 0 {
-				out = append(out, target{healthy[rand.N(len(healthy))], g.Cluster, sp})
+				out = append(out, target{Endpoint: healthy[rand.N(len(healthy))], cluster: g.Cluster, port: sp})
 			}
 		}
 	}
@@ -122,7 +128,8 @@ func (t target) open(ctx context.Context) (net.Conn, error) {
 	} else if t.port.Marked && t.Via == route.ViaEnvoy {
 		dialer = ttl.Dialer(capture.MarkTTL)
 	}
-	conn, _, err := proxies.DirectFirst(ctx, address, func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", address) })
+	direct := func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", address) }
+	conn, _, err := proxies.DirectFirst(ctx, address, t.host, direct)
 	if err == nil && t.Relayed {
 		err = connect.Ask(ctx, conn, net.JoinHostPort("gateway."+string(t.cluster), port), nil)
 	}

@@ -21,7 +21,8 @@ func (p *Prober) open(ctx context.Context, t task, dial func(context.Context, ne
 		// One lost packet must not move the site's traffic to the proxy.
 		proxies = nil
 	}
-	conn, proxied, err = proxies.DirectFirst(ctx, to.String(), func(ctx context.Context) (net.Conn, error) { return dial(ctx, to) })
+	direct := func(ctx context.Context) (net.Conn, error) { return dial(ctx, to) }
+	conn, proxied, err = proxies.DirectFirst(ctx, to.String(), t.gateway.host, direct)
 	if err != nil || t.target.Via == "" {
 		return conn, proxied, err
 	}

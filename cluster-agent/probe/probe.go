@@ -225,6 +225,7 @@ func (p *Prober) Points(cluster model.ClusterName) []verdict.Point {
 	p.eachPoint(cluster, func(t verdict.Target, a netip.Addr, pt *point) {
 		points = append(points, verdict.Point{
 			Cluster: cluster, Gateway: t.Gateway, Address: a, Port: t.Port, Locality: t.Locality, Draining: t.Draining, Via: t.Via, Probed: pt.began, Own: pt.own,
+			Host: p.gateways[gatewayKey{cluster, t.Gateway}].host,
 		})
 	})
 	slices.SortFunc(points, func(a, b verdict.Point) int {

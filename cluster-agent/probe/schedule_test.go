@@ -207,7 +207,8 @@ func TestAHangingGatewayIsNamedSo(t *testing.T) {
 			return nil, hang(ctx)
 		},
 	})
-	if o, _ := p.attemptWithMTU(t.Context(), task{}); o.Err != "connecting failed: no response within 0s" {
+	next := task{gateway: &gateway{}}
+	if o, _ := p.attemptWithMTU(t.Context(), next); o.Err != "connecting failed: no response within 0s" {
 		t.Error(o.Err)
 	}
 	p.cfg.Patience.Connect = time.Hour

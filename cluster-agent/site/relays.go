@@ -2,7 +2,6 @@ package site
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/export"
@@ -29,13 +28,18 @@ func (c *Core) relays() export.Relays {
 	return out
 }
 
-// withProxied adds the addresses that probes reach only through an HTTP proxy to a sorted list.
-func withProxied(list []netip.AddrPort, points []verdict.Point) []netip.AddrPort {
+// withProxied adds the addresses that probes reach only through an HTTP proxy to a map, with their host names.
+func withProxied(hosts map[netip.AddrPort]string, points []verdict.Point) map[netip.AddrPort]string {
 	for _, p := range points {
-		address := netip.AddrPortFrom(p.Address, p.Port)
-		if at, has := slices.BinarySearchFunc(list, address, netip.AddrPort.Compare); p.Proxied && !has {
-			list = slices.Insert(list, at, address)
+		if !p.Proxied {
+			continue
 		}
+		if hosts == nil {
+			hosts = map[netip.AddrPort]string{}
+		}
+		// Among several names of one address, the choice must not depend on the order of clusters.
+		address := netip.AddrPortFrom(p.Address, p.Port)
+		hosts[address] = max(hosts[address], p.Host)
 	}
-	return list
+	return hosts
 }

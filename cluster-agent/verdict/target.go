@@ -31,6 +31,8 @@ type Point struct {
 	Locality model.Locality
 	Draining bool
 	Via      model.ClusterName
+	// Host is the name from which Address was resolved; empty if the gateway advertises an IP address.
+	Host string
 	// Probed is the time at which the last probe began; zero before the first.
 	Probed time.Time
 	Own

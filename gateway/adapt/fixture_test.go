@@ -29,7 +29,7 @@ func site(t rapid.TB, distantPercent uint32, keys string) resource.Set {
 	}
 	s := &snapshot.Snapshot{
 		Trust:   &snapshot.Trust{Bundles: []model.Bundle{{TrustDomain: "beta.acme", Roots: [][]byte{{1}}}}},
-		Proxied: []netip.AddrPort{gateway},
+		Proxied: map[netip.AddrPort]string{gateway: ""},
 		Services: []*snapshot.ServicePort{{
 			Service: cart, Port: port, SNI: sni, Identities: []string{"spiffe://beta.acme/ns/shop/sa/cart"},
 			Assignments: []snapshot.LocalAssignment{{

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/hanse-mesh/hanse/gateway/xds"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // SetRelaySocket records the Unix socket at which a relay's proxy takes connections from its Envoy.
@@ -11,7 +12,14 @@ func (s *State) SetRelaySocket(path string) {
 	s.change(func(c *Configuration) { c.own = xds.RelayResources(path) })
 }
 
-// SetForwarder records the adapt.Adapter.Forward of the proxy. It runs with the state locked.
-func (s *State) SetForwarder(forward func([]netip.AddrPort) map[netip.AddrPort]netip.AddrPort) {
-	s.change(func(*Configuration) { s.adapter.Forward = forward })
+// Forward is an adapt.Adapter.Forward that also gets the gateways' host names.
+type Forward func(wanted []netip.AddrPort, hosts map[netip.AddrPort]string) map[netip.AddrPort]netip.AddrPort
+
+// SetForwarder records the Forward of the proxy. It runs with the state locked.
+func (s *State) SetForwarder(forward Forward) {
+	withHosts := func(wanted []netip.AddrPort) map[netip.AddrPort]netip.AddrPort {
+		table := resource.Layers{s.current.Relayed}.Find(resource.RouteType, resource.ProxiedTable)
+		return forward(wanted, resource.ReadTable(table).Hosts)
+	}
+	s.change(func(*Configuration) { s.adapter.Forward = withHosts })
 }

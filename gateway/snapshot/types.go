@@ -46,8 +46,9 @@ type Inputs struct {
 	Gateways map[model.ClusterName][]route.GatewayPoint
 	// Relays are the addresses of the relays that this cluster's gateways name.
 	Relays map[model.ClusterName][]model.Gateway
-	// Proxied are the addresses of Gateways that probes reach only through an HTTP proxy, sorted.
-	Proxied []netip.AddrPort
+	// Proxied are the addresses of Gateways that probes reach only through an HTTP proxy. Each has its advertised
+	// host name, or an empty one.
+	Proxied map[netip.AddrPort]string
 	// Members are all member clusters by name, this one included.
 	Members  map[model.ClusterName]model.Cluster
 	Failover []policy.FailoverPolicy
@@ -104,7 +105,7 @@ type Snapshot struct {
 	Shared map[model.ServiceKey]SharedIngress
 	// Relays and Proxied are those of Inputs.
 	Relays  map[model.ClusterName][]model.Gateway
-	Proxied []netip.AddrPort
+	Proxied map[netip.AddrPort]string
 	// Services are the callable service ports, keyed and sorted by SNI.
 	Services []*ServicePort
 	// Workloads are the site's proxies, keyed and sorted by ID.

@@ -31,12 +31,17 @@ type Forwarder struct {
 
 type port struct {
 	net.Listener
+	// host is the gateway's advertised name, if it has one.
+	host string
 	// unwantedSince is zero while the agent asks for it.
 	unwantedSince time.Time
 }
 
 // Forward opens a port for each wanted address, and closes those that have lingered. It returns the open ones by the addresses that they lead to.
-func (f *Forwarder) Forward(wanted []netip.AddrPort) map[netip.AddrPort]netip.AddrPort {
+// hosts has the names by which the HTTP proxy is asked for them.
+func (f *Forwarder) Forward(
+	wanted []netip.AddrPort, hosts map[netip.AddrPort]string,
+) map[netip.AddrPort]netip.AddrPort {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var failure error
@@ -51,6 +56,7 @@ func (f *Forwarder) Forward(wanted []netip.AddrPort) map[netip.AddrPort]netip.Ad
 		switch {
 		case slices.Contains(wanted, to):
 			p.unwantedSince = time.Time{}
+			p.host = hosts[to]
 		case p.unwantedSince.IsZero():
 			p.unwantedSince = now
 		case now.Sub(p.unwantedSince) >= linger:
@@ -97,13 +103,15 @@ func (f *Forwarder) dial(p *port, to string) (net.Conn, error) {
 	defer cancel()
 	f.mu.Lock()
 	wanted := p.unwantedSince.IsZero()
+	host := p.host
 	f.mu.Unlock()
 	if !wanted {
-		conn, _, err := f.Proxies.DirectFirst(ctx, to, func(ctx context.Context) (net.Conn, error) { return dialTCP(ctx, to) })
+		direct := func(ctx context.Context) (net.Conn, error) { return dialTCP(ctx, to) }
+		conn, _, err := f.Proxies.DirectFirst(ctx, to, host, direct)
 		return conn, err
 	}
 	proxy := f.Proxies(to)
-	conn, err := connect.Through(ctx, proxy, to)
+	conn, err := connect.ThroughByName(ctx, proxy, to, host)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to the gateway at %s through the HTTP proxy %s failed: %w", to, proxy.Host, err)
 	}

@@ -29,7 +29,7 @@ func TestForwarder(t *testing.T) {
 	start := func(proxy *url.URL) (*Forwarder, netip.AddrPort) {
 		f := &Forwarder{Proxies: func(string) *url.URL { return proxy }, Problems: problems.Standalone(r.clock), Clock: r.clock}
 		t.Cleanup(f.Close)
-		return f, f.Forward([]netip.AddrPort{gateway})[gateway]
+		return f, f.Forward([]netip.AddrPort{gateway}, nil)[gateway]
 	}
 	passes := func(at netip.AddrPort) bool {
 		conn, err := dialTCP(t.Context(), at.String())
@@ -47,10 +47,11 @@ func TestForwarder(t *testing.T) {
 	if !passes(at) || said(f) != "" {
 		t.Errorf("with the password: %q", said(f))
 	}
-	if f.Forward(nil)[gateway] != at {
+	if f.Forward(nil, nil)[gateway] != at {
 		t.Error("the address does not outlast a restart of the agent")
 	}
-	if r.clock.advance(linger); len(f.Forward(nil)) > 0 {
+	r.clock.advance(linger)
+	if len(f.Forward(nil, nil)) > 0 {
 		t.Error("the address stays for ever")
 	}
 }

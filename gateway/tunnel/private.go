@@ -197,7 +197,7 @@ func (p *Private) open(ctx context.Context, to resource.RelayAddress) (*link, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	raw, proxied, err := p.Proxies.DirectFirst(ctx, to.Address, func(ctx context.Context) (net.Conn, error) {
+	raw, proxied, err := p.Proxies.DirectFirst(ctx, to.Address, "", func(ctx context.Context) (net.Conn, error) {
 		return (&connect.Dialer{Timeout: directTimeout}).DialContext(ctx, "tcp", to.Address)
 	})
 	if err != nil {

@@ -145,7 +145,7 @@ func proxyExamples(t *testing.T) []proxyExample {
 // zonedExample has services with a zone in the client's cluster, and behind an HTTP proxy in another.
 func zonedExample() *snapshot.Snapshot {
 	s := example()
-	s.Proxied = []netip.AddrPort{netip.MustParseAddrPort("192.0.2.7:8443")}
+	s.Proxied = map[netip.AddrPort]string{netip.MustParseAddrPort("192.0.2.7:8443"): ""}
 	near := group("alpha", "eu", endpoint("10.0.0.5", 15006))
 	near.Locality = here
 	far := group("beta", "us", endpoint("192.0.2.7", 8443))

@@ -50,6 +50,8 @@ type Table struct {
 	Extent  *capture.Extent  `json:"extent,omitempty"`
 	Relays  *RelayTable      `json:"relays,omitempty"`
 	Proxied []netip.AddrPort `json:"proxied,omitempty"`
+	// Hosts has the advertised host names of Proxied. Older agents send none.
+	Hosts map[netip.AddrPort]string `json:"hosts,omitempty"`
 }
 
 // DirectoryEntry is the route of connections to one address. Without Listener and Closed, they are forwarded as TCP, in
