@@ -6897,7 +6897,7 @@ type TrafficTCP struct {
 
 // TrafficTimeouts defines model for TrafficTimeouts.
 type TrafficTimeouts struct {
-	// Connect Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s; 20s for TCP ports with sidecars in the same cluster, or behind one gateway address; 3s for external services
+	// Connect Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s, or more if a gateway is distant; 20s for TCP ports with sidecars in the same cluster, or behind one gateway address; 3s for external services
 	//
 	// Example: 2s
 	Connect string `json:"connect,omitempty"`

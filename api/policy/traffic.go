@@ -46,7 +46,7 @@ func (d Duration) Length() time.Duration {
 
 // TrafficTimeouts limit the time that calls take. An empty field is the default.
 type TrafficTimeouts struct {
-	Connect Duration `json:"connect,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"2s" between:"10ms,1m" doc:"Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s; 20s for TCP ports with sidecars in the same cluster, or behind one gateway address; 3s for external services"`
+	Connect Duration `json:"connect,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"2s" between:"10ms,1m" doc:"Timeout for connecting to an endpoint, including the TLS handshake, before another endpoint is tried. Default 1s, or more if a gateway is distant; 20s for TCP ports with sidecars in the same cluster, or behind one gateway address; 3s for external services"`
 	Request Duration `json:"request,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"10s" between:"1ms,24h" doc:"Timeout for an HTTP request including retries, from the end of the request to the end of the response. On timeout the client gets 504. Default: none"`
 	Idle    Duration `json:"idle,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"5m" between:"1ms,24h" doc:"Idle timeout: how long an HTTP request may go without data in either direction. Default: none"`
 }

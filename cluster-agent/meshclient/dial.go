@@ -96,7 +96,7 @@ func targets(sp *snapshot.ServicePort) (out []target) {
 }
 
 func (t target) dial(ctx context.Context, trust *snapshot.Trust, own tls.Certificate) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout+t.Slack)
 	defer cancel()
 	raw, err := t.open(ctx)
 	if err != nil || t.Via == route.ViaPlain {

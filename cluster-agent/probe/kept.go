@@ -49,7 +49,9 @@ func (p *Prober) attemptAny(ctx context.Context, t task) (o verdict.Outcome, k *
 		cancel()
 		took, info := p.cfg.Clock.Now().Sub(began), p.info(t.kept.Conn)
 		if err == nil && took < limit {
-			return verdict.Outcome{RoundTrip: took, Lost: info.Lost, Proxied: t.own.Proxied}, t.kept, false
+			o = verdict.Outcome{RoundTrip: took, Lost: info.Lost, Proxied: t.own.Proxied}
+			o.Indirect = o.Proxied || t.target.Via != ""
+			return o, t.kept, false
 		}
 		// The limit usually ends before TCP retransmits. A slow gateway's kernel would have acknowledged the request.
 		t.spent, doubted, lost = min(took, limit), true, info.Lost || took >= limit && info.Delivery.Pending

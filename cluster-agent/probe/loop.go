@@ -222,7 +222,7 @@ func (p *Prober) pause(g *gateway, pt *point) time.Duration {
 func (p *Prober) record(t verdict.Target, address netip.Addr, pt *point, own verdict.Own) (changed bool) {
 	before := pt.own
 	if pt.own = own; own.State == before.State && own.Degraded == before.Degraded && own.Proxied == before.Proxied {
-		return false
+		return own.Slack != before.Slack
 	}
 	log := p.cfg.Logger.With("cluster", t.Cluster, "gateway", t.Gateway, "address", netip.AddrPortFrom(address, t.Port))
 	if own.Degraded != before.Degraded {

@@ -149,7 +149,7 @@ func (c *Core) routePoints(points []verdict.Point) []route.GatewayPoint {
 		out[i] = route.GatewayPoint{
 			Address: p.Address.String(), Port: p.Port, Locality: p.Locality, Draining: p.Draining,
 			Reach:    reachability(verdict.Judge(p.State, c.beliefs.others.On(p.Judged())).State),
-			Degraded: p.Degraded, Distance: c.distance(p), Relayed: p.Via != "",
+			Degraded: p.Degraded, Distance: c.distance(p), Relayed: p.Via != "", Slack: p.Slack,
 		}
 	}
 	return out

@@ -28,6 +28,10 @@ type Path struct {
 	Degraded bool
 	// Distance follows distance in large steps only, so that the order of regions does not flap. It is at least a millisecond once it is known.
 	Distance time.Duration
+	// Slack is the time by which the path extends the timeouts of connections; zero if a second is enough to connect.
+	// It is in whole seconds, because each change replaces Envoy clusters. Unlike Distance, it follows a longer path
+	// within a few probes.
+	Slack time.Duration
 	// distance is the usual round trip; zero before the first.
 	distance time.Duration
 	// recent are the last round trips. An indirect path is only as long as the shortest of them.
@@ -61,6 +65,9 @@ func (p Path) step(o Outcome, at time.Time) Path {
 			}
 		}
 	}
+	if o.RoundTrip > 0 && o.Err == "" {
+		p.Slack = p.nextSlack(o.Indirect)
+	}
 	p.lost <<= 1
 	if o.Lost {
 		p.lost |= 1
@@ -87,4 +94,26 @@ func (p Path) step(o Outcome, at time.Time) Path {
 func (p Path) doubtful() bool {
 	const few = 0xff
 	return !p.Degraded && p.lost&few != 0
+}
+
+// The round trips that a connect timeout must cover: TCP, TLS and one in reserve, and CONNECT on an indirect path.
+const (
+	directTrips   = 3
+	indirectTrips = 4
+)
+
+// nextSlack returns the Slack for the shortest of the recent round trips.
+func (p Path) nextSlack(indirect bool) time.Duration {
+	shortest := p.recent[0]
+	for _, roundTrip := range p.recent {
+		if roundTrip > 0 {
+			shortest = min(shortest, roundTrip)
+		}
+	}
+	needed := directTrips * shortest
+	if indirect {
+		needed = indirectTrips * shortest
+	}
+	// It shrinks only with a quarter to spare, so that a path near a boundary does not flap.
+	return clamp(p.Slack, needed.Truncate(time.Second), (needed + needed/4).Truncate(time.Second))
 }

@@ -28,6 +28,7 @@ func TestRelays(t *testing.T) {
 		}
 	}
 	w := newWorld(t, regions)
+	w.nameRelay(cloud)
 	var password atomic.Pointer[string]
 	password.Store(new("secret"))
 	proxy := w.httpProxy(&password)

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -63,10 +64,12 @@ type world struct {
 	// regions has the region of each site, and of the node under "".
 	regions map[string]*wan.Region
 	env     map[string][]string
+	// named is the relay that advertises relayName, if any.
+	named string
 }
 
 func newWorld(t testing.TB, regions map[string]*wan.Region) *world {
-	f, err := suite.NewFederation("relay.test", suite.Dir())
+	f, err := suite.NewFederation("relay.test", fixture.Must(os.MkdirTemp(suite.Dir(), "")))
 	suite.Must(t, err)
 	t.Cleanup(func() {
 		if f.Processes.KillLeft(); t.Failed() {
@@ -111,7 +114,8 @@ func (w *world) raise() {
 				return err
 			}
 			if name == cloud || name == edge {
-				return w.On(w.host(name)).StartGateway(w.ctx, w.site(name), "--relay")
+				return w.On(w.host(name)).StartGateway(w.ctx, w.site(name),
+					"--relay", "--gateway-advertise", w.advertised(name))
 			}
 			return errors.Join(w.On(w.host(name)).StartGateway(w.ctx, w.site(name), "--relay-via", cloud+","+edge), w.startWorkload(name))
 		})
@@ -242,7 +246,11 @@ func (w *world) httpProxy(password *atomic.Pointer[string]) string {
 			_, _ = io.WriteString(conn, "HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
 			return
 		}
-		far, err := w.regions[""].Dial(w.ctx, "tcp", r.Host)
+		if r.Host == w.site(w.named).Gateway {
+			_, _ = io.WriteString(conn, "HTTP/1.1 403 Forbidden\r\n\r\n")
+			return
+		}
+		far, err := w.regions[""].Dial(w.ctx, "tcp", strings.Replace(r.Host, relayName, w.host(w.named).Address, 1))
 		if err != nil {
 			_, _ = io.WriteString(conn, "HTTP/1.1 503 Service Unavailable\r\n\r\n")
 			return

@@ -130,6 +130,7 @@ func (o *oracle) expect(a, other *agent, u *agentStream, in *snapshot.Inputs) {
 		in.Gateways[other.cluster] = append(in.Gateways[other.cluster],
 			route.GatewayPoint{
 				Address: g.Address, Port: g.Port, Locality: g.Locality, Draining: g.Draining, Reach: route.ReachGood, Degraded: p.own.Degraded, Distance: p.own.Distance,
+				Slack: p.own.Slack,
 			})
 	}
 }

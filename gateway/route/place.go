@@ -102,6 +102,7 @@ func (p *placer) add(s *source, u use) span {
 		if s.useOf(g) == u && (g.Relayed && !repeats(s.points, i) || !g.Relayed && !p.taken(address{g.Address, g.Port})) {
 			p.endpoints = append(p.endpoints, Endpoint{
 				Address: g.Address, Port: g.Port, Weight: 1, Healthy: healthy, Gateway: true, Unreached: g.Reach == ReachBad, Relayed: g.Relayed, Via: s.via,
+				Slack: g.Slack,
 			})
 		}
 	}

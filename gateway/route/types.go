@@ -53,6 +53,8 @@ type Endpoint struct {
 	// Relayed is that of the GatewayPoint.
 	Relayed bool `json:"relayed,omitempty"`
 	Via     Via  `json:"via,omitempty"`
+	// Slack is that of the GatewayPoint.
+	Slack time.Duration `json:"-"`
 }
 
 // Via is the kind of connection to an endpoint.
@@ -92,6 +94,8 @@ type GatewayPoint struct {
 	Relayed bool
 	// Distance is the usual round trip; 0 if it is not known.
 	Distance time.Duration
+	// Slack is the time by which a long path extends the timeouts of connections.
+	Slack time.Duration
 }
 
 // usable reports whether new calls may be sent to the gateway.

@@ -66,7 +66,7 @@ const (
 // host is noticed within some two seconds by HTTP/2 pings or missing acknowledgements, and within three by health checks of TCP hosts; it is ejected
 // for its own failures only, never for what applications answer; and when all hosts look bad, traffic goes on.
 func serviceCluster(sp *snapshot.ServicePort, k kinds) *clusterv3.Cluster {
-	c := remoteCluster(sp.SNI, callFailures, connectTimeout)
+	c := remoteCluster(sp.SNI, callFailures, connectTimeout+k.slack)
 	c.CommonLbConfig.LocalityConfigSpecifier = byLocality()
 	// All tunnels of datagrams are opened by this Envoy itself, so there is no client address to hash.
 	if sp.Affinity && sp.Port.Protocol != model.ProtocolUDP {
@@ -79,6 +79,10 @@ func serviceCluster(sp *snapshot.ServicePort, k kinds) *clusterv3.Cluster {
 	}
 	if k.lost {
 		onlyChecked(c, sp, k)
+	}
+	for _, h := range c.GetHealthChecks() {
+		// The first check on a connection includes its handshake.
+		h.Timeout = duration(checkTimeout + k.slack)
 	}
 	if k.patient {
 		c.CloseConnectionsOnHostHealthFailure = false
@@ -123,12 +127,12 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		beside(c, sp, k)
 		return
 	}
-	unacknowledged, ping := silence, pingPatience
+	unacknowledged, ping := silence+k.slack, pingPatience+k.slack
 	switch {
 	case k.patient:
 		unacknowledged, ping = stallLimit, stallLimit
 	case k.distant && sp.Port.Protocol != model.ProtocolGRPC:
-		unacknowledged = distantSilence
+		unacknowledged = distantSilence + k.slack
 	}
 	c.UpstreamBindConfig.SocketOptions = append(c.UpstreamBindConfig.SocketOptions, userTimeout(unacknowledged))
 	c.TypedExtensionProtocolOptions = httpOptions(calls(k.limited(pinged(ping))))
@@ -189,7 +193,7 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 		}
 	case k.check != "":
 		options.UpstreamProtocolOptions = &upstreamhttpv3.HttpProtocolOptions_AutoConfig{AutoConfig: &upstreamhttpv3.HttpProtocolOptions_AutoHttpConfig{
-			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(pinged(pingPatience)),
+			HttpProtocolOptions: http1Client(), Http2ProtocolOptions: k.limited(pinged(pingPatience + k.slack)),
 		}}
 	}
 	c.TypedExtensionProtocolOptions = httpOptions(options)

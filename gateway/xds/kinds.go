@@ -2,6 +2,7 @@ package xds
 
 import (
 	"slices"
+	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -31,6 +32,8 @@ type kinds struct {
 	queues bool
 	// distant is set when several other clusters have all endpoints.
 	distant bool
+	// slack extends the timeouts that detect a dead endpoint: see slackOf.
+	slack time.Duration
 	// maxStreams limits the requests that one connection can lose on a path to another cluster; 0 for no limit.
 	maxStreams uint32
 }

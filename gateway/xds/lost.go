@@ -31,6 +31,7 @@ func (b *builder) ifLost(k kinds, sp *snapshot.ServicePort, a route.Assignment) 
 	remote := remoteClusters(sp, a, b.site().cluster)
 	k.patient, k.distant = patient(sp, remote), remote > 1
 	k.queues = mayQueue(sp, a, remote)
+	k.slack = slackOf(a)
 	k.maxStreams = k.streamsFor(sp, b.site().trustDomain)
 	if k.lost = lost(a); k.lost {
 		k.check = b.trustIn(slices.Concat(sp.Identities, sp.Terminators))

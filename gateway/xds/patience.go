@@ -64,3 +64,17 @@ func balancedByDefault(sp *snapshot.ServicePort) bool {
 func avoidStalled(c *clusterv3.Cluster) {
 	c.LbConfig = &clusterv3.Cluster_LeastRequestLbConfig_{LeastRequestLbConfig: &clusterv3.Cluster_LeastRequestLbConfig{ChoiceCount: u32(stallChoices)}}
 }
+
+// slackOf returns the slack of the most distant endpoint, because Envoy has one set of timeouts for a whole cluster.
+// Like remoteClusters, it ignores health and priorities.
+func slackOf(a route.Assignment) time.Duration {
+	var slack time.Duration
+	for _, p := range a.Priorities {
+		for _, g := range p.Groups {
+			for _, e := range g.Endpoints {
+				slack = max(slack, e.Slack)
+			}
+		}
+	}
+	return slack
+}

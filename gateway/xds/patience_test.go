@@ -165,3 +165,20 @@ func testEjectedAlone(t *testing.T, f *federation) {
 	suite.Must(t, open.SetDeadline(time.Now().Add(stallLimit)))
 	talk(t, open, said)
 }
+
+func TestTimeoutsFollowTheMostDistantGateway(t *testing.T) {
+	const slack = 2 * time.Second
+	sp := servedIn("beta gamma")
+	a := sp.Assignments[0].Assignment
+	a.Priorities[1].Groups[0].Endpoints = []route.Endpoint{{Gateway: true, Slack: slack}, {Gateway: true}}
+	k := kinds{envoys: "trust", check: "trust", slack: slackOf(a)}
+	c := serviceCluster(sp, k)
+	if c.GetConnectTimeout().AsDuration() != connectTimeout+slack || !timesOutAfter(c, silence+slack) {
+		t.Errorf("connect timeout %v, and %v", c.GetConnectTimeout(), c.GetUpstreamBindConfig())
+	}
+
+	sp.Port.Protocol = model.ProtocolTCP
+	if got := serviceCluster(sp, k).GetHealthChecks()[0].GetTimeout().AsDuration(); got != checkTimeout+slack {
+		t.Errorf("health checks time out after %v", got)
+	}
+}

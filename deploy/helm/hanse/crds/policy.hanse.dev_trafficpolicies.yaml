@@ -394,8 +394,9 @@ spec:
                   connect:
                     description: Timeout for connecting to an endpoint, including
                       the TLS handshake, before another endpoint is tried. Default
-                      1s; 20s for TCP ports with sidecars in the same cluster, or
-                      behind one gateway address; 3s for external services
+                      1s, or more if a gateway is distant; 20s for TCP ports with
+                      sidecars in the same cluster, or behind one gateway address;
+                      3s for external services
                     maxLength: 24
                     pattern: ^(([0-9]{1,5}(h|m|s|ms)){1,4})?$
                     type: string
