@@ -12,7 +12,8 @@ import (
 
 const (
 	// keptFor is the time after which a kept connection is replaced, because only a handshake tests certificates and large packets.
-	keptFor = time.Minute
+	// It bounds the time for which an MTU black hole goes unnoticed.
+	keptFor = 20 * time.Second
 	// connectEvery is the number of requests on a kept connection of which one also tests a new TCP connection: a changed firewall or load balancer rejects
 	// only those. That takes 224 bytes.
 	connectEvery = 3

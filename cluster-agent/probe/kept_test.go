@@ -31,6 +31,8 @@ type keeping struct {
 	late, unacknowledged atomic.Bool
 	// refuses rejects new connections only.
 	refuses atomic.Bool
+	// dropsLarge stalls handshakes only, as an MTU black hole does.
+	dropsLarge atomic.Bool
 }
 
 func startKeeping(t *testing.T) *keeping {
@@ -52,6 +54,9 @@ func startKeeping(t *testing.T) *keeping {
 		},
 		Greet: func(ctx context.Context, _ net.Conn, _ string, _ model.ClusterName) (Repeat, error) {
 			number := k.handshakes.Add(1)
+			if k.dropsLarge.Load() {
+				<-ctx.Done()
+			}
 			return func(ctx context.Context) error {
 				if k.requests.Add(1); number <= k.closedUpTo.Load() {
 					return io.EOF
@@ -97,7 +102,7 @@ func TestAttentionSetsTheCost(t *testing.T) {
 		attention                     verdict.Attention
 		gateways, handshakes, repeats int
 	}{
-		"watched":     {verdict.Watched, 1, 60, 3540},
+		"watched":     {verdict.Watched, 1, 180, 3420},
 		"troubled":    {verdict.Troubled, 1, 3600, 0},
 		"few unused":  {verdict.Unused, 10, 300, 0},
 		"many unused": {verdict.Unused, 300, 1800, 0},
@@ -177,7 +182,7 @@ func TestAClosedConnectionIsNoFailure(t *testing.T) {
 			}
 		}
 		k.during(verdict.DoubtTime)
-		if handshakes, _ := k.during(20 * time.Second); handshakes != 0 {
+		if handshakes, _ := k.during(keptFor / 2); handshakes != 0 {
 			t.Errorf("%d handshakes: no connection is kept again", handshakes)
 		}
 		k.aim(0, verdict.Watched)

@@ -47,3 +47,16 @@ func TestAnMTUBlackHoleIsToldFromAFrozenOrSlowGateway(t *testing.T) {
 		}
 	})
 }
+
+func TestAKeptConnectionDoesNotHideAnMTUBlackHole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := startKeeping(t)
+		k.aim(1, verdict.Watched)
+		k.during(time.Millisecond)
+		k.dropsLarge.Store(true)
+		k.during(25 * time.Second)
+		if own := k.Points("c0")[0].Own; own.State != verdict.Bad || !own.Stalled {
+			t.Errorf("the verdict is %+v", own)
+		}
+	})
+}
