@@ -1956,6 +1956,7 @@ const (
 	WatchParamsKindRateLimit           WatchParamsKind = "RateLimit"
 	WatchParamsKindRoleBinding         WatchParamsKind = "RoleBinding"
 	WatchParamsKindRollout             WatchParamsKind = "Rollout"
+	WatchParamsKindService             WatchParamsKind = "Service"
 	WatchParamsKindTCPRoute            WatchParamsKind = "TCPRoute"
 	WatchParamsKindTLSRoute            WatchParamsKind = "TLSRoute"
 	WatchParamsKindToken               WatchParamsKind = "Token"
@@ -2005,6 +2006,8 @@ func (e WatchParamsKind) Valid() bool {
 	case WatchParamsKindRoleBinding:
 		return true
 	case WatchParamsKindRollout:
+		return true
+	case WatchParamsKindService:
 		return true
 	case WatchParamsKindTCPRoute:
 		return true
@@ -2804,6 +2807,36 @@ type CreatedToken struct {
 
 	// Warnings Fields of the request that may grant more than intended
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// CreatedWorkloadToken defines model for CreatedWorkloadToken.
+type CreatedWorkloadToken struct {
+	// Cluster The site whose agent issued the token
+	Cluster   string    `json:"cluster"`
+	CreatedAt time.Time `json:"createdAt"`
+
+	// DryRun Whether this was a dry run that changed nothing
+	DryRun    bool      `json:"dryRun,omitempty"`
+	ExpiresAt time.Time `json:"expiresAt"`
+
+	// Gateway Whether the token enrolls gateways
+	Gateway        bool   `json:"gateway,omitempty"`
+	Id             string `json:"id"`
+	Namespace      string `json:"namespace"`
+	Revoked        bool   `json:"revoked,omitempty"`
+	ServiceAccount string `json:"serviceAccount"`
+
+	// Services The services that the token may register. * means any service in the namespace
+	Services []string `json:"services,omitempty"`
+
+	// Text The secret token for hanse proxy. It is shown only once. Absent in a dry run
+	Text string `json:"text,omitempty"`
+
+	// Used Number of workloads that the token has enrolled
+	Used int64 `json:"used"`
+
+	// Uses Maximum number of workloads that the token may enroll
+	Uses int64 `json:"uses"`
 }
 
 // Drain defines model for Drain.
@@ -5084,6 +5117,35 @@ type NewTokenKind string
 
 // NewTokenRole The role granted by an operator token. Use the least privileged role that is sufficient. Default admin
 type NewTokenRole string
+
+// NewWorkloadToken defines model for NewWorkloadToken.
+type NewWorkloadToken struct {
+	// Cluster The machine's site
+	//
+	// Example: eu
+	Cluster string `json:"cluster"`
+
+	// Namespace The workload's namespace. The site's agent must list it in --enrolment-namespaces
+	//
+	// Example: shop
+	Namespace string `json:"namespace"`
+
+	// ServiceAccount The workload's identity in its namespace. Default: default
+	//
+	// Example: cart
+	ServiceAccount string `json:"serviceAccount,omitempty"`
+
+	// Services The services that the workload may register. * means any in the namespace. Default: none, for a client
+	Services []string `json:"services,omitempty"`
+
+	// Ttl Token lifetime, at most 720h. Default 1h
+	//
+	// Example: 1h
+	Ttl string `json:"ttl,omitempty"`
+
+	// Uses Number of workloads that may enroll with the token. Default 1
+	Uses int64 `json:"uses,omitempty"`
+}
 
 // NodeAuthority defines model for NodeAuthority.
 type NodeAuthority struct {
@@ -8942,7 +9004,7 @@ type ListVerdictsParams struct {
 
 // WatchParams defines parameters for Watch.
 type WatchParams struct {
-	// Kind Kinds to watch. Default: all kinds that the client may read
+	// Kind Kinds to watch. Default: all kinds that the client may read, except Service
 	Kind []WatchParamsKind `form:"kind,omitempty" json:"kind,omitempty"`
 
 	// Name Only objects with this name
@@ -8962,6 +9024,15 @@ type WatchParamsKind string
 type ListWorkloadTokensParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
 	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+}
+
+// CreateWorkloadTokenParams defines parameters for CreateWorkloadToken.
+type CreateWorkloadTokenParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
 }
 
 // ListWorkloadsParams defines parameters for ListWorkloads.
@@ -9104,6 +9175,9 @@ type CreateTokenJSONRequestBody = NewToken
 
 // PutTrafficPolicyJSONRequestBody defines body for PutTrafficPolicy for application/json ContentType.
 type PutTrafficPolicyJSONRequestBody = TrafficPolicy
+
+// CreateWorkloadTokenJSONRequestBody defines body for CreateWorkloadToken for application/json ContentType.
+type CreateWorkloadTokenJSONRequestBody = NewWorkloadToken
 
 // PutWorkloadJSONRequestBody defines body for PutWorkload for application/json ContentType.
 type PutWorkloadJSONRequestBody = Registration
@@ -10347,13 +10421,17 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/verdicts (the `ListVerdicts` operationId).
 	ListVerdicts(ctx context.Context, params *ListVerdictsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// Watch Watch the replicated state
+	// Watch Watch the replicated state and services
 	//
 	// Server-sent events: "put" and "delete" for each change, exactly once and in log order; "bookmark" when the watch
 	// has caught up, and every few seconds while idle; "gone" when the node no longer has the next changes.
 	// The data is a WatchEvent.
 	//
 	// Without "after", the stream starts with a consistent snapshot of the current objects, as puts without an id. The first bookmark marks its end.
+	//
+	// The kind Service, which must be named, has the exported services as NAMESPACE/NAME. The object is a ServiceView with
+	// the counts "ready" and "total". Services are sampled once a second, and their events have no id. Every stream, also a
+	// resumed one, lists all of them before its first bookmark.
 	//
 	// To resume on any node, pass an event's id in the Last-Event-ID header or in "after". The id is the Raft index, or INDEX.N for the
 	// Nth of several changes at the same index. After status 410 or "gone", restart the watch without an id. Status 503 means that this node is behind: retry
@@ -10373,6 +10451,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 	ListWorkloadTokens(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateWorkloadTokenWithBody Create a token with which a machine enrolls at a VM site
+	//
+	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+	CreateWorkloadTokenWithBody(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateWorkloadToken Create a token with which a machine enrolls at a VM site
+	//
+	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+	CreateWorkloadToken(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListWorkloads List the sites' workloads by cluster and ID
 	//
@@ -13239,13 +13335,17 @@ func (c *Client) ListVerdicts(ctx context.Context, params *ListVerdictsParams, r
 	return c.Client.Do(req)
 }
 
-// Watch Watch the replicated state
+// Watch Watch the replicated state and services
 //
 // Server-sent events: "put" and "delete" for each change, exactly once and in log order; "bookmark" when the watch
 // has caught up, and every few seconds while idle; "gone" when the node no longer has the next changes.
 // The data is a WatchEvent.
 //
 // Without "after", the stream starts with a consistent snapshot of the current objects, as puts without an id. The first bookmark marks its end.
+//
+// The kind Service, which must be named, has the exported services as NAMESPACE/NAME. The object is a ServiceView with
+// the counts "ready" and "total". Services are sampled once a second, and their events have no id. Every stream, also a
+// resumed one, lists all of them before its first bookmark.
 //
 // To resume on any node, pass an event's id in the Last-Event-ID header or in "after". The id is the Raft index, or INDEX.N for the
 // Nth of several changes at the same index. After status 410 or "gone", restart the watch without an id. Status 503 means that this node is behind: retry
@@ -13286,6 +13386,44 @@ func (c *Client) Whoami(ctx context.Context, reqEditors ...RequestEditorFn) (*ht
 // Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 func (c *Client) ListWorkloadTokens(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewListWorkloadTokensRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateWorkloadTokenWithBody Create a token with which a machine enrolls at a VM site
+//
+// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+func (c *Client) CreateWorkloadTokenWithBody(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateWorkloadTokenRequestWithBody(c.Server, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateWorkloadToken Create a token with which a machine enrolls at a VM site
+//
+// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+func (c *Client) CreateWorkloadToken(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateWorkloadTokenRequest(c.Server, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -24246,6 +24384,82 @@ func NewListWorkloadTokensRequest(server string, params *ListWorkloadTokensParam
 	return req, nil
 }
 
+// NewCreateWorkloadTokenRequest calls the generic CreateWorkloadToken builder with application/json body
+func NewCreateWorkloadTokenRequest(server string, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewCreateWorkloadTokenRequestWithBody(server, params, "application/json", bodyReader)
+}
+
+// NewCreateWorkloadTokenRequestWithBody constructs an http.Request for the CreateWorkloadToken method, with any body, and a specified content type
+func NewCreateWorkloadTokenRequestWithBody(server string, params *CreateWorkloadTokenParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/workload-tokens")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam0)
+
+	}
+
+	return req, nil
+}
+
 // NewListWorkloadsRequest constructs an http.Request for the ListWorkloads method
 func NewListWorkloadsRequest(server string, params *ListWorkloadsParams) (*http.Request, error) {
 	var err error
@@ -26023,13 +26237,17 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/verdicts (the `ListVerdicts` operationId).
 	ListVerdictsWithResponse(ctx context.Context, params *ListVerdictsParams, reqEditors ...RequestEditorFn) (*ListVerdictsResponse, error)
 
-	// WatchWithResponse Watch the replicated state
+	// WatchWithResponse Watch the replicated state and services
 	//
 	// Server-sent events: "put" and "delete" for each change, exactly once and in log order; "bookmark" when the watch
 	// has caught up, and every few seconds while idle; "gone" when the node no longer has the next changes.
 	// The data is a WatchEvent.
 	//
 	// Without "after", the stream starts with a consistent snapshot of the current objects, as puts without an id. The first bookmark marks its end.
+	//
+	// The kind Service, which must be named, has the exported services as NAMESPACE/NAME. The object is a ServiceView with
+	// the counts "ready" and "total". Services are sampled once a second, and their events have no id. Every stream, also a
+	// resumed one, lists all of them before its first bookmark.
 	//
 	// To resume on any node, pass an event's id in the Last-Event-ID header or in "after". The id is the Raft index, or INDEX.N for the
 	// Nth of several changes at the same index. After status 410 or "gone", restart the watch without an id. Status 503 means that this node is behind: retry
@@ -26055,6 +26273,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/workload-tokens (the `ListWorkloadTokens` operationId).
 	ListWorkloadTokensWithResponse(ctx context.Context, params *ListWorkloadTokensParams, reqEditors ...RequestEditorFn) (*ListWorkloadTokensResponse, error)
+
+	// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls at a VM site
+	//
+	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+	CreateWorkloadTokenWithBodyWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error)
+
+	// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls at a VM site
+	//
+	// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+	CreateWorkloadTokenWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error)
 
 	// ListWorkloadsWithResponse List the sites' workloads by cluster and ID
 	//
@@ -32808,6 +33044,61 @@ func (r ListWorkloadTokensResponse) ContentType() string {
 	return ""
 }
 
+type CreateWorkloadTokenResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CreatedWorkloadToken
+	// JSON201 the response for an HTTP 201 `application/json` response
+	JSON201 *CreatedWorkloadToken
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r CreateWorkloadTokenResponse) GetJSON200() *CreatedWorkloadToken {
+	return r.JSON200
+}
+
+// GetJSON201 returns the response for an HTTP 201 `application/json` response
+func (r CreateWorkloadTokenResponse) GetJSON201() *CreatedWorkloadToken {
+	return r.JSON201
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r CreateWorkloadTokenResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r CreateWorkloadTokenResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r CreateWorkloadTokenResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CreateWorkloadTokenResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r CreateWorkloadTokenResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 type ListWorkloadsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -35375,13 +35666,17 @@ func (c *ClientWithResponses) ListVerdictsWithResponse(ctx context.Context, para
 	return ParseListVerdictsResponse(rsp)
 }
 
-// WatchWithResponse Watch the replicated state
+// WatchWithResponse Watch the replicated state and services
 //
 // Server-sent events: "put" and "delete" for each change, exactly once and in log order; "bookmark" when the watch
 // has caught up, and every few seconds while idle; "gone" when the node no longer has the next changes.
 // The data is a WatchEvent.
 //
 // Without "after", the stream starts with a consistent snapshot of the current objects, as puts without an id. The first bookmark marks its end.
+//
+// The kind Service, which must be named, has the exported services as NAMESPACE/NAME. The object is a ServiceView with
+// the counts "ready" and "total". Services are sampled once a second, and their events have no id. Every stream, also a
+// resumed one, lists all of them before its first bookmark.
 //
 // To resume on any node, pass an event's id in the Last-Event-ID header or in "after". The id is the Raft index, or INDEX.N for the
 // Nth of several changes at the same index. After status 410 or "gone", restart the watch without an id. Status 503 means that this node is behind: retry
@@ -35424,6 +35719,36 @@ func (c *ClientWithResponses) ListWorkloadTokensWithResponse(ctx context.Context
 		return nil, err
 	}
 	return ParseListWorkloadTokensResponse(rsp)
+}
+
+// CreateWorkloadTokenWithBodyWithResponse Create a token with which a machine enrolls at a VM site
+//
+// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+func (c *ClientWithResponses) CreateWorkloadTokenWithBodyWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error) {
+	rsp, err := c.CreateWorkloadTokenWithBody(ctx, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateWorkloadTokenResponse(rsp)
+}
+
+// CreateWorkloadTokenWithResponse Create a token with which a machine enrolls at a VM site
+//
+// Requires the admin role. The site must allow the namespace (hanse agent --enrolment-namespaces). The token is recorded in the audit log before the site's agent stores it. Its secret is shown only once. Tokens for gateways are created only on the agent's host.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/workload-tokens (the `CreateWorkloadToken` operationId).
+func (c *ClientWithResponses) CreateWorkloadTokenWithResponse(ctx context.Context, params *CreateWorkloadTokenParams, body CreateWorkloadTokenJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateWorkloadTokenResponse, error) {
+	rsp, err := c.CreateWorkloadToken(ctx, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateWorkloadTokenResponse(rsp)
 }
 
 // ListWorkloadsWithResponse List the sites' workloads by cluster and ID
@@ -40094,6 +40419,46 @@ func ParseListWorkloadTokensResponse(rsp *http.Response) (*ListWorkloadTokensRes
 			return nil, err
 		}
 		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseCreateWorkloadTokenResponse parses an HTTP response from a CreateWorkloadTokenWithResponse call
+func ParseCreateWorkloadTokenResponse(rsp *http.Response) (*CreateWorkloadTokenResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CreateWorkloadTokenResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CreatedWorkloadToken
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 201:
+		var dest CreatedWorkloadToken
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON201 = &dest
 
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
 		var dest Problem

@@ -70,6 +70,8 @@ func (k QueryKind) Protocol() uint32 {
 		return CAProtocol
 	case QueryTap:
 		return TapProtocol
+	case QueryCreateToken:
+		return CreateTokenProtocol
 	default:
 		return QueryProtocol
 	}
@@ -77,7 +79,7 @@ func (k QueryKind) Protocol() uint32 {
 
 // Changes reports whether the question changes something at the site.
 func (k QueryKind) Changes() bool {
-	return k == QueryRegister || k == QueryRevoke || k == QueryTap || k == QueryChangeCA
+	return k == QueryRegister || k == QueryRevoke || k == QueryTap || k == QueryChangeCA || k == QueryCreateToken
 }
 
 // The limits of questions. Both sides enforce them: neither has to trust the other.

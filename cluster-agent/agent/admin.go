@@ -112,11 +112,26 @@ func (a Admin) mintWorkloadToken(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 		return
 	}
+	process.WriteJSON(w, site.WorkloadTokenAnswer{ID: id, Text: a.tokenText(id, secret)})
+}
+
+// createToken responds to model.QueryCreateToken.
+func (a Admin) createToken(o model.WorkloadTokenOrder) (model.CreatedWorkloadToken, error) {
+	made, err := a.Site.MintOrdered(o)
+	out := model.CreatedWorkloadToken{WorkloadToken: made, DryRun: o.DryRun}
+	if err == nil && !o.DryRun {
+		out.Text = a.tokenText(made.ID, o.Secret)
+	}
+	return out, err
+}
+
+// tokenText returns a workload token in the form that 'hanse proxy' takes.
+func (a Admin) tokenText(id, secret string) string {
 	t := token.Token{
 		Kind: token.Workload, ID: id, Secret: secret, Issuer: string(a.Member.Cluster),
 		Pin: token.PinOf(a.CA.Keyring().Active.First), Addresses: a.addresses(),
 	}
-	process.WriteJSON(w, site.WorkloadTokenAnswer{ID: id, Text: t.String()})
+	return t.String()
 }
 
 func (a Admin) status() site.AgentStatus {

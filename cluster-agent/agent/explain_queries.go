@@ -30,8 +30,9 @@ type queries struct {
 	calls       *calls.Book
 	taps        *taps.Taps
 	// kube is nil at a VM site.
-	kube   *kube.Cluster
-	revoke func(model.RevokeRequest) (model.Revoked, error)
+	kube *kube.Cluster
+	// admin returns the admin API, which makes the changes that nodes request too.
+	admin func() Admin
 }
 
 // answer answers queries of federation nodes.
@@ -89,7 +90,13 @@ func (a *queries) answer(ctx context.Context, kind model.QueryKind, request []by
 		if err := readQuestion(request, &q); err != nil {
 			return nil, err
 		}
-		return answered(a.revoke(q))
+		return answered(a.admin().revokeAndCount(q))
+	case model.QueryCreateToken:
+		var q model.WorkloadTokenOrder
+		if err := readQuestion(request, &q); err != nil {
+			return nil, err
+		}
+		return answered(a.admin().createToken(q))
 	case model.QueryRevocations:
 		var q model.RevocationsRequest
 		if err := readQuestion(request, &q); err != nil {

@@ -165,7 +165,7 @@ func (a *agentParts) assembleUplink(counter *epochs) {
 		environment: a.environment, instance: a.instance, membership: a.membership, authority: a.authority,
 		serving: a.serving, revocations: a.revocations,
 		core: a.core, site: a.site, calls: a.calls, taps: a.taps, kube: a.kube,
-		revoke: func(r model.RevokeRequest) (model.Revoked, error) { return a.admin().revokeAndCount(r) },
+		admin: a.admin,
 	}
 	a.uplink = uplink.New(uplink.Config{
 		Cluster: a.member.Cluster, Instance: a.instance, AgentVersion: process.Version,

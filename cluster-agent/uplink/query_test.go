@@ -126,7 +126,7 @@ func TestAnOlderNodeCannotTapOrRevoke(t *testing.T) {
 		older := welcome()
 		older.Protocol = model.CallsProtocol
 		s := n.accept(t, older)
-		for _, kind := range []model.QueryKind{model.QueryTap, model.QueryRevoke} {
+		for _, kind := range []model.QueryKind{model.QueryTap, model.QueryRevoke, model.QueryCreateToken} {
 			s.query(1, string(kind), "{}")
 			s.answer(1, model.QueryDenied, "", "the agent is connected to a node of an older release: upgrade that node")
 		}

@@ -177,6 +177,8 @@ var decisions = map[string]decision{
 	"POST /v1/taps":                             {least: access.Tap, body: `{"service":"shop/cart"}`, elsewhere: `{"service":"bank/db"}`},
 	"GET /v1/events":                            {least: access.Read},
 	// A watch from where nobody has been is answered, and does not last.
+	"POST /v1/workload-tokens": {least: access.Administer, body: aWorkloadToken},
+
 	"GET /v1/watch": {least: access.Read, query: "?after=1000000"},
 	"POST /v1/apply": {
 		least:     access.WritePolicy,

@@ -115,6 +115,7 @@ type service struct {
 	// schemas are those of the API's description.
 	schemas huma.Registry
 	changes changeLog
+	sampler serviceSampler
 	seats   seats
 	// tapSeats limits the taps.
 	tapSeats seats

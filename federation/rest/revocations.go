@@ -136,22 +136,27 @@ func (s *service) carryOutRevocation(ctx context.Context, r model.RevokeRequest,
 	// Nodes of older releases record deeds of few kinds, so a token stands for its workloads.
 	on := model.Ref{Kind: model.KindWorkload, Name: string(r.Cluster) + "/" + r.Workload}
 	if r.Token != "" {
-		on.Name = string(r.Cluster) + "/token:" + r.Token
+		on = workloadTokenRef(r.Cluster, r.Token)
 	}
 	if _, err := s.propose(ctx, s.Consensus.View(), state.Entry{Command: state.RecordDeed{Ref: on, After: after}}, false); err != nil {
 		return done, err
 	}
 	r.DryRun = false
-	// The entry is in the log, so a caller that stops waiting must not stop the revocation.
-	err = s.question(context.WithoutCancel(ctx), r.Cluster, model.QueryRevoke, r, &done)
+	err = s.applyRecorded(ctx, r.Cluster, model.QueryRevoke, r, &done)
+	return done, err
+}
+
+// applyRecorded has an agent make a change that is in the audit log. A client that stops waiting does not cancel it.
+func (s *service) applyRecorded(ctx context.Context, at model.ClusterName, kind model.QueryKind, in, out any) error {
+	err := s.question(context.WithoutCancel(ctx), at, kind, in, out)
 	var known *model.QueryError
 	switch code := codeOf(err); {
 	case code == model.QueryTimedOut, code == model.QueryDisconnected:
-		return done, unknownOutcome(err.Error())
+		return unknownOutcome(err.Error())
 	case errors.As(err, &known):
-		return done, queryProblem(model.QueryRevoke, known)
+		return queryProblem(kind, known)
 	}
-	return done, err
+	return err
 }
 
 // addReach asks all agents whether they have a revocation and how many connections it closes, and names the clusters in which it does not hold.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/access"
-	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // WatchEvent is the data of a server-sent event of a watch.
@@ -44,12 +43,16 @@ The data is a WatchEvent.
 
 Without "after", the stream starts with a consistent snapshot of the current objects, as puts without an id. The first bookmark marks its end.
 
+The kind Service, which must be named, has the exported services as NAMESPACE/NAME. The object is a ServiceView with
+the counts "ready" and "total". Services are sampled once a second, and their events have no id. Every stream, also a
+resumed one, lists all of them before its first bookmark.
+
 To resume on any node, pass an event's id in the Last-Event-ID header or in "after". The id is the Raft index, or INDEX.N for the
 Nth of several changes at the same index. After status 410 or "gone", restart the watch without an id. Status 503 means that this node is behind: retry
 or use another node. The client's credential is rechecked during the watch, which closes when the client loses read access.`
 
 type watchInput struct {
-	Kinds       []string `query:"kind,explode" maxItems:"32" doc:"Kinds to watch. Default: all kinds that the client may read"`
+	Kinds       []string `query:"kind,explode" maxItems:"32" doc:"Kinds to watch. Default: all kinds that the client may read, except Service"`
 	Name        string   `query:"name" maxLength:"253" doc:"Only objects with this name"`
 	After       string   `query:"after" maxLength:"32" pattern:"^([0-9]{1,20}([.][0-9]{1,9})?)?$" doc:"ID of the last event received"`
 	LastEventID string   `header:"Last-Event-ID" maxLength:"32" pattern:"^([0-9]{1,20}([.][0-9]{1,9})?)?$" doc:"Same as after, and takes precedence over it"`
@@ -57,7 +60,8 @@ type watchInput struct {
 
 func (s *service) registerWatch(api huma.API) {
 	event := s.schemas.Schema(reflect.TypeFor[WatchEvent](), true, "")
-	op := described(operation("Watch", "watch", http.MethodGet, watchPath, "Watch the replicated state"), watchDescription)
+	op := described(operation("Watch", "watch", http.MethodGet, watchPath, "Watch the replicated state and services"),
+		watchDescription)
 	op.Responses = map[string]*huma.Response{
 		"200": {
 			Description: "An open-ended event stream",
@@ -73,7 +77,7 @@ func (s *service) registerWatch(api huma.API) {
 	huma.Register(api, op, s.watch)
 	for _, p := range api.OpenAPI().Paths[watchPath].Get.Parameters {
 		if p.Name == "kind" {
-			p.Schema.Items.Enum = mapped(state.Kinds(), func(kind string) any { return kind })
+			p.Schema.Items.Enum = mapped(watchKinds(), func(kind string) any { return kind })
 			p.Schema.PrecomputeMessages()
 		}
 	}
@@ -122,19 +126,19 @@ func (in *watchInput) after() (at position, resumes bool, err error) {
 	return at, true, err
 }
 
-// kinds returns the kinds that the caller watches: sorted as state.Kinds, each once.
+// kinds returns the kinds that the caller watches: sorted as watchKinds, each once.
 func (in *watchInput) kinds(caller access.Caller) ([]string, error) {
 	if err := caller.May(access.Read, nil); err != nil {
 		return nil, err
 	}
 	admin := caller.May(access.Administer, nil)
 	var out []string
-	for _, kind := range state.Kinds() {
+	for _, kind := range watchKinds() {
 		named := slices.Contains(in.Kinds, kind)
 		switch {
 		case named && admin != nil && secret(kind):
 			return nil, admin
-		case named, len(in.Kinds) == 0 && (admin == nil || !secret(kind)):
+		case named, len(in.Kinds) == 0 && kind != kindService && (admin == nil || !secret(kind)):
 			out = append(out, kind)
 		}
 	}

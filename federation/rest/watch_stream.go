@@ -41,6 +41,8 @@ type watcher struct {
 	wrote         bool
 	// piece is the number of bytes that may be written before the deadline is renewed.
 	piece int
+	// sampled is the last sample of services that the client was sent.
+	sampled serviceSample
 }
 
 // run sends changes until the client goes away, stops reading, loses the right to read, or needs changes that have been forgotten.
@@ -50,7 +52,7 @@ func (w *watcher) run(r *http.Request) {
 	defer timer.Stop()
 	for first := true; ; first = false {
 		v, changed := w.Consensus.Watch()
-		if !w.catchUp(v, r) {
+		if !w.catchUp(v, r) || !w.sendServices() {
 			return
 		}
 		if (first || w.Clock.Now().Sub(w.told) >= bookmarkEvery) && !w.bookmark() {
@@ -59,7 +61,7 @@ func (w *watcher) run(r *http.Request) {
 		if !w.flush() || !w.rest(timer, r) {
 			return
 		}
-		timer.ResetAt(w.told.Add(bookmarkEvery))
+		timer.ResetAt(w.nextWake())
 		select {
 		case <-changed:
 		case <-timer.C():

@@ -82,6 +82,7 @@ func (s *service) registerWorkloads(api huma.API) {
 			return s.writeWorkload(ctx, in.WorkloadInPath, nil, in.WriteOptions)
 		})
 	s.registerRevocations(api)
+	s.registerWorkloadTokens(api)
 }
 
 // writeWorkload has the agent try the change, records it in the audit log, and has the agent make it: nothing is done without a record. A

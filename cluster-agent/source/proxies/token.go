@@ -128,14 +128,19 @@ func newToken(spec TokenSpec, now time.Time) (storedToken, string) {
 	_, _ = rand.Read(id[:])
 	_, _ = rand.Read(secret[:])
 	text := base64.RawURLEncoding.EncodeToString(secret[:])
+	return spec.token(id, text, now), text
+}
+
+// token returns the stored form of a new token.
+func (s TokenSpec) token(id [8]byte, secret string, now time.Time) storedToken {
 	return storedToken{
 		Token: Token{
-			ID: hex.EncodeToString(id[:]), Namespace: spec.Namespace, ServiceAccount: spec.ServiceAccount,
-			Services: slices.Clone(spec.Services), Gateway: spec.Gateway, Uses: spec.Uses,
-			CreatedAt: now, ExpiresAt: now.Add(spec.TTL),
+			ID: hex.EncodeToString(id[:]), Namespace: s.Namespace, ServiceAccount: s.ServiceAccount,
+			Services: slices.Clone(s.Services), Gateway: s.Gateway, Uses: s.Uses,
+			CreatedAt: now, ExpiresAt: now.Add(s.TTL),
 		},
-		SecretHash: hashSecret(text),
-	}, text
+		SecretHash: hashSecret(secret),
+	}
 }
 
 func hashSecret(secret string) []byte {

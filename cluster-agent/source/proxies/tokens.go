@@ -15,7 +15,7 @@ func (s *Site) Mint(spec TokenSpec) (id, secret string, err error) {
 		return "", "", fmt.Errorf("create a workload token: %w", err)
 	}
 	token, secret := newToken(spec, s.cfg.Clock.Now())
-	if err := s.addToken(&token); err != nil {
+	if err := s.addToken(&token, maxTokens); err != nil {
 		return "", "", fmt.Errorf("create a workload token: %w", err)
 	}
 	if err = s.saveTokens(); err == nil {
@@ -30,7 +30,8 @@ func (s *Site) Mint(spec TokenSpec) (id, secret string, err error) {
 	return token.ID, secret, nil
 }
 
-func (s *Site) addToken(t *storedToken) error {
+// addToken adds a token while the site has fewer than limit. One that the site has already stays as it is.
+func (s *Site) addToken(t *storedToken, limit int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.cfg.Clock.Now()
@@ -39,8 +40,11 @@ func (s *Site) addToken(t *storedToken) error {
 			delete(s.tokens, id)
 		}
 	}
-	if len(s.tokens) >= maxTokens {
-		return fmt.Errorf("the site holds %d tokens, which is the limit: use tokens that allow multiple uses", maxTokens)
+	if s.tokens[t.ID] != nil {
+		return nil
+	}
+	if len(s.tokens) >= limit {
+		return fmt.Errorf("the site holds %d tokens, which is the limit: use tokens that allow multiple uses", limit)
 	}
 	s.tokens[t.ID] = t
 	s.versions.tokens++
@@ -67,13 +71,18 @@ func (s *Site) ListTokens(q model.WorkloadTokensRequest) model.WorkloadTokens {
 	out := model.WorkloadTokens{Items: []model.WorkloadToken{}}
 	for _, t := range s.Tokens() {
 		if q.ID == "" || q.ID == t.ID {
-			out.Items = append(out.Items, model.WorkloadToken{
-				Cluster: s.cfg.Cluster, ID: t.ID, Namespace: t.Namespace, ServiceAccount: t.ServiceAccount, Services: t.Services, Gateway: t.Gateway,
-				Uses: t.Uses, Used: len(t.UsedBy), CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Revoked: t.Revoked,
-			})
+			out.Items = append(out.Items, s.describeToken(t))
 		}
 	}
 	return out
+}
+
+func (s *Site) describeToken(t Token) model.WorkloadToken {
+	return model.WorkloadToken{
+		Cluster: s.cfg.Cluster, ID: t.ID, Namespace: t.Namespace, ServiceAccount: t.ServiceAccount,
+		Services: t.Services, Gateway: t.Gateway,
+		Uses: t.Uses, Used: len(t.UsedBy), CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Revoked: t.Revoked,
+	}
 }
 
 // ListNewestTokens is ListTokens within the size of an answer to a node.

@@ -80,7 +80,8 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 		"without 'hanse trust accept'; a compromised node could then replace any cluster's CA")
 	f.DurationVar(&o.WithdrawTTL, "withdraw-ttl", 10*time.Second, "how long a workload stays registered after its proxy disconnects")
 	f.StringSliceVar(&o.Declarable, "api-workloads", nil, "namespaces in which federation operators may register workloads without a proxy; * means all (default: none)")
-	f.StringSliceVar(&o.Enrolable, "enrolment-namespaces", nil, "namespaces in which EnrolmentRules may admit machines without a token; * means all (default: none)")
+	f.StringSliceVar(&o.Enrolable, "enrolment-namespaces", nil, "namespaces in which federation admins may admit "+
+		"machines, by EnrolmentRules or by tokens from the REST API; * means all (default: none)")
 	f.BoolVar(&o.kube.enabled, "kubernetes", false, "run as the agent of the Kubernetes cluster that this pod is in")
 	f.StringVar(&o.kube.kubeconfig, "kubeconfig", "", "kubeconfig for the cluster's API server (default: the pod's service account)")
 	f.StringSliceVar(&o.kube.egress, "egress-namespace", nil, "namespace with dedicated egress gateways, whose pods reach other clusters under the namespace's identity (repeatable)")

@@ -375,6 +375,22 @@ export interface CreatedToken {
   "warnings"?: Array<string>
 }
 
+export interface CreatedWorkloadToken {
+  "cluster": string
+  "createdAt": string
+  "dryRun"?: boolean
+  "expiresAt": string
+  "gateway"?: boolean
+  "id": string
+  "namespace": string
+  "revoked"?: boolean
+  "serviceAccount": string
+  "services"?: Array<string>
+  "text"?: string
+  "used": number
+  "uses": number
+}
+
 export interface Drain {
   "local"?: boolean
   "overSeconds": number
@@ -1451,6 +1467,15 @@ export interface NewToken {
   "namespaces"?: Array<string>
   "role"?: "viewer" | "operator" | "admin"
   "ttl"?: string
+}
+
+export interface NewWorkloadToken {
+  "cluster": string
+  "namespace": string
+  "serviceAccount"?: string
+  "services"?: Array<string>
+  "ttl"?: string
+  "uses"?: number
 }
 
 export interface NodeAuthority {

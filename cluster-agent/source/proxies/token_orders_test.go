@@ -1,0 +1,56 @@
+package proxies
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fixture"
+)
+
+func tokenOrder(namespace string) model.WorkloadTokenOrder {
+	return model.WorkloadTokenOrder{Secret: strings.Repeat("s", minOrderedSecret), Namespace: namespace}
+}
+
+func TestASiteRejectsTokenOrders(t *testing.T) {
+	for name, c := range map[string]struct {
+		open  string
+		order model.WorkloadTokenOrder
+		want  model.QueryCode
+	}{
+		"by default":           {"", tokenOrder("shop"), model.QueryDenied},
+		"in another namespace": {"shop", tokenOrder("bank"), model.QueryDenied},
+		"in its own namespace": {AnyNamespace, tokenOrder(model.SystemNamespace), model.QueryInvalid},
+		"without a secret":     {"shop", model.WorkloadTokenOrder{Namespace: "shop"}, model.QueryInvalid},
+	} {
+		s := newSite(t, t.TempDir())
+		s.cfg.Machines.Namespaces = strings.Fields(c.open)
+		_, err := s.MintOrdered(c.order)
+		if got, ok := errors.AsType[*model.QueryError](err); !ok || got.Code != c.want || len(s.Tokens()) > 0 {
+			t.Errorf("%s: got %v and %d tokens", name, err, len(s.Tokens()))
+		}
+	}
+}
+
+func TestARepeatedOrderRestoresNoUse(t *testing.T) {
+	s := newSite(t, t.TempDir())
+	s.cfg.Machines.Namespaces = []string{"shop"}
+	order := tokenOrder("shop")
+	order.DryRun = true
+	token := &hansev1.EnrollRequest{TokenId: fixture.Must(s.MintOrdered(order)).ID, Secret: order.Secret}
+	_, err := s.enroll(newMachine(t, "web-1"), token)
+	wantStatus(t, err, codes.NotFound, "unknown")
+
+	order.DryRun = false
+	fixture.Must(s.MintOrdered(order))
+	fixture.Must(s.enroll(newMachine(t, "web-1"), token))
+	if again := fixture.Must(s.MintOrdered(order)); again.Used != 1 || len(s.Tokens()) != 1 {
+		t.Errorf("the repetition returned %+v, and the site has %d tokens", again, len(s.Tokens()))
+	}
+	_, err = s.enroll(newMachine(t, "web-2"), token)
+	wantStatus(t, err, codes.PermissionDenied, "used up")
+}
