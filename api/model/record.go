@@ -162,7 +162,7 @@ type ProxyStatus struct {
 	Declared  bool `json:"declared,omitempty"`
 	Connected bool `json:"connected"`
 	Ready     bool `json:"ready"`
-	// Reason says why it is not ready.
+	// Reason says why it is not ready, or the result of peer probes while it is disconnected.
 	Reason string `json:"reason,omitempty"`
 	// Passing is set for a workload that has just started, or a pod that ends, as in every rollout: that it is not ready is no fault yet.
 	Passing bool `json:"passing,omitempty" doc:"The pod is starting or terminating, as during a rolling update, so not being ready is not yet a problem"`

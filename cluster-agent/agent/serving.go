@@ -67,6 +67,20 @@ func (v *serving) buildSnapshot() *snapshot.Snapshot {
 	return s
 }
 
+// ingressPort returns a TCP port on which a Gateway's proxies listen; 0 if there is none.
+func (v *serving) ingressPort(gateway model.ServiceKey) uint16 {
+	in := v.publisher.Current().Ingress(gateway)
+	if in == nil {
+		return 0
+	}
+	for _, l := range in.Listeners {
+		if l.Conflicted == "" && l.Attached > 0 && l.Invalid == "" {
+			return uint16(l.Port)
+		}
+	}
+	return 0
+}
+
 // classOf returns the workload whose configuration an xDS client gets: the one in its certificate, so that nobody gets
 // another's.
 func (v *serving) classOf(ctx context.Context) (string, error) {

@@ -403,6 +403,10 @@ var faults = map[string]fault{
 		with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Connected: true, Ready: true, Nacks: []model.Nack{{TypeURL: "LDS", Reason: "cannot bind"}}}))),
 		Error, "nack", "proxy/eu/w", []string{"cannot bind", "LDS"}, 0,
 	},
+	"proxy away and probed": {
+		with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Ready: true, Reason: "its Envoy responds"}))),
+		Warning, "proxy-away", "proxy/eu/w", []string{"its Envoy responds"}, 0,
+	},
 	"proxy away": {with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Ready: true}))), Warning, "proxy-away", "proxy/eu/w", nil, 0},
 	"an agent that never started": {with(cluster("eu"), token(model.Token{ID: "new", Kind: model.TokenCluster, Cluster: "us", CreatedAt: now.Add(-6 * time.Minute), ExpiresAt: now.Add(time.Hour)})),
 		Warning, "never-joined", "cluster/us", []string{"its agent has never connected", "join token new was created for it 6m0s ago"}, 0},

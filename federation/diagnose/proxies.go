@@ -17,6 +17,8 @@ func (d *diagnosis) proxies() {
 				d.add(envoyOutdated, subject, "its Envoy was started by an older release and keeps the settings of that release until it is restarted", about(c))
 			}
 			switch {
+			case !p.Connected && !p.Declared && p.Reason != "":
+				d.add(proxyAway, subject, "is not connected to its agent: "+p.Reason, about(c))
 			case !p.Connected && !p.Declared:
 				d.add(proxyAway, subject, "is not connected to its agent", about(c))
 			case p.Passing:

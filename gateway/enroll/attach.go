@@ -152,6 +152,7 @@ func (c *Client) follow(ctx context.Context, stream hansev1.SiteService_AttachCl
 	defer patience.Stop()
 	defer c.setWelcome(false)
 	var lastCalls uint64
+	probed := make(chan *hansev1.AttachRequest)
 	for {
 		if err := c.sendChanges(stream, w, &known, &lastCalls); err != nil {
 			return welcomed, err
@@ -169,6 +170,11 @@ func (c *Client) follow(ctx context.Context, stream hansev1.SiteService_AttachCl
 				welcomed = true
 			}
 			c.hear(a.Message)
+			c.startProbes(ctx, a.Message.GetProbes(), probed)
+		case m := <-probed:
+			if err := send(stream, m); err != nil {
+				return welcomed, err
+			}
 		case <-c.wake:
 		case <-patience.C():
 			return welcomed, errNoWelcome
@@ -191,6 +197,7 @@ func (c *Client) registration(w model.Workload, s proxyState) *hansev1.AttachReq
 	}
 	r := codec.RegistrationToProto(w)
 	r.ProtocolMin, r.ProtocolMax, r.HanseVersion = model.ProtocolMin, model.ProtocolMax, c.cfg.Version
+	r.ProbesPeers = c.cfg.Probe != nil
 	if w.Ingress != nil {
 		// An older agent would ignore the field, and configure a sidecar.
 		r.ProtocolMin = model.IngressProtocol

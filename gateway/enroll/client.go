@@ -75,6 +75,8 @@ type Config struct {
 	MetricsAddress string
 	// Taps, when it is set, takes the agent's tap orders.
 	Taps *tap.Taps
+	// Probe, when it is set, carries out the agent's orders of peer probes. It must return when ctx ends.
+	Probe func(ctx context.Context, targets []*hansev1.PeerTarget) *hansev1.PeerResults
 	// Clock defaults to the machine's, Logger to silence.
 	Clock  clock.Clock
 	Logger *slog.Logger

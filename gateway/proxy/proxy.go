@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/enroll"
 	"github.com/hanse-mesh/hanse/gateway/keypair"
+	"github.com/hanse-mesh/hanse/gateway/peerprobe"
 	"github.com/hanse-mesh/hanse/gateway/tap"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
@@ -140,6 +141,7 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 	cfg := enroll.Config{
 		Connect: c.Connect, Share: c.Shared.Acquire, Workload: c.cfg.Workload, Service: c.cfg.Service, Gateway: c.cfg.Gateway, Ingress: c.cfg.Ingress, Key: key, Keys: keys, Version: process.Version,
 		MetricsAddress: c.cfg.MetricsAddress, Taps: c.cfg.Taps, OnCallers: c.cfg.OnCallers, Problems: c.Topic("certificate"), Clock: c.cfg.Clock, Logger: c.cfg.Logger,
+		Probe: peerprobe.Probe,
 		OnCertificate: func(chain, roots [][]byte) {
 			err := c.publish(identity.Credentials{Chain: chain, Key: c.Client.Key(), Roots: roots})
 			c.Topic("certificate").ReportAs("use", "the certificate from the agent cannot be used", err)

@@ -112,11 +112,13 @@ var rules = []rule{
 	{path: "gateway/serve", ours: []string{"api/...", "gateway/snapshot", "gateway/xds/resource", "internal/..."}},
 	{path: "gateway/relay", ours: []string{"api/...", "gateway/xds/resource", "internal/..."}},
 	{path: "gateway/tunnel", ours: []string{"api/model", "trust/identity", "gateway/xds/resource", "internal/..."}},
+	{path: "gateway/peerprobe", ours: []string{"api/...", "trust/identity", "internal/..."}},
 	{path: "gateway/enroll", ours: []string{"api/...", "gateway/ledger", "gateway/tap", "internal/..."}},
 	{
 		path: "gateway/proxy",
 		ours: []string{
 			"api/model", "trust/...", "gateway/adapt", "gateway/capture", "gateway/enroll", "gateway/envoy",
+			"gateway/peerprobe",
 			"gateway/keypair", "gateway/learn", "gateway/tap", "gateway/xds/...", "internal/...",
 		},
 	},

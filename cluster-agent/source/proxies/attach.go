@@ -14,7 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// Attach registers the caller's workload for as long as the stream lives, and WithdrawTTL longer unless it was withdrawn.
+// Attach registers the caller's workload for as long as the stream lives. For the time after, see absence.
 func (s *Site) Attach(stream hansev1.SiteService_AttachServer) error {
 	var a *attachment
 	messages := run.Receive(stream.Context(), stream.Recv)
@@ -53,6 +53,9 @@ func (s *Site) begin(ctx context.Context, messages <-chan run.Received[*hansev1.
 	}
 	a := newAttachment(who)
 	a.since, a.protocol = s.cfg.Clock.Now(), protocol
+	if r.GetProbesPeers() {
+		a.prober = &prober{probes: map[string]peerProbe{}}
+	}
 	a.path = s.cfg.Network.pathOf(ctx)
 	err = s.admit(who, a, r)
 	if !s.IsRevoked(who.id, who.generation) {
@@ -89,7 +92,8 @@ func (s *Site) follow(stream hansev1.SiteService_AttachServer, a *attachment, me
 			}
 		case <-a.wake:
 			err = run.Aside(func() error {
-				return errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a), s.tellAgents(stream, a))
+				return errors.Join(s.tellProblems(stream, a), s.tellCallers(stream, a), s.tellIssuers(stream, a),
+					s.tellAgents(stream, a), s.tellProbes(stream, a))
 			})
 		case o := <-a.taps:
 			err = run.Aside(func() error { return sendTap(stream, o) })
@@ -112,6 +116,8 @@ func (s *Site) handle(ctx context.Context, a *attachment, m *hansev1.AttachReque
 		s.takeStatus(a, readReport(m.Report))
 	case *hansev1.AttachRequest_Tapped:
 		s.takeTapped(a, m.Tapped)
+	case *hansev1.AttachRequest_Probed:
+		s.takeProbed(a, m.Probed)
 	case *hansev1.AttachRequest_Withdraw:
 		if err := s.awaitUncalled(ctx, a); err != nil {
 			return err

@@ -234,7 +234,7 @@ func (s *Site) loadWorkloads() error {
 			}
 			// One that its proxy has taken over stands in both files if the agent ended between the two.
 			if _, taken := s.entries[w.ID]; !taken {
-				s.entries[w.ID] = &entry{workload: w, declared: list.declared, loaded: true}
+				s.entries[w.ID] = &entry{workload: w, declared: list.declared, absence: absence{loaded: true}}
 			}
 		}
 	}

@@ -164,7 +164,6 @@ func (s *Site) issue(csr []byte, e enrolment) ([][]byte, error) {
 	if err := held.mayHaveAnother(s.cfg.Clock.Now()); err != nil {
 		return nil, err
 	}
-	held.Agent = s.cfg.Address
 	s.list(held, certificate{c.Serial, c.NotAfter})
 	return chain, nil
 }

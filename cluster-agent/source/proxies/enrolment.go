@@ -42,8 +42,6 @@ type enrolment struct {
 	// Credentials are those of its proof, and Aliases those of other enrolments that its proof showed too: see proof.Machine.
 	Credentials [][]byte `json:"credentials,omitempty"`
 	Aliases     [][]byte `json:"aliases,omitempty"`
-	// Agent is the address that the agent had when the proxy last reached it.
-	Agent string `json:"agent,omitempty"`
 	// CertificateExpiry is the end of the newest SVID.
 	CertificateExpiry time.Time `json:"certificateExpiry"`
 }

@@ -7,13 +7,14 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/codec"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
 const (
 	// lostFor is the time for which a lost workload is reported, unless it or another one in its place comes back sooner.
 	lostFor = 24 * time.Hour
 	// maxLost is the largest number of lost workloads that are remembered.
-	maxLost = 50
+	maxLost = 1000
 )
 
 // lostWorkload is a workload whose proxy ended without withdrawing it, and did not come back: its machine, its network or the proxy itself has failed.
@@ -21,14 +22,89 @@ type lostWorkload struct {
 	Workload model.Workload `json:"workload"`
 	// At is the time at which it was removed.
 	At time.Time `json:"at"`
+	// LastResort is set if its Envoy may still serve clients that have another path to it than the probers.
+	LastResort bool `json:"lastResort,omitempty"`
 }
 
 // lose remembers that a workload is lost; s.mu is held. In a Kubernetes cluster that is no news: Kubernetes replaces pods itself.
-func (s *Site) lose(w model.Workload, at time.Time) {
+func (s *Site) lose(l lostWorkload) {
 	if s.cfg.Pods == nil && len(s.lost) < maxLost {
-		s.lost[w.ID] = lostWorkload{w, at}
+		s.lost[l.Workload.ID] = l
 		s.versions.lost++
 	}
+}
+
+// forgetLost drops a lost workload, also as a last resort; s.mu is held.
+func (s *Site) forgetLost(id string) {
+	delete(s.lost, id)
+	s.versions.lost++
+	run.Signal(s.changed)
+}
+
+// restore registers a lost workload again, because its Envoy responds; s.mu is held.
+func (s *Site) restore(id string) {
+	l, lost := s.lost[id]
+	if !lost || !s.stillAdmitted(l.Workload) {
+		return
+	}
+	s.cfg.Logger.Info("workload restored: its Envoy responds to other proxies", "workload", id)
+	s.entries[id] = &entry{workload: l.Workload, absence: absence{expires: s.cfg.Clock.Now()}}
+	s.forgetLost(id)
+	s.touch(id)
+}
+
+// stillAdmitted reports whether a lost workload's registration would still be accepted; s.mu is held.
+func (s *Site) stillAdmitted(w model.Workload) bool {
+	e, enrolled := s.enrolments[w.ID]
+	return enrolled && s.entries[w.ID] == nil && e.ServiceAccount == w.ServiceAccount && e.admits(w) == nil
+}
+
+// pool is a set of workloads that can take each other's requests.
+type pool struct {
+	service, ingress  model.ServiceKey
+	gateway, exported bool
+}
+
+func poolOf(w *model.Workload) pool {
+	return pool{service: w.Service, ingress: w.IngressGateway(), gateway: w.Gateway != nil, exported: w.Export}
+}
+
+// chooseLastResorts publishes lost workloads as unready while their pool has no available one. At other times they
+// would count as missing capacity, and make requests spill over to other regions; s.mu is held.
+func (s *Site) chooseLastResorts() {
+	chosen := map[string]model.Workload{}
+	for id, l := range s.lost {
+		if l.LastResort && s.stillAdmitted(l.Workload) {
+			l.Workload.Health = model.WorkloadHealth{Reason: "its proxy is lost"}
+			chosen[id] = l.Workload
+		}
+	}
+	if len(chosen) > 0 {
+		served := s.servedPools()
+		maps.DeleteFunc(chosen, func(_ string, w model.Workload) bool { return served[poolOf(&w)] })
+	}
+	for id := range chosen {
+		if _, published := s.lastResorts[id]; !published {
+			s.dirty[id] = struct{}{}
+		}
+	}
+	for id := range s.lastResorts {
+		if _, stays := chosen[id]; !stays {
+			s.dirty[id] = struct{}{}
+		}
+	}
+	s.lastResorts = chosen
+}
+
+// servedPools returns the pools with an available workload; s.mu is held.
+func (s *Site) servedPools() map[pool]bool {
+	served := map[pool]bool{}
+	for _, e := range s.entries {
+		if w := e.claimed(); w.Available() {
+			served[poolOf(&w)] = true
+		}
+	}
+	return served
 }
 
 // makeGood forgets that a workload is lost when it is there again, or when a new one has taken its place; s.mu is held.
@@ -42,8 +118,7 @@ func (s *Site) makeGood(w model.Workload, isNew bool) {
 			return
 		}
 	}
-	delete(s.lost, found)
-	s.versions.lost++
+	s.forgetLost(found)
 }
 
 // longestLost returns the workload that was lost first of those that did the same as another one; empty if there is none.
@@ -68,21 +143,19 @@ func (s *Site) dismiss(l lostWorkload, w model.WorkloadWrite) (model.WorkloadWri
 		return model.WorkloadWritten{}, err
 	}
 	if !w.DryRun {
-		delete(s.lost, w.Workload)
-		s.versions.lost++
+		s.forgetLost(w.Workload)
 	}
 	return out, nil
 }
 
 // losses returns the lost workloads as problems of the site; s.mu is held.
 func (s *Site) losses(now time.Time) []model.SiteProblem {
-	before := len(s.lost)
-	maps.DeleteFunc(s.lost, func(_ string, l lostWorkload) bool { return now.Sub(l.At) >= lostFor })
-	if len(s.lost) < before {
-		s.versions.lost++
-	}
 	var out []model.SiteProblem
 	for id, l := range s.lost {
+		if now.Sub(l.At) >= lostFor {
+			s.forgetLost(id)
+			continue
+		}
 		what, related := kindOf(l.Workload)
 		out = append(out, model.SiteProblem{
 			Code: model.ProblemWorkloadLost, Subject: model.ProxySubject(s.cfg.Cluster, id), Related: related,

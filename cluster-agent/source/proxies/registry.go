@@ -2,6 +2,7 @@ package proxies
 
 import (
 	"cmp"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -26,13 +27,10 @@ type entry struct {
 	declared bool
 	// stream is nil while the proxy is away.
 	stream *attachment
-	// expires is the time at which an entry without a stream is removed; it is zero while a stream holds it, and before Run for one from disk.
-	expires time.Time
-	// loaded is true until the proxy of a registration from disk attaches. kept is true while it stays because the agent may be unreachable.
-	loaded, kept bool
-	report       report
-	problems     []string
-	claim        claim
+	absence
+	report   report
+	problems []string
+	claim    claim
 	// verdict says whether it is left out because it answers with errors.
 	verdict outlier.Verdict
 	// ending is true while the workload's pod is terminating.
@@ -57,6 +55,8 @@ type attachment struct {
 	wake chan struct{}
 	// taps holds the tap orders that are to be sent.
 	taps chan *model.TapOrder
+	// prober is nil for a proxy of a release without peer probes.
+	prober *prober
 	// registered is set once the stream has held its entry; it is guarded by Site.mu.
 	registered bool
 	// counts is set once the proxy has reported calls, if only that there were none; it is guarded by Site.mu.
@@ -115,8 +115,12 @@ func (s *Site) register(who peer, a *attachment, w model.Workload) error {
 	if held.stream != nil && held.stream != a {
 		held.stream.stop(replaced(w.ID))
 	}
-	held.stream, held.expires, a.registered = a, time.Time{}, true
-	s.reached(held, e)
+	if !a.registered && len(s.probers) < maxProbers {
+		run.Signal(s.changed)
+	}
+	held.stream, a.registered = a, true
+	s.endAbsence(held)
+	s.forgetProbes(w.ID)
 	run.Signal(a.wake)
 	if held.declared {
 		s.cfg.Logger.Info("the proxy takes over a workload that an operator had registered", "workload", w.ID)
@@ -167,7 +171,7 @@ func (s *Site) withdraw(a *attachment) {
 	s.update(a, func(*entry) { s.remove(a.id) })
 }
 
-// detach leaves the workload with its last health until it expires.
+// detach leaves the workload with its last health: see absence.
 func (s *Site) detach(a *attachment) {
 	s.update(a, func(e *entry) {
 		e.stream, e.expires = nil, s.cfg.Clock.Now().Add(s.cfg.WithdrawTTL)
@@ -216,40 +220,24 @@ func (s *Site) take(full bool) (source.Update, time.Time) {
 	if list := s.revoked; list.Number != 0 && (full || list.Number != s.revokedSent) {
 		update.Revocations, s.revokedSent = &list, list.Number
 	}
+	s.chooseLastResorts()
 	if full {
-		update.Upserts = s.workloads(all)
+		update.Upserts = slices.AppendSeq(s.workloads(all), maps.Values(s.lastResorts))
 	} else {
 		for id := range s.dirty {
 			if e, ok := s.entries[id]; ok {
 				update.Upserts = append(update.Upserts, e.claimed())
+			} else if w, ok := s.lastResorts[id]; ok {
+				update.Upserts = append(update.Upserts, w)
 			} else {
 				update.Removals = append(update.Removals, id)
 			}
 		}
-		sortByID(update.Upserts)
 		slices.Sort(update.Removals)
 	}
+	sortByID(update.Upserts)
 	clear(s.dirty)
 	return update, next
-}
-
-// expire removes the entries that are expired at now and returns the time of the next removal; s.mu is held.
-func (s *Site) expire(now time.Time) time.Time {
-	var next time.Time
-	isolated := s.isolated()
-	for id, e := range s.entries {
-		s.keepIfCutOff(e, isolated, now)
-		switch {
-		case e.stream != nil || e.expires.IsZero():
-		case !e.expires.After(now):
-			s.cfg.Logger.Warn("workload removed: its proxy did not come back", "workload", id)
-			s.lose(e.workload, now)
-			s.remove(id)
-		case next.IsZero() || e.expires.Before(next):
-			next = e.expires
-		}
-	}
-	return next
 }
 
 // Filters for workloads.

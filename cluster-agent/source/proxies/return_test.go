@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/proof"
 	"github.com/hanse-mesh/hanse/trust/proof/prooftest"
 )
@@ -126,34 +124,6 @@ func TestRevocationFollowsACertificateThroughOtherRules(t *testing.T) {
 	show("b", 2, codes.PermissionDenied, "renamed.b")
 	show("b", 3, codes.PermissionDenied, "vm.a", "vm.b")
 	show("b", 4, codes.OK, "other.b", "shared.c")
-}
-
-func TestAnIsolatedAgentKeepsItsWorkloads(t *testing.T) {
-	dir := t.TempDir()
-	s := newSite(t, dir)
-	after := func(d time.Duration, workloads int, reported bool) {
-		t.Helper()
-		s.take(false)
-		s.clock.Advance(d)
-		if u, _ := s.take(true); len(u.Upserts) != workloads || strings.Contains(fmt.Sprint(s.Troubles()), "unable to reach") != reported {
-			t.Fatalf("%d workloads, want %d: %v", len(u.Upserts), workloads, s.Troubles())
-		}
-	}
-	one, two := s.enrolled("vm-1"), s.enrolled("vm-2")
-	s.attach(one, payments()).cancel()
-	s.attach(two, payments()).cancel()
-	fixture.Until(s.t, "both are away", func() bool { return !s.Attached("vm-1") && !s.Attached("vm-2") })
-	after(time.Hour, 2, true)
-	s.attach(one, payments())
-	after(time.Minute, 1, false)
-
-	// Without Run, only what was acknowledged is on disk.
-	s = newSite(t, dir)
-	s.startGrace()
-	after(time.Minute, 2, true)
-	s.attach(one, payments())
-	after(time.Hour, 2, true)
-	after(24*time.Hour, 1, false)
 }
 
 // A busy agent can take longer than RestartGrace to serve all its proxies.

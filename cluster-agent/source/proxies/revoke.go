@@ -235,11 +235,10 @@ func (s *Site) enforce(next model.Revocations, changed bool) error {
 // expel ends a workload's enrolment, its registration and its stream; s.mu is held.
 func (s *Site) expel(id string) {
 	delete(s.enrolments, id)
-	delete(s.lost, id)
+	s.forgetLost(id)
 	delete(s.refused, id)
 	delete(s.copied, id)
 	s.versions.enrolments++
-	s.versions.lost++
 	s.versions.declared++
 	s.unbind(id)
 	if e, registered := s.entries[id]; registered {

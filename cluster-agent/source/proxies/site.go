@@ -58,6 +58,8 @@ type Config struct {
 	Outdated func() error
 	// Address is the one at which proxies reach the agent.
 	Address string
+	// IngressPort returns a TCP port of a Gateway's proxies; 0 if there is none. It may be nil, and must not block.
+	IngressPort func(gateway model.ServiceKey) uint16
 	// Standby is a VM site's other agent, and Secrets the copy in a Kubernetes cluster. Both may be nil.
 	Standby, Secrets store.Replica
 	// Network is zero outside Kubernetes.
@@ -116,7 +118,11 @@ type Site struct {
 	copied map[string]refusal
 	// lost are the workloads that did not come back.
 	lost map[string]lostWorkload
-	// returning is the time until which no workload expires, because proxies still return after a restart, and a busy agent lets the others wait.
+	// lastResorts are the lost workloads that are published.
+	lastResorts map[string]model.Workload
+	// probers are the proxies that probe the disconnected ones.
+	probers []*attachment
+	// returning is the time until which a missing connection alone removes no workload, as proxies still return.
 	returning time.Time
 	// counted names the last report of calls that was counted of each workload.
 	counted map[string]countedReport

@@ -159,6 +159,9 @@ func (s *Site) Proxies() []model.ProxyStatus {
 		}
 		one := e.status()
 		one.Reason = e.turn.reason(e.health(), now)
+		if !e.expires.IsZero() {
+			one.Reason = e.reach.String()
+		}
 		one.Passing = e.turn.starting(e.health(), now) || s.enrolments[id].Pod != nil && e.turn.passing(e.health(), now) || (!one.Ready || one.Draining) && s.deleted(id)
 		out = append(out, one)
 	}
@@ -204,7 +207,7 @@ func (s *Site) Troubles() []model.SiteProblem {
 	defer s.mu.Unlock()
 	now := s.cfg.Clock.Now()
 	maps.DeleteFunc(s.refused, func(_ string, r refusal) bool { return now.Sub(r.at) >= refusalTTL })
-	out := slices.Concat(s.losses(now), s.lostMarks(), s.socketLBProblems(), s.ruleProblems(now), s.isolationProblems())
+	out := slices.Concat(s.losses(now), s.lostMarks(), s.socketLBProblems(), s.ruleProblems(now), s.absenceProblems(now))
 	maps.DeleteFunc(s.copied, func(_ string, r refusal) bool { return now.Sub(r.at) >= s.cfg.SVIDTTL })
 	for id, r := range s.copied {
 		out = append(out, TroubleOf(s.cfg.Cluster, id, r.reason))

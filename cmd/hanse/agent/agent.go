@@ -78,7 +78,8 @@ Go profiles (pprof) are served on admin.sock in --data-dir:
 	f.DurationVar(&o.CARotation, "ca-rotation-interval", 365*24*time.Hour, "age at which the key of the site's CA is rotated; 0 disables automatic rotation")
 	f.BoolVar(&o.TrustConfirmations, "trust-confirmations", false, "accept the CA that a federation admin confirms in place of another cluster's compromised one, "+
 		"without 'hanse trust accept'; a compromised node could then replace any cluster's CA")
-	f.DurationVar(&o.WithdrawTTL, "withdraw-ttl", 10*time.Second, "how long a workload stays registered after its proxy disconnects")
+	f.DurationVar(&o.WithdrawTTL, "withdraw-ttl", 10*time.Second,
+		"how long a workload stays registered once its proxy is disconnected and its Envoy unreachable")
 	f.StringSliceVar(&o.Declarable, "api-workloads", nil, "namespaces in which federation operators may register workloads without a proxy; * means all (default: none)")
 	f.StringSliceVar(&o.Enrolable, "enrolment-namespaces", nil, "namespaces in which federation admins may admit "+
 		"machines, by EnrolmentRules or by tokens from the REST API; * means all (default: none)")

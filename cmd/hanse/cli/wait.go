@@ -36,7 +36,7 @@ func newWaitCommand(opts *client.Options) *cobra.Command {
 		Short: "Wait until every proxy has acknowledged a change, or list those that have not",
 		Long: `Waits until the Envoy of every proxy in every cluster has accepted the configuration that results from a change. Without --index, that is the
 newest change. If a change does not affect a proxy, it is enough that the proxy's agent has received it. The command also waits for agents
-that do not respond, and for a disconnected proxy until its agent withdraws the workload (after 10 s by default).
+that do not respond, and for a disconnected proxy until its agent withdraws the workload (10 s after its Envoy stops).
 
 After --timeout, it lists the proxies that have not acknowledged the change, with the configuration that their Envoys rejected, and exits with 7.`,
 		Example: "  hanse apply -f policies.yaml && hanse wait\n  hanse wait --index 1234 --cluster eu --timeout 30s",

@@ -429,6 +429,7 @@ type AttachRequest struct {
 	//	*AttachRequest_Withdraw
 	//	*AttachRequest_Calls
 	//	*AttachRequest_Tapped
+	//	*AttachRequest_Probed
 	Message       isAttachRequest_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -525,6 +526,15 @@ func (x *AttachRequest) GetTapped() []byte {
 	return nil
 }
 
+func (x *AttachRequest) GetProbed() *PeerResults {
+	if x != nil {
+		if x, ok := x.Message.(*AttachRequest_Probed); ok {
+			return x.Probed
+		}
+	}
+	return nil
+}
+
 type isAttachRequest_Message interface {
 	isAttachRequest_Message()
 }
@@ -556,6 +566,11 @@ type AttachRequest_Tapped struct {
 	Tapped []byte `protobuf:"bytes,6,opt,name=tapped,proto3,oneof"`
 }
 
+type AttachRequest_Probed struct {
+	// probed is the response to one PeerProbes.
+	Probed *PeerResults `protobuf:"bytes,7,opt,name=probed,proto3,oneof"`
+}
+
 func (*AttachRequest_Registration) isAttachRequest_Message() {}
 
 func (*AttachRequest_Health) isAttachRequest_Message() {}
@@ -567,6 +582,8 @@ func (*AttachRequest_Withdraw) isAttachRequest_Message() {}
 func (*AttachRequest_Calls) isAttachRequest_Message() {}
 
 func (*AttachRequest_Tapped) isAttachRequest_Message() {}
+
+func (*AttachRequest_Probed) isAttachRequest_Message() {}
 
 type Withdraw struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -633,7 +650,9 @@ type Registration struct {
 	// capture is set for a transparent proxy. Older agents ignore it, and such a proxy does not become ready.
 	Capture *CaptureRegistration `protobuf:"bytes,18,opt,name=capture,proto3" json:"capture,omitempty"`
 	// ingress is set for a proxy that serves a Gateway. Its protocol_min is 6, so that older agents reject it.
-	Ingress       *IngressRegistration `protobuf:"bytes,19,opt,name=ingress,proto3" json:"ingress,omitempty"`
+	Ingress *IngressRegistration `protobuf:"bytes,19,opt,name=ingress,proto3" json:"ingress,omitempty"`
+	// probes_peers is set if the proxy responds to PeerProbes.
+	ProbesPeers   bool `protobuf:"varint,20,opt,name=probes_peers,json=probesPeers,proto3" json:"probes_peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -799,6 +818,13 @@ func (x *Registration) GetIngress() *IngressRegistration {
 		return x.Ingress
 	}
 	return nil
+}
+
+func (x *Registration) GetProbesPeers() bool {
+	if x != nil {
+		return x.ProbesPeers
+	}
+	return false
 }
 
 // IngressRegistration is a WorkloadIngress of api/model.
@@ -2303,6 +2329,7 @@ type AttachResponse struct {
 	//	*AttachResponse_Tap
 	//	*AttachResponse_FormerIssuers
 	//	*AttachResponse_Agents
+	//	*AttachResponse_Probes
 	Message       isAttachResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2408,6 +2435,15 @@ func (x *AttachResponse) GetAgents() *Agents {
 	return nil
 }
 
+func (x *AttachResponse) GetProbes() *PeerProbes {
+	if x != nil {
+		if x, ok := x.Message.(*AttachResponse_Probes); ok {
+			return x.Probes
+		}
+	}
+	return nil
+}
+
 type isAttachResponse_Message interface {
 	isAttachResponse_Message()
 }
@@ -2444,6 +2480,10 @@ type AttachResponse_Agents struct {
 	Agents *Agents `protobuf:"bytes,7,opt,name=agents,proto3,oneof"`
 }
 
+type AttachResponse_Probes struct {
+	Probes *PeerProbes `protobuf:"bytes,8,opt,name=probes,proto3,oneof"`
+}
+
 func (*AttachResponse_Welcome) isAttachResponse_Message() {}
 
 func (*AttachResponse_Problems) isAttachResponse_Message() {}
@@ -2458,6 +2498,179 @@ func (*AttachResponse_FormerIssuers) isAttachResponse_Message() {}
 
 func (*AttachResponse_Agents) isAttachResponse_Message() {}
 
+func (*AttachResponse_Probes) isAttachResponse_Message() {}
+
+// PeerProbes is an order to probe the Envoys of proxies that have disconnected from the agent.
+type PeerProbes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Targets       []*PeerTarget          `protobuf:"bytes,1,rep,name=targets,proto3" json:"targets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerProbes) Reset() {
+	*x = PeerProbes{}
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerProbes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerProbes) ProtoMessage() {}
+
+func (x *PeerProbes) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerProbes.ProtoReflect.Descriptor instead.
+func (*PeerProbes) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *PeerProbes) GetTargets() []*PeerTarget {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+// PeerTarget is a listener of a workload's Envoy.
+type PeerTarget struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Workload string                 `protobuf:"bytes,1,opt,name=workload,proto3" json:"workload,omitempty"`
+	// address is host:port.
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// server_name is the SNI for which it presents the workload's certificate. If empty, a TCP connection is enough.
+	ServerName    string `protobuf:"bytes,3,opt,name=server_name,json=serverName,proto3" json:"server_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerTarget) Reset() {
+	*x = PeerTarget{}
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerTarget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerTarget) ProtoMessage() {}
+
+func (x *PeerTarget) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerTarget.ProtoReflect.Descriptor instead.
+func (*PeerTarget) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *PeerTarget) GetWorkload() string {
+	if x != nil {
+		return x.Workload
+	}
+	return ""
+}
+
+func (x *PeerTarget) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *PeerTarget) GetServerName() string {
+	if x != nil {
+		return x.ServerName
+	}
+	return ""
+}
+
+// PeerResults lists the workloads of one PeerProbes by result.
+type PeerResults struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Serving []string               `protobuf:"bytes,1,rep,name=serving,proto3" json:"serving,omitempty"`
+	// gone are those whose address refuses connections, or presents an expired or another workload's certificate.
+	Gone []string `protobuf:"bytes,2,rep,name=gone,proto3" json:"gone,omitempty"`
+	// silent are those whose probe has timed out or failed in another way.
+	Silent        []string `protobuf:"bytes,3,rep,name=silent,proto3" json:"silent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerResults) Reset() {
+	*x = PeerResults{}
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerResults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerResults) ProtoMessage() {}
+
+func (x *PeerResults) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerResults.ProtoReflect.Descriptor instead.
+func (*PeerResults) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *PeerResults) GetServing() []string {
+	if x != nil {
+		return x.Serving
+	}
+	return nil
+}
+
+func (x *PeerResults) GetGone() []string {
+	if x != nil {
+		return x.Gone
+	}
+	return nil
+}
+
+func (x *PeerResults) GetSilent() []string {
+	if x != nil {
+		return x.Silent
+	}
+	return nil
+}
+
 // Agents is sent at a site that has had a standby agent. Older proxies ignore it.
 type Agents struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2469,7 +2682,7 @@ type Agents struct {
 
 func (x *Agents) Reset() {
 	*x = Agents{}
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2694,7 @@ func (x *Agents) String() string {
 func (*Agents) ProtoMessage() {}
 
 func (x *Agents) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[29]
+	mi := &file_hanse_v1_site_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2707,7 @@ func (x *Agents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agents.ProtoReflect.Descriptor instead.
 func (*Agents) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{29}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Agents) GetAddresses() []string {
@@ -2519,7 +2732,7 @@ type FormerIssuers struct {
 
 func (x *FormerIssuers) Reset() {
 	*x = FormerIssuers{}
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2744,7 @@ func (x *FormerIssuers) String() string {
 func (*FormerIssuers) ProtoMessage() {}
 
 func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[30]
+	mi := &file_hanse_v1_site_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2757,7 @@ func (x *FormerIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerIssuers.ProtoReflect.Descriptor instead.
 func (*FormerIssuers) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{30}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FormerIssuers) GetKeyIds() [][]byte {
@@ -2577,7 +2790,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2802,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[31]
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2815,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{31}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2625,7 +2838,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2850,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[32]
+	mi := &file_hanse_v1_site_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2863,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{32}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2692,7 +2905,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[33]
+	mi := &file_hanse_v1_site_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2704,7 +2917,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[33]
+	mi := &file_hanse_v1_site_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2717,7 +2930,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{33}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2736,7 +2949,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	mi := &file_hanse_v1_site_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2748,7 +2961,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	mi := &file_hanse_v1_site_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2761,7 +2974,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{34}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -2802,17 +3015,18 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x03csr\x18\x01 \x01(\fR\x03csr\"I\n" +
 	"\rRenewResponse\x12\"\n" +
 	"\fcertificates\x18\x01 \x03(\fR\fcertificates\x12\x14\n" +
-	"\x05roots\x18\x02 \x03(\fR\x05roots\"\xb7\x02\n" +
+	"\x05roots\x18\x02 \x03(\fR\x05roots\"\xe8\x02\n" +
 	"\rAttachRequest\x12<\n" +
 	"\fregistration\x18\x01 \x01(\v2\x16.hanse.v1.RegistrationH\x00R\fregistration\x122\n" +
 	"\x06health\x18\x02 \x01(\v2\x18.hanse.v1.WorkloadHealthH\x00R\x06health\x12/\n" +
 	"\x06report\x18\x03 \x01(\v2\x15.hanse.v1.ProxyReportH\x00R\x06report\x120\n" +
 	"\bwithdraw\x18\x04 \x01(\v2\x12.hanse.v1.WithdrawH\x00R\bwithdraw\x12,\n" +
 	"\x05calls\x18\x05 \x01(\v2\x14.hanse.v1.CallReportH\x00R\x05calls\x12\x18\n" +
-	"\x06tapped\x18\x06 \x01(\fH\x00R\x06tappedB\t\n" +
+	"\x06tapped\x18\x06 \x01(\fH\x00R\x06tapped\x12/\n" +
+	"\x06probed\x18\a \x01(\v2\x15.hanse.v1.PeerResultsH\x00R\x06probedB\t\n" +
 	"\amessage\"\n" +
 	"\n" +
-	"\bWithdraw\"\xa6\x06\n" +
+	"\bWithdraw\"\xc9\x06\n" +
 	"\fRegistration\x12!\n" +
 	"\fprotocol_min\x18\x01 \x01(\rR\vprotocolMin\x12!\n" +
 	"\fprotocol_max\x18\x02 \x01(\rR\vprotocolMax\x12\x1c\n" +
@@ -2833,7 +3047,8 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x06egress\x18\x10 \x01(\v2\x1c.hanse.v1.EgressRegistrationR\x06egress\x12+\n" +
 	"\x11bootstrap_version\x18\x11 \x01(\rR\x10bootstrapVersion\x127\n" +
 	"\acapture\x18\x12 \x01(\v2\x1d.hanse.v1.CaptureRegistrationR\acapture\x127\n" +
-	"\aingress\x18\x13 \x01(\v2\x1d.hanse.v1.IngressRegistrationR\aingress\"a\n" +
+	"\aingress\x18\x13 \x01(\v2\x1d.hanse.v1.IngressRegistrationR\aingress\x12!\n" +
+	"\fprobes_peers\x18\x14 \x01(\bR\vprobesPeers\"a\n" +
 	"\x13IngressRegistration\x12\x18\n" +
 	"\agateway\x18\x01 \x01(\tR\agateway\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x1c\n" +
@@ -2957,7 +3172,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\n" +
 	"unanswered\x18\x05 \x01(\x04R\n" +
 	"unanswered\x12\x16\n" +
-	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xf0\x02\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xa0\x03\n" +
 	"\x0eAttachResponse\x123\n" +
 	"\awelcome\x18\x01 \x01(\v2\x17.hanse.v1.AttachWelcomeH\x00R\awelcome\x120\n" +
 	"\bproblems\x18\x02 \x01(\v2\x12.hanse.v1.ProblemsH\x00R\bproblems\x122\n" +
@@ -2965,8 +3180,22 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\acallers\x18\x04 \x01(\v2\x1a.hanse.v1.CallersConfirmedH\x00R\acallers\x12\x12\n" +
 	"\x03tap\x18\x05 \x01(\fH\x00R\x03tap\x12@\n" +
 	"\x0eformer_issuers\x18\x06 \x01(\v2\x17.hanse.v1.FormerIssuersH\x00R\rformerIssuers\x12*\n" +
-	"\x06agents\x18\a \x01(\v2\x10.hanse.v1.AgentsH\x00R\x06agentsB\t\n" +
-	"\amessage\"&\n" +
+	"\x06agents\x18\a \x01(\v2\x10.hanse.v1.AgentsH\x00R\x06agents\x12.\n" +
+	"\x06probes\x18\b \x01(\v2\x14.hanse.v1.PeerProbesH\x00R\x06probesB\t\n" +
+	"\amessage\"<\n" +
+	"\n" +
+	"PeerProbes\x12.\n" +
+	"\atargets\x18\x01 \x03(\v2\x14.hanse.v1.PeerTargetR\atargets\"c\n" +
+	"\n" +
+	"PeerTarget\x12\x1a\n" +
+	"\bworkload\x18\x01 \x01(\tR\bworkload\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1f\n" +
+	"\vserver_name\x18\x03 \x01(\tR\n" +
+	"serverName\"S\n" +
+	"\vPeerResults\x12\x18\n" +
+	"\aserving\x18\x01 \x03(\tR\aserving\x12\x12\n" +
+	"\x04gone\x18\x02 \x03(\tR\x04gone\x12\x16\n" +
+	"\x06silent\x18\x03 \x03(\tR\x06silent\"&\n" +
 	"\x06Agents\x12\x1c\n" +
 	"\taddresses\x18\x01 \x03(\tR\taddresses\"\xa0\x01\n" +
 	"\rFormerIssuers\x12\x17\n" +
@@ -3001,7 +3230,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*MachineProof)(nil),          // 1: hanse.v1.MachineProof
@@ -3032,18 +3261,21 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*ServiceCalls)(nil),          // 26: hanse.v1.ServiceCalls
 	(*ServiceRefusals)(nil),       // 27: hanse.v1.ServiceRefusals
 	(*AttachResponse)(nil),        // 28: hanse.v1.AttachResponse
-	(*Agents)(nil),                // 29: hanse.v1.Agents
-	(*FormerIssuers)(nil),         // 30: hanse.v1.FormerIssuers
-	(*CallsCounted)(nil),          // 31: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 32: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 33: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 34: hanse.v1.Problems
-	nil,                           // 35: hanse.v1.ProxyReport.ProtocolsEntry
-	(*Locality)(nil),              // 36: hanse.v1.Locality
-	(*Port)(nil),                  // 37: hanse.v1.Port
-	(*Nack)(nil),                  // 38: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 40: google.protobuf.Duration
+	(*PeerProbes)(nil),            // 29: hanse.v1.PeerProbes
+	(*PeerTarget)(nil),            // 30: hanse.v1.PeerTarget
+	(*PeerResults)(nil),           // 31: hanse.v1.PeerResults
+	(*Agents)(nil),                // 32: hanse.v1.Agents
+	(*FormerIssuers)(nil),         // 33: hanse.v1.FormerIssuers
+	(*CallsCounted)(nil),          // 34: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 35: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 36: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 37: hanse.v1.Problems
+	nil,                           // 38: hanse.v1.ProxyReport.ProtocolsEntry
+	(*Locality)(nil),              // 39: hanse.v1.Locality
+	(*Port)(nil),                  // 40: hanse.v1.Port
+	(*Nack)(nil),                  // 41: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 43: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	2,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
@@ -3053,48 +3285,51 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	17, // 4: hanse.v1.AttachRequest.report:type_name -> hanse.v1.ProxyReport
 	7,  // 5: hanse.v1.AttachRequest.withdraw:type_name -> hanse.v1.Withdraw
 	20, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
-	11, // 7: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	36, // 8: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
-	12, // 9: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
-	13, // 10: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
-	14, // 11: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
-	16, // 12: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
-	15, // 13: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
-	10, // 14: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
-	9,  // 15: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	37, // 16: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	38, // 17: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	39, // 18: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
-	19, // 19: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
-	18, // 20: hanse.v1.ProxyReport.rejections:type_name -> hanse.v1.RejectedConnections
-	35, // 21: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
-	26, // 22: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
-	27, // 23: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
-	25, // 24: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
-	23, // 25: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
-	22, // 26: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
-	21, // 27: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
-	24, // 28: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	32, // 29: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	34, // 30: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	31, // 31: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	33, // 32: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
-	30, // 33: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
-	29, // 34: hanse.v1.AttachResponse.agents:type_name -> hanse.v1.Agents
-	40, // 35: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	39, // 36: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
-	40, // 37: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 38: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	4,  // 39: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	6,  // 40: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	3,  // 41: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	5,  // 42: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	28, // 43: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	41, // [41:44] is the sub-list for method output_type
-	38, // [38:41] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	31, // 7: hanse.v1.AttachRequest.probed:type_name -> hanse.v1.PeerResults
+	11, // 8: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
+	39, // 9: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	12, // 10: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
+	13, // 11: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
+	14, // 12: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
+	16, // 13: hanse.v1.Registration.health:type_name -> hanse.v1.WorkloadHealth
+	15, // 14: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
+	10, // 15: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
+	9,  // 16: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
+	40, // 17: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	41, // 18: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	42, // 19: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	19, // 20: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
+	18, // 21: hanse.v1.ProxyReport.rejections:type_name -> hanse.v1.RejectedConnections
+	38, // 22: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
+	26, // 23: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
+	27, // 24: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
+	25, // 25: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
+	23, // 26: hanse.v1.CallReport.open:type_name -> hanse.v1.OpenCalls
+	22, // 27: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
+	21, // 28: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
+	24, // 29: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
+	35, // 30: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	37, // 31: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	34, // 32: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	36, // 33: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	33, // 34: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	32, // 35: hanse.v1.AttachResponse.agents:type_name -> hanse.v1.Agents
+	29, // 36: hanse.v1.AttachResponse.probes:type_name -> hanse.v1.PeerProbes
+	30, // 37: hanse.v1.PeerProbes.targets:type_name -> hanse.v1.PeerTarget
+	43, // 38: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	42, // 39: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
+	43, // 40: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 41: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 42: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 43: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	3,  // 44: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 45: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	28, // 46: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	44, // [44:47] is the sub-list for method output_type
+	41, // [41:44] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -3110,6 +3345,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachRequest_Withdraw)(nil),
 		(*AttachRequest_Calls)(nil),
 		(*AttachRequest_Tapped)(nil),
+		(*AttachRequest_Probed)(nil),
 	}
 	file_hanse_v1_site_proto_msgTypes[28].OneofWrappers = []any{
 		(*AttachResponse_Welcome)(nil),
@@ -3119,6 +3355,7 @@ func file_hanse_v1_site_proto_init() {
 		(*AttachResponse_Tap)(nil),
 		(*AttachResponse_FormerIssuers)(nil),
 		(*AttachResponse_Agents)(nil),
+		(*AttachResponse_Probes)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3126,7 +3363,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,132 @@
+package proxies
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/clock"
+)
+
+// absence is the state of a workload whose proxy has disconnected without withdrawing it; zero for all others. A
+// missing connection is no evidence of a failure, so the workload keeps its last health until peer probes fail.
+type absence struct {
+	// expires is the earliest time of the removal. It is zero before Run for a registration from disk.
+	expires time.Time
+	// loaded is set for a registration from disk, whose machine may have failed long ago.
+	loaded bool
+	// reach is the last result of peer probes, and reachedAt the time of the last one that succeeded.
+	reach     reach
+	reachedAt time.Time
+}
+
+// overdue reports whether the proxy has been disconnected for longer than a reconnection takes.
+func (a absence) overdue(now time.Time) bool { return !a.expires.IsZero() && !a.expires.After(now) }
+
+// deadline returns the time from which the workload may be removed. A successful probe counts like a connection.
+func (a absence) deadline(ttl time.Duration) time.Time {
+	return clock.Later(a.expires, a.reachedAt.Add(ttl))
+}
+
+// probeFrom returns the time from which probes are needed to have a result at the deadline.
+func (a absence) probeFrom(ttl time.Duration) time.Time {
+	if a.loaded {
+		return a.reachedAt.Add(ttl - probeLead)
+	}
+	return a.deadline(ttl).Add(-probeLead)
+}
+
+// fate is the decision about a disconnected workload whose deadline has passed.
+type fate int
+
+const (
+	fateKept fate = iota
+	fateLastResort
+	fateRemoved
+)
+
+// fateOf decides about a workload whose deadline has passed; s.mu is held.
+func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
+	probeable := s.probeTarget(e.workload) != nil
+	expired := now.Sub(e.expires) >= s.cfg.SVIDTTL
+	// The only sidecar of a site has no clients, and no peers that could probe it.
+	alone := len(s.entries) == 1 && e.workload.Role() == model.RoleSidecar
+	switch {
+	case e.reach == reachGone || expired || alone || s.deleted(e.workload.ID):
+		return fateRemoved
+	case e.reach == reachSilent:
+		return fateLastResort
+	case probeable && len(connected.probers) > 0:
+		return fateKept
+	// No probe will decide. The absence counts only if other proxies reach the agent, and none waits for it.
+	case connected.proxies == 0 || s.returning.After(now):
+		return fateKept
+	case probeable:
+		return fateLastResort
+	default:
+		return fateRemoved
+	}
+}
+
+// expire removes disconnected workloads and orders probes, and returns the time of its next run; s.mu is held.
+func (s *Site) expire(now time.Time) time.Time {
+	connected := s.audience()
+	next := s.orderProbes(connected.probers, now)
+	for id, e := range s.entries {
+		if e.expires.IsZero() {
+			continue
+		}
+		if deadline := e.deadline(s.cfg.WithdrawTTL); deadline.After(now) {
+			next = clock.Sooner(next, deadline)
+			continue
+		}
+		fate := s.fateOf(e, connected, now)
+		if fate == fateKept {
+			next = clock.Sooner(next, now.Add(probeInterval))
+			continue
+		}
+		s.cfg.Logger.Warn("workload removed: its proxy did not come back", "workload", id, "probes", e.reach.String())
+		s.lose(lostWorkload{Workload: e.workload, At: now, LastResort: fate == fateLastResort})
+		s.remove(id)
+	}
+	return next
+}
+
+// endAbsence notes that a workload's proxy has attached; s.mu is held.
+func (s *Site) endAbsence(e *entry) {
+	if now := s.cfg.Clock.Now(); e.loaded || e.overdue(now) {
+		// Whatever has delayed this proxy may still delay others.
+		s.returning = now.Add(s.cfg.WithdrawTTL)
+	}
+	s.setReach(e, reachUnknown)
+	e.absence = absence{}
+}
+
+// setReach records a result of peer probes, and publishes its effect on the workload's health; s.mu is held.
+func (s *Site) setReach(e *entry, r reach) {
+	before := e.health()
+	e.reach = r
+	if e.health() != before {
+		s.touch(e.workload.ID)
+	}
+}
+
+// absenceProblems reports the workloads that stay registered without their proxies; s.mu is held.
+func (s *Site) absenceProblems(now time.Time) []model.SiteProblem {
+	var names []string
+	for id, e := range s.entries {
+		if e.overdue(now) && !e.reach.failed() {
+			names = append(names, id)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	slices.Sort(names)
+	return []model.SiteProblem{{
+		Code: model.ProblemAgentIsolated, Subject: model.ClusterSubject(s.cfg.Cluster),
+		Text: fmt.Sprintf("proxies may be unable to reach the agent at %s, so their workloads stay registered "+
+			"but cannot renew their certificates: %s", s.cfg.Address, model.Few(names, 5)),
+	}}
+}
