@@ -19,6 +19,19 @@ type absence struct {
 	// reach is the last result of peer probes, and reachedAt the time of the last one that succeeded.
 	reach     reach
 	reachedAt time.Time
+	// awaited is the time until which the proxy may only be queued behind others that are reconnecting.
+	awaited time.Time
+}
+
+// returns is a summary of reconnections: the time of the last one, and the earliest absence.expires among them.
+type returns struct{ last, expires time.Time }
+
+// await extends the wait for a proxy while others return that were gone about as long. Those that left later do not
+// count, or one that restarts in a loop would keep dead workloads registered.
+func (a *absence) await(r returns, ttl time.Duration) {
+	if !r.last.IsZero() && r.expires.Before(a.expires.Add(ttl)) {
+		a.awaited = r.last.Add(ttl)
+	}
 }
 
 // overdue reports whether the proxy has been disconnected for longer than a reconnection takes.
@@ -60,7 +73,7 @@ func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
 	case probeable && len(connected.probers) > 0:
 		return fateKept
 	// No probe will decide. The absence counts only if other proxies reach the agent, and none waits for it.
-	case connected.proxies == 0 || s.returning.After(now):
+	case connected.proxies == 0 || e.awaited.After(now):
 		return fateKept
 	case probeable:
 		return fateLastResort
@@ -77,6 +90,7 @@ func (s *Site) expire(now time.Time) time.Time {
 		if e.expires.IsZero() {
 			continue
 		}
+		e.await(s.returns, s.cfg.WithdrawTTL)
 		if deadline := e.deadline(s.cfg.WithdrawTTL); deadline.After(now) {
 			next = clock.Sooner(next, deadline)
 			continue
@@ -90,14 +104,14 @@ func (s *Site) expire(now time.Time) time.Time {
 		s.lose(lostWorkload{Workload: e.workload, At: now, LastResort: fate == fateLastResort})
 		s.remove(id)
 	}
+	s.returns = returns{}
 	return next
 }
 
 // endAbsence notes that a workload's proxy has attached; s.mu is held.
 func (s *Site) endAbsence(e *entry) {
-	if now := s.cfg.Clock.Now(); e.loaded || e.overdue(now) {
-		// Whatever has delayed this proxy may still delay others.
-		s.returning = now.Add(s.cfg.WithdrawTTL)
+	if !e.expires.IsZero() {
+		s.returns = returns{last: s.cfg.Clock.Now(), expires: clock.Sooner(s.returns.expires, e.expires)}
 	}
 	s.setReach(e, reachUnknown)
 	e.absence = absence{}

@@ -177,6 +177,25 @@ func TestAnAgentWithoutProxiesKeepsWorkloadsUntilTheirCertificatesExpire(t *test
 	s.expectAfter(0, "")
 }
 
+func TestUnprobedWorkloadsStayWhileOthersReconnect(t *testing.T) {
+	s := newProbedSite(t, t.TempDir())
+	client := model.Workload{Namespace: "shop"}
+	s.detach(s.connect("vm-1", payments()))
+	for i := range 5 {
+		s.detach(s.connect(fmt.Sprint("web-", i), client))
+	}
+	var last *attachment
+	for i := range 5 {
+		s.expectAfter(9*time.Second, "vm-1 ready=true")
+		last = s.connect(fmt.Sprint("web-", i), client)
+	}
+	// A proxy that restarts later does not extend the wait.
+	s.expectAfter(9*time.Second, "vm-1 ready=true")
+	s.detach(last)
+	s.connect(last.id, client)
+	s.expectAfter(time.Second, "vm-1 ready=false")
+}
+
 func TestProbeTargets(t *testing.T) {
 	s := newSite(t, t.TempDir())
 	s.cfg.IngressPort = func(model.ServiceKey) uint16 { return 443 }

@@ -122,8 +122,8 @@ type Site struct {
 	lastResorts map[string]model.Workload
 	// probers are the proxies that probe the disconnected ones.
 	probers []*attachment
-	// returning is the time until which a missing connection alone removes no workload, as proxies still return.
-	returning time.Time
+	// returns are the reconnections since expire last ran.
+	returns returns
 	// counted names the last report of calls that was counted of each workload.
 	counted map[string]countedReport
 	answers outliers
