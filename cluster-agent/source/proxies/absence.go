@@ -61,7 +61,7 @@ const (
 
 // fateOf decides about a workload whose deadline has passed; s.mu is held.
 func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
-	probeable := s.probeTarget(e.workload) != nil
+	probeable := s.probeTarget(e.workload) != nil && s.enrolments[e.workload.ID].Pod == nil
 	expired := now.Sub(e.expires) >= s.cfg.SVIDTTL
 	// The only sidecar of a site has no clients, and no peers that could probe it.
 	alone := len(s.entries) == 1 && e.workload.Role() == model.RoleSidecar

@@ -43,7 +43,11 @@ func (s *probedSite) publish(full bool) {
 
 // connect registers a workload without a stream, so that nothing happens between steps.
 func (s *probedSite) connect(id string, w model.Workload) *attachment {
-	md, _ := metadata.FromOutgoingContext(s.enrolled(id).context(s.ctx))
+	return s.connectAs(s.enrolled(id), w)
+}
+
+func (s *probedSite) connectAs(m *machine, w model.Workload) *attachment {
+	md, _ := metadata.FromOutgoingContext(m.context(s.ctx))
 	who := fixture.Must(s.peer(metadata.NewIncomingContext(s.ctx, md)))
 	a := newAttachment(who)
 	wantStatus(s.t, s.register(who, a, w), codes.OK, "")
@@ -194,6 +198,23 @@ func TestUnprobedWorkloadsStayWhileOthersReconnect(t *testing.T) {
 	s.detach(last)
 	s.connect(last.id, client)
 	s.expectAfter(time.Second, "vm-1 ready=false")
+}
+
+func TestProbesOnlyKeepPodsThatExist(t *testing.T) {
+	const kept = "shop--cart-1 ready=true"
+	s, cluster := newProbedSite(t, t.TempDir()), newCluster()
+	s.cfg.Pods = cluster
+	web, client := s.addProber(reachSilent), model.Workload{Namespace: "shop"}
+	s.detach(s.connectAs(s.enrolledCart(cluster), payments()))
+	s.detach(s.connect("other", client))
+	s.expectAfter(9*time.Second, kept)
+	// Failed probes do not shorten the wait while others reconnect.
+	s.connect("other", client)
+	s.expectAfter(5*time.Second, kept)
+	s.finds[web] = reachServing
+	s.expectAfter(time.Minute, kept)
+	cluster.deleted.Store(true)
+	s.expectAfter(10*time.Second, "")
 }
 
 func TestProbeTargets(t *testing.T) {

@@ -51,7 +51,7 @@ func (r reach) String() string {
 	case reachServing:
 		return "its Envoy responds to other proxies, so it keeps its last reported health"
 	default:
-		return "no other proxy has probed it, so its health is unknown"
+		return "no other proxy has reached it, so its health is unknown"
 	}
 }
 
@@ -267,9 +267,13 @@ func (s *Site) applyProbes(id string) {
 	if e == nil || e.expires.IsZero() {
 		return
 	}
-	if best == reachServing {
+	switch {
+	case best == reachServing && !s.deleted(id):
 		e.reachedAt = s.cfg.Clock.Now()
-	} else if g := e.workload.Gateway; g != nil && g.RelayVia != "" {
+	case s.enrolments[id].Pod != nil:
+		// NetworkPolicies may block the probers, and another pod may have a deleted one's address.
+		best = reachUnknown
+	case e.workload.Gateway != nil && e.workload.Gateway.RelayVia != "":
 		// A gateway behind a relay need not accept connections from other machines.
 		best = reachSilent
 	}
