@@ -63,12 +63,13 @@ const (
 func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
 	probeable := s.probeTarget(e.workload) != nil && s.enrolments[e.workload.ID].Pod == nil
 	expired := now.Sub(e.expires) >= s.cfg.SVIDTTL
-	// The only sidecar of a site has no clients, and no peers that could probe it.
-	alone := len(s.entries) == 1 && e.workload.Role() == model.RoleSidecar
+	// The only proxy of a site has no peers that could ever probe it. If it is a sidecar, it has no clients either.
+	alone := len(s.entries) == 1
+	unused := alone && e.workload.Role() == model.RoleSidecar
 	switch {
-	case e.reach == reachGone || expired || alone || s.deleted(e.workload.ID):
+	case e.reach == reachGone || expired || unused || s.deleted(e.workload.ID):
 		return fateRemoved
-	case e.reach == reachSilent:
+	case e.reach == reachSilent || alone:
 		return fateLastResort
 	case probeable && len(connected.probers) > 0:
 		return fateKept

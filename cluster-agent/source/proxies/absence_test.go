@@ -217,6 +217,16 @@ func TestProbesOnlyKeepPodsThatExist(t *testing.T) {
 	s.expectAfter(10*time.Second, "")
 }
 
+func TestTheOnlyProxyOfASiteRemainsALastResortIfItIsAGateway(t *testing.T) {
+	s, m := newProbedSite(t, t.TempDir()), newMachine(t, "gw")
+	fixture.Must(s.enroll(m, s.mint(TokenSpec{Gateway: true})))
+	s.detach(s.connectAs(m, model.Workload{Namespace: model.SystemNamespace, Gateway: &model.WorkloadGateway{}}))
+	s.expectAfter(10*time.Second, "")
+	if _, published := s.published["gw"]; !published || s.lostNow() != "gw" {
+		t.Errorf("published: %v, lost: %q", s.published, s.lostNow())
+	}
+}
+
 func TestProbeTargets(t *testing.T) {
 	s := newSite(t, t.TempDir())
 	s.cfg.IngressPort = func(model.ServiceKey) uint16 { return 443 }

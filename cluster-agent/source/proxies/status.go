@@ -207,7 +207,8 @@ func (s *Site) Troubles() []model.SiteProblem {
 	defer s.mu.Unlock()
 	now := s.cfg.Clock.Now()
 	maps.DeleteFunc(s.refused, func(_ string, r refusal) bool { return now.Sub(r.at) >= refusalTTL })
-	out := slices.Concat(s.losses(now), s.lostMarks(), s.socketLBProblems(), s.ruleProblems(now), s.absenceProblems(now))
+	out := slices.Concat(s.losses(now), s.lostMarks(), s.socketLBProblems(), s.ruleProblems(now),
+		s.absenceProblems(now))
 	maps.DeleteFunc(s.copied, func(_ string, r refusal) bool { return now.Sub(r.at) >= s.cfg.SVIDTTL })
 	for id, r := range s.copied {
 		out = append(out, TroubleOf(s.cfg.Cluster, id, r.reason))
