@@ -71,6 +71,8 @@ type Monitor struct {
 	calls                   *Kept[view.Calls]
 	usual                   atomic.Pointer[diagnose.Usual]
 	surveys                 *Kept[survey]
+	checks                  shared[model.ClusterName, evidence]
+	diagnosing              sync.Mutex
 	startedAt               time.Time
 	overview, adminOverview joined
 	indexes                 indexes

@@ -53,23 +53,50 @@ func (m *Monitor) findings(look Look, s survey, calls view.Calls, admin bool) []
 	return diagnose.Weighed(diagnose.WithTraffic(known, traffic), calls.Calls)
 }
 
-// Check surveys the federation now, and keeps the result, so that the next overview agrees with it. If only is set, no other cluster's agent is surveyed.
-// supported is false while some node is too old for surveys.
-func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool) (c diagnose.Check, supported bool) {
+// evidence is the data from which a check is derived.
+type evidence struct {
+	look   Look
+	survey survey
+	calls  Held[view.Calls]
+}
+
+// gather surveys the federation now, and keeps the result, so that the next overview agrees with it.
+func (m *Monitor) gather(ctx context.Context, only model.ClusterName) evidence {
 	m.calls.Want()
-	// What is kept must not have failed because this client went away.
-	detached, began, look := context.WithoutCancel(ctx), m.Clock.Now(), m.Looks.Refresh(ctx)
+	began, look := m.Clock.Now(), m.Looks.Refresh(ctx)
 	var counting sync.WaitGroup
 	if look.Report.DependsOnCalls() {
-		counting.Go(func() { m.Minute.Refresh(detached) })
+		counting.Go(func() { m.Minute.Refresh(ctx) })
 	}
-	s := m.survey(detached, look, only, checkedCalm)
+	s := m.survey(ctx, look, only, checkedCalm)
 	if only == "" {
 		m.surveys.put(s, began)
 	}
 	counting.Wait()
 	calls := m.calls.get(ctx, 3*countEvery, m.Clock.Now().Add(firstAnswer))
-	look = m.Looks.Refresh(ctx)
+	return evidence{look: m.Looks.Refresh(ctx), survey: s, calls: calls}
+}
+
+// checkReuse returns the time for which later checks reuse a survey, so that surveys of a large federation leave CPU
+// time for Raft. It is 0 below about 100 clusters, and for a survey of one.
+func (m *Monitor) checkReuse(only model.ClusterName) time.Duration {
+	if only != "" {
+		return 0
+	}
+	return m.surveyPause(0) - surveyEvery
+}
+
+// Check diagnoses the federation from a survey, which concurrent checks share. If only is set, no other cluster's agent
+// is surveyed. supported is false while some node is too old for surveys.
+func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool) (c diagnose.Check, supported bool) {
+	e := m.checks.do(m.Clock, only, m.checkReuse(only), func() evidence {
+		// A shared result must not fail because its first client has gone away.
+		return m.gather(context.WithoutCancel(ctx), only)
+	})
+	look, s, calls := e.look, e.survey, e.calls
+	// One at a time, so that many clients occupy only one core.
+	m.diagnosing.Lock()
+	defer m.diagnosing.Unlock()
 	r, found := s.Complete(look.Report), m.findings(look, s, calls.Value, admin)
 	if calls.At.IsZero() {
 		found = append(found, diagnose.Unobserved("traffic", "the node has no traffic data yet", "whether requests fail, are rejected or are slow"))
