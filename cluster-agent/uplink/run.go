@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/overload"
 )
 
 const (
@@ -48,6 +49,8 @@ type Retries struct {
 	address, lastGood string
 	began             time.Time
 	denied            int
+	// delay is the longest one that a node has asked for in this round. The other nodes are tried first.
+	delay time.Duration
 }
 
 // Retries returns the state before the first attempt. random may be nil.
@@ -70,7 +73,7 @@ func (r *Retries) Next() (address string, known bool) {
 // Ended takes the result of an attempt, and returns the pause before the next one.
 func (r *Retries) Ended(welcomed bool, err error) time.Duration {
 	if welcomed {
-		r.lastGood, r.round = r.address, nil
+		r.lastGood, r.round, r.delay = r.address, nil, 0
 		if r.cfg.Clock.Now().Sub(r.began) >= steady {
 			r.pause.Reset()
 		}
@@ -79,6 +82,10 @@ func (r *Retries) Ended(welcomed bool, err error) time.Duration {
 		r.round = []string{move.address}
 	}
 	wait := r.pause.Next()
+	r.delay = max(r.delay, overload.Delay(err))
+	if len(r.round) == 0 {
+		wait, r.delay = max(wait, r.delay), 0
+	}
 	if status.Code(err) != codes.PermissionDenied {
 		r.denied = 0
 	} else if r.denied++; r.denied >= max(deniedLimit, len(r.cfg.Servers())) {

@@ -11,6 +11,7 @@ import (
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"google.golang.org/grpc"
 )
@@ -100,7 +101,8 @@ func (c *connection) open(ctx context.Context, address string) (*SessionCore, er
 			return err
 		}
 		link.Client = hansev1.NewFederationServiceClient(c.conn)
-		if c.stream, err = link.Client.Session(ctx, grpc.MaxCallRecvMsgSize(MaxMessageBytes)); err != nil {
+		c.stream, err = link.Client.Session(overload.WithBackoff(ctx), grpc.MaxCallRecvMsgSize(MaxMessageBytes))
+		if err != nil {
 			return err
 		}
 		// A failed send means that the answer holds the reason.

@@ -20,6 +20,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/e2e/xdsclient"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
 
@@ -52,7 +53,8 @@ func (t trial) measureIdleAgent(proxies int, kind string) {
 	}
 	agent := t.Processes.Pid(site.AgentName())
 	alone := t.idleCosts(10*time.Second, agent)[0]
-	t.must(xdsclient.Connected(ctx, t.attachProxies(ctx, site, proxies), upstreamsOfWorkload, func(ctx context.Context, a *xdsclient.Audience) error {
+	clients := xdsClients(t.attachProxies(ctx, site, proxies))
+	measure := func(ctx context.Context, a *xdsclient.Audience) error {
 		if _, err := a.Await(ctx, time.Now()); err != nil {
 			return err
 		}
@@ -61,7 +63,8 @@ func (t trial) measureIdleAgent(proxies int, kind string) {
 		t.record(fmt.Sprintf("Idle agent with %d proxies of %s: millicores; wake-ups a second; MiB", proxies, kind), "%.1f; %.0f; %.0f", used.millicores, used.wakeUps, used.mebibytes)
 		t.record("… for each 1,000 more "+kind+": millicores; MiB", "%.1f; %.0f", 1000*(used.millicores-alone.millicores)/n, 1000*(used.mebibytes-alone.mebibytes)/n)
 		return nil
-	}))
+	}
+	t.must(xdsclient.Connected(ctx, clients, upstreamsOfWorkload, measure))
 }
 
 // TestAgentRestart kills an agent. All its proxies reconnect at once, and get their whole configuration.
@@ -75,7 +78,7 @@ func TestAgentRestart(t *testing.T) {
 // measureRestart lets the new agent run for a percentage of the time.
 func (t trial) measureRestart(proxies, percent int) {
 	ctx, site := t.Context(), t.startOnlySite()
-	clients := t.attachProxies(ctx, site, proxies)
+	clients := xdsClients(t.attachProxies(ctx, site, proxies))
 	t.Processes.Kill(site.AgentName())
 	// An agent gives the runtime nine tenths of its cgroup's limit, which is 512 MiB in the chart.
 	site.Host.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", 460*max(proxies, chartProxies)/chartProxies)}
@@ -100,6 +103,53 @@ func (t trial) measureRestart(proxies, percent int) {
 	}))
 }
 
+// TestReconnectionsToAStarvedAgent pauses an agent until all its proxies have left, and resumes it with 200 millicores.
+func TestReconnectionsToAStarvedAgent(t *testing.T) {
+	proxies := proxyCount(t, strconv.Itoa(chartProxies))
+	compare(t, func(t trial) {
+		ctx, site := t.Context(), t.startOnlySite()
+		members := t.attachProxies(ctx, site, proxies)
+		t.Processes.Freeze(site.AgentName())
+		suite.Becomes(t.T, "all proxies have left", func() bool { return attached(members) == 0 })
+		fixture.LimitCPU(t.T, 200, t.Processes.Pid(site.AgentName()))
+		t.Processes.Thaw(site.AgentName())
+		t.measureReturn(site, members)
+	})
+}
+
+// measureReturn waits until all proxies are registered and have their configuration.
+func (t trial) measureReturn(site *local.Site, members []*suite.Member) {
+	began := time.Now()
+	await := func(ctx context.Context, a *xdsclient.Audience) error {
+		ctx, stop := context.WithTimeout(ctx, 4*time.Minute)
+		defer stop()
+		if _, err := a.Await(ctx, began); err != nil {
+			return err
+		}
+		return suite.Wait(ctx, func(context.Context) error {
+			return suite.Expect(attached(members) == len(members), "%d proxies are registered", attached(members))
+		})
+	}
+	err := xdsclient.Connected(t.Context(), xdsClients(members), upstreamsOfWorkload, await)
+	log := fixture.Must(os.ReadFile(t.Log(site.AgentName())))
+	removed := bytes.Count(log, []byte("workload removed"))
+	t.record("Reconnections at 200 millicores: seconds; proxies back; registrations; workloads removed",
+		"%.0f; %d; %d; %d", time.Since(began).Seconds(), attached(members),
+		bytes.Count(log, []byte("proxy attached"))-len(members), removed)
+	if t.build == present {
+		t.must(err, suite.Expect(removed == 0, "%d healthy workloads were removed", removed))
+	}
+}
+
+func attached(members []*suite.Member) (n int) {
+	for _, m := range members {
+		if m.Client.Attached() {
+			n++
+		}
+	}
+	return n
+}
+
 // throttle stops a process for all but a percentage of every 100 ms, as a CPU quota does.
 func throttle(ctx context.Context, pid, percent int) {
 	for percent < 100 && ctx.Err() == nil && syscall.Kill(pid, syscall.SIGSTOP) == nil {
@@ -109,8 +159,8 @@ func throttle(ctx context.Context, pid, percent int) {
 	}
 }
 
-// attachProxies registers workloads, and returns their xDS clients, which connect as the proxies of the trial's build do.
-func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clients []xdsclient.Client) {
+// attachProxies registers workloads with simulated proxies.
+func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) []*suite.Member {
 	service := func(i int) model.ServiceKey {
 		return model.ServiceKey{Namespace: "shop", Name: fmt.Sprint("s-", i%(n/workloadsOfService))}
 	}
@@ -130,6 +180,10 @@ func (t trial) attachProxies(ctx context.Context, site *local.Site, n int) (clie
 	members, err := suite.Attach(ctx, t.Federation, site.Name, workloads, "--namespace", "shop", "--service",
 		"*")
 	t.must(err)
+	return members
+}
+
+func xdsClients(members []*suite.Member) (clients []xdsclient.Client) {
 	for _, m := range members {
 		clients = append(clients, xdsclient.Client{Connect: m.Share, Reconnects: true})
 	}

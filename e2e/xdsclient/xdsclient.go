@@ -22,6 +22,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+	"github.com/hanse-mesh/hanse/internal/overload"
 )
 
 // patience bounds every wait.
@@ -140,7 +141,7 @@ func (a *Audience) Await(ctx context.Context, began time.Time) (took time.Durati
 // run follows the configuration until a stream fails after the client was synced, unless it Reconnects. Earlier failures are retried, as Envoy does:
 // istiod limits the rate of new streams.
 func (c Client) run(ctx context.Context, a *Audience) error {
-	for synced := false; ; suite.Sleep(ctx, 500*time.Millisecond) {
+	for synced := false; ; {
 		err := c.follow(ctx, a, func(at time.Time) {
 			if !synced {
 				a.arrived <- at
@@ -151,6 +152,7 @@ func (c Client) run(ctx context.Context, a *Audience) error {
 			return err
 		}
 		a.Retries.Add(1)
+		suite.Sleep(ctx, max(500*time.Millisecond, overload.Delay(err)))
 	}
 }
 
@@ -161,7 +163,7 @@ func (c Client) follow(ctx context.Context, a *Audience, synced func(time.Time))
 		return err
 	}
 	defer release()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(overload.WithBackoff(ctx))
 	defer cancel()
 	stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).DeltaAggregatedResources(ctx, grpc.MaxCallRecvMsgSize(256<<20))
 	if err != nil {

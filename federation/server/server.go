@@ -24,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 	"github.com/hanse-mesh/hanse/trust/records"
@@ -152,6 +153,8 @@ type Server struct {
 	recent   recentOrigins
 	rules    rulebooks
 	lag      lag
+	// admission bounds the sessions that are sending their first state.
+	admission overload.Admission
 	// progressRequests are the shared requests in flight, by node name.
 	progressRequests singleflight.Group
 	// stopped closes when Run ends: sessions end with it.

@@ -69,6 +69,9 @@ type outbox struct {
 	publisher bool
 }
 
+// maxStarting is the number of agents to which a node sends their first state at a time.
+const maxStarting = 64
+
 // Session serves an agent: see federation.proto. Its end withdraws nothing of what the agent published.
 func (s *Server) Session(stream hansev1.FederationService_SessionServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
@@ -87,19 +90,24 @@ func (s *Server) Session(stream hansev1.FederationService_SessionServer) error {
 		return err
 	}
 	s.waitUntil(ctx, MemberWait, func(v *state.View) bool { _, err := member(v, cluster, key); return err == nil })
+	started, err := s.admission.Enter(ctx, string(cluster), maxStarting, s.cfg.Clock.Now())
+	if err != nil {
+		return err
+	}
+	defer started()
 	x, err := s.Open(cluster, key, hello, stream.Send)
 	if err != nil {
 		return err
 	}
 	defer x.Close()
 	x.log.Info("agent connected", "version", hello.GetAgentVersion())
-	err = x.run(ctx, in)
+	err = x.run(ctx, in, started)
 	x.log.Info("agent disconnected", "err", err)
 	return err
 }
 
-// run serves the agent until one side ends the session.
-func (c *SessionCore) run(ctx context.Context, in <-chan run.Received[*hansev1.SessionRequest]) error {
+// run serves the agent until one side ends the session. It calls started once the first state is sent.
+func (c *SessionCore) run(ctx context.Context, in <-chan run.Received[*hansev1.SessionRequest], started func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -111,7 +119,7 @@ func (c *SessionCore) run(ctx context.Context, in <-chan run.Received[*hansev1.S
 	tasks.Go(func() { ended <- c.read(ctx, in) })
 	tasks.Go(func() { c.carryBundles(ctx) })
 	tasks.Go(func() { pump(ctx, subscription, changes) })
-	return c.write(ctx, changes, ended)
+	return c.write(ctx, changes, ended, started)
 }
 
 func (s *Server) hello(ctx context.Context, in <-chan run.Received[*hansev1.SessionRequest]) (*hansev1.SessionHello, error) {

@@ -46,7 +46,9 @@ type writer struct {
 
 // write keeps the agent up to date until the session ends. Each round sends the newest of everything, so that an agent that is slow to read
 // costs no memory here.
-func (c *SessionCore) write(ctx context.Context, changes <-chan []model.ClusterName, ended <-chan error) error {
+func (c *SessionCore) write(
+	ctx context.Context, changes <-chan []model.ClusterName, ended <-chan error, started func(),
+) error {
 	var origins []model.ClusterName
 	var refresh bool
 	timer, silence := c.server.cfg.Clock.NewTimer(RefreshEvery), c.server.cfg.Clock.NewTimer(publisherSilence)
@@ -54,6 +56,7 @@ func (c *SessionCore) write(ctx context.Context, changes <-chan []model.ClusterN
 	defer silence.Stop()
 	for {
 		silent, err := c.Step(origins, refresh)
+		started()
 		if err != nil {
 			return err
 		}

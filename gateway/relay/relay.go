@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -23,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -125,7 +127,7 @@ func (r *Relay) follow(ctx context.Context, h *held) error {
 			pause.Reset()
 			level = slog.LevelWarn
 		}
-		wait := pause.Next()
+		wait := max(pause.Next(), overload.Delay(err))
 		r.cfg.Logger.Log(ctx, level, "no agent; going on with the last configuration", "error", err, "retry", wait)
 		// The loss is told once, not with every attempt while the agent is away.
 		level = slog.LevelDebug
@@ -142,14 +144,15 @@ func (r *Relay) connect(ctx context.Context, h *held) (heard bool, err error) {
 		return false, fmt.Errorf("connect to an agent: %w", err)
 	}
 	defer release()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(overload.WithBackoff(ctx))
 	defer cancel()
 	client := discovery.NewAggregatedDiscoveryServiceClient(conn)
 	stream, err := client.DeltaAggregatedResources(r.withSeen(ctx), grpc.MaxCallRecvMsgSize(maxResponse))
 	if err != nil {
 		return false, fmt.Errorf("open a stream to the agent: %w", err)
 	}
-	if err := subscribe(stream, h); err != nil {
+	// After EOF, Recv returns the agent's reason.
+	if err := subscribe(stream, h); err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}
 	r.setConnected(true)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -50,6 +51,8 @@ type Server struct {
 	cfg   Config
 	// slots has an entry for each stream that is in a large transfer.
 	slots chan struct{}
+	// admission bounds the streams that wait for their first slot.
+	admission overload.Admission
 }
 
 // NewServer returns a server whose streams end with the gRPC server.
@@ -110,6 +113,11 @@ func (s *Server) open(st stream) (*session, error) {
 		s.cfg.Logger.Warn("xds stream refused", "error", err)
 		return nil, err
 	}
+	started, err := s.admission.Enter(st.Context(), name, maxWaiting, s.cfg.Clock.Now())
+	if err != nil {
+		return nil, err
+	}
+	defer started()
 	slot := &throttle{slots: s.slots, clock: s.cfg.Clock}
 	if err := slot.acquire(st.Context()); err != nil {
 		return nil, err

@@ -13,6 +13,8 @@ const (
 	// Thousands at once would keep the server from reading the replies to its keepalive pings in time, and it would drop healthy proxies.
 	maxTransfers  = 16
 	largeTransfer = 64 << 10
+	// maxWaiting is the number of clients that may wait for their first exchange. Their requests take memory meanwhile.
+	maxWaiting = 256
 	// maxTransferTime is the time after which a slow client stops counting. It costs little CPU time, and must not hold up the others.
 	maxTransferTime = 500 * time.Millisecond
 )
