@@ -64,7 +64,8 @@ func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
 	probeable := s.probeTarget(e.workload) != nil && s.enrolments[e.workload.ID].Pod == nil
 	expired := now.Sub(e.expires) >= s.cfg.SVIDTTL
 	// The only proxy of a site has no peers that could ever probe it. If it is a sidecar, it has no clients either.
-	alone := len(s.entries) == 1
+	// One from disk may never have known this agent's address.
+	alone := len(s.entries) == 1 && !e.loaded
 	unused := alone && e.workload.Role() == model.RoleSidecar
 	switch {
 	case e.reach == reachGone || expired || unused || s.deleted(e.workload.ID):
