@@ -204,6 +204,9 @@ e2e-trust: build #: Test CA rotation, enrollment and SPIFFE with real Envoys (RU
 e2e-standby: build #: Kill, freeze and cut off a VM site's two agents (FAULTS=100, SEED=2, RUN=TestTakeover for one part)
 	@$(call E2E,) -timeout 2h ./e2e/standby $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
 
+e2e-controlplane: build #: Check that random faults of nodes and agents fail no request, as root (FAULTS=100, SEED=2, RUN=FailNoRequest for one part)
+	@$(call E2E,) -timeout 2h ./e2e/controlplane $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
+
 e2e-identities: build #: Test SVIDs with java-spiffe, py-spiffe, go-spiffe, OpenSSL, nginx and PostgreSQL through CA rotations, as root
 	@peers="$$(deploy/scripts/spiffe.sh)" && $(call E2E,HANSE_SPIFFE="$$peers") -run TestIdentities ./e2e/trust
 
