@@ -5,7 +5,7 @@ import (
 )
 
 const (
-	// firstGuests is the limit with which a workload that has requests of its own begins; 1 if they are slow.
+	// firstGuests is the first limit of a workload whose own requests are known to be quick.
 	firstGuests = 3
 	// mostOverdue is the number of unusually long requests of guests after which no further one is admitted. They may
 	// be what has brought their own place down.
@@ -42,9 +42,11 @@ func (g *Gate) growGuests(took time.Duration, now time.Time) {
 		// Guests can be slow from the start, as with a cold cache. Then only a request beside them shows room.
 		quick = quick && own.slow == 0 && (took <= own.queueFrom() || now.Sub(own.quickAt) < took/2)
 	}
+	// Nothing sheds for the local clients of pods without a sidecar, so their retries can make one queue last.
+	risky := g.InGateway && took > Tick
 	switch {
 	case !used || !quick:
-	case now.Sub(g.guests.shrunk) > limitLife:
+	case now.Sub(g.guests.shrunk) > limitLife && !risky:
 		g.guests.limit = limit + 1
 	default:
 		g.guests.limit = limit + 1/limit/2
@@ -74,7 +76,7 @@ func (g *Gate) guestLimit(now time.Time) float64 {
 		return g.guests.limit
 	case g.isStandby(now):
 		return Unlimited
-	case g.own.latency.usual > Tick:
+	case g.InGateway || g.own.latency.usual > Tick:
 		return 1
 	}
 	return firstGuests

@@ -14,7 +14,7 @@ import (
 
 var (
 	seeds   = flag.Uint64("seeds", 140, "the number of generated incidents")
-	first   = flag.Uint64("first", 0, "the first seed; the gates were tuned on those below 10,000")
+	first   = flag.Uint64("first", 0, "the first seed; the gates were tuned on some below 300,000")
 	control = flag.Bool("control", false, "also compare two runs with shift: false, and repeat the worse incidents")
 )
 
@@ -89,13 +89,14 @@ func TestALastingQueueDoesNotBecomeUsual(t *testing.T) {
 // Each of these incidents is worse than with shift: false unless the gates and the shift rule handle its case.
 func TestIncidentsThatCanSpread(t *testing.T) {
 	for seed, name := range map[uint64]string{
-		47:   "clients outwait a hang beside an imperfect neighbour",
-		129:  "guests meet a cold cache at a workload that serves one request at a time",
-		1088: "monitors and long polls make a hang look like a queue",
-		1587: "guests are slow from their first request on",
-		2261: "guests that have no other place are shed while there is room",
-		3837: "long polls pile up after a start",
-		5807: "the next zone is small, and its queue is as long as a stream",
+		47:     "clients outwait a hang beside an imperfect neighbour",
+		129:    "guests meet a cold cache at a workload that serves one request at a time",
+		1088:   "monitors and long polls make a hang look like a queue",
+		1587:   "guests are slow from their first request on",
+		2261:   "guests that have no other place are shed while there is room",
+		3837:   "long polls pile up after a start",
+		5807:   "the next zone is small, and its queue is as long as a stream",
+		200127: "slow guests start a queue at pods without a sidecar, whose clients retry",
 	} {
 		if share, late := meanExcess(seed); share > 0.01 || late {
 			t.Errorf("seed %d, %s: a site loses %.1f %% more; outlasting: %v", seed, name, 100*share, late)
