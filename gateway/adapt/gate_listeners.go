@@ -6,16 +6,13 @@ import (
 
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	logdatav3 "github.com/envoyproxy/go-control-plane/envoy/data/accesslog/v3"
 	filev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/file/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
-	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // isGated reports whether a filter's requests can be refused.
@@ -103,32 +100,4 @@ func gateMappers(cluster string) []*hcmv3.ResponseMapper {
 			conf.WithHeader(traits[reflex.Refused]), conf.WithHeader(inverted(traits[reflex.RefusedHere])), rejected),
 		HeadersToAdd: refusalHeaders(reflex.CauseDenied + cluster),
 	}}
-}
-
-// movableRoutes returns what a client's route configuration needs, so that servers may refuse its requests. Only a
-// client that runs conf.RefusalFilter may say so.
-func movableRoutes() *routev3.RouteConfiguration {
-	const from = "%CLUSTER_METADATA(" + reflex.MetadataKey + ":" + reflex.MetadataField + ")%"
-	return &routev3.RouteConfiguration{
-		RequestHeadersToRemove: []string{reflex.FromHeader, reflex.RefusedHeader},
-		RequestHeadersToAdd:    []*corev3.HeaderValueOption{conf.AddHeader(reflex.FromHeader, from)},
-	}
-}
-
-func isOfClient(j job) bool {
-	return j.purpose != resource.ForInbound && j.purpose != resource.ForGateway
-}
-
-func markRoutesMovable(j job) { j.extension = movableRoutes() }
-
-// followRefusals marks the requests of inline routes, and counts the requests that a server has refused.
-func followRefusals(j job, f filter) {
-	if !f.isClient() {
-		return
-	}
-	if routes := f.http.GetRouteConfig(); routes != nil {
-		proto.Merge(routes, movableRoutes())
-	}
-	refused := conf.WithHeader(isPresent(reflex.RefusedHeader))
-	f.http.AccessLog = append(f.http.AccessLog, outcomeLog(accesslog.MovedFormat, j.facts, refused))
 }

@@ -19,11 +19,12 @@ type Workers struct {
 	threads []worker
 }
 
-// worker is a thread's directory in /proc, its CPU time, and the number of bytes that it has read. The kernel counts only readv, which Envoy uses for plain text.
+// worker is a thread's directory in /proc, its CPU time, its time waiting for a CPU, and the number of bytes that it
+// has read. The kernel counts only readv, which Envoy uses for plain text.
 type worker struct {
-	dir     string
-	runTime time.Duration
-	read    uint64
+	dir               string
+	runTime, waitTime time.Duration
+	read              uint64
 }
 
 // Next returns a new sample of a process.
@@ -33,17 +34,19 @@ func (w Workers) Next(pid int) Workers {
 		next.threads = workersOf(pid)
 	}
 	for i := range next.threads {
-		if thread := &next.threads[i]; !scan(thread.dir+"/schedstat", "%d", &thread.runTime) || !scan(thread.dir+"/io", "rchar: %d", &thread.read) {
+		thread := &next.threads[i]
+		scheduled := scan(thread.dir+"/schedstat", "%d %d", &thread.runTime, &thread.waitTime)
+		if !scheduled || !scan(thread.dir+"/io", "rchar: %d", &thread.read) {
 			return Workers{}
 		}
 	}
 	return next
 }
 
-// scan reads a value from the beginning of a file, and reports whether it is there.
-func scan(path, format string, value any) bool {
+// scan reads values from the beginning of a file, and reports whether they are there.
+func scan(path, format string, values ...any) bool {
 	text, _ := os.ReadFile(path)
-	_, err := fmt.Sscanf(string(text), format, value)
+	_, err := fmt.Sscanf(string(text), format, values...)
 	return err == nil
 }
 
@@ -63,4 +66,28 @@ func (w Workers) IdleSince(before Workers) bool {
 	return len(w.threads) > 0 && slices.EqualFunc(w.threads, before.threads, func(now, was worker) bool {
 		return now.dir == was.dir && now.read == was.read && now.runTime > 0 && now.runTime-was.runTime <= idleRunTime
 	})
+}
+
+// LoadSince returns the longest time for which a worker has been running or waiting for a CPU since an earlier sample;
+// 0 if that is of another process. Waiting includes throttling by a CPU limit.
+func (w Workers) LoadSince(before Workers) time.Duration {
+	if w.pid != before.pid || len(w.threads) != len(before.threads) {
+		return 0
+	}
+	var longest time.Duration
+	for i, now := range w.threads {
+		was := before.threads[i]
+		longest = max(longest, now.runTime+now.waitTime-was.runTime-was.waitTime)
+	}
+	return longest
+}
+
+// Load returns a function whose result is LoadSince its last call, for the process that pid returns.
+func Load(pid func() int) func() time.Duration {
+	var last Workers
+	return func() time.Duration {
+		before := last
+		last = before.Next(pid())
+		return last.LoadSince(before)
+	}
 }

@@ -13,7 +13,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
@@ -41,6 +43,8 @@ type Envoy struct {
 	Gates *keeper.Keeper
 	// MayReject is set by a test that expects rejections or warnings. Otherwise they fail the test.
 	MayReject bool
+	// Saturated makes its keeper see workers without spare CPU. Otherwise it sees idle ones, whatever else runs.
+	Saturated atomic.Bool
 
 	t     *testing.T
 	cache *serve.Cache
@@ -82,7 +86,7 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	if o.ManualGates {
 		admin = readOnly{admin}
 	}
-	keeping.Go(func() { _ = gates.Run(t.Context(), admin) })
+	keeping.Go(func() { _ = gates.Run(t.Context(), admin, e.load) })
 	t.Cleanup(keeping.Wait)
 	t.Cleanup(func() { e.checkComplaints(o) })
 	fixture.Until(t, "the listeners of "+o.Name, func() bool {
@@ -90,6 +94,13 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 		return err == nil && state == envoy.StateLive
 	})
 	return e
+}
+
+func (e *Envoy) load() time.Duration {
+	if e.Saturated.Load() {
+		return time.Hour
+	}
+	return 0
 }
 
 // readOnly ignores changes of Envoy's runtime.

@@ -23,7 +23,7 @@ type Traits uint16
 const (
 	// Movable is set if the client's failover policy allows refusals.
 	Movable Traits = 1 << iota
-	// Pinned is set if the client's route has too few retries, or leads to a canary.
+	// Pinned is set if the client's route has too few retries or leads to a canary, or its Envoy is short of CPU.
 	Pinned
 	// Large is set for a body beyond LargeBody.
 	Large

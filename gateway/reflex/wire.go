@@ -71,7 +71,10 @@ func Routes(gate string) string {
 	return routes
 }
 
-// IsKey reports whether a key in Envoy's runtime belongs to a gate.
+// PinnedKey is the key of a Client's percentage in Envoy's runtime.
+const PinnedKey = "hanse.client" + gateMark + "pinned"
+
+// IsKey reports whether a key in Envoy's runtime is PinnedKey or belongs to a gate.
 func IsKey(key string) bool { return strings.Contains(key, gateMark) }
 
 // Key returns the key of a gate's switch in Envoy's runtime.
@@ -102,6 +105,8 @@ func (r *Rule) RouteName(gate string) string { return r.Name + " " + gate }
 const (
 	BeginFormat = "%ROUTE_NAME%\n"
 	EndFormat   = "%ROUTE_NAME% %DURATION% %RESPONSE_CODE% %GRPC_STATUS_NUMBER% %RESPONSE_CODE_DETAILS%\n"
+	// RefusedLine is a client's report of a request that a server has refused.
+	RefusedLine = "refused"
 )
 
 // Report is the beginning or the end of an attempt.

@@ -33,7 +33,8 @@ type flowState struct {
 	// refused counts the step's requests that a server has refused, and deferred the steps left of refusalSteps.
 	refused  float64
 	deferred int
-	// unaided counts the step's failures of clients that had no refusal, and unaidedSteps such steps in a row.
+	// unaided counts the step's failures of clients that had no refusal, or that had several requests without
+	// one, as when they lack the CPU. unaidedSteps counts such steps in a row.
 	unaided      float64
 	unaidedSteps int
 	// idle counts the steps without requests.

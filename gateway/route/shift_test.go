@@ -91,6 +91,8 @@ type condition struct {
 	refuses, pinned bool
 	// queueMillis, if set, is the duration of the other places' responses.
 	queueMillis int
+	// halfPinned keeps half of the client's requests from being refused.
+	halfPinned bool
 }
 
 // report runs some steps with 200 requests each.
@@ -121,7 +123,11 @@ func report(s *Shifts, steps int, request Request, c condition) {
 		}
 		if c.refuses {
 			moved := model.Outcome{CallPair: model.CallPair{Service: pay.Path()}, Reason: model.OutcomeMoved}
-			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: model.Count(all.Results[0].Requests)}}
+			n := all.Results[0].Requests
+			if c.halfPinned {
+				n /= 2
+			}
+			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: model.Count(n)}}
 		}
 		s.Hear(euA, all)
 		s.Step(func(Flow) []Option { return options })
@@ -144,6 +150,7 @@ func TestWhatAShiftMoves(t *testing.T) {
 		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, 0.1},
 		"failures and refusals":     {threeRegions(), condition{fails: true, refuses: true}, 0, 0},
 		"a client without refusals": {threeRegions(), condition{fails: true, refuses: true, pinned: true}, 0.95, 1},
+		"a client that lacks CPU":   {threeRegions(), condition{fails: true, refuses: true, halfPinned: true}, 0.95, 1},
 		"slowness":                  {threeRegions(), condition{slow: true}, 0, 0},
 		"slowness with shiftSlow":   {allowing, condition{slow: true}, 0.95, 1},
 		"slowness with a next zone": {zones, condition{slow: true}, 0.95, 1},

@@ -45,11 +45,12 @@ func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
 		}
 		f.idle = 0
 		f.at(p).step.add(1, tallyOf(r))
-		if refused[r.Service.Path()] == 0 {
+		moved, all := refused[r.Service.Path()], requests[r.Service]
+		if moved == 0 || min(float64(r.Failed), all-moved) >= fewestBad {
 			f.unaided += float64(r.Failed)
 		}
 		// Outcomes name no port.
-		f.refused += refused[r.Service.Path()] * float64(r.Requests) / requests[r.Service]
+		f.refused += moved * float64(r.Requests) / all
 	}
 }
 

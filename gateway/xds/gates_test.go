@@ -299,3 +299,17 @@ func TestAGateFollowsItsApplication(t *testing.T) {
 		return runtime("0")()
 	})
 }
+
+func TestAClientWithoutSpareCPUPinsItsRequests(t *testing.T) {
+	g := startGated(t, envoytest.Options{}, func(_ *gated, o *envoytest.Options) { o.ManualGates = o.Name != "web" })
+	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Down))
+	eventually(t, "a refusal", g.delivers("POST", "/", 200, "next", 1))
+	g.caller.Saturated.Store(true)
+	eventually(t, "a pinned request", g.delivers("POST", "/", 200, "home", 1))
+	g.caller.Saturated.Store(false)
+	eventually(t, "the end of the pins", func() error {
+		values, err := g.caller.Admin.Runtimes(t.Context())
+		return suite.Expect(err == nil && values[reflex.PinnedKey] == "0", "%v, %v", values, err)
+	})
+	suite.Must(t, g.delivers("POST", "/", 200, "next", 1)())
+}

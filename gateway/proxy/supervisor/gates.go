@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
@@ -18,7 +19,7 @@ import (
 // reportsName is the named pipe in the data directory through which Envoy reports its requests.
 const reportsName = "reports.pipe"
 
-// refusalGrace is the time after which a closed gate is a problem.
+// refusalGrace is the time after which a closed gate, or pinned requests, are a problem.
 const refusalGrace = 15 * time.Second
 
 // openGates lets Envoy refuse requests for a failing or full application. If that is impossible, it admits all.
@@ -30,6 +31,8 @@ func (p *Supervisor) openGates() {
 		return
 	}
 	gates.Restored = p.reportPipe
+	pins := p.core.Topic("pinned").WithGrace(refusalGrace)
+	gates.Pinned = func(pinned bool) { pins.SetText(pinText(pinned)) }
 	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})
 	// The nodes name the origin of a fault within that time. This workload may be only its victim.
 	source = source.WithGrace(refusalGrace)
@@ -52,7 +55,15 @@ func (p *Supervisor) keepGates(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	return p.gates.Run(ctx, p.admin)
+	return p.gates.Run(ctx, p.admin, envoy.Load(p.process.Pid))
+}
+
+func pinText(pinned bool) string {
+	if !pinned {
+		return ""
+	}
+	return "its Envoy lacks the CPU to retry refused requests, so some stay with failing or full workloads: " +
+		"give it more CPU"
 }
 
 func refusalTexts(states map[string]reflex.State) []string {

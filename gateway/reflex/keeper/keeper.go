@@ -8,6 +8,7 @@ package keeper
 import (
 	"context"
 	"maps"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -34,10 +35,12 @@ type Admin interface {
 	SetRuntimes(context.Context, map[string]string) error
 }
 
-// Keeper runs the gates of one Envoy.
+// Keeper runs the gates of one Envoy, and its reflex.Client.
 type Keeper struct {
 	// Changed, if set, gets the states of the gates that are not open, by name, whenever they change.
 	Changed func(map[string]reflex.State)
+	// Pinned, if set, is told whenever the client begins or ceases to pin requests.
+	Pinned func(bool)
 	// Restored, if set, gets the result of each check of the pipe. After an error, all requests are admitted.
 	Restored func(error)
 
@@ -45,16 +48,16 @@ type Keeper struct {
 	clock clock.Clock
 	wake  chan struct{}
 
-	mu    sync.Mutex
-	gates map[string]*gate
+	mu     sync.Mutex
+	gates  map[string]*gate
+	client reflex.Client
 	// synced is false while Envoy's runtime may have other values than told.
 	synced bool
 	// refusals counts the first attempts that were refused for ill health, by gate.
 	refusals map[string]uint64
 
-	// These belong to Run.
-	told   map[string]reflex.Settings
-	states map[string]reflex.State
+	// told is the decision in force. It belongs to Run.
+	told decision
 }
 
 type gate struct {
@@ -81,6 +84,7 @@ func (k *Keeper) Reset() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	clear(k.gates)
+	k.client = reflex.Client{}
 	k.synced = false
 	run.Signal(k.wake)
 }
@@ -95,8 +99,8 @@ func (k *Keeper) TakeRefusals() map[string]uint64 {
 	return out
 }
 
-// Run keeps the gates until ctx ends, and closes the pipe.
-func (k *Keeper) Run(ctx context.Context, envoy Admin) error {
+// Run keeps the gates until ctx ends, and closes the pipe. load is that of reflex.Client.Step.
+func (k *Keeper) Run(ctx context.Context, envoy Admin, load func() time.Duration) error {
 	k.pipe.read(k.take)
 	defer k.pipe.close()
 
@@ -113,7 +117,7 @@ func (k *Keeper) Run(ctx context.Context, envoy Admin) error {
 			return err
 		}
 		tick = nil
-		if k.step(ctx, envoy) {
+		if k.enforce(ctx, envoy, k.decide(load)) {
 			tick = k.clock.After(reflex.Tick)
 		}
 	}
@@ -125,6 +129,9 @@ func (k *Keeper) take(lines string) {
 	defer k.mu.Unlock()
 	now := k.clock.Now()
 	for line := range strings.SplitSeq(lines, "\n") {
+		if line == reflex.RefusedLine {
+			k.client.Refused(now)
+		}
 		r, ok := reflex.ParseReport(line)
 		if !ok || r.Rule.Action == reflex.Bypass {
 			continue
@@ -144,36 +151,40 @@ func (k *Keeper) take(lines string) {
 	run.Signal(k.wake)
 }
 
-// step brings Envoy's runtime up to date, and reports whether another step is due without a report.
-func (k *Keeper) step(ctx context.Context, envoy Admin) bool {
-	d := k.decide()
+// enforce brings Envoy's runtime up to date, and reports whether another step is due without a report.
+func (k *Keeper) enforce(ctx context.Context, envoy Admin, d decision) bool {
 	if k.tell(ctx, envoy, d) != nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.synced = false
 		return true
 	}
-	k.told = d.settings
-	if k.Changed != nil && !maps.Equal(d.states, k.states) {
+	if k.Changed != nil && !maps.Equal(d.states, k.told.states) {
 		k.Changed(d.states)
 	}
-	k.states = d.states
+	if k.Pinned != nil && (d.pinned > 0) != (k.told.pinned > 0) {
+		k.Pinned(d.pinned > 0)
+	}
+	k.told = d
 	return d.busy
 }
 
-// decision is the result of all gates' steps.
+// decision is the result of the steps of all gates and the client.
 type decision struct {
 	settings     map[string]reflex.Settings
 	states       map[string]reflex.State
+	pinned       int
 	busy, synced bool
 }
 
-func (k *Keeper) decide() decision {
+func (k *Keeper) decide(load func() time.Duration) decision {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.clock.Now()
 	d := decision{settings: map[string]reflex.Settings{}, states: map[string]reflex.State{}, synced: k.synced}
 	k.synced = true
+	d.pinned = k.client.Step(now, load)
+	d.busy = k.client.Busy(now)
 	for name, g := range k.gates {
 		if now.Sub(g.heard) > forgetAfter {
 			delete(k.gates, name)
@@ -217,9 +228,12 @@ func (k *Keeper) tell(ctx context.Context, envoy Admin, d decision) error {
 		}
 	}
 	for name, s := range d.settings {
-		if !d.synced || s != k.told[name] {
+		if !d.synced || s != k.told.settings[name] {
 			maps.Copy(values, s.Runtime(name))
 		}
+	}
+	if d.pinned != k.told.pinned || !d.synced && d.pinned > 0 {
+		values[reflex.PinnedKey] = strconv.Itoa(d.pinned)
 	}
 	return envoy.SetRuntimes(ctx, values)
 }

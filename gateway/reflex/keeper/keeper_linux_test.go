@@ -58,7 +58,7 @@ func TestAKeeperOwnsItsKeys(t *testing.T) {
 	write("")
 	k := fixture.Must(Open(path, clock.Real{}))
 	var running sync.WaitGroup
-	running.Go(func() { _ = k.Run(t.Context(), envoy) })
+	running.Go(func() { _ = k.Run(t.Context(), envoy, nil) })
 	t.Cleanup(running.Wait)
 
 	k.Reset()

@@ -1,0 +1,46 @@
+package reflex
+
+import "time"
+
+const (
+	// loadSpan is the interval at which a client samples its Envoy's load while its requests are refused.
+	loadSpan = 500 * time.Millisecond
+	// A worker that was running or waiting for a CPU during this share of a span has a backlog.
+	saturated = 0.9
+	// The pinned percentage rises by pinStep after a saturated span, and falls by unpinStep after any other. So a
+	// backlog ends at once, and the next one is small.
+	pinStep, unpinStep = 50, 5
+)
+
+// Client decides which percentage of a client's requests is Pinned because its Envoy is short of CPU.
+//
+// A refused request costs that Envoy several times as much as another one. Without this limit, one failing service
+// could saturate it, and so fail the requests to all others. The zero value pins none. It is not safe for concurrent
+// use.
+type Client struct {
+	pinned int
+	// refused is the time of the last refused request, and sampled that of the last sample.
+	refused, sampled time.Time
+}
+
+// Refused records that a server has refused one of the client's requests.
+func (c *Client) Refused(now time.Time) { c.refused = now }
+
+// Busy reports whether the next Step may differ without a further refusal.
+func (c *Client) Busy(now time.Time) bool { return c.pinned > 0 || now.Sub(c.refused) < 2*loadSpan }
+
+// Step returns the pinned percentage. load returns the longest time for which a worker has been running or waiting
+// for a CPU since its last call; 0 if that is not known.
+func (c *Client) Step(now time.Time, load func() time.Duration) int {
+	span := now.Sub(c.sampled)
+	if !c.Busy(now) || span < loadSpan {
+		return c.pinned
+	}
+	c.sampled = now
+	if load().Seconds() >= saturated*span.Seconds() {
+		c.pinned = min(100, c.pinned+pinStep)
+	} else {
+		c.pinned = max(0, c.pinned-unpinStep)
+	}
+	return c.pinned
+}
