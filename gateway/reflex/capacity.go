@@ -165,7 +165,7 @@ func (g *Gate) applyCapacity(s *Settings, now time.Time) {
 	if 2*g.inFlight() >= total {
 		c.crowded = now
 	}
-	if now.Sub(g.local) < limitLife && now.Sub(c.crowded) < time.Second {
+	if now.Sub(g.local) < recently && now.Sub(c.crowded) < time.Second {
 		s.Percent[Crowded] = 100
 		s.Percent[ShedGuests] = s.Percent[Shedding]
 	}

@@ -14,6 +14,8 @@ const (
 	Tick = 100 * time.Millisecond
 	// streamAge is the duration from which a request counts as a stream or long poll, whose end says nothing.
 	streamAge = 10 * time.Second
+	// recently is the time for which a request says something about the present.
+	recently = 10 * time.Second
 	// memory is the time without requests after which a gate's evidence is out of date.
 	memory = time.Minute
 )
@@ -70,6 +72,11 @@ func (g *Gate) inFlight() int { return len(g.own.pending) + len(g.guests.pending
 
 func (g *Gate) olderThan(age time.Duration, now time.Time) int {
 	return g.own.olderThan(age, now) + g.guests.olderThan(age, now)
+}
+
+// overdueAge returns the age from which a request in flight has taken unusually long.
+func (g *Gate) overdueAge() time.Duration {
+	return 2*max(g.own.latency.slowest(), g.guests.latency.slowest()) + 2*Tick
 }
 
 // Take records one of Envoy's reports.
@@ -193,6 +200,7 @@ func (g *Gate) Step(now time.Time) Settings {
 		g.health.expire()
 	}
 	g.judgePending(now)
+	g.ageGuests(now)
 	s := Open
 	if g.health.closed {
 		const span = 2 * time.Second

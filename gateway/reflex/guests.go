@@ -38,7 +38,7 @@ func (g *Gate) growGuests(took time.Duration, now time.Time) {
 	used := float64(2*(len(g.guests.pending)+1)) >= limit
 	// The limit doubles before a response can show its effect, so it stops growing at half of a queue's delay.
 	quick := took <= (g.guests.latency.usual+g.guests.latency.queueFrom())/2
-	if own := &g.own.latency; now.Sub(g.own.used) < limitLife {
+	if own := &g.own.latency; now.Sub(g.own.used) < recently {
 		// Guests can be slow from the start, as with a cold cache. Then only a request beside them shows room.
 		quick = quick && own.slow == 0 && (took <= own.queueFrom() || now.Sub(own.quickAt) < took/2)
 	}
@@ -46,7 +46,7 @@ func (g *Gate) growGuests(took time.Duration, now time.Time) {
 	risky := g.InGateway && took > Tick
 	switch {
 	case !used || !quick:
-	case now.Sub(g.guests.shrunk) > limitLife && !risky:
+	case now.Sub(g.guests.shrunk) > recently && !risky:
 		g.guests.limit = limit + 1
 	default:
 		g.guests.limit = limit + 1/limit/2
@@ -56,7 +56,7 @@ func (g *Gate) growGuests(took time.Duration, now time.Time) {
 // shrink reduces the limit, unless the request that shows a queue began before the last reduction.
 func (g *guests) shrink(took time.Duration, now time.Time) {
 	const kept = 0.7
-	if now.Sub(g.shrunk) < took || now.Sub(g.used) > limitLife {
+	if now.Sub(g.shrunk) < took || now.Sub(g.used) > recently {
 		return
 	}
 	inFlight := float64(len(g.pending) + 1)
@@ -90,8 +90,7 @@ func (g *guests) overdue(long time.Duration, now time.Time) int {
 // blameGuests bars guests if a local request has failed for lack of capacity while one of them was overdue. A lower
 // limit would not help, because a single expensive request can occupy a small workload.
 func (g *Gate) blameGuests(failed *Rule, now time.Time) {
-	long := 4*max(g.own.latency.usual, g.guests.latency.usual) + 2*Tick
-	if failed.With&Local != 0 && g.guests.overdue(long, now) > 0 {
+	if failed.With&Local != 0 && g.guests.overdue(g.overdueAge(), now) > 0 {
 		g.guests.barredUntil = now.Add(memory)
 	}
 }
@@ -111,16 +110,26 @@ func (g *guests) countRejection(r *Rule, rejected bool, now time.Time) {
 
 // declinesOptional reports whether there is any sign that a request would do no better here than where it was refused.
 func (g *Gate) declinesOptional(now time.Time) bool {
-	queued := now.Sub(g.local) < time.Second && g.own.latency.queueing(now)
+	queued := now.Sub(g.answered) < recently && g.latency.queueing(now)
 	return queued || now.Before(g.guests.wrongUntil) || g.health.doubtful(now) || g.mayHang(now)
 }
 
-func (g *Gate) applyGuests(s *Settings, now time.Time) {
+// ageGuests forgets former guests. In a gateway, it also allows one more overdue guest each second until there is a
+// queue, because a gateway cannot learn the usual number of long polls from local clients.
+func (g *Gate) ageGuests(now time.Time) {
 	if now.Sub(g.guests.used) > memory {
 		g.guests.limit = 0
 		g.guests.longPolls = 0
 		g.guests.latency = latency{}
 	}
+	due := now.Sub(g.guests.raised) > time.Second && now.Sub(g.guests.shrunk) > memory
+	if g.InGateway && due && g.holdsGuests(now) {
+		g.guests.longPolls++
+		g.guests.raised = now
+	}
+}
+
+func (g *Gate) applyGuests(s *Settings, now time.Time) {
 	crowded := s.Percent[Crowded] > 0
 	if crowded || g.declinesOptional(now) {
 		s.Percent[NoOptional] = 100
@@ -133,7 +142,6 @@ func (g *Gate) applyGuests(s *Settings, now time.Time) {
 		// The remaining guests would be here without any gate, so they get all the capacity that is left.
 	case g.holdsGuests(now):
 		s.GuestLimit = 0
-		g.tolerateLongPolls(now)
 	default:
 		s.GuestLimit = min(s.GuestLimit, int(g.guestLimit(now))+g.guests.olderThan(2*streamAge, now))
 	}
@@ -144,16 +152,7 @@ func (g *Gate) holdsGuests(now time.Time) bool {
 	if g.isStandby(now) || len(g.guests.pending) < mostOverdue {
 		return false
 	}
-	long := 2*max(g.guests.latency.slowest(), g.own.latency.slowest()) + 2*Tick
+	long := g.overdueAge()
 	usual := 2*g.own.olderThan(max(long, shortestSilence), now) + g.guests.longPolls
 	return g.guests.overdue(long, now) >= mostOverdue+usual
-}
-
-// tolerateLongPolls allows one more overdue guest each second until there is a queue. A gateway cannot learn their
-// usual number from local clients.
-func (g *Gate) tolerateLongPolls(now time.Time) {
-	if g.InGateway && now.Sub(g.guests.raised) > time.Second && now.Sub(g.guests.shrunk) > memory {
-		g.guests.longPolls++
-		g.guests.raised = now
-	}
 }

@@ -93,6 +93,13 @@ func TestWhichGuestsAreAdmitted(t *testing.T) {
 		"the beginning of a hang":           {func(l *timeline) { l.hang(time.Second / 2) }, true, false},
 		"a timeout":                         {timeoutBeside(0), true, true},
 		"a timeout beside an overdue guest": {timeoutBeside(1), false, false},
+		"slow responses to rare requests": {func(l *timeline) {
+			for range queueRun {
+				l.start(1, "local")
+				l.wait(time.Second + Tick)
+				l.finish("local", Succeeded, time.Second+Tick)
+			}
+		}, true, false},
 		"long polls": {func(l *timeline) {
 			l.hang(time.Second / 2)
 			l.serve(1, Succeeded)

@@ -31,6 +31,9 @@ const (
 	// When returnRun refused requests have come back, and few others were taken, refusals rest for a while.
 	returnRun                 = 8
 	shortestRest, longestRest = time.Second, 16 * time.Second
+	// takenPerReturn defines "few" for a workload that is not down. It is high because clients avoid a workload that
+	// they have tried: most returns go to its peers, which they can overload.
+	takenPerReturn = 12
 )
 
 // health closes a gate while its application fails or hangs.
@@ -91,7 +94,7 @@ func (h *health) countReturn(now time.Time) {
 		return
 	}
 	// Each return costs round trips. That is worth it for few requests only if they would surely fail here.
-	few := returnRun
+	few := takenPerReturn * returnRun
 	if h.down() {
 		few = 1
 	}
@@ -207,7 +210,7 @@ func (h *health) endStall(took time.Duration) {
 // doubtful reports whether recent failures suggest that the workload is no better than one that is failing.
 func (h *health) doubtful(now time.Time) bool {
 	failed := h.suspicion > certainty/3 || bits.OnesCount64(h.failures) >= doubtfulFailures
-	return failed && !h.closed && now.Sub(h.recorded) < limitLife
+	return failed && !h.closed && now.Sub(h.recorded) < recently
 }
 
 func (h *health) down() bool {

@@ -32,9 +32,8 @@ func (g *Gate) judgePending(now time.Time) {
 
 // mayHang reports whether the newest requests are overdue. That comes too early to refuse the workload's own requests.
 func (g *Gate) mayHang(now time.Time) bool {
-	overdue := g.olderThan(2*g.latency.slowest()+Tick, now)
 	overtaken := g.olderThan(min(memory, now.Sub(g.answered)-Tick/2), now)
-	return overdue-overtaken >= mostOverdue
+	return g.inFlight()-overtaken >= mostOverdue && g.olderThan(g.overdueAge(), now)-overtaken >= mostOverdue
 }
 
 func (g *Gate) silentFor(span time.Duration, now time.Time) bool {

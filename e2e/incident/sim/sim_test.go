@@ -86,6 +86,20 @@ func TestALastingQueueDoesNotBecomeUsual(t *testing.T) {
 	}
 }
 
+// A refused request that no other region takes returns to the peer of the workload that has refused it.
+func TestCommonErrorsDoNotOverloadAPeer(t *testing.T) {
+	in := incident.Incident{Lasts: time.Minute, Irregular: true, RoundTrip: 20 * time.Millisecond}
+	for _, site := range incident.Sites[:2] {
+		w := incident.Workload{Site: site, Latency: 200 * time.Millisecond, Slots: 3, Queue: 1000}
+		w.Fault.Errors = 0.1
+		in.Workloads = append(in.Workloads, w, w)
+		in.Clients = append(in.Clients, incident.Client{Site: site, Rate: 21, Writes: 0.5, Timeout: 2 * time.Second})
+	}
+	if share, n := excess(Run(in, true, 1, 0), Run(in, false, 1, 0)); share > 0.01 {
+		t.Errorf("a site loses %d requests more than with shift: false", n)
+	}
+}
+
 // Each of these incidents is worse than with shift: false unless the gates and the shift rule handle its case.
 func TestIncidentsThatCanSpread(t *testing.T) {
 	for seed, name := range map[uint64]string{
