@@ -97,7 +97,7 @@ func (g *generator) addCause() {
 		g.Lasts = 200 * ms
 		g.Clients[0].Surge = 10 * g.rate
 	case "rolling deployment":
-		g.Rolling = true
+		g.Workloads = rolling(g.Workloads, g.Lasts)
 	case "region fails":
 		g.failFirstSite(Fault{Errors: 1, Status: status})
 	case "region fails partly":

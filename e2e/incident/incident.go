@@ -4,13 +4,18 @@
 // It is pure.
 package incident
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// WarmUp is the time of ordinary traffic before an incident. Its requests are not scored.
 	WarmUp = 15 * time.Second
 	// Aftermath is the time after the repair whose requests are scored.
 	Aftermath = time.Minute
+	// restartTime is the time for which a workload of a rolling deployment is unready.
+	restartTime = 3 * time.Second
 )
 
 // Sites are the clusters, each in a region of its own. Clients prefer their own, and then follow this order.
@@ -38,10 +43,26 @@ type Incident struct {
 	Irregular bool
 	// Cold is added to the latency of other sites' requests for 10 s after the first, as by a cold cache.
 	Cold time.Duration
-	// Rolling restarts one workload after the other, each of which is then slow for some seconds.
-	Rolling bool
 	// RoundTrip is the delay between sites, and ReportDelay that of the proxies' reports to their agents.
 	RoundTrip, ReportDelay time.Duration
+}
+
+// Scaled returns the incident with its rates and capacities multiplied by a factor.
+func (in Incident) Scaled(factor int) Incident {
+	in.Workloads = slices.Clone(in.Workloads)
+	for i := range in.Workloads {
+		w := &in.Workloads[i]
+		w.Slots *= factor
+		w.Queue *= factor
+	}
+	in.Clients = slices.Clone(in.Clients)
+	for i := range in.Clients {
+		c := &in.Clients[i]
+		c.Rate *= float64(factor)
+		c.Surge *= float64(factor)
+		c.Threads *= factor
+	}
+	return in
 }
 
 // Workload is one instance of the service.
@@ -55,6 +76,31 @@ type Workload struct {
 	Slots, Queue int
 	// Fault applies from time 0 until the repair.
 	Fault Fault
+	// Restart, if set, is the time from which it is unready for restartTime, and then slow for as long.
+	Restart time.Duration
+}
+
+// FaultAt returns its behaviour at a time, in an incident that is repaired at another.
+func (w Workload) FaultAt(now, repair time.Duration) Fault {
+	switch since := now - w.Restart; {
+	case w.Restart > 0 && since >= 0 && since < restartTime:
+		return Fault{Unready: true}
+	case w.Restart > 0 && since >= 0 && since < 2*restartTime:
+		return Fault{Latency: 2 * w.Latency}
+	case now >= 0 && now < repair:
+		return w.Fault
+	}
+	return Fault{}
+}
+
+// rolling makes the first site's workloads restart one after the other, within a time.
+func rolling(workloads []Workload, lasts time.Duration) []Workload {
+	for i, w := range workloads {
+		if w.Site == Sites[0] {
+			workloads[i].Restart = 1 + time.Duration(i)*lasts/4
+		}
+	}
+	return workloads
 }
 
 // Fault is a workload's behaviour during an incident. The zero value is healthy.

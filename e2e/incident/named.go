@@ -1,6 +1,9 @@
 package incident
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const ms = time.Millisecond
 
@@ -53,8 +56,13 @@ func Named() []Incident {
 func withAmpleCapacity() []Incident {
 	regions := func(eu, us Fault) []Workload { return []Workload{ample("eu", eu), ample("us", us)} }
 	inEU := func(f Fault) []Workload { return regions(f, Fault{}) }
+	replicas := append(slices.Repeat([]Workload{ample("eu", Fault{})}, 4), ample("us", Fault{}))
 	return []Incident{
 		{Name: "No fault", Workloads: inEU(Fault{})},
+		{Name: "Burst of 40 requests", Workloads: inEU(Fault{}), Lasts: 200 * ms, Clients: []Client{
+			{Site: "eu", Rate: 20, Surge: 200, Writes: 0.5, Timeout: 2 * time.Second},
+		}},
+		{Name: "Rolling deployment", Workloads: rolling(replicas, 30*time.Second)},
 		{Name: "Region responds 500", Workloads: inEU(down)},
 		{Name: "Region responds 500, 1 request/s", Workloads: inEU(down), Clients: []Client{client("eu", 1)}},
 		{Name: "Region responds 500, 200 requests/s", Workloads: inEU(down), Clients: []Client{client("eu", 200)}},

@@ -31,10 +31,11 @@ func newApp(s *side, w incident.Workload, address string) *app {
 
 // fault returns the present behaviour.
 func (a *app) fault() incident.Fault {
-	if a.side.untilRepair() > 0 {
-		return a.Fault
+	zero := a.side.zero.Load()
+	if zero == nil {
+		return incident.Fault{}
 	}
-	return incident.Fault{}
+	return a.FaultAt(time.Since(*zero), a.side.Lasts)
 }
 
 // work processes a request, and returns its HTTP status. One that is not in the schedule succeeds at once.

@@ -41,6 +41,7 @@ var (
 	roundLoad  = flag.Float64("load", 750, "the size of a round, in requests per second of all sides")
 	threads    = flag.Int("threads", 1, "the worker threads of each of Hanse's Envoys")
 	millicores = flag.Int("millicores", 0, "the CPU limit of each of Hanse's proxies with its Envoy; needs root")
+	scale      = flag.Int("scale", 1, "the factor for all rates and capacities")
 )
 
 // trial is an incident with its sides.
@@ -58,8 +59,8 @@ func main() {
 }
 
 func measure(ctx context.Context, f *local.Federation) error {
-	if *roundLoad < 1 || *threads < 1 || *millicores < 0 {
-		return errors.New("-load and -threads must be at least 1, and -millicores must not be negative")
+	if *roundLoad < 1 || *threads < 1 || *scale < 1 || *millicores < 0 {
+		return errors.New("-load, -threads and -scale must be at least 1, and -millicores must not be negative")
 	}
 	trials, err := selectTrials(*only, strings.Split(*sideNames, ","))
 	if err != nil {
@@ -99,6 +100,7 @@ func measure(ctx context.Context, f *local.Federation) error {
 func allTrials() []*trial {
 	var trials, further []*trial
 	for _, in := range incident.Named() {
+		in = in.Scaled(*scale)
 		trials = append(trials, &trial{Incident: in})
 		if in.Name == "Region responds 500" {
 			in.Name += ", no node, agent killed"

@@ -18,9 +18,6 @@ const (
 	statusTimeout     = 504
 )
 
-// restartTime is the time for which a workload of a rolling deployment is unready, and then slow.
-const restartTime = 3 * time.Second
-
 // workload is an application.
 type workload struct {
 	incident.Workload
@@ -33,26 +30,13 @@ type workload struct {
 	// active counts the attempts in flight by the client's site.
 	active  map[string]int
 	answers model.PortAnswers
-	// warmAt is the time from which its cache has other sites' data, and restartAt that of its restart.
-	warmAt, restartAt time.Duration
+	// warmAt is the time from which its cache has other sites' data.
+	warmAt time.Duration
 }
 
-func (a *workload) fault() incident.Fault {
-	if a.service.faulty() {
-		return a.Fault
-	}
-	return incident.Fault{}
-}
+func (a *workload) fault() incident.Fault { return a.FaultAt(a.service.now, a.service.Lasts) }
 
-// restartPhase returns 0 while it restarts, and 1 while it warms up.
-func (a *workload) restartPhase() int {
-	if a.restartAt == 0 || a.service.now < a.restartAt {
-		return -1
-	}
-	return int((a.service.now - a.restartAt) / restartTime)
-}
-
-func (a *workload) ready() bool { return !a.fault().Unready && a.restartPhase() != 0 }
+func (a *workload) ready() bool { return !a.fault().Unready }
 
 func (a *workload) serve(at *attempt) {
 	s, fault := a.service, a.fault()
@@ -95,9 +79,6 @@ func (a *workload) latency(at *attempt) time.Duration {
 	latency := cmp.Or(at.takes, a.fault().Latency, a.Latency)
 	if s.Irregular {
 		latency = scale(latency, 0.5-0.5*math.Log(1-s.draw(at.serial, forLatency)))
-	}
-	if a.restartPhase() == 1 {
-		latency *= 2
 	}
 	if at.from != a.Site && a.Site != incident.Sites[0] {
 		a.warmAt = cmp.Or(a.warmAt, s.now+10*time.Second)

@@ -31,9 +31,6 @@ func (w *world) newService(workloads []incident.Workload, next *service) *servic
 		} else {
 			a.gate = w.newGate()
 		}
-		if w.Rolling && next == nil && a.Site == incident.Sites[0] {
-			a.restartAt = 1 + time.Duration(i)*w.Lasts/4
-		}
 		s.workloads = append(s.workloads, a)
 	}
 	for _, site := range incident.Sites {

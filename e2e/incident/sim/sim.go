@@ -58,8 +58,6 @@ func Run(in incident.Incident, shift bool, seed, luck uint64) incident.Scores {
 
 func (w *world) end() time.Duration { return w.Lasts + incident.Aftermath }
 
-func (w *world) faulty() bool { return w.now >= 0 && w.now < w.Lasts }
-
 func (w *world) clock() time.Time { return time.Unix(1<<30, 0).Add(w.now) }
 
 func (w *world) after(d time.Duration, run func()) {

@@ -14,7 +14,7 @@ import (
 
 var (
 	seeds   = flag.Uint64("seeds", 140, "the number of generated incidents")
-	first   = flag.Uint64("first", 0, "the first seed; the gates were tuned on some below 300,000")
+	first   = flag.Uint64("first", 0, "the first seed; the gates were tuned on some below 400,000")
 	control = flag.Bool("control", false, "also compare two runs with shift: false, and repeat the worse incidents")
 )
 
@@ -40,6 +40,8 @@ func TestNamedIncidents(t *testing.T) {
 	// The most failed requests of all sites. The others must only be no worse than with shift: false.
 	most := map[string]int{
 		"No fault":                                           0,
+		"Burst of 40 requests":                               0,
+		"Rolling deployment":                                 0,
 		"Region responds 500":                                10,
 		"Region responds 500, 1 request/s":                   10,
 		"Region responds 500, 200 requests/s":                10,
