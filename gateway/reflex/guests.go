@@ -110,7 +110,7 @@ func (g *guests) countRejection(r *Rule, rejected bool, now time.Time) {
 
 // declinesOptional reports whether there is any sign that a request would do no better here than where it was refused.
 func (g *Gate) declinesOptional(now time.Time) bool {
-	queued := now.Sub(g.answered) < recently && g.latency.queueing(now)
+	queued := g.inFlight() > 0 && now.Sub(g.answered) < recently && g.latency.queueing(now)
 	return queued || now.Before(g.guests.wrongUntil) || g.health.doubtful(now) || g.mayHang(now)
 }
 

@@ -84,6 +84,16 @@ func TestWhichGuestsAreAdmitted(t *testing.T) {
 			l.serve(200, Succeeded)
 		}
 	}
+	queue := func(waiting int) func(*timeline) {
+		return func(l *timeline) {
+			for range queueRun {
+				l.start(1, "moved")
+				l.wait(time.Second + Tick)
+				l.finish("moved", Succeeded, time.Second+Tick)
+			}
+			l.start(waiting, "local")
+		}
+	}
 	for name, c := range map[string]struct {
 		past          func(*timeline)
 		down, failing bool
@@ -93,13 +103,8 @@ func TestWhichGuestsAreAdmitted(t *testing.T) {
 		"the beginning of a hang":           {func(l *timeline) { l.hang(time.Second / 2) }, true, false},
 		"a timeout":                         {timeoutBeside(0), true, true},
 		"a timeout beside an overdue guest": {timeoutBeside(1), false, false},
-		"slow responses to rare requests": {func(l *timeline) {
-			for range queueRun {
-				l.start(1, "local")
-				l.wait(time.Second + Tick)
-				l.finish("local", Succeeded, time.Second+Tick)
-			}
-		}, true, false},
+		"a queue of guests":                 {queue(1), true, false},
+		"a queue that has emptied":          {queue(0), true, true},
 		"long polls": {func(l *timeline) {
 			l.hang(time.Second / 2)
 			l.serve(1, Succeeded)
