@@ -138,6 +138,19 @@ func TestADisconnectedWorkloadFailsAndRecovers(t *testing.T) {
 	}
 }
 
+func TestANewReplicaEndsOnlyTheReportOfALoss(t *testing.T) {
+	s := newProbedSite(t, t.TempDir())
+	web := s.addProber(reachGone)
+	s.detach(s.connect("vm-1", payments()))
+	s.expectAfter(10*time.Second, "")
+	s.connect("vm-2", payments())
+	if said := s.Troubles(); len(said) > 0 {
+		t.Errorf("problems: %v", said)
+	}
+	s.finds[web] = reachServing
+	s.expectAfter(2*time.Second, "vm-1 ready=true, vm-2 ready=true")
+}
+
 func TestARevokedWorkloadIsNoLastResortAndIsNotRestored(t *testing.T) {
 	s := newProbedSite(t, t.TempDir())
 	web := s.addProber(reachSilent)

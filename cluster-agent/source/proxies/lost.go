@@ -24,10 +24,15 @@ type lostWorkload struct {
 	At time.Time `json:"at"`
 	// LastResort is set if its Envoy may still serve clients that have another path to it than the probers.
 	LastResort bool `json:"lastResort,omitempty"`
+	// Replaced is set once a new workload may have taken its place. It is then still probed, but no longer reported.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // lose remembers that a workload is lost; s.mu is held. In a Kubernetes cluster that is no news: Kubernetes replaces pods itself.
 func (s *Site) lose(l lostWorkload) {
+	if len(s.lost) >= maxLost {
+		maps.DeleteFunc(s.lost, func(_ string, old lostWorkload) bool { return old.Replaced })
+	}
 	if s.cfg.Pods == nil && len(s.lost) < maxLost {
 		s.lost[l.Workload.ID] = l
 		s.versions.lost++
@@ -107,18 +112,27 @@ func (s *Site) servedPools() map[pool]bool {
 	return served
 }
 
-// makeGood forgets that a workload is lost when it is there again, or when a new one has taken its place; s.mu is held.
+// makeGood ends the report of a loss when the workload, or a new one in its place, has registered; s.mu is held.
 func (s *Site) makeGood(w model.Workload, isNew bool) {
-	if len(s.lost) == 0 {
+	if _, returned := s.lost[w.ID]; returned {
+		s.forgetLost(w.ID)
 		return
 	}
-	found := w.ID
-	if _, returned := s.lost[w.ID]; !returned {
-		if found = s.longestLost(w); found == "" || !isNew {
-			return
-		}
+	if !isNew {
+		return
 	}
-	s.forgetLost(found)
+	l, found := s.lost[s.longestLost(w)]
+	switch {
+	case !found:
+	case s.probeTarget(l.Workload).GetServerName() == "":
+		// No probe could tell it from a successor at its address.
+		s.forgetLost(l.Workload.ID)
+	default:
+		// The new one may only be a further replica, and the lost one may return without reaching the agent.
+		l.Replaced = true
+		s.lost[l.Workload.ID] = l
+		s.versions.lost++
+	}
 }
 
 // longestLost returns the workload that was lost first of those that did the same as another one; empty if there is none.
@@ -127,7 +141,7 @@ func (s *Site) longestLost(as model.Workload) string {
 	for id, l := range s.lost {
 		w := l.Workload
 		same := w.Service == as.Service && w.Namespace == as.Namespace && w.ServiceAccount == as.ServiceAccount && (w.Gateway == nil) == (as.Gateway == nil)
-		if same && (first == "" || l.At.Before(s.lost[first].At)) {
+		if same && !l.Replaced && (first == "" || l.At.Before(s.lost[first].At)) {
 			first = id
 		}
 	}
@@ -154,6 +168,9 @@ func (s *Site) losses(now time.Time) []model.SiteProblem {
 	for id, l := range s.lost {
 		if now.Sub(l.At) >= lostFor {
 			s.forgetLost(id)
+			continue
+		}
+		if l.Replaced {
 			continue
 		}
 		what, related := kindOf(l.Workload)
