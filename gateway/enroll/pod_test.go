@@ -38,6 +38,7 @@ func (*cluster) Endings() <-chan struct{}                                { retur
 func (*cluster) Owner(pod model.Pod) string { return pod.ServiceAccount }
 func (*cluster) Called(model.Pod) bool      { return false }
 func (*cluster) Deleted(model.Pod) bool     { return false }
+func (*cluster) Ready(model.Pod) bool       { return false }
 
 func (c *cluster) accept(token string) { c.accepted.Store(&token) }
 

@@ -84,6 +84,10 @@ func stripPod(p *corev1.Pod) {
 	if ports := namedPorts(p); ports != nil {
 		spec.Containers = append(spec.Containers, corev1.Container{Ports: ports})
 	}
+	ready := slices.ContainsFunc(p.Status.Conditions, isReady)
 	p.ObjectMeta = podMeta(p)
 	p.Spec, p.Status = spec, corev1.PodStatus{Phase: p.Status.Phase, PodIPs: p.Status.PodIPs, StartTime: p.Status.StartTime}
+	if ready {
+		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	}
 }

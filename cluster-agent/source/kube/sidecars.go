@@ -34,6 +34,7 @@ type sidecar struct {
 	service string
 	// runningSince is zero unless the pod runs and is not being deleted.
 	runningSince time.Time
+	ready        bool
 }
 
 // sidecarOf returns the container of a pod that mounts a token with Hanse's audience, and that volume.
@@ -85,11 +86,23 @@ func readSidecar(p *corev1.Pod) (sidecar, bool) {
 	if !ok {
 		return sidecar{}, false
 	}
-	s := sidecar{service: servedBy(c)}
+	s := sidecar{service: servedBy(c), ready: slices.ContainsFunc(p.Status.Conditions, isReady)}
 	if p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && p.Status.StartTime != nil {
 		s.runningSince = p.Status.StartTime.UTC()
 	}
 	return s, true
+}
+
+func isReady(c corev1.PodCondition) bool {
+	return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+}
+
+// Ready reports whether a pod with a proxy is ready; false unless pods are watched. It is true until they are listed,
+// so that a slow API server does not make a new agent drop registrations.
+func (s *Source) Ready(pod model.Pod) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unseen[allPods] || s.index.sidecars.held[objectKey{pod.Namespace, pod.Name}].ready
 }
 
 // sidecarSpec returns the part of a pod's spec that readSidecar reads.
@@ -127,6 +140,9 @@ func (s *Source) sidecarKinds() []kind {
 }
 
 func (x *index) sidecarChanged(k objectKey, was, is *sidecar) {
+	if was != nil && is != nil && was.service == is.service {
+		return
+	}
 	for _, s := range []*sidecar{was, is} {
 		if s != nil {
 			x.touch(model.ServiceKey{Namespace: k.namespace, Name: s.service})
@@ -163,7 +179,8 @@ func (s *Source) Unregistered(registered func(workload string) bool) []model.Sit
 		if id := model.PodWorkloadID(k.namespace, k.name); !registered(id) {
 			out = append(out, model.SiteProblem{
 				Code: model.ProblemProxyUnregistered, Subject: model.ProxySubject(s.cfg.Cluster, id),
-				Text: fmt.Sprintf("the sidecar of pod %s/%s is not registered, so Hanse sends it no requests and no configuration: check its log, or delete the pod", k.namespace, k.name),
+				Text: fmt.Sprintf("the sidecar of pod %s/%s is not registered, so it gets no configuration: "+
+					"check its log, or delete the pod", k.namespace, k.name),
 			})
 		}
 	}

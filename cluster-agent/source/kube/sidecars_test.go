@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/kubernetes/fake"
+	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -52,6 +54,26 @@ func TestAPodWithASidecarIsNeverPlain(t *testing.T) {
 		x.sidecars.put(withSidecar(model.TokenAudience, corev1.Container{Args: []string{"proxy", "--service=" + service}}))
 		if got := x.plainOnly(k, all)[0].endpoints; len(got) != plain || got[plain-1].pod != "cart-2" || all[0].endpoints[0].pod != "cart-1" {
 			t.Errorf("with a sidecar for %q: %+v", service, got)
+		}
+	}
+}
+
+func TestAPodWithAProxyIsAsReadyAsTheKubeletSays(t *testing.T) {
+	s := New(Config{Client: fake.NewClientset(), MCS: mcsfake.NewSimpleClientset(), WatchPods: true})
+	cart := model.Pod{Namespace: "shop", Name: "cart-1"}
+	if !s.Ready(cart) {
+		t.Error("a pod is not ready before the first list")
+	}
+	clear(s.unseen)
+	for _, status := range []corev1.ConditionStatus{corev1.ConditionTrue, corev1.ConditionFalse} {
+		p := withSidecar(model.TokenAudience, corev1.Container{Args: []string{"proxy"}})
+		p.Status.Conditions = []corev1.PodCondition{
+			{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, {Type: corev1.PodReady, Status: status},
+		}
+		stripPod(p)
+		s.index.sidecars.put(p)
+		if got := s.Ready(cart); got != (status == corev1.ConditionTrue) {
+			t.Errorf("with the condition %s: %t", status, got)
 		}
 	}
 }

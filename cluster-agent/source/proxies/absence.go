@@ -21,6 +21,14 @@ type absence struct {
 	reachedAt time.Time
 	// awaited is the time until which the proxy may only be queued behind others that are reconnecting.
 	awaited time.Time
+	// vouched is set once only its pod's readiness keeps the workload registered.
+	vouched bool
+}
+
+// unreached reports whether failed probes make the workload unready while it stays registered. Neither RestartGrace nor
+// a pod's status, which outlives its node for most of a minute, may keep a dead machine ready.
+func (a absence) unreached() bool {
+	return a.loaded && a.reach.failed() || a.vouched && a.reach == reachBlocked
 }
 
 // returns is a summary of reconnections: the time of the last one, and the earliest absence.expires among them.
@@ -55,6 +63,7 @@ type fate int
 
 const (
 	fateKept fate = iota
+	fateVouched
 	fateLastResort
 	fateRemoved
 )
@@ -65,7 +74,7 @@ func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
 	expired := now.Sub(e.expires) >= s.cfg.SVIDTTL
 	// The only proxy of a site has no peers that could ever probe it. If it is a sidecar, it has no clients either.
 	// One from disk may never have known this agent's address.
-	alone := len(s.entries) == 1 && !e.loaded
+	alone := len(s.entries) == 1 && !e.loaded && !s.podReady(e.workload.ID)
 	unused := alone && e.workload.Role() == model.RoleSidecar
 	switch {
 	case e.reach == reachGone || expired || unused || s.deleted(e.workload.ID):
@@ -79,6 +88,8 @@ func (s *Site) fateOf(e *entry, connected audience, now time.Time) fate {
 		return fateKept
 	case probeable:
 		return fateLastResort
+	case s.podReady(e.workload.ID):
+		return fateVouched
 	default:
 		return fateRemoved
 	}
@@ -98,7 +109,10 @@ func (s *Site) expire(now time.Time) time.Time {
 			continue
 		}
 		fate := s.fateOf(e, connected, now)
-		if fate == fateKept {
+		if fate == fateVouched {
+			s.amend(e, func() { e.vouched = true })
+		}
+		if fate == fateKept || fate == fateVouched {
 			next = clock.Sooner(next, now.Add(probeInterval))
 			continue
 		}
@@ -115,17 +129,28 @@ func (s *Site) endAbsence(e *entry) {
 	if !e.expires.IsZero() {
 		s.returns = returns{last: s.cfg.Clock.Now(), expires: clock.Sooner(s.returns.expires, e.expires)}
 	}
-	s.setReach(e, reachUnknown)
-	e.absence = absence{}
+	s.amend(e, func() { e.absence = absence{} })
 }
 
-// setReach records a result of peer probes, and publishes its effect on the workload's health; s.mu is held.
-func (s *Site) setReach(e *entry, r reach) {
+// amend changes a workload's absence, and publishes the effect on its health; s.mu is held.
+func (s *Site) amend(e *entry, change func()) {
 	before := e.health()
-	e.reach = r
+	change()
 	if e.health() != before {
 		s.touch(e.workload.ID)
 	}
+}
+
+// absenceReason tells operators what is known of a disconnected workload; s.mu is held.
+func (s *Site) absenceReason(e *entry) string {
+	reason := e.reach.String()
+	if e.reach != reachServing && !e.unreached() && s.podReady(e.workload.ID) {
+		reason = "its pod is ready, so it keeps its traffic, with its last policies and certificate"
+	}
+	if egress := e.workload.Egress; egress != nil && egress.Namespace == "" {
+		reason += "; after 30s, it uses the cluster's identity also for namespaces with a dedicated egress gateway"
+	}
+	return reason
 }
 
 // absenceProblems reports the workloads that stay registered without their proxies; s.mu is held.

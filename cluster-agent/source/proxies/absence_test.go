@@ -190,6 +190,9 @@ func TestAnAgentWithoutProxiesKeepsWorkloadsUntilTheirCertificatesExpire(t *test
 	if said := s.Troubles(); len(said) != 1 || said[0].Code != model.ProblemAgentIsolated {
 		t.Errorf("problems: %v", said)
 	}
+	s.detach(s.connect("vm-3", payments()))
+	wantStatus(t, s.revokeWorkload("vm-3"), codes.OK, "")
+	s.expectAfter(0, "vm-1 ready=true, vm-2 ready=true")
 	s.clock.Advance(24 * time.Hour)
 	s.expectAfter(0, "")
 }
@@ -228,6 +231,57 @@ func TestProbesOnlyKeepPodsThatExist(t *testing.T) {
 	s.expectAfter(time.Minute, kept)
 	cluster.deleted.Store(true)
 	s.expectAfter(10*time.Second, "")
+}
+
+func TestTheKubeletDecidesAboutAPodThatIsNotProbed(t *testing.T) {
+	egress := func(namespace string) *model.WorkloadEgress { return &model.WorkloadEgress{Namespace: namespace} }
+	for token, c := range map[string]struct {
+		workload model.Workload
+		says     string
+	}{
+		"cart":   {model.Workload{Namespace: "shop", Capture: &model.WorkloadCapture{}}, "its pod is ready"},
+		"own":    {model.Workload{Namespace: "shop", Egress: egress("shop")}, "its pod is ready"},
+		"egress": {model.Workload{Namespace: model.SystemNamespace, Egress: egress("")}, "the cluster's identity"},
+	} {
+		t.Run(token, func(t *testing.T) {
+			s, cluster := newProbedSite(t, t.TempDir()), newCluster()
+			s.cfg.Pods = cluster
+			cluster.ready.Store(true)
+			s.addProber(reachSilent)
+			m := fixture.Must(s.enrollPod(token, cluster.tokens[token]))
+			c.workload.Health.Ready = true
+			s.detach(s.connectAs(m, c.workload))
+			s.expectAfter(time.Hour, "")
+			if w := s.published[m.id]; !w.Available() || !strings.Contains(fmt.Sprint(s.Proxies()), c.says) {
+				t.Errorf("published: %+v, status: %+v", w, s.Proxies())
+			}
+			if !slices.ContainsFunc(s.Reports(), func(r Report) bool { return r.Workload == m.id && r.Away }) {
+				t.Error("a change of policies does not wait for it")
+			}
+			cluster.ready.Store(false)
+			s.expectAfter(time.Second, "")
+			if s.Registered(m.id) {
+				t.Error("it is registered although its pod is not ready")
+			}
+		})
+	}
+}
+
+func TestAReadyPodThatFailsProbesRemainsALastResort(t *testing.T) {
+	const kept, lastResort = "shop--cart-1 ready=true", "shop--cart-1 ready=false"
+	s, cluster := newProbedSite(t, t.TempDir()), newCluster()
+	s.cfg.Pods = cluster
+	cluster.ready.Store(true)
+	web := s.addProber(reachGone)
+	s.detach(s.connectAs(s.enrolledCart(cluster), payments()))
+	s.expectAfter(9*time.Second, kept)
+	s.expectAfter(time.Second, lastResort)
+	s.expectAfter(time.Hour, lastResort)
+	s.finds[web] = reachServing
+	s.expectAfter(2*time.Second, kept)
+	s.finds[web] = reachUnknown
+	s.clock.Advance(24 * time.Hour)
+	s.expectAfter(0, "")
 }
 
 func TestTheOnlyProxyOfASiteRemainsALastResortIfItIsAGateway(t *testing.T) {

@@ -52,8 +52,7 @@ func (e *entry) health() model.WorkloadHealth {
 	if e.verdict != (outlier.Verdict{}) && e.workload.Available() {
 		h.Ready, h.Reason, h.LeftOut = false, e.verdict.Reason, e.verdict.Until
 	}
-	if e.loaded && e.reach.failed() {
-		// RestartGrace delays the removal, but must not keep a dead machine ready.
+	if e.unreached() {
 		h.Ready, h.Reason = false, e.reach.String()
 	}
 	return h

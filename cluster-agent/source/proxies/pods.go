@@ -27,6 +27,8 @@ type Pods interface {
 	Ending(pod model.Pod) bool
 	// Deleted reports whether the pod is known to be terminating, completed or gone, even if it is no Service's endpoint. It must not block.
 	Deleted(pod model.Pod) bool
+	// Ready reports whether the kubelet last reported the pod as ready. It must not block.
+	Ready(pod model.Pod) bool
 	// Endings is sent to when other pods are terminating than before; of several changes one value may be left.
 	Endings() <-chan struct{}
 	// Locality returns the region and zone of a pod's node; false when that is not known. It must not block.
@@ -269,6 +271,12 @@ func (s *Site) leftWithPod(e *entry) bool {
 func (s *Site) deleted(id string) bool {
 	pod := s.enrolments[id].Pod
 	return pod != nil && s.cfg.Pods != nil && s.cfg.Pods.Deleted(*pod)
+}
+
+// podReady reports whether a workload is a pod that Kubernetes considers ready; s.mu is held.
+func (s *Site) podReady(id string) bool {
+	pod := s.enrolments[id].Pod
+	return pod != nil && s.cfg.Pods != nil && s.cfg.Pods.Ready(*pod)
 }
 
 // sameServices reports whether two enrolments may register the same.

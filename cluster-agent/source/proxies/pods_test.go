@@ -21,7 +21,7 @@ import (
 // fakeCluster knows tokens, and which services have which pods. Only deselects and called are changed while a site uses it.
 type fakeCluster struct {
 	// deselects has all Services select no pod; called leads connections to every egress pod.
-	deselects, called, deleted atomic.Bool
+	deselects, called, deleted, ready atomic.Bool
 	// ending is the name of the pod that is terminating.
 	ending   atomic.Pointer[string]
 	endings  chan struct{}
@@ -62,6 +62,8 @@ func (c *fakeCluster) Ending(pod model.Pod) bool {
 }
 
 func (c *fakeCluster) Deleted(model.Pod) bool { return c.deleted.Load() }
+
+func (c *fakeCluster) Ready(model.Pod) bool { return c.ready.Load() }
 
 func (c *fakeCluster) Endings() <-chan struct{} { return c.endings }
 

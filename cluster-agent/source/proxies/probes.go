@@ -36,6 +36,8 @@ const (
 	reachUnknown reach = iota
 	reachGone
 	reachSilent
+	// reachBlocked replaces both failures for a pod, whose NetworkPolicies may deny the probers but not its clients.
+	reachBlocked
 	reachServing
 )
 
@@ -48,6 +50,8 @@ func (r reach) String() string {
 		return "other proxies find its Envoy stopped"
 	case reachSilent:
 		return "its Envoy does not respond to other proxies"
+	case reachBlocked:
+		return "other proxies do not reach its Envoy, which is down or behind a NetworkPolicy"
 	case reachServing:
 		return "its Envoy responds to other proxies, so it keeps its last reported health"
 	default:
@@ -271,11 +275,11 @@ func (s *Site) applyProbes(id string) {
 	case best == reachServing && !s.deleted(id):
 		e.reachedAt = s.cfg.Clock.Now()
 	case s.enrolments[id].Pod != nil:
-		// NetworkPolicies may block the probers, and another pod may have a deleted one's address.
-		best = reachUnknown
+		// A success is included if the pod is deleted, because another one may have its address.
+		best = reachBlocked
 	case e.workload.Gateway != nil && e.workload.Gateway.RelayVia != "":
 		// A gateway behind a relay need not accept connections from other machines.
 		best = reachSilent
 	}
-	s.setReach(e, best)
+	s.amend(e, func() { e.reach = best })
 }

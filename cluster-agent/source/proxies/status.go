@@ -160,7 +160,7 @@ func (s *Site) Proxies() []model.ProxyStatus {
 		one := e.status()
 		one.Reason = e.turn.reason(e.health(), now)
 		if !e.expires.IsZero() {
-			one.Reason = e.reach.String()
+			one.Reason = s.absenceReason(e)
 		}
 		one.Passing = e.turn.starting(e.health(), now) || s.enrolments[id].Pod != nil && e.turn.passing(e.health(), now) || (!one.Ready || one.Draining) && s.deleted(id)
 		out = append(out, one)

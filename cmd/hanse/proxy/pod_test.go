@@ -119,6 +119,7 @@ func (p onePod) Review(_ context.Context, token string) (model.Pod, error) {
 func (onePod) Serves(model.Pod, model.ServiceKey) (serves, known bool) { return true, true }
 func (onePod) Locality(string) (model.Locality, bool)                  { return model.Locality{}, false }
 func (onePod) Deleted(model.Pod) bool                                  { return false }
+func (onePod) Ready(model.Pod) bool                                    { return false }
 func (onePod) Ending(model.Pod) bool                                   { return false }
 func (onePod) Endings() <-chan struct{}                                { return nil }
 
