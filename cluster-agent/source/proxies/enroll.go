@@ -212,6 +212,9 @@ func (s *Site) resume(req *hansev1.EnrollRequest, keyHash []byte) (enrolment, bo
 	if e.TokenID != req.GetTokenId() || !bytes.Equal(e.KeyHash, keyHash) || now.After(e.lastExpiry().Add(model.WorkloadGrace)) || e.admitsIntent(req.GetIntent()) != nil {
 		return enrolment{}, false
 	}
+	if s.mayRenew(e) != nil {
+		return enrolment{}, false
+	}
 	e.CertificateExpiry = now.Add(s.cfg.SVIDTTL)
 	s.store(e)
 	return e, true

@@ -35,6 +35,8 @@ type enrolment struct {
 	UnlistedUntil time.Time `json:"unlistedUntil,omitzero"`
 	// TokenID is the workload token that it was enrolled with last; empty for a pod.
 	TokenID string `json:"tokenId,omitempty"`
+	// Ordered is that token's storedToken.Ordered. The enrolment outlives the token.
+	Ordered bool `json:"ordered,omitempty"`
 	// Rule is the EnrolmentRule that admitted it instead. JWTIssued is that of the newest JWT shown for its name, and JWTUntil the last one's expiry.
 	Rule      string    `json:"rule,omitempty"`
 	JWTIssued time.Time `json:"jwtIssued,omitzero"`
@@ -49,7 +51,7 @@ type enrolment struct {
 func enrolmentOf(t *storedToken, u Use) enrolment {
 	return enrolment{
 		Workload: u.Workload, Namespace: t.Namespace, ServiceAccount: t.ServiceAccount,
-		Services: t.Services, Gateway: t.Gateway, KeyHash: u.KeyHash, TokenID: t.ID,
+		Services: t.Services, Gateway: t.Gateway, KeyHash: u.KeyHash, TokenID: t.ID, Ordered: t.Ordered,
 	}
 }
 

@@ -121,9 +121,13 @@ func (s *Site) rule(name string) (policy.EnrolmentRuleSpec, error) {
 	return r, nil
 }
 
-// mayRenew returns an error, as a status, if a machine's rule no longer grants its identity; s.mu is held. Its certificate stays valid, so a rule that is deleted
-// by mistake can be restored before a request fails.
+// mayRenew returns an error, as a status, if the federation may no longer grant a machine's identity; s.mu is held. Its
+// certificate stays valid, so a mistake in a rule or a flag can be corrected before a request fails.
 func (s *Site) mayRenew(e enrolment) error {
+	if e.Ordered && !s.opened(e.Namespace) {
+		return status.Errorf(codes.FailedPrecondition, "the agent of cluster %s does not list namespace %s in "+
+			"--enrolment-namespaces, which tokens from the API require", s.cfg.Cluster, e.Namespace)
+	}
 	if e.Rule == "" || s.rules.byName == nil {
 		return nil
 	}

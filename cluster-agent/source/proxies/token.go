@@ -71,6 +71,8 @@ type Use struct {
 type storedToken struct {
 	Token
 	SecretHash []byte `json:"secretHash"`
+	// Ordered is set for a token from the federation's API, which is valid only while the site allows its namespace.
+	Ordered bool `json:"ordered,omitempty"`
 }
 
 func (s TokenSpec) withDefaults() TokenSpec {

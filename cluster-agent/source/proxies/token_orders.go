@@ -16,7 +16,8 @@ const (
 )
 
 // MintOrdered creates a workload token for an admin of the federation. The namespace must be open to EnrolmentRules,
-// by which that admin can get any of its identities anyway.
+// by which that admin can get any of its identities anyway. Like a rule, the token and its workloads' renewals end when
+// the site closes the namespace.
 func (s *Site) MintOrdered(o model.WorkloadTokenOrder) (model.WorkloadToken, error) {
 	token, err := s.orderedToken(o)
 	if err != nil {
@@ -60,5 +61,7 @@ func (s *Site) orderedToken(o model.WorkloadTokenOrder) (storedToken, error) {
 	}
 	// The ID is derived, so that a node cannot choose that of another token.
 	id := [8]byte(hashSecret("id " + o.Secret))
-	return spec.token(id, o.Secret, s.cfg.Clock.Now()), nil
+	token := spec.token(id, o.Secret, s.cfg.Clock.Now())
+	token.Ordered = true
+	return token, nil
 }

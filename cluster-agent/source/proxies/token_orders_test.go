@@ -54,3 +54,28 @@ func TestARepeatedOrderRestoresNoUse(t *testing.T) {
 	_, err = s.enroll(newMachine(t, "web-2"), token)
 	wantStatus(t, err, codes.PermissionDenied, "used up")
 }
+
+func TestClosingANamespaceEndsWhatTheAPIHasGranted(t *testing.T) {
+	dir := t.TempDir()
+	s := newSite(t, dir)
+	s.cfg.Machines.Namespaces = []string{"shop"}
+	order, ordered := tokenOrder("shop"), newMachine(t, "web-1")
+	order.Uses = 2
+	token := &hansev1.EnrollRequest{TokenId: fixture.Must(s.MintOrdered(order)).ID, Secret: order.Secret}
+	fixture.Must(s.enroll(ordered, token))
+	own := s.enrolled("web-2")
+	renew := func(m *machine) error {
+		_, err := s.client.Renew(m.context(s.ctx), &hansev1.RenewRequest{Csr: m.csr})
+		return err
+	}
+	wantStatus(t, renew(ordered), codes.OK, "")
+	wantStatus(t, s.flush(), codes.OK, "")
+
+	s = newSite(t, dir)
+	wantStatus(t, renew(own), codes.OK, "")
+	wantStatus(t, renew(ordered), codes.FailedPrecondition, "--enrolment-namespaces")
+	for _, m := range []*machine{ordered, newMachine(t, "web-3")} {
+		_, err := s.enroll(m, token)
+		wantStatus(t, err, codes.FailedPrecondition, "--enrolment-namespaces")
+	}
+}
