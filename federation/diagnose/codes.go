@@ -126,6 +126,11 @@ var (
 		remedy: "upgrade the proxy to the release of its agent; if they are the same, report a bug",
 	}
 
+	agentIsolated = kind{
+		code: "agent-isolated", severity: Warning, group: Proxies,
+		remedy: "check the network to the agent, and each proxy's --agent if it has moved; " +
+			"remove a machine that is permanently gone with 'hanse workload revoke CLUSTER/NAME'",
+	}
 	removalUndone = kind{"removal-undone", Error, Feeds, "remove the cluster again with 'hanse leave NAME'; to keep it, remove it and rejoin it with a new token"}
 	stateOlder    = kind{"state-older", Error, Feeds, "start a majority of the nodes; if a node's directory was restored from a copy, stop it and run 'hanse server recover --from-copy'"}
 	memoryLow     = kind{"agent-memory-low", Warning, Feeds, "double the limit (agent.resources in the chart, or MemoryMax of its systemd unit) before the agent slows down and is killed"}
@@ -146,7 +151,6 @@ var (
 	backupOutdated        = kind{"agent-backup-outdated", Info, Certificates, "run 'hanse agent backup' on the agent's machine"}
 	backupUnusable        = kind{"agent-backup-unusable", Warning, Certificates, "run 'hanse agent backup' on the agent's machine, and repeat that daily"}
 	standbyStale          = kind{"standby-stale", Warning, Certificates, "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if the active agent is lost, run 'hanse agent promote --force' on the standby's machine"}
-	agentIsolated         = kind{"agent-isolated", Warning, Proxies, "check the network to the agent, and each proxy's --agent if it has moved; remove workloads that are gone with 'hanse workload deregister'"}
 	revocationKept        = kind{"revocation-kept", Warning, Certificates, "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME --force' again"}
 	revocationNotEnforced = kind{"revocation-not-enforced", Error, Certificates, "upgrade the listed agent or node; until then, deny the workloads' service account there with an AuthorizationPolicy"}
 	foreignMissing        = kind{"foreign-bundle-missing", Error, Certificates, "fix the bundle endpoint or the ForeignTrustDomain; 'hanse keys status' shows each cluster's bundle"}

@@ -66,11 +66,13 @@ func deadlines(c Cluster) string {
 		return ""
 	}
 	first := c.Status.EarliestExpiry.UTC()
-	text := "; if its agent is down, requests fail from " + first.Format(time.RFC3339)
+	failure := "requests fail from " + first.Format(time.RFC3339)
 	if c.Status.Kubernetes {
-		return text
+		return "; if its agent is down, no pod with a sidecar can start, " +
+			"egress gateways use only the cluster's identity, and " + failure
 	}
-	return text + ", and proxies need new tokens after " + first.Add(model.WorkloadGrace).Format(time.RFC3339)
+	return "; if its agent is down, " + failure +
+		", and proxies need new tokens after " + first.Add(model.WorkloadGrace).Format(time.RFC3339)
 }
 
 func (d *diagnosis) validity(subject, what string, until time.Time, soon time.Duration, clusters []model.ClusterName) {

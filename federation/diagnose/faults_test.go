@@ -282,7 +282,7 @@ var faults = map[string]fault{
 	},
 	"an agent that no proxy reaches": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemAgentIsolated, Text: "text"}))),
-		Warning, "agent-isolated", "cluster/eu", []string{"--agent"}, 0,
+		Warning, "agent-isolated", "cluster/eu", []string{"--agent", "hanse workload revoke"}, 0,
 	},
 	"a lost revocation": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemRevocationKept, Text: "text"}))),
@@ -296,6 +296,12 @@ var faults = map[string]fault{
 			c.Status = &model.SiteStatus{EarliestExpiry: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)}
 		})),
 		Warning, "feed-silent", "cluster/eu", []string{"fail from 2099-01-01", "tokens after 2099-01-31"}, 0,
+	},
+	"the consequences of a Kubernetes agent that is down": {
+		with(node("n1", age("eu", time.Minute)), cluster("eu", func(c *Cluster) {
+			c.Status = &model.SiteStatus{EarliestExpiry: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC), Kubernetes: true}
+		})),
+		Warning, "feed-silent", "cluster/eu", []string{"no pod with a sidecar", "cluster's identity", "from 2099"}, 0,
 	},
 	"a CA that peers reject": {
 		with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemCAInvalid, Text: "the upstream certificate expired"}))),
