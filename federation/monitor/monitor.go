@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/history"
@@ -71,11 +73,13 @@ type Monitor struct {
 	calls                   *Kept[view.Calls]
 	usual                   atomic.Pointer[diagnose.Usual]
 	surveys                 *Kept[survey]
-	checks                  shared[model.ClusterName, evidence]
 	diagnosing              sync.Mutex
 	startedAt               time.Time
 	overview, adminOverview joined
 	indexes                 indexes
+	// checks has the surveys of checks that are in flight, by cluster. Only that of the whole federation uses checked.
+	checks  singleflight.Group
+	checked evidence
 }
 
 // Look is the result of one diagnosis.

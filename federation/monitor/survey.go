@@ -58,6 +58,7 @@ type evidence struct {
 	look   Look
 	survey survey
 	calls  Held[view.Calls]
+	at     time.Time
 }
 
 // gather surveys the federation now, and keeps the result, so that the next overview agrees with it.
@@ -74,25 +75,30 @@ func (m *Monitor) gather(ctx context.Context, only model.ClusterName) evidence {
 	}
 	counting.Wait()
 	calls := m.calls.get(ctx, 3*countEvery, m.Clock.Now().Add(firstAnswer))
-	return evidence{look: m.Looks.Refresh(ctx), survey: s, calls: calls}
+	return evidence{look: m.Looks.Refresh(ctx), survey: s, calls: calls, at: m.Clock.Now()}
 }
 
-// checkReuse returns the time for which later checks reuse a survey, so that surveys of a large federation leave CPU
-// time for Raft. It is 0 below about 100 clusters, and for a survey of one.
-func (m *Monitor) checkReuse(only model.ClusterName) time.Duration {
-	if only != "" {
-		return 0
-	}
-	return m.surveyPause(0) - surveyEvery
+// sharedEvidence gathers once for all concurrent checks of a cluster, or of the federation. Above about 100 clusters,
+// later checks of the federation reuse the result for a while, so that surveys leave CPU time for Raft.
+func (m *Monitor) sharedEvidence(ctx context.Context, only model.ClusterName) evidence {
+	// A shared result must not fail because its first client has gone away.
+	ctx = context.WithoutCancel(ctx)
+	e, _, _ := m.checks.Do(string(only), func() (any, error) {
+		if only != "" {
+			return m.gather(ctx, only), nil
+		}
+		if m.Clock.Now().Sub(m.checked.at).Abs() >= m.surveyPause(0)-surveyEvery {
+			m.checked = m.gather(ctx, only)
+		}
+		return m.checked, nil
+	})
+	return e.(evidence)
 }
 
 // Check diagnoses the federation from a survey, which concurrent checks share. If only is set, no other cluster's agent
 // is surveyed. supported is false while some node is too old for surveys.
 func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool) (c diagnose.Check, supported bool) {
-	e := m.checks.do(m.Clock, only, m.checkReuse(only), func() evidence {
-		// A shared result must not fail because its first client has gone away.
-		return m.gather(context.WithoutCancel(ctx), only)
-	})
+	e := m.sharedEvidence(ctx, only)
 	look, s, calls := e.look, e.survey, e.calls
 	// One at a time, so that many clients occupy only one core.
 	m.diagnosing.Lock()
