@@ -13,7 +13,6 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/cluster-agent/taps"
-	"github.com/hanse-mesh/hanse/gateway/explain"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -39,34 +38,13 @@ type queries struct {
 func (a *queries) answer(ctx context.Context, kind model.QueryKind, request []byte) ([]byte, error) {
 	switch kind {
 	case model.QueryExplain:
-		var q explain.Question
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		e, err := a.explain(q)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(e)
+		return handle(request, a.explain)
 	case model.QueryExplainURL:
 		return answered(a.explainURL(request))
 	case model.QueryAcknowledged:
-		var q model.AcknowledgedRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		if q.Timed {
-			return json.Marshal(a.serving.course(q.Index))
-		}
-		return json.Marshal(a.serving.acknowledged(q.Index))
+		return handle(request, a.acknowledged)
 	case model.QueryGateways:
-		if a.authority.outdated() != nil {
-			return nil, &model.QueryError{Code: model.QueryConflict, Message: "its agent lacks the CA's current key, so gateways reject its probes"}
-		}
-		// A query without a request asks for all.
-		var q model.GatewaysRequest
-		_ = json.Unmarshal(request, &q)
-		return json.Marshal(a.core.FewGateways(q.Calm))
+		return a.gateways(request)
 	case model.QueryForeign:
 		return json.Marshal(a.core.ForeignStatus())
 	case model.QueryGlobal:
@@ -74,49 +52,23 @@ func (a *queries) answer(ctx context.Context, kind model.QueryKind, request []by
 	case model.QueryClock:
 		return json.Marshal(a.agentClock())
 	case model.QueryCalls:
-		var q model.CallsRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return a.calls.Answer(q, a.site.Uncounted())
+		return a.countedCalls(request)
 	case model.QueryUnexported:
-		var q model.UnexportedRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return json.Marshal(a.core.Unexported(q))
+		return handle(request, infallible(a.core.Unexported))
 	case model.QueryRevoke:
-		var q model.RevokeRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(a.admin().revokeAndCount(q))
+		return handle(request, a.admin().revokeAndCount)
 	case model.QueryCreateToken:
-		var q model.WorkloadTokenOrder
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(a.admin().createToken(q))
+		return handle(request, a.admin().createToken)
 	case model.QueryRevocations:
-		var q model.RevocationsRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return json.Marshal(a.revocations.revocationsHeld(ctx, q))
+		return handle(request, func(q model.RevocationsRequest) (any, error) {
+			return a.revocations.revocationsHeld(ctx, q), nil
+		})
 	case model.QueryCA:
 		return json.Marshal(a.siteCAReport())
 	case model.QueryChangeCA:
-		var q model.CAChange
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(a.authority.rotator.Change(ctx, q))
+		return handle(request, func(q model.CAChange) (any, error) { return a.authority.rotator.Change(ctx, q) })
 	case model.QueryTap:
-		var q model.TapOrder
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(a.taps.Answer(q))
+		return handle(request, a.taps.Answer)
 	case model.QueryTargets:
 		return json.Marshal(a.scrapeTargets())
 	default:
@@ -124,16 +76,39 @@ func (a *queries) answer(ctx context.Context, kind model.QueryKind, request []by
 	}
 }
 
+func (a *queries) acknowledged(q model.AcknowledgedRequest) (any, error) {
+	if q.Timed {
+		return a.serving.course(q.Index), nil
+	}
+	return a.serving.acknowledged(q.Index), nil
+}
+
+func (a *queries) gateways(request []byte) ([]byte, error) {
+	if a.authority.outdated() != nil {
+		const reason = "its agent lacks the CA's current key, so gateways reject its probes"
+		return nil, &model.QueryError{Code: model.QueryConflict, Message: reason}
+	}
+	// A query without a request asks for all.
+	var q model.GatewaysRequest
+	_ = json.Unmarshal(request, &q)
+	return json.Marshal(a.core.FewGateways(q.Calm))
+}
+
+// countedCalls leaves the encoding to the book, which fits its response into model.MaxAnswer.
+func (a *queries) countedCalls(request []byte) ([]byte, error) {
+	var q model.CallsRequest
+	if err := readQuestion(request, &q); err != nil {
+		return nil, err
+	}
+	return a.calls.Answer(q, a.site.Uncounted())
+}
+
 // AnswerRegistry answers queries about a site's registry, and registers workloads on behalf of operators. A node that sends any other kind of query
 // is of a newer version.
 func AnswerRegistry(registry *proxies.Site, kind model.QueryKind, request []byte) ([]byte, error) {
 	switch kind {
 	case model.QueryWorkload:
-		var q model.WorkloadRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(registry.Workload(q.Workload))
+		return handle(request, func(q model.WorkloadRequest) (any, error) { return registry.Workload(q.Workload) })
 	case model.QueryWorkloads:
 		var q model.WorkloadRequest
 		if err := readQuestion(request, &q); err != nil {
@@ -141,17 +116,9 @@ func AnswerRegistry(registry *proxies.Site, kind model.QueryKind, request []byte
 		}
 		return workloadsAfter(registry.Proxies(), q.Workload)
 	case model.QueryRegister:
-		var q model.WorkloadWrite
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return answered(registry.Declare(q))
+		return handle(request, registry.Declare)
 	case model.QueryTokens:
-		var q model.WorkloadTokensRequest
-		if err := readQuestion(request, &q); err != nil {
-			return nil, err
-		}
-		return json.Marshal(registry.ListNewestTokens(q))
+		return handle(request, infallible(registry.ListNewestTokens))
 	default:
 		return nil, &model.QueryError{Code: model.QueryUnknownKind, Message: "this agent (version " + process.Version + ") does not support the query " + string(kind) + ": upgrade it"}
 	}
@@ -165,6 +132,20 @@ func workloadsAfter(all []model.ProxyStatus, name string) ([]byte, error) {
 			return text, err
 		}
 	}
+}
+
+// handle decodes a request, and encodes the handler's response.
+func handle[Q, A any](request []byte, handler func(Q) (A, error)) ([]byte, error) {
+	var q Q
+	if err := readQuestion(request, &q); err != nil {
+		return nil, err
+	}
+	return answered(handler(q))
+}
+
+// infallible adapts a handler that cannot fail.
+func infallible[Q, A any](handler func(Q) A) func(Q) (A, error) {
+	return func(q Q) (A, error) { return handler(q), nil }
 }
 
 // answered encodes an answer, or returns its error.
