@@ -262,6 +262,9 @@ e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation i
 	HANSE_HELM="$$helm" HANSE_REGISTRY="$$registry" HANSE_KUBE_BARE=1 CLUSTERS=3 \
 	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall|TestRenderedInstallation)'
 
+e2e-kube-controlplane: #: Check that random faults of nodes, agents and API servers fail no request in two real Kubernetes clusters, as root (FAULTS=20, SEED=1)
+	@FAULTS=$(or $(FAULTS),20) $(MAKE) --no-print-directory e2e-kube RUN=TestControlPlaneFaults
+
 e2e-traces: build #: Look at calls between two real Kubernetes clusters in a real Jaeger, as root
 	@jaeger="$$(deploy/scripts/jaeger.sh)" && HANSE_JAEGER="$$jaeger" $(MAKE) --no-print-directory e2e-kube RUN=TestTraces
 

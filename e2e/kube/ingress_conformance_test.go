@@ -22,11 +22,19 @@ var ingressInstalled sync.Once
 // installIngress enables the ingress in the first cluster. The definitions are those of the experimental channel, which alone has retries.
 func (s *stage) installIngress(t *testing.T) {
 	ingressInstalled.Do(func() {
-		for _, plural := range []string{"gatewayclasses", "gateways", "listenersets", "httproutes", "grpcroutes", "tlsroutes", "tcproutes", "backendtlspolicies", "referencegrants"} {
-			must(t, s.first.Apply(s.ctx, string(kubetest.GatewayAPI(t, "experimental", plural))))
-		}
+		s.installGatewayAPI(t)
 		must(t, world.lab.EnableIngress(s.ctx, s.first.Cluster, os.Stderr))
 	})
+}
+
+// installGatewayAPI adds its CustomResourceDefinitions to the first cluster.
+func (s *stage) installGatewayAPI(t *testing.T) {
+	for _, plural := range []string{
+		"gatewayclasses", "gateways", "listenersets", "httproutes", "grpcroutes", "tlsroutes", "tcproutes",
+		"backendtlspolicies", "referencegrants",
+	} {
+		must(t, s.first.Apply(s.ctx, string(kubetest.GatewayAPI(t, "experimental", plural))))
+	}
 }
 
 func ingressStage(t *testing.T, limit time.Duration) *stage {

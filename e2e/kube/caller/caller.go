@@ -22,6 +22,8 @@ const (
 	TCP  Protocol = "tcp"
 	// Stream is an HTTP response without an end. Later calls on its connection are Answered while it is open, and then Refused.
 	Stream Protocol = "stream"
+	// Pool is HTTP by a client that replaces a connection which was closed between two requests, as applications do.
+	Pool Protocol = "pool"
 )
 
 // Call is one call of the sample application.
@@ -122,6 +124,8 @@ func open(call Call) (connection, error) {
 	switch call.Protocol {
 	case HTTP:
 		return newWeb(), nil
+	case Pool:
+		return &web{client: &http.Client{Transport: &http.Transport{}}}, nil
 	case Stream:
 		return &stream{web: newWeb()}, nil
 	case GRPC:

@@ -119,3 +119,8 @@ END`, port))
 func (c *Cluster) RouteBalancers(ctx context.Context) error {
 	return ip(ctx, "route", "replace", c.Addresses.balancer(0)[0].String()+"/24", "via", c.Addresses.Node.String())
 }
+
+// RoutePods lets this machine reach the cluster's pods without the API server. The route ends with the cluster's cable.
+func (c *Cluster) RoutePods(ctx context.Context) error {
+	return ip(ctx, "route", "replace", c.Addresses.Pods[0].String(), "via", c.Addresses.Node.String())
+}
