@@ -147,6 +147,10 @@ func (s *Site) absenceReason(e *entry) string {
 	if e.reach != reachServing && !e.unreached() && s.podReady(e.workload.ID) {
 		reason = "its pod is ready, so it keeps its traffic, with its last policies and certificate"
 	}
+	isTCP := func(p model.WorkloadPort) bool { return p.Protocol == model.ProtocolTCP }
+	if e.reach == reachServing && slices.ContainsFunc(e.workload.Ports, isTCP) {
+		reason += "; if its proxy has stopped, restart it, or TCP connections cannot leave a failed application"
+	}
 	if egress := e.workload.Egress; egress != nil && egress.Namespace == "" {
 		reason += "; after 30s, it uses the cluster's identity also for namespaces with a dedicated egress gateway"
 	}
