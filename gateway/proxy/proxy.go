@@ -151,7 +151,8 @@ func (c *Core) newClient(ctx context.Context) (*enroll.Client, error) {
 			c.SetProblem("agent", "")
 		},
 		OnAway: func(err error) {
-			c.SetProblem("agent", "the site's agent at "+c.cfg.Agent+" is unreachable, so the workload is not registered there: "+err.Error())
+			const effect = " is unreachable, so it learns of no change in the workload's health: "
+			c.SetProblem("agent", "the site's agent at "+c.cfg.Agent+effect+err.Error())
 		},
 		OnAgents:   c.storeAgents,
 		OnRejected: func(err error) { c.SetUnready("registration", "the agent rejected this proxy: "+err.Error()) },

@@ -30,7 +30,9 @@ Creating another token ends this one.`,
 			if err := client.CallAdmin(cmd.Context(), "agent", agentDir, http.MethodPost, "/v1/standby-tokens", nil, &made); err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "standby token, valid for one hour; it gives access to the site's CA and is shown only once\nuse it with: hanse agent --standby --token TOKEN")
+			fmt.Fprintln(cmd.ErrOrStderr(),
+				"standby token, valid for one hour; it gives access to the site's CA and is shown only once\n"+
+					"use it with: hanse agent --standby --token TOKEN --cluster NAME, and this agent's other settings")
 			return out.Print(cmd, made, func(w io.Writer) { fmt.Fprintln(w, made.Text) })
 		},
 	}
