@@ -53,13 +53,14 @@ func followRefusals(j job, f filter) {
 	f.http.HttpFilters = slices.Insert(f.http.HttpFilters, router, pinFilter())
 }
 
-// pinFilter pins the percentage of requests that a reflex.Client has set. It is a rate limit without tokens that is
-// never enforced, because no cheaper filter adds a header by Envoy's runtime.
+// pinFilter pins the percentage of requests that a reflex.Client has set. It is a rate limit that is always exceeded
+// and never enforced, because no cheaper filter adds a header by Envoy's runtime.
 func pinFilter() *hcmv3.HttpFilter {
 	pin := conf.SetHeader(reflex.PinnedHeader, "true")
 	return conf.HTTPFilter("hanse.pin", &limitv3.LocalRateLimit{
-		StatPrefix:  "pinned",
-		TokenBucket: &typev3.TokenBucket{FillInterval: durationpb.New(time.Hour)},
+		StatPrefix: "pinned",
+		// Envoy 1.38 rejects a bucket without tokens.
+		TokenBucket: &typev3.TokenBucket{MaxTokens: 1, FillInterval: durationpb.New(time.Hour)},
 		FilterEnabled: &corev3.RuntimeFractionalPercent{
 			RuntimeKey: reflex.PinnedKey, DefaultValue: &typev3.FractionalPercent{},
 		},
