@@ -61,6 +61,8 @@ func TestAThousandWatchesForEachOfTwoAndNoMore(t *testing.T) {
 	c := &crowd{g: g, begun: make(chan struct{}, 2000), reached: make(chan struct{}, 2000)}
 	c.add(ctx, 1000)
 	c.await(ctx, c.begun, 1000)
+	// The watches have used the whole burst of the rate limit, which would respond first.
+	g.clock.Advance(time.Second)
 	if a := g.once("lead", "").answer(t).problem(http.StatusTooManyRequests, "use another node"); a.header.Get("Retry-After") == "" {
 		t.Error("429 without Retry-After")
 	}
