@@ -28,5 +28,7 @@ func metrics(page string) any {
 			}
 		}
 	}
+	// This metric has series only while a problem lasts. The findings of 'hanse check' are compared instead.
+	delete(found, "hanse_reported_problems")
 	return found
 }

@@ -12,6 +12,8 @@ func TestMetricsAreRead(t *testing.T) {
 hanse_nacks 0
 # TYPE hanse_reached gauge
 hanse_reached{cluster="a \"b\" c=\"d",gateway="g"} 1
+# TYPE hanse_reported_problems gauge
+hanse_reported_problems{code="node-trouble",severity="warning"} 1
 # TYPE go_goroutines gauge
 go_goroutines{x="y"} 7
 `)
