@@ -218,3 +218,7 @@ const (
 	// until it is restarted: a changed listener closes its connections.
 	BootstrapVersion = 5
 )
+
+// KubernetesUserLabel begins the label of an operator token that the CLI has created through a kubeconfig. The
+// Kubernetes user's name follows.
+const KubernetesUserLabel = "kubernetes:"

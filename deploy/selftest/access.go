@@ -1,23 +1,14 @@
 package selftest
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"fmt"
-	"net/http"
-	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/kubernetes/scheme"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/klog/v2"
-	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/hanse-mesh/hanse/deploy/selftest/plan"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
 
 // Access holds the clients of a cluster.
@@ -38,35 +29,15 @@ func Connect(config *rest.Config) (Access, error) {
 	if err != nil {
 		return Access{}, err
 	}
-	core, err := coreclient.NewForConfig(config)
+	clients, err := kubeclient.New(config)
 	if err != nil {
 		return Access{}, err
 	}
 	send := func(ctx context.Context, namespace, pod string, input []byte) ([]byte, error) {
-		options := &corev1.PodExecOptions{Container: plan.Container, Command: []string{"hanse", plan.Command, "send"}, Stdin: true, Stdout: true, Stderr: true}
-		executor, err := newExecutor(config, core.RESTClient().Post().Resource("pods").Namespace(namespace).Name(pod).SubResource("exec").VersionedParams(options, scheme.ParameterCodec))
-		if err != nil {
-			return nil, err
-		}
-		var out, complaint bytes.Buffer
-		// client-go would log the end of its streams after Ctrl-C.
-		if err := executor.StreamWithContext(klog.NewContext(ctx, klog.Logger{}), remotecommand.StreamOptions{Stdin: bytes.NewReader(input), Stdout: &out, Stderr: &complaint}); err != nil {
-			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("%v: %.200s", err, bytes.TrimSpace(complaint.Bytes())), ": "))
-		}
-		return out.Bytes(), nil
+		return clients.Exec(ctx, kubeclient.Command{
+			Namespace: namespace, Pod: pod, Container: plan.Container,
+			Args: []string{plan.Command, "send"}, Input: input,
+		})
 	}
-	return Access{objects, core, send}, nil
-}
-
-// newExecutor prefers WebSockets, and falls back to SPDY for Kubernetes 1.29 and older proxies.
-func newExecutor(config *rest.Config, request *rest.Request) (remotecommand.Executor, error) {
-	websocket, err := remotecommand.NewWebSocketExecutor(config, http.MethodGet, request.URL().String())
-	if err != nil {
-		return nil, err
-	}
-	spdy, err := remotecommand.NewSPDYExecutor(config, http.MethodPost, request.URL())
-	if err != nil {
-		return nil, err
-	}
-	return remotecommand.NewFallbackExecutor(websocket, spdy, func(err error) bool { return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) })
+	return Access{Objects: objects, Core: clients.CoreV1(), Send: send}, nil
 }

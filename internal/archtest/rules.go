@@ -58,7 +58,10 @@ var rules = []rule{
 	{path: "federation/switchover", pure: true, ours: []string{"api/...", "federation/view", "gateway/route"}},
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "federation/view", "api/policy", "gateway/route"}},
 	{path: "federation/diagnose/gather", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/analyze", "federation/diagnose", "federation/rest", "internal/..."}},
-	{path: "federation/node", ours: []string{"api/...", "federation/state", "trust/ca", "trust/identity", "trust/rpc", "trust/token", "internal/..."}},
+	{path: "federation/node", ours: []string{
+		"api/...", "federation/backup", "federation/state", "trust/ca", "trust/identity", "trust/rpc", "trust/token",
+		"internal/...",
+	}},
 	{path: "federation/node/recovery", ours: []string{"api/...", "federation/backup", "federation/consensus", "federation/node", "federation/state", "trust/...", "internal/..."}},
 	{path: "federation/bundles", ours: []string{"api/model", "federation/state", "trust/bundle", "trust/svid"}},
 	{path: "federation/feed", pure: true, ours: []string{"api/codec", "api/model", "api/policy", "federation/catalog"}},
@@ -237,8 +240,12 @@ var rules = []rule{
 	{path: "cmd/hanse/daemon", ours: []string{"api/...", "trust/identity", "trust/token", "internal/..."}},
 	{path: "cmd/hanse/cli/convert", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "internal/textfile"}},
 	{path: "cmd/hanse/cli/output", ours: []string{"internal/..."}},
-	{path: "cmd/hanse/cli/client", ours: []string{"api/...", "trust/...", "federation/rest", "federation/tracing", "cmd/hanse/daemon", "internal/..."}},
+	{path: "cmd/hanse/cli/client", ours: []string{
+		"api/...", "trust/...", "federation/rest", "federation/tracing", "deploy/pods", "cmd/hanse/daemon",
+		"internal/...",
+	}},
 	{path: "cmd/hanse/cli", ours: []string{
+		"deploy/pods",
 		"api/...", "trust/...", "gateway/...", "federation/...", "cluster-agent/kube/inject", "cluster-agent/site", "deploy/federate", "deploy/selftest/...", "deploy/topology", "deploy/install", "deploy/helm", "ui", "cmd/hanse/daemon", "cmd/hanse/cli/...", "internal/...",
 		"cluster-agent/store",
 	}},
@@ -252,12 +259,18 @@ var rules = []rule{
 	// Commands, deployment tools and test suites may import everything.
 	{path: "cmd/...", ours: []string{"..."}},
 	{path: "deploy/helm"},
-	{path: "deploy/install", ours: []string{"deploy/helm", "gateway/capture"}},
+	{path: "deploy/install", ours: []string{"deploy/helm", "deploy/pods", "federation/node", "gateway/capture"}},
 	{path: "deploy/topology", pure: true, ours: []string{"api/model"}},
 	{path: "deploy/selftest/plan", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "federation/diagnose", "cluster-agent/kube/inject"}},
 	{path: "deploy/selftest/probe", ours: []string{"deploy/selftest/plan", "internal/..."}},
-	{path: "deploy/selftest", ours: []string{"api/model", "deploy/contexts", "deploy/selftest/plan", "federation/diagnose"}},
-	{path: "deploy/federate", ours: []string{"api/model", "deploy/contexts", "deploy/helm", "deploy/install", "deploy/selftest/...", "deploy/topology", "federation/node", "trust/ca", "trust/token", "internal/process"}},
+	{path: "deploy/selftest", ours: []string{
+		"api/model", "deploy/contexts", "deploy/selftest/plan", "federation/diagnose", "internal/kubeclient",
+	}},
+	{path: "deploy/pods", ours: []string{"api/model", "internal/kubeclient", "internal/process"}},
+	{path: "deploy/federate", ours: []string{
+		"api/model", "deploy/contexts", "deploy/helm", "deploy/install", "deploy/pods", "deploy/selftest/...",
+		"deploy/topology", "federation/backup", "federation/node", "trust/ca", "trust/token", "internal/process",
+	}},
 	{path: "deploy/local", ours: []string{"internal/fleet", "internal/freeport"}},
 	{path: "deploy/openapi", ours: []string{"api/policy", "federation/rest"}},
 	{path: "deploy/...", ours: []string{"deploy/..."}},

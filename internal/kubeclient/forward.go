@@ -57,9 +57,7 @@ func (c *Clients) forwarder(pod *corev1.Pod) (httpstream.Dialer, error) {
 		return nil, err
 	}
 	older := spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, address)
-	return portforward.NewFallbackDialerForStreaming(websocket, older, func(err error) bool {
-		return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
-	}), nil
+	return portforward.NewFallbackDialerForStreaming(websocket, older, needsSPDY), nil
 }
 
 // forward opens a session with one connection, which consists of an error stream and a data stream.
