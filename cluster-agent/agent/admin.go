@@ -40,6 +40,8 @@ type Admin struct {
 	Sessions func(model.ClusterName) uint64
 	// Backup and RecordBackup serve the two requests of 'hanse agent backup'.
 	Backup, RecordBackup http.HandlerFunc
+	// Redirect serves 'hanse agent redirect'.
+	Redirect http.HandlerFunc
 	// Pair is nil in Kubernetes.
 	Pair *pair.Pair
 	// Replica must have a change of the core before that is acknowledged. It may be nil.
@@ -53,7 +55,7 @@ func (a *agentParts) admin() Admin {
 		Core: a.core, Site: a.site, Uplink: a.uplink, Clock: a.clock, Member: a.member, Instance: a.instance,
 		CA: a.authority.siteCA, Address: a.opts.Address,
 		Explain: a.queries.explain, Sessions: a.revocations.sessionsEndedBy,
-		Backup: a.backups.serveBackup, RecordBackup: a.backups.recordBackup,
+		Backup: a.backups.serveBackup, RecordBackup: a.backups.recordBackup, Redirect: a.membership.serveRedirect,
 		Pair: a.pair, Replica: cmp.Or(copies.secrets(), copies.standby()),
 	}
 }
@@ -73,6 +75,7 @@ func (a Admin) Handler() http.Handler {
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { process.WriteJSON(w, a.status()) })
 	mux.HandleFunc("GET /v1/backup", a.Backup.ServeHTTP)
 	mux.HandleFunc("PUT /v1/backup", a.RecordBackup.ServeHTTP)
+	mux.HandleFunc("PUT /v1/redirects", a.Redirect.ServeHTTP)
 	mux.HandleFunc("POST /v1/confirm-removals", a.confirmRemovals)
 	mux.HandleFunc("PUT /v1/cluster-drain", a.drain)
 	mux.HandleFunc("GET /v1/bundles", func(w http.ResponseWriter, _ *http.Request) {

@@ -40,6 +40,8 @@ type membership struct {
 	core   *site.Core
 	uplink *uplink.Uplink
 
+	// redirects are the addresses from 'hanse agent redirect'.
+	redirects atomic.Pointer[[]string]
 	// refused gets a signal when the federation responds that this cluster is no member.
 	refused chan struct{}
 	// held is this cluster as the federation holds it. keyOrdered gets a signal when that asks for another key.

@@ -170,7 +170,7 @@ func (a *agentParts) assembleUplink(counter *epochs) {
 	}
 	a.uplink = uplink.New(uplink.Config{
 		Cluster: a.member.Cluster, Instance: a.instance, AgentVersion: process.Version,
-		Servers: a.membership.servers, Dial: a.membership.dialNode, Epochs: counter,
+		Servers: a.membership.sessionServers, Dial: a.membership.dialNode, Epochs: counter,
 		Handler: a.core, Known: a.core.StateIndex, Answer: a.queries.answer, Revocations: a.revocations.takeRevocations,
 		Outdated: a.withheld, Clock: a.clock, Logger: a.logger,
 		Sign:    func(r model.Record) (model.SignedRecord, error) { return records.Sign(a.membership.signer(), r) },

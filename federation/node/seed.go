@@ -33,19 +33,7 @@ type seed struct {
 
 // NewSeed returns the seed for the first node of root's federation; guard may be nil.
 func NewSeed(name string, root *ca.Authority, founding Founding, guard *SeedGuard, now time.Time) (string, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return "", err
-	}
-	csr, err := ca.CSR(key, issuingName(name))
-	if err != nil {
-		return "", err
-	}
-	chain, err := root.Intermediate(csr, ca.IntermediateOptions{CommonName: issuingName(name), TTL: ca.RootTTL, Now: now})
-	if err != nil {
-		return "", err
-	}
-	issuing, err := ca.NewAuthority(key, chain)
+	issuing, err := NewIssuingCA(name, root, now)
 	if err != nil {
 		return "", err
 	}
@@ -55,6 +43,24 @@ func NewSeed(name string, root *ca.Authority, founding Founding, guard *SeedGuar
 	}
 	data, err := json.Marshal(s)
 	return seedPrefix + base64.RawURLEncoding.EncodeToString(data), err
+}
+
+// NewIssuingCA returns the CA of a first node, certified by the root.
+func NewIssuingCA(name string, root *ca.Authority, now time.Time) (*ca.Authority, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	csr, err := ca.CSR(key, issuingName(name))
+	if err != nil {
+		return nil, err
+	}
+	options := ca.IntermediateOptions{CommonName: issuingName(name), TTL: ca.RootTTL, Now: now}
+	chain, err := root.Intermediate(csr, options)
+	if err != nil {
+		return nil, err
+	}
+	return ca.NewAuthority(key, chain)
 }
 
 // IsSeed reports whether a text is a seed, and not a token.
@@ -78,11 +84,21 @@ func FoundFromSeed(ctx context.Context, dir string, node model.Node, text string
 	if err != nil {
 		return Identity{}, err
 	}
+	if err := atomicfile.Write(filepath.Join(dir, FoundingFile), founding, 0o600); err != nil {
+		return Identity{}, err
+	}
+	return FoundWith(dir, node, issuing, f.Clock.Now())
+}
+
+// FoundWith writes the identity of a first node whose CA is from NewIssuingCA.
+func FoundWith(dir string, node model.Node, issuing *ca.Authority, now time.Time) (Identity, error) {
 	// The key file's reader ignores the certificates after the key.
-	for name, data := range map[string][]byte{issuingKeyFile: s.Issuing, FoundingFile: founding} {
-		if err := atomicfile.Write(filepath.Join(dir, name), data, 0o600); err != nil {
-			return Identity{}, err
-		}
+	text, err := issuing.Text()
+	if err != nil {
+		return Identity{}, err
+	}
+	if err := atomicfile.Write(filepath.Join(dir, issuingKeyFile), text, 0o600); err != nil {
+		return Identity{}, err
 	}
 	if err := identity.SaveChain(filepath.Join(dir, issuingChainFile), issuing.Chain()); err != nil {
 		return Identity{}, err
@@ -91,7 +107,7 @@ func FoundFromSeed(ctx context.Context, dir string, node model.Node, text string
 	if _, err := rand.Read(id.GossipKeys[0]); err != nil {
 		return Identity{}, err
 	}
-	if err := IssueCertificate(dir, issuing, id.Federation, node, f.Clock.Now()); err != nil {
+	if err := IssueCertificate(dir, issuing, id.Federation, node, now); err != nil {
 		return Identity{}, err
 	}
 	return id, SaveIdentity(dir, id)

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -117,15 +115,19 @@ func (e waitingNode) wait(ctx context.Context, opts *serverOptions) error {
 
 // try opens the data folder if the node can start. While a running 'hanse server init' has the folder locked, it reports false.
 func (e waitingNode) try(opts *serverOptions) (bool, error) {
-	_, err := os.Stat(filepath.Join(e.dataDir, node.NodeFile))
-	switch {
-	case err == nil:
-	case !errors.Is(err, fs.ErrNotExist):
+	// The token is read first. An order that arrives with it is then carried out before the join, and not after it.
+	text, unreadable := daemon.ReadToken(e.joinFile)
+	order, _ := os.ReadFile(e.joinFile + node.ResetSuffix) // A member must start even if it cannot read these files.
+	if err := node.Reset(e.dataDir, string(order)); err != nil {
 		return false, err
-	default:
-		text, err := daemon.ReadToken(e.joinFile)
-		if text == "" || err != nil {
-			return false, err
+	}
+	joined, err := node.HasJoined(e.dataDir)
+	if err != nil {
+		return false, err
+	}
+	if !joined {
+		if text == "" || unreadable != nil {
+			return false, unreadable
 		}
 		opts.join = text
 	}

@@ -209,14 +209,17 @@ func TestABackupFromBeforeTheRootWasReplaced(t *testing.T) {
 		t.Errorf("its issuing CA is not certified by the new root: %v", err)
 	}
 	since := b
-	if _, err := recovery.RootOf(newKey, &since); err != nil || !bytes.Equal(since.View.Root, next.Root()) || !slices.EqualFunc(since.View.Roots(), replaced.Roots, bytes.Equal) {
+	if _, err := node.RootKeyFor(&since, newKey); err != nil || !bytes.Equal(since.View.Root, next.Root()) ||
+		!slices.EqualFunc(since.View.Roots(), replaced.Roots, bytes.Equal) {
 		t.Errorf("the state is not under the new root: %v", err)
 	}
 	since.Root = next.Root()
-	if _, err := recovery.RootOf(oldKey, &since); err == nil || !strings.Contains(err.Error(), "replaced before the backup was taken") {
+	if _, err := node.RootKeyFor(&since, oldKey); err == nil ||
+		!strings.Contains(err.Error(), "replaced before the backup was taken") {
 		t.Errorf("the old root's key for a later backup: %v", err)
 	}
-	if _, err := recovery.RootOf(save("unproven.key", node.RootKey{Authority: next}), &b); err == nil || !strings.Contains(err.Error(), "SHA-256") {
+	if _, err := node.RootKeyFor(&b, save("unproven.key", node.RootKey{Authority: next})); err == nil ||
+		!strings.Contains(err.Error(), "SHA-256") {
 		t.Errorf("a key of which nothing proves that it succeeds the old one: %v", err)
 	}
 }

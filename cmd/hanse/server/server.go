@@ -76,7 +76,7 @@ The socket also serves Go profiles (pprof):
 	}
 	opts.bind(cmd)
 	opts.bindRole(cmd)
-	cmd.AddCommand(NewInitCommand(), newRecoverCommand())
+	cmd.AddCommand(NewInitCommand(), newRecoverCommand(), newVolumeCommand())
 	return cmd
 }
 
@@ -188,7 +188,8 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 			return process.ServeHTTP(ctx, l, p.api)
 		},
 		func(ctx context.Context) error {
-			return process.ServeHTTP(ctx, p.socket, process.WithProfiles(p.api), func(s *http.Server) { s.ConnContext = p.ownerOfSocket })
+			asOwner := func(s *http.Server) { s.ConnContext = p.ownerOfSocket }
+			return process.ServeHTTP(ctx, p.socket, p.socketHandler(), asOwner)
 		},
 		p.api.Run,
 		func(ctx context.Context) error { return run.Group(ctx, p.optional...) },

@@ -1,10 +1,7 @@
 package recovery
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -30,10 +27,10 @@ type FirstNode struct {
 	Former Others
 	Access []backup.Grant
 
-	dir    string
-	own    model.Node
-	root   *ca.Authority
-	backup backup.Backup
+	dir     string
+	own     model.Node
+	issuing *ca.Authority
+	backup  backup.Backup
 }
 
 // Refounded is the output of a restore that makes a first node. In a dry run it has no tokens.
@@ -53,15 +50,25 @@ type Refounded struct {
 
 // NewFirstNode checks the root key, the data directory and the grants to revoke. It writes nothing.
 func NewFirstNode(dir string, own model.Node, b backup.Backup, rootKeyFile string, revoke []string) (f *FirstNode, err error) {
-	f = &FirstNode{dir: dir, own: own, backup: b}
-	if f.root, err = RootOf(rootKeyFile, &f.backup); err != nil {
+	root, err := node.RootKeyFor(&b, rootKeyFile)
+	if err != nil {
 		return nil, err
 	}
+	issuing, err := node.NewIssuingCA(own.Name, root.Authority, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	return newFirstNode(dir, own, b, issuing, revoke)
+}
+
+func newFirstNode(
+	dir string, own model.Node, b backup.Backup, issuing *ca.Authority, revoke []string,
+) (*FirstNode, error) {
 	if err := emptyFolder(dir); err != nil {
 		return nil, err
 	}
-	f.Access, err = Grants(f.backup.View, revoke, true)
-	return f, err
+	access, err := Grants(b.View, revoke, true)
+	return &FirstNode{Access: access, dir: dir, own: own, issuing: issuing, backup: b}, err
 }
 
 // Check asks the nodes that the backup knows, by a certificate that the root makes for the occasion, and refuses if the federation lives.
@@ -72,59 +79,33 @@ func (f *FirstNode) Check(ctx context.Context, progress io.Writer, c clock.Clock
 		whole:     restoreInto,
 		unled:     "check their logs for why they have no leader, then " + restoreInto,
 	})
-	// Nodes believe a CA that the root has certified lately, but no certificate of the root itself.
-	issuing, err := f.root.Subordinate(time.Hour, time.Now())
+	dial, err := Dialer(f.issuing, f.backup.Federation, f.own.Name, identity.NewSource(c))
 	if err != nil {
 		return err
 	}
-	dial, err := Dialer(issuing, f.backup.Federation, f.own.Name, identity.NewSource(c))
-	if err != nil {
-		return err
-	}
-	return f.Former.ask(ctx, progress, asking{self: f.own.Name, root: f.root.Root(), dial: dial})
+	return f.Former.ask(ctx, progress, asking{self: f.own.Name, root: f.issuing.Root(), dial: dial})
 }
 
-// RootOf reads the root key, which must be that of the backup's federation. If the root has replaced that of the backup since, the backup comes under it.
-func RootOf(path string, b *backup.Backup) (*ca.Authority, error) {
-	root, err := node.ReadRootKey(path)
-	if err != nil {
-		return nil, fmt.Errorf("--root-key-file: %w", err)
-	}
-	is := func(der []byte) func([]byte) bool { return func(other []byte) bool { return bytes.Equal(der, other) } }
-	switch {
-	case bytes.Equal(root.Root(), b.Root):
-	case slices.ContainsFunc(root.Replaced, is(b.Root)):
-		if b.View, err = b.View.Under(root.Roots()); err != nil {
-			return nil, fmt.Errorf("--root-key-file %s: %w", path, err)
-		}
-	case slices.ContainsFunc(b.View.FormerRoots, is(root.Root())):
-		return nil, fmt.Errorf("--root-key-file %s contains the key of a root that was replaced before the backup was taken: use the file that 'hanse ca renew --new-root-key-file' wrote", path)
-	default:
-		return nil, fmt.Errorf("--root-key-file %s does not match the backup, which needs the root key of federation %s whose certificate%s has SHA-256 %x. That key was "+
-			"written by 'hanse server init' or 'hanse ca renew --new-root-key-file'", path, b.Federation, madeAt(b.Root), sha256.Sum256(b.Root))
-	}
-	return root.Authority, nil
-}
-
-// madeAt returns a certificate's date for a message; empty if it cannot be parsed.
-func madeAt(der []byte) string {
-	c, err := x509.ParseCertificate(der)
-	if err != nil {
-		return ""
-	}
-	return " of " + c.NotBefore.Add(ca.Skew).UTC().Format(time.DateOnly)
-}
-
-// Make writes the node into its empty data directory, unless this is a dry run. If it fails, the directory is empty again.
+// Make writes the node into its empty data directory, unless this is a dry run. If it fails, the directory is empty
+// again.
 func (f *FirstNode) Make(now time.Time, dryRun bool) (Refounded, error) {
+	texts, kept, err := node.NewFirstTokens(f.backup.Federation, f.issuing.Root(), f.own, now)
+	if err != nil {
+		return Refounded{}, err
+	}
+	made, err := f.makeWith(kept, now, dryRun)
+	if !dryRun {
+		made.NodeTokens = texts
+	}
+	return made, err
+}
+
+// makeWith is Make with the given tokens for further nodes.
+func (f *FirstNode) makeWith(kept []node.FoundingToken, now time.Time, dryRun bool) (Refounded, error) {
 	b := f.backup
 	made := Refounded{
 		Federation: b.Federation, SavedAt: b.SavedAt, Counts: b.Counts, Address: f.own.GRPCAddress, RESTAddress: f.own.RESTAddress,
 		NodeTokens: []string{}, Removed: f.Former.Lost, Access: f.Access, DryRun: dryRun,
-	}
-	texts, kept, err := node.NewFirstTokens(b.Federation, f.root.Root(), f.own, now)
-	if err != nil {
-		return made, err
 	}
 	var tokens []model.Token
 	for _, t := range kept {
@@ -134,7 +115,6 @@ func (f *FirstNode) Make(now time.Time, dryRun bool) (Refounded, error) {
 	if err != nil || dryRun {
 		return made, err
 	}
-	made.NodeTokens = texts
 	return made, f.write(f.dir, v, now)
 }
 
@@ -148,7 +128,7 @@ func (f *FirstNode) write(dir string, v *state.View, now time.Time) error {
 	}
 	err := plant(dir, f.own, v)
 	if err == nil {
-		err = foundAgain(dir, v, f.own, f.root, node.NewGroup(state.Generation(v.Index), now), now)
+		err = foundAgain(dir, v, f.own, f.issuing, now)
 	}
 	if err != nil {
 		err = errors.Join(err, node.ClearDir(dir))
@@ -157,15 +137,13 @@ func (f *FirstNode) write(dir string, v *state.View, now time.Time) error {
 }
 
 // foundAgain makes the node's identity, in a Raft group of its own: lost nodes that come back are no members of it.
-func foundAgain(dir string, v *state.View, own model.Node, root *ca.Authority, group node.Group, now time.Time) error {
-	if err := node.Found(dir, v.Federation, own, root, now); err != nil {
-		return err
-	}
-	id, err := node.LoadIdentity(dir, own.Name)
+func foundAgain(dir string, v *state.View, own model.Node, issuing *ca.Authority, now time.Time) error {
+	id, err := node.FoundWith(dir, own, issuing, now)
 	if err != nil {
 		return err
 	}
-	id.Group, id.SharedPort = group, node.SharesPorts(v.CommandVersion())
+	id.Group = node.NewGroup(state.Generation(v.Index), now)
+	id.SharedPort = node.SharesPorts(v.CommandVersion())
 	return node.SaveIdentity(dir, id)
 }
 

@@ -91,6 +91,8 @@ func Open(o Options) (*Survivor, error) {
 	return s, nil
 }
 
+var errNoCopy = errors.New("copy the log for the dry run (set TMPDIR to use another directory)")
+
 // open locks the node's folder and reads its log; in a dry run, that of a copy.
 func (s *Survivor) open() error {
 	if _, err := os.Stat(filepath.Join(s.DataDir, node.NodeFile)); errors.Is(err, fs.ErrNotExist) {
@@ -112,11 +114,11 @@ func (s *Survivor) open() error {
 	dir := s.DataDir
 	if s.DryRun {
 		if s.copied, err = os.MkdirTemp("", "hanse-recover-"); err != nil {
-			return err
+			return fmt.Errorf("%w: %w", errNoCopy, err)
 		}
 		dir = s.copied
 		if err := copyLog(dir, s.DataDir); err != nil {
-			return fmt.Errorf("copy the log for the dry run (set TMPDIR to use another directory): %w", err)
+			return fmt.Errorf("%w: %w", errNoCopy, err)
 		}
 	}
 	s.log, err = consensus.OpenSurvivor(consensus.StoppedNode{
