@@ -6367,9 +6367,12 @@ type Status struct {
 	Clusters     []ClusterView       `json:"clusters"`
 
 	// CommandVersion The newest Raft command version that the responding node supports
-	CommandVersion      int32      `json:"commandVersion,omitempty"`
-	Federation          string     `json:"federation"`
-	Index               int64      `json:"index"`
+	CommandVersion int32  `json:"commandVersion,omitempty"`
+	Federation     string `json:"federation"`
+	Index          int64  `json:"index"`
+
+	// Installed Whether 'hanse install' manages the responding node
+	Installed           bool       `json:"installed,omitempty"`
 	Leader              string     `json:"leader,omitempty"`
 	Node                string     `json:"node"`
 	Nodes               []NodeView `json:"nodes"`

@@ -17,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/rotation"
 	"github.com/hanse-mesh/hanse/cluster-agent/store"
+	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/svid"
@@ -65,6 +66,9 @@ func (a *authority) hadCA() bool {
 
 // newCAAdvice returns the steps by which a site that has lost its CA gets a new one.
 func (a *authority) newCAAdvice() string {
+	if process.Installed() {
+		return "join as a new member with a new CA: run 'hanse uninstall' for this cluster, and then 'hanse install'"
+	}
 	forget := "run 'hanse trust forget " + a.member.TrustDomain + "' on the agent of every other cluster"
 	if a.copies.kube != nil {
 		return "join as a new member with a new CA: run 'hanse cluster leave --remove-member' and 'hanse cluster join', then " + forget

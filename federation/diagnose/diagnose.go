@@ -68,6 +68,7 @@ func Diagnose(r Report) []Finding {
 	d.authorizers()
 	d.problems()
 	d.unseen()
+	d.fitRemedies()
 	d.attribute()
 	return Weighed(WithTraffic(d.sorted(), r.Traffic.Value()), r.Calls.Value().Pairs)
 }

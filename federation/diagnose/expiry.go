@@ -107,6 +107,9 @@ func (d *diagnosis) tokens() {
 		if t.Kind != model.TokenOperator || t.Revoked || t.ExpiresAt.IsZero() {
 			continue
 		}
+		if strings.HasPrefix(t.Label, model.KubernetesUserLabel) && t.ExpiresAt.Sub(t.CreatedAt) < time.Hour {
+			continue // The CLI replaces these by itself.
+		}
 		subject, end := "token/"+t.ID, t.ExpiresAt.UTC().Format(time.RFC3339)
 		whose := "the operator token"
 		if t.Label != "" {

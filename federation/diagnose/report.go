@@ -102,6 +102,8 @@ type NodeSelf struct {
 	Version string `json:"version,omitempty"`
 	// CommandVersion is the newest version of commands that it knows. Nodes of older releases do not say.
 	CommandVersion uint32 `json:"commandVersion,omitempty"`
+	// Installed is set if 'hanse install' manages it.
+	Installed bool `json:"installed,omitempty"`
 	// Leader is whom it takes for the leader; empty for nobody.
 	Leader string `json:"leader,omitempty"`
 	// Unreached are the nodes that it does not reach over Raft, if it leads.

@@ -57,6 +57,7 @@ func (s *service) startMonitor() {
 			return diagnose.NodeSelf{
 				Version: s.Version, Unreached: s.unreached(),
 				Troubles: model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
+				Installed: s.Installed,
 			}
 		},
 		Roots: func(v *state.View) []diagnose.Root {

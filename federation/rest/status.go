@@ -39,6 +39,8 @@ type Status struct {
 	// Troubles are the answering node's own.
 	Troubles     []string `json:"troubles,omitempty" doc:"Current failures of the responding node itself, such as being unable to send traces"`
 	TroubleCodes []string `json:"troubleCodes,omitempty" doc:"The problem code of each entry of troubles, in the same order. Absent for older nodes"`
+	// Installed selects the remedies of findings.
+	Installed bool `json:"installed,omitempty" doc:"Whether 'hanse install' manages the responding node"`
 	// Unreached is set by the leader only.
 	Unreached []string `json:"unreached,omitempty" doc:"The nodes that have not responded to the leader's Raft heartbeats for 15s. Only reported by the leader"`
 	// Problems need an operator's attention. The worst come first: no leader, dead nodes, then those of clusters.
@@ -77,6 +79,7 @@ func (s *service) status() Status {
 		Nodes: s.nodes(), Clusters: s.view().Clusters(), Services: len(services), Now: s.Clock.Now().UTC(),
 		Certificates: s.certificates(v),
 		Troubles:     model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
+		Installed: s.Installed,
 		Unreached: s.unreached(), Problems: []string{},
 	}
 	if leader == "" {

@@ -13,10 +13,13 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 	mcsclient "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned"
+
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // ErrNotServed is wrapped by the errors of a Versioned kind that the API server serves in neither version. Its text is the remedy.
-var ErrNotServed = errors.New("install the CustomResourceDefinitions of the Multi-Cluster Services API, as 'hanse cluster join' does " +
+var ErrNotServed = errors.New("install the CustomResourceDefinitions of the Multi-Cluster Services API, " +
+	"as " + process.Installer() + " does " +
 	"(sigs.k8s.io/mcs-api v0.5.2, in the chart's crds directory)")
 
 // Versioned reads a kind of the Multi-Cluster Services API in v1beta1, or else in v1alpha1. Both have one schema, so all objects are returned as

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/problems"
+	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 )
 
@@ -55,7 +56,8 @@ func Watch(ctx context.Context, to *problems.Source, r Resolver) error {
 		if err := Names(ctx, r); err == nil {
 			left = silent
 		} else if left--; left < 0 {
-			return fmt.Errorf("%w. Run 'hanse cluster join' again, or configure the cluster's DNS to forward to the Service hanse-dns", err)
+			return fmt.Errorf("%w. Run %s again, or configure the cluster's DNS to forward to the Service hanse-dns",
+				err, process.Installer())
 		}
 		return nil
 	}, reconcile.Options{Resync: every, MinRetry: every})

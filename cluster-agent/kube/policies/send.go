@@ -18,6 +18,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // verdict is the federation's decision about one object.
@@ -227,7 +228,8 @@ func (k *Keeper) collect(ctx context.Context) ([]outgoing, model.PolicyObjects) 
 // reasonOf returns why a request failed; it is the same for as long as the cause is.
 func reasonOf(err error, verb string) string {
 	if apierrors.IsForbidden(err) {
-		return "grant the agent the verb " + verb + " on this resource, as 'hanse cluster join' does"
+		return "grant the agent the verb " + verb + " on this resource, " +
+			"as " + process.Installer() + " does"
 	}
 	return "the API server is not responding or rejects the request"
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
+	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
@@ -77,7 +78,9 @@ func (k *Keeper) read(one *kind, err error) {
 	case err == nil || apierrors.IsNotFound(err):
 		k.report(one.Plural(), "")
 	case apierrors.IsForbidden(err):
-		k.report(one.Plural(), fmt.Sprintf("the agent may not list and watch %s.%s: grant it both verbs, as 'hanse cluster join' does; until then the policies remain unchanged", one.Plural(), policy.ObjectGroup))
+		k.report(one.Plural(), fmt.Sprintf("the agent may not list and watch %s.%s: grant it both verbs, "+
+			"as "+process.Installer()+" does; until then the policies remain unchanged",
+			one.Plural(), policy.ObjectGroup))
 	default:
 		k.report(one.Plural(), fmt.Sprintf("%s.%s cannot be read; the policies remain unchanged in the meantime", one.Plural(), policy.ObjectGroup))
 	}

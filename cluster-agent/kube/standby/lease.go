@@ -15,6 +15,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // The lease's times. Clocks are not compared: a lease that nobody has renewed for its duration, by the clock of the agent that waits for it, is free.
@@ -186,7 +187,7 @@ func deref[T any](p *T) (v T) {
 // WithRemedy returns the text of an API server's error, with the remedy when the agent lacks a right.
 func WithRemedy(err error) string {
 	if apierrors.IsForbidden(err) {
-		return err.Error() + ": run 'hanse cluster join' again, which grants the agent the required permissions"
+		return err.Error() + ": run " + process.Installer() + " again, which grants the agent the required permissions"
 	}
 	return err.Error()
 }

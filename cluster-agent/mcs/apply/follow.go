@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // follow lists and watches one kind until ctx ends.
@@ -38,7 +39,9 @@ func unreadable(k *kind, err error) error {
 	case err == nil, errors.Is(err, kubeclient.ErrNotServed):
 		return err
 	case apierrors.IsForbidden(err):
-		return fmt.Errorf("%s cannot be read: grant the agent's ServiceAccount the verbs list and watch for them in a ClusterRole, as 'hanse cluster join' does: %w", k.resource, err)
+		return fmt.Errorf("%s cannot be read: grant the agent's ServiceAccount the verbs "+
+			"list and watch for them in a ClusterRole, "+
+			"as "+process.Installer()+" does: %w", k.resource, err)
 	default:
 		return fmt.Errorf("%s cannot be read: %w", k.resource, err)
 	}

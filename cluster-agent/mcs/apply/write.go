@@ -18,6 +18,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/cluster-agent/mcs"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // The limits of one Apply.
@@ -192,7 +193,8 @@ func remedy(c *change, err error) error {
 		return full
 	}
 	if verb := lacking.FindStringSubmatch(err.Error()); verb != nil {
-		return fmt.Errorf("grant the agent's ServiceAccount the verb %s for %s and their status in a ClusterRole, as 'hanse cluster join' does: %w", verb[1], c.kind.resource, err)
+		return fmt.Errorf("grant the agent's ServiceAccount the verb %s for %s and their status in a ClusterRole, "+
+			"as "+process.Installer()+" does: %w", verb[1], c.kind.resource, err)
 	}
 	return fmt.Errorf("an admission policy of this cluster denies it: allow objects from field manager %s: %w", mcs.Manager, err)
 }

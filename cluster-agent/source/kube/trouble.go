@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/gatewayapi"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // request names a verb on a resource.
@@ -35,12 +36,15 @@ func troubleOf(r request, err error) (text, detail string) {
 	case errors.Is(err, kubeclient.ErrNotServed):
 		return err.Error() + "; nothing is exported until then", ""
 	case apierrors.IsForbidden(err) && strings.HasPrefix(r.resource, podsOf):
-		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, as 'hanse cluster join' does; until then their pods use the cluster's identity", r.resource), ""
+		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, "+
+			"as "+process.Installer()+" does; until then their pods use the cluster's identity", r.resource), ""
 	case apierrors.IsForbidden(err) && r.resource == allPods:
-		return "the agent may not list and watch pods: grant its ServiceAccount both verbs in a role, as 'hanse cluster join' does, or start it with " +
+		return "the agent may not list and watch pods: grant its ServiceAccount both verbs in a role, " +
+			"as " + process.Installer() + " does, or start it with " +
 			"--watch-pods=false; until then a pod whose sidecar is not registered is treated as a pod without a sidecar, and requests bypass the sidecar", ""
 	case apierrors.IsForbidden(err):
-		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, as 'hanse cluster join' does; until then the last known state is used", r.resource), ""
+		return fmt.Sprintf("the agent may not list and watch %s: grant its ServiceAccount both verbs in a role, "+
+			"as "+process.Installer()+" does; until then the last known state is used", r.resource), ""
 	case apierrors.IsUnauthorized(err):
 		return "the API server rejects the agent's ServiceAccount token: check that the ServiceAccount still exists and that the clocks are in sync; until then the last known state is used", ""
 	case apierrors.IsNotFound(err) && r.resource == gatewayapi.GatewayKind.String():

@@ -30,7 +30,8 @@ import (
 func (p *serverParts) restAPI() *rest.API {
 	others := &forwarder{identity: p.identity, federation: p.own.Federation, logger: p.logger, leader: p.consensus.Leader}
 	api := rest.New(rest.Config{
-		Node: p.node.Name, Version: process.Version, Consensus: p.consensus, Catalog: p.store, Live: liveView{p}, Agents: p.server,
+		Installed: process.Installed(),
+		Node:      p.node.Name, Version: process.Version, Consensus: p.consensus, Catalog: p.store, Live: liveView{p}, Agents: p.server,
 		Forward: others.forward, AwaitLeader: p.consensus.AwaitLeader, CatchUp: p.server.CatchUp, Current: p.server.Current, Answered: p.control.answered, Mint: p.mint, BundleRule: bundle.Accept, Clock: p.clock, Logger: p.logger,
 		Limits: p.opts.limits, Certificates: restCertificates{p.identity, p.issuing.Authority}, Providers: oidc.New(oidc.Config{Clock: p.clock, Logger: p.logger}),
 		Page: ui.Handler(p.signIns), Changed: p.traceChange, Problems: p.problems, PathEnd: p.pathEnd, Validity: p.identity.Validity,

@@ -31,7 +31,7 @@ func ReportNodes(nodes []rest.NodeView, views []NodeView) []diagnose.Node {
 func nodeSelf(v NodeView) diagnose.NodeSelf {
 	self := diagnose.NodeSelf{
 		Version: v.Status.Version, CommandVersion: v.Status.CommandVersion,
-		Troubles: v.Status.Troubles, TroubleCodes: v.Status.TroubleCodes,
+		Troubles: v.Status.Troubles, TroubleCodes: v.Status.TroubleCodes, Installed: v.Status.Installed,
 		Leader: v.Status.Leader, Unreached: v.Status.Unreached,
 		Clock: NodeClock(v.Status.Now, v.met), Certificate: validity(v.met.Certificate, v.Status.Certificates),
 	}

@@ -2016,6 +2016,7 @@ export interface Status {
   "commandVersion"?: number
   "federation": string
   "index": number
+  "installed"?: boolean
   "leader"?: string
   "node": string
   "nodes": Array<NodeView>
