@@ -48,6 +48,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 3 unavailable (retry), 4 not fo
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
 	addCommands(root, &opts)
+	cli.BindAgentPods(root)
 	refuseUnknownCommands(root)
 	return root
 }
@@ -58,7 +59,7 @@ func addCommands(root *cobra.Command, opts *client.Options) {
 		&cobra.Group{ID: cli.GroupRead, Title: "Inspect and troubleshoot:"},
 		&cobra.Group{ID: cli.GroupWrite, Title: "Make changes:"},
 		&cobra.Group{ID: cli.GroupFamily, Title: "Manage resources:"},
-		&cobra.Group{ID: cli.GroupSite, Title: "On an agent's host:"},
+		&cobra.Group{ID: cli.GroupSite, Title: "On an agent's host, or with --kube-context:"},
 		&cobra.Group{ID: cli.GroupOwn, Title: "Other commands:"},
 	)
 	add := func(group string, commands ...*cobra.Command) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/selftest"
 	"github.com/hanse-mesh/hanse/deploy/selftest/plan"
 	"github.com/hanse-mesh/hanse/deploy/topology"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 // PreflightError is the error of an installation that has not begun, because checks have failed.
@@ -25,16 +27,16 @@ func (e PreflightError) Error() string {
 // Preflight runs the checks with which Install begins, and installs nothing. If joining has the addresses of a federation, the clusters are checked as
 // members of it that run no node.
 func Preflight(ctx context.Context, c Config, req topology.Request, joining []string) (plan.Report, error) {
-	r, clusters, err := survey(ctx, c)
+	r := &run{Config: c, request: req}
+	if err := r.survey(ctx); err != nil {
+		return plan.Report{}, err
+	}
+	held, err := topology.Held(r.before())
 	if err != nil {
 		return plan.Report{}, err
 	}
-	held, err := topology.Held(clusters)
-	if err != nil {
-		return plan.Report{}, err
-	}
-	req.Federation = cmp.Or(held.Federation, "preflight.invalid")
-	if err := r.plan(req, clusters); err != nil {
+	r.request.Federation = cmp.Or(held.Federation, "preflight.invalid")
+	if err := r.plan(); err != nil {
 		return plan.Report{}, err
 	}
 	if len(r.newcomers()) == 0 {
@@ -65,11 +67,7 @@ func (r *run) preflight(ctx context.Context) error {
 	if !r.Checks || len(r.newcomers()) == 0 {
 		return nil
 	}
-	var nodes []string
-	if r.federation != nil && r.founder() == nil {
-		nodes = r.servers()
-	}
-	report, err := selftest.Preflight(ctx, r.planned(), nodes)
+	report, err := selftest.Preflight(ctx, r.planned(), r.nodeAddresses)
 	switch {
 	case ctx.Err() == nil && report.Count(plan.Failed) > 0:
 		return PreflightError{report}
@@ -100,7 +98,7 @@ func (r *run) test(ctx context.Context) (_ *plan.Report, reason string, _ error)
 		return nil, "--skip-checks is set", nil
 	}
 	r.Say("Testing the federation")
-	report, err := Test(ctx, r.Config, plan.Manager, r.federation)
+	report, err := r.testIn(ctx, r.sites)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return nil, "", err
@@ -109,4 +107,31 @@ func (r *run) test(ctx context.Context) (_ *plan.Report, reason string, _ error)
 	default:
 		return &report, "", nil
 	}
+}
+
+func (r *run) testIn(ctx context.Context, sites []*site) (plan.Report, error) {
+	c := r.Config
+	c.Clusters = nil
+	for _, s := range sites {
+		c.Clusters = append(c.Clusters, s.Cluster)
+	}
+	return Test(ctx, c, plan.Manager, r.federation)
+}
+
+// testSidecars runs 'hanse test' in a cluster whose sidecars have changed, before the next cluster gets them.
+func (r *run) testSidecars(ctx context.Context, s *site) error {
+	if !r.Checks || !s.record.ChangesSidecars() {
+		return nil
+	}
+	s.Say("testing the new sidecars")
+	report, err := r.testIn(ctx, []*site{s})
+	if err != nil {
+		s.notes = append(s.notes, "the new sidecars were not tested before the next cluster got them: "+err.Error())
+		return ctx.Err()
+	}
+	if report.Count(plan.Failed) > 0 {
+		return process.WithCode(process.ExitDifferences, fmt.Errorf("'hanse test' fails after the update; if it "+
+			"failed before too, fix that or pass --skip-checks:\n%s", strings.Join(report.Lines(), "\n")))
+	}
+	return nil
 }

@@ -1,11 +1,13 @@
-// Package federate owns the steps of 'hanse install' and 'hanse uninstall' across several Kubernetes clusters: it reads the clusters, has package topology
-// decide, and carries the decisions out in an order that can be interrupted anywhere.
+// Package federate owns the steps of 'hanse install', 'hanse recover' and 'hanse uninstall' across several Kubernetes
+// clusters: it reads the clusters, has package topology decide, and carries the decisions out in an order that can be
+// interrupted anywhere.
 package federate
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/hanse-mesh/hanse/deploy/contexts"
@@ -19,6 +21,7 @@ type Cluster struct {
 	topology.Target
 	*install.Installer
 	Access selftest.Access
+	Pods   Pods
 }
 
 // Workstation holds the operator's credentials. A federation is identified by a record's name and pin.
@@ -42,8 +45,13 @@ type Federation interface {
 	NodeToken(ctx context.Context) (string, error)
 	SetRole(ctx context.Context, change topology.RoleChange) error
 	RemoveNode(ctx context.Context, name string) error
-	// Join does what 'hanse cluster join' does, and returns its notes.
-	Join(ctx context.Context, i *install.Installer, r topology.Record) (notes []string, _ error)
+	RemoveCluster(ctx context.Context, name string) error
+	// Join installs what 'hanse cluster join' does, except for the nodes, and returns its notes.
+	Join(ctx context.Context, i *install.Installer, r topology.Record, values map[string]any) (notes []string, _ error)
+	// AwaitTraffic waits until requests pass between a cluster and the others. The note says why that is unknown.
+	AwaitTraffic(
+		ctx context.Context, i *install.Installer, cluster string, newMember bool, limit time.Duration,
+	) (note string, _ error)
 	// Leave does what 'hanse cluster leave --remove-member' does.
 	Leave(ctx context.Context, i *install.Installer, cluster string, removal install.Removal) error
 }
@@ -54,6 +62,10 @@ type Config struct {
 	Workstation Workstation
 	// Checks makes Install begin with Preflight and end with Test.
 	Checks bool
+	// Recovery applies to a request with Recover.
+	Recovery Recovery
+	// Confirm returns nil if the operator accepts a warning by typing a word.
+	Confirm func(warning, word string) error
 	// Wait limits each wait for something to become ready.
 	Wait  time.Duration
 	Clock interface {
@@ -67,8 +79,8 @@ type Config struct {
 type site struct {
 	Cluster
 	found install.Found
-	// hasVolumes is set if nodes have been started here before.
-	hasVolumes bool
+	// lookError is the reason why the cluster could not be read.
+	lookError error
 	// before is the cluster's initial state, and record its desired state.
 	before topology.Cluster
 	record topology.Record
@@ -76,28 +88,54 @@ type site struct {
 	purge  install.Purge
 	notes  []string
 	// tokens are those that this run has given to the nodes, and not yet withdrawn.
-	tokens map[int]string
+	tokens map[int]install.NodeJoin
+	// pinned has the bundles that the agent had at the start, by trust domain.
+	pinned map[string]bundle
+	// replaced is set if the cluster succeeds one of its name, and lostVolume if one of its nodes does.
+	replaced, lostVolume bool
+	// paused is set while the nodes must not use their volumes.
+	paused bool
+	// finished is set after the cluster's update. postponed then says what it has left out.
+	finished  bool
+	postponed string
 }
 
 // run is one execution of Install or Uninstall.
 type run struct {
 	Config
-	sites      []*site
-	federation Federation
+	request topology.Request
+	// sites are the clusters to change. reachable also has those that the operator has not chosen.
+	sites, reachable, unreachable []*site
+	federation                    Federation
+	// nodeAddresses are those of the nodes that responded at the start.
+	nodeAddresses []string
+	// mayRecover is set if the operator is asked to confirm a recovery, and recovered after one.
+	mayRecover, recovered bool
+	// brokenPaths is the error of traffic that has failed before and after the run.
+	brokenPaths error
+	// moving is set while nodes may have outdated addresses of each other. redirecting is held to correct those.
+	moving      bool
+	redirecting sync.Mutex
 }
 
-// survey reads all clusters, and returns what they have.
-func survey(ctx context.Context, c Config) (*run, []topology.Cluster, error) {
-	r := &run{Config: c}
-	for _, cluster := range c.Clusters {
+// survey reads all clusters.
+func (r *run) survey(ctx context.Context) error {
+	for _, cluster := range r.Clusters {
 		r.sites = append(r.sites, &site{Cluster: cluster})
 	}
-	err := contexts.Each(r.sites, func(s *site) error { return s.look(ctx) })
-	var clusters []topology.Cluster
-	for _, s := range r.sites {
-		clusters = append(clusters, s.before)
+	r.reachable = r.sites
+	return contexts.Each(r.sites, func(s *site) error {
+		s.lookError = s.look(ctx)
+		return s.lookError
+	})
+}
+
+// before returns what the survey has found.
+func (r *run) before() (out []topology.Cluster) {
+	for _, s := range r.reachable {
+		out = append(out, s.before)
 	}
-	return r, clusters, err
+	return out
 }
 
 func (s *site) look(ctx context.Context) (err error) {
@@ -108,7 +146,6 @@ func (s *site) look(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.hasVolumes = survey.Volumes
 	s.before = topology.Cluster{Target: s.Target, ID: survey.ID, Region: survey.Region}
 	switch {
 	case s.found.Record != "":
@@ -145,8 +182,10 @@ func (r *run) saveAll(ctx context.Context) error {
 	})
 }
 
-func (r *run) records() (out []topology.Record) {
-	for _, s := range r.sites {
+func (r *run) records() []topology.Record { return recordsOf(r.reachable) }
+
+func recordsOf(sites []*site) (out []topology.Record) {
+	for _, s := range sites {
 		out = append(out, s.record)
 	}
 	return out
@@ -154,7 +193,7 @@ func (r *run) records() (out []topology.Record) {
 
 // servers returns the known addresses of all nodes.
 func (r *run) servers() (out []string) {
-	for _, s := range r.sites {
+	for _, s := range r.reachable {
 		out = append(out, s.record.Addresses...)
 	}
 	return out

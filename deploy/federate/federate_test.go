@@ -74,14 +74,19 @@ func TestUpgrades(t *testing.T) {
 		t.Errorf("with an image that cannot be pulled: %v, after %q", err, w.log)
 	}
 
-	w.noImage, w.nodes["ap-0"] = false, topology.Node{Name: "ap-0", Voter: true}
+	w.noImage = false
+	w.setAlive("ap-0", false)
 	if _, err := w.install("hanse:2", "eu", "us", "ap"); err == nil || slices.Contains(w.log, "nodes eu") {
 		t.Errorf("while a voter is down: %v, after %q", err, w.log)
 	}
 
-	w.log, w.nodes["ap-0"] = nil, topology.Node{Name: "ap-0", Voter: true, Alive: true}
+	w.setAlive("ap-0", true)
+	w.clusters["ap"].Resync("apps/v1", "statefulsets", helm.Namespace, "hanse-server")
+	w.log = nil
 	w.mustInstall("", "eu", "us", "ap")
-	if len(w.log) != 6 || !slices.Equal(w.log[:3], []string{"nodes eu", "nodes us", "nodes ap"}) {
+	// The node that was down already has the new image, which might have repaired it.
+	steps := slices.DeleteFunc(w.log, func(event string) bool { return strings.HasPrefix(event, "secret") })
+	if !slices.Equal(steps, []string{"nodes eu", "join eu", "nodes us", "join us", "join ap"}) {
 		t.Errorf("the resumed upgrade went %q", w.log)
 	}
 }
@@ -130,7 +135,8 @@ func TestUninstall(t *testing.T) {
 		"labels": map[string]any{"app.kubernetes.io/name": "hanse", "app.kubernetes.io/component": "server"}}})
 	uninstall := func(answer error, names ...string) (Uninstalled, error) {
 		ctx, c := w.config(names...)
-		return Uninstall(ctx, c, func(string, string) error { return answer })
+		w.answer = answer
+		return Uninstall(ctx, c)
 	}
 	w.clusters["eu"].Writes()
 	no := errors.New("no")

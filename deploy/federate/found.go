@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/deploy/contexts"
+	"github.com/hanse-mesh/hanse/deploy/install"
 )
 
 // founder returns the cluster whose first node is yet to found the federation; nil if that is done.
@@ -26,16 +27,22 @@ func (r *run) found(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := r.Workstation.Remember(r.sites[0].record, r.servers()); err != nil {
-		return err
-	}
-	if r.federation, err = r.Workstation.Connect(r.sites[0].record, r.servers()); err != nil || founder == nil {
+	if err := r.connect(); err != nil || founder == nil {
 		return err
 	}
 	if err := r.startFounder(ctx, founder); err != nil {
 		return contexts.Blame(founder, err)
 	}
 	return r.saveAll(ctx)
+}
+
+// connect saves the nodes' addresses on this machine, and uses them from now on.
+func (r *run) connect() (err error) {
+	if err := r.Workstation.Remember(r.sites[0].record, r.servers()); err != nil {
+		return err
+	}
+	r.federation, err = r.Workstation.Connect(r.sites[0].record, r.servers())
+	return err
 }
 
 // sow creates the federation's keys, and hands the seed to the founder.
@@ -60,14 +67,14 @@ func (r *run) sow(ctx context.Context, founder *site) error {
 	}
 	// Ctrl-C waits for these two requests, or it would leave the root key of a federation that never starts.
 	ctx = context.WithoutCancel(ctx)
-	if err := founder.setTokens(ctx, map[int]string{0: seed}); err != nil {
+	if err := founder.setTokens(ctx, map[int]install.NodeJoin{0: {Token: seed}}); err != nil {
 		return contexts.Blame(founder, err)
 	}
 	return contexts.Blame(founder, founder.save(ctx, founder.record))
 }
 
 func (r *run) startFounder(ctx context.Context, s *site) error {
-	if err := r.applyNodes(ctx, s); err != nil {
+	if err := r.applyNodes(ctx, s, func() {}); err != nil {
 		return err
 	}
 	if _, err := r.awaitState(ctx, "this machine to reach the first node, at "+s.record.Addresses[0]+" or by port forwarding"); err != nil {

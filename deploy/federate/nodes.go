@@ -4,91 +4,98 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hanse-mesh/hanse/deploy/contexts"
 	"github.com/hanse-mesh/hanse/deploy/install"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 )
 
-// startNodes brings all nodes to their planned version. Those that are down come first and together, because they may need each other for a quorum.
-// The others are restarted one cluster at a time, and only while all voters respond.
+// startNodes starts the nodes that are new, down or moved. It works in their clusters at once, because they may need
+// each other for a quorum. Clusters whose nodes all work are left to update.
 func (r *run) startNodes(ctx context.Context) error {
-	ready := map[*site]bool{}
-	err := contexts.InTurn(r.sites, func(s *site) (err error) {
-		ready[s], err = s.NodesReady(ctx, s.record.Nodes)
-		return err
-	})
+	state, err := r.regainQuorum(ctx, r.sites)
+	if errors.Is(err, errNoQuorum) && r.mayRecover {
+		state, err = r.recoverQuorum(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	up, down := partition(r.sites, func(s *site) bool { return ready[s] })
-	if err := contexts.Each(down, func(s *site) error { return r.bringUp(ctx, s) }); err != nil {
+	if err := r.removeLost(ctx, state); err != nil {
 		return err
 	}
-	for _, s := range up {
-		if _, err := r.settled(ctx); err != nil {
+	r.moving = r.moving || len(state.Moved(r.records())) > 0
+	r.redirectAgents(ctx, state)
+	return contexts.Each(r.sites, func(s *site) error {
+		ready, err := s.NodesReady(ctx, s.record.Nodes)
+		if err != nil {
 			return err
 		}
-		if err := r.applyNodes(ctx, s); err != nil {
-			return contexts.Blame(s, err)
+		if ready && state.CheckSettled([]topology.Record{s.record}) == nil {
+			return s.setTokens(ctx, nil)
 		}
-	}
-	if _, err := r.settled(ctx); err != nil {
-		return err
-	}
-	return contexts.Each(r.sites, func(s *site) error { return s.setTokens(ctx, nil) })
+		return r.bringUp(ctx, s)
+	})
 }
 
-// bringUp starts a cluster's nodes, with a token for each that the federation does not have.
+// bringUp starts a cluster's nodes, and has those join that the federation lacks.
 func (r *run) bringUp(ctx context.Context, s *site) error {
-	state, err := r.federation.State(ctx)
-	if err != nil && s.hasVolumes {
-		// These nodes may be the ones that the quorum lacks.
-		return r.applyNodes(ctx, s)
+	if err := r.await(ctx, "node tokens", func(ctx context.Context) error { return r.enroll(ctx, s) }); err != nil {
+		return err
+	}
+	// An election can fail any of these steps, so a failure counts only if the nodes do not become ready.
+	var last error
+	err := r.applyNodes(ctx, s, func() { last = errors.Join(s.restartOutdated(ctx), r.enroll(ctx, s)) })
+	if errors.Is(err, install.ErrLate) {
+		return errors.Join(err, last, errors.New(lostVolumeAdvice))
 	}
 	if err != nil {
-		if state, err = r.awaitState(ctx, "a quorum"); err != nil {
-			return err
-		}
+		return err
 	}
-	tokens, lost := map[int]string{}, ""
-	for n, name := range s.record.NodeNames() {
-		if node, joined := state.Node(name); !joined {
-			if tokens[n], err = r.federation.NodeToken(ctx); err != nil {
-				return err
-			}
-		} else if !node.Alive {
-			lost = name
-		}
+	return s.setTokens(ctx, nil)
+}
+
+const lostVolumeAdvice = "If a pod cannot start because its volume is lost or damaged, delete both, for example with " +
+	"'kubectl --namespace hanse-system delete pvc/data-hanse-server-0 pod/hanse-server-0', and run the command again"
+
+// applyNodes applies the nodes' part of the chart, and waits until their pods are ready. It calls tend at each poll.
+func (r *run) applyNodes(ctx context.Context, s *site, tend func()) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Wait)
+	defer cancel()
+	if err := s.writeNodes(ctx); err != nil {
+		return err
 	}
-	if len(tokens) > 0 {
-		if err := s.setTokens(ctx, tokens); err != nil {
-			return err
-		}
+	return s.WaitWhile(ctx, s.plan.Nodes().WithNodeTokens(s.tokens), func() error {
+		r.redirectNodes(ctx)
+		tend()
+		return nil
+	})
+}
+
+// writeNodes applies the nodes' part of the chart.
+func (s *site) writeNodes(ctx context.Context) error {
+	if err := s.replan(ctx); err != nil {
+		return err
 	}
-	if err = r.applyNodes(ctx, s); lost != "" && errors.Is(err, install.ErrLate) {
-		return fmt.Errorf("%w. If node %s has lost its volume, run 'hanse node remove %[2]s' first: it then joins as a new node", err, lost)
+	return s.Apply(ctx, s.plan.Nodes())
+}
+
+// restartOutdated replaces the unready pods of an older template. A StatefulSet replaces one pod at a time, and waits
+// until it is ready, which no node becomes without a majority.
+func (s *site) restartOutdated(ctx context.Context) error {
+	all, err := s.NodePods(ctx)
+	for _, pod := range all {
+		if pod.Outdated && !pod.Ready {
+			err = errors.Join(err, s.RestartNode(ctx, pod))
+		}
 	}
 	return err
 }
 
-// applyNodes applies the nodes' part of the chart, and waits until their pods are ready.
-func (r *run) applyNodes(ctx context.Context, s *site) error {
-	if err := s.replan(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.Wait)
-	defer cancel()
-	if err := s.Apply(ctx, s.plan.Nodes()); err != nil {
-		return err
-	}
-	return s.Wait(ctx, s.plan.Nodes().WithNodeTokens(s.tokens))
-}
-
-// setTokens replaces the tokens of a cluster's nodes, and remembers them for applyNodes.
-func (s *site) setTokens(ctx context.Context, tokens map[int]string) error {
-	s.tokens = tokens
-	return s.SetNodeTokens(ctx, tokens)
+// serves reports whether any of a cluster's nodes has a leader.
+func (s *site) serves(ctx context.Context) (bool, error) {
+	all, err := s.NodePods(ctx)
+	return slices.ContainsFunc(all, func(pod install.NodePod) bool { return pod.Ready }), err
 }
 
 // awaitState waits until the federation responds.
@@ -100,24 +107,32 @@ func (r *run) awaitState(ctx context.Context, what string) (state topology.State
 	return state, err
 }
 
-// settled waits until all nodes respond in their roles, and returns the federation's state.
+// settled waits until the chosen clusters' nodes respond in their roles, and returns the federation's state.
 func (r *run) settled(ctx context.Context) (state topology.State, _ error) {
 	err := r.await(ctx, "all nodes to respond", func(ctx context.Context) (err error) {
+		r.redirectNodes(ctx)
 		if state, err = r.federation.State(ctx); err != nil {
 			return err
 		}
-		return state.CheckSettled(r.records())
+		return state.CheckSettled(recordsOf(r.sites))
 	})
+	if err == nil {
+		r.moving = false
+	}
 	return state, err
 }
 
 // spreadVoters moves votes out of the first cluster once there are three, and returns the resulting state.
 func (r *run) spreadVoters(ctx context.Context) (topology.State, error) {
 	state, err := r.settled(ctx)
-	if err != nil {
+	if err != nil || r.partial() {
 		return state, err
 	}
-	for _, change := range state.Spread(r.records()) {
+	changes := state.Spread(r.records())
+	if r.afterLoss() {
+		changes = state.Regroup(r.records())
+	}
+	for _, change := range changes {
 		if err := r.setRole(ctx, change); err != nil {
 			return state, err
 		}
@@ -136,4 +151,11 @@ func (r *run) setRole(ctx context.Context, change topology.RoleChange) error {
 	}
 	r.Say("  node %s is now a %s", change.Node, change.Role())
 	return nil
+}
+
+// removeNode repeats the request, because the other nodes must first notice that the node has stopped.
+func (r *run) removeNode(ctx context.Context, name string) error {
+	return r.await(ctx, "the removal of node "+name, func(ctx context.Context) error {
+		return r.federation.RemoveNode(ctx, name)
+	})
 }

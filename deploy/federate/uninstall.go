@@ -22,8 +22,9 @@ type Uninstalled struct {
 	Notes  []string         `json:"notes,omitempty"`
 }
 
-// Uninstall removes clusters from their federation, and deletes what Install has created in them. It changes nothing unless confirm accepts its warning.
-func Uninstall(ctx context.Context, c Config, confirm func(warning, word string) error) (Uninstalled, error) {
+// Uninstall removes clusters from their federation, and deletes what Install has created in them. It changes nothing
+// unless the operator confirms.
+func Uninstall(ctx context.Context, c Config) (Uninstalled, error) {
 	r, held, err := prepareRemoval(ctx, c)
 	if err != nil || len(r.sites) == 0 {
 		return Uninstalled{Contexts: []string{}}, err
@@ -37,7 +38,7 @@ func Uninstall(ctx context.Context, c Config, confirm func(warning, word string)
 		result.Contexts = append(result.Contexts, s.Context)
 	}
 	warning = strings.Join(append([]string{"Hanse will be removed from " + strings.Join(result.Contexts, ", ") + ". " + warning}, r.notes()...), "\n")
-	if err := confirm(warning, "uninstall"); err != nil {
+	if err := c.Confirm(warning, "uninstall"); err != nil {
 		return Uninstalled{}, err
 	}
 	if err := r.announceDeparture(ctx, held, departure); err != nil {
@@ -56,11 +57,11 @@ func Uninstall(ctx context.Context, c Config, confirm func(warning, word string)
 
 // prepareRemoval plans the purge of each cluster, and drops those that have nothing of Hanse.
 func prepareRemoval(ctx context.Context, c Config) (*run, topology.Record, error) {
-	r, clusters, err := survey(ctx, c)
-	if err != nil {
+	r := &run{Config: c}
+	if err := r.survey(ctx); err != nil {
 		return nil, topology.Record{}, err
 	}
-	held, err := topology.Held(clusters)
+	held, err := topology.Held(r.before())
 	if err != nil {
 		return nil, held, err
 	}
@@ -69,8 +70,7 @@ func prepareRemoval(ctx context.Context, c Config) (*run, topology.Record, error
 			return err
 		}
 		if len(s.purge.Injected) > 0 {
-			s.notes = append(s.notes, "pods with sidecars fail when their certificates expire, unless you restart them after this command; they run in "+
-				strings.Join(s.purge.Injected, ", "))
+			s.notes = append(s.notes, s.purge.SidecarWarning())
 		}
 		if len(s.purge.Retained) > 0 {
 			s.notes = append(s.notes, "these PersistentVolumes have the reclaim policy Retain, and keep the nodes' keys until you erase them: "+strings.Join(s.purge.Retained, ", "))
@@ -81,6 +81,7 @@ func prepareRemoval(ctx context.Context, c Config) (*run, topology.Record, error
 		return nil
 	})
 	r.sites = slices.DeleteFunc(r.sites, func(s *site) bool { return s.before.Record == nil && s.purge.Empty() })
+	r.reachable = r.sites
 	return r, held, err
 }
 
@@ -164,8 +165,7 @@ func (r *run) stop(ctx context.Context, s *site) error {
 		return err
 	}
 	for _, name := range s.record.NodeNames() {
-		// A node can be removed only once the others have noticed that it has stopped.
-		if err := r.await(ctx, "the removal of node "+name, func(ctx context.Context) error { return r.federation.RemoveNode(ctx, name) }); err != nil {
+		if err := r.removeNode(ctx, name); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,9 @@
 package federate
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -37,9 +39,18 @@ type world struct {
 
 	mu sync.Mutex
 	// tokens has each cluster's Secret of node tokens, as it was last written.
-	tokens  map[string]map[string]string
-	nodes   map[string]topology.Node
+	tokens map[string]map[string]string
+	nodes  map[string]topology.Node
+	// members is true for a cluster whose agent is connected.
 	members map[string]bool
+	volumes map[string]node.Volume
+	// pins has the CA that each cluster's agent accepts for each cluster.
+	pins map[string]map[string]string
+	// joined, unless nil, gives the result of a join.
+	joined func(topology.Record) error
+	// answer is the operator's to each of the asked confirmations.
+	answer error
+	asked  int
 	// seeds are those that nodes have founded a federation with.
 	seeds      []string
 	kept       []string
@@ -52,14 +63,22 @@ type world struct {
 
 func newWorld(t *testing.T, names ...string) *world {
 	w := &world{t: t, clusters: map[string]*fakecluster.Cluster{}, tokens: map[string]map[string]string{}, nodes: map[string]topology.Node{}, members: map[string]bool{}}
+	w.volumes = map[string]node.Volume{}
+	w.pins = map[string]map[string]string{}
 	for _, name := range names {
-		c := fakecluster.New(t)
-		c.Put("storage.k8s.io/v1", "storageclasses", "", "disk", map[string]any{"kind": "StorageClass", "metadata": map[string]any{
-			"annotations": map[string]any{"storageclass.kubernetes.io/is-default-class": "true"}}})
-		c.Changed = func(o *unstructured.Unstructured) { w.react(name, o) }
-		w.clusters[name] = c
+		w.addCluster(name)
 	}
 	return w
+}
+
+// addCluster adds an empty cluster, or replaces one.
+func (w *world) addCluster(name string) {
+	c := fakecluster.New(w.t)
+	annotations := map[string]any{"storageclass.kubernetes.io/is-default-class": "true"}
+	c.Put("storage.k8s.io/v1", "storageclasses", "", "disk",
+		map[string]any{"kind": "StorageClass", "metadata": map[string]any{"annotations": annotations}})
+	c.Changed = func(o *unstructured.Unstructured) { w.react(name, o) }
+	w.clusters[name] = c
 }
 
 func (w *world) react(cluster string, o *unstructured.Unstructured) {
@@ -71,6 +90,9 @@ func (w *world) react(cluster string, o *unstructured.Unstructured) {
 			o.Object["status"] = map[string]any{"loadBalancer": map[string]any{"ingress": []any{map[string]any{"hostname": o.GetName() + "." + cluster}}}}
 		}
 	case "Pod":
+		if strings.HasPrefix(o.GetName(), "hanse-server") {
+			return
+		}
 		o.Object["status"] = map[string]any{"phase": "Succeeded"}
 		if w.noImage {
 			o.Object["status"] = map[string]any{"containerStatuses": []any{map[string]any{"state": map[string]any{"waiting": map[string]any{"reason": "ErrImagePull"}}}}}
@@ -97,7 +119,8 @@ func (w *world) startPods(cluster string, set *unstructured.Unstructured) {
 			if node.IsSeed(string(text)) {
 				w.seeds = append(w.seeds, string(text))
 			}
-			w.nodes[name] = topology.Node{Name: name, Alive: true, Voter: !strings.Contains(fmt.Sprint(set.Object), "HANSE_REPLICA")}
+			w.nodes[name] = runningNode(cluster, int(n), !strings.Contains(fmt.Sprint(set.Object), "HANSE_REPLICA"))
+			delete(w.tokens[cluster], fmt.Sprint("hanse-server-", n))
 		}
 		if w.nodes[name].Alive {
 			ready++
@@ -121,6 +144,10 @@ func (w *world) config(names ...string) (context.Context, Config) {
 	w.mu.Unlock()
 	clock, say := impatient(cancel), func(string, ...any) {}
 	c := Config{Workstation: w, Wait: time.Hour, Clock: clock, Say: say}
+	c.Confirm = func(string, string) error {
+		w.asked++
+		return w.answer
+	}
 	for _, name := range names {
 		api := &rest.Config{Host: w.clusters[name].URL, QPS: -1}
 		typed, err := kubeclient.New(api)
@@ -128,7 +155,8 @@ func (w *world) config(names ...string) (context.Context, Config) {
 			w.t.Fatal(err)
 		}
 		i := install.New(install.Config{Objects: dynamic.NewForConfigOrDie(api), Cluster: typed, Clock: clock, Say: say})
-		c.Clusters = append(c.Clusters, Cluster{Target: topology.Target{Context: name}, Installer: i})
+		c.Clusters = append(c.Clusters,
+			Cluster{Target: topology.Target{Context: name}, Installer: i, Pods: fakePods{world: w, cluster: name}})
 	}
 	return ctx, c
 }
@@ -193,13 +221,14 @@ func (w *world) Connect(of topology.Record, _ []string) (Federation, error) {
 func (w *world) State(ctx context.Context) (s topology.State, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.nodes) == 0 {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(w.nodes)), func(n topology.Node) bool { return n.Alive }) {
 		return s, process.WithCode(process.ExitUnavailable, errors.New("no node responds"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		s.Nodes = append(s.Nodes, w.nodes[name])
 	}
 	s.Members = slices.Sorted(maps.Keys(w.members))
+	s.Connected = slices.DeleteFunc(slices.Clone(s.Members), func(name string) bool { return !w.members[name] })
 	return s, ctx.Err()
 }
 
@@ -217,18 +246,45 @@ func (w *world) NodeToken(context.Context) (string, error) {
 }
 
 func (w *world) SetRole(_ context.Context, c topology.RoleChange) error {
-	return w.locked(func() { w.nodes[c.Node] = topology.Node{Name: c.Node, Voter: c.Voter, Alive: true} })
+	return w.locked(func() {
+		n := w.nodes[c.Node]
+		n.Voter = c.Voter
+		w.nodes[c.Node] = n
+	})
 }
 
 func (w *world) RemoveNode(_ context.Context, name string) error {
 	return w.locked(func() { delete(w.nodes, name) })
 }
 
-func (w *world) Join(_ context.Context, _ *install.Installer, r topology.Record) ([]string, error) {
-	return nil, w.locked(func() {
-		w.members[r.Cluster] = true
-		w.note("join " + r.Cluster)
-	})
+func (w *world) RemoveCluster(_ context.Context, name string) error {
+	return w.locked(func() { delete(w.members, name) })
+}
+
+// Join gives a new member a CA, which the others pin unless they have one for its name.
+func (w *world) Join(_ context.Context, _ *install.Installer, r topology.Record, _ map[string]any) ([]string, error) {
+	w.clusters[r.Cluster].Put("v1", "secrets", helm.Namespace, "hanse-agent-identity",
+		map[string]any{"kind": "Secret", "data": map[string]any{"member.json": "e30="}})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.members[r.Cluster] = true
+	if w.pins[r.Cluster] == nil {
+		w.pins[r.Cluster] = map[string]string{r.Cluster: rand.Text()}
+	}
+	for _, pins := range w.pins {
+		for name := range w.pins {
+			pins[name] = cmp.Or(pins[name], w.pins[name][name])
+		}
+	}
+	w.note("join " + r.Cluster)
+	if w.joined == nil {
+		return nil, nil
+	}
+	return nil, w.joined(r)
+}
+
+func (w *world) AwaitTraffic(context.Context, *install.Installer, string, bool, time.Duration) (string, error) {
+	return "", nil
 }
 
 func (w *world) Leave(ctx context.Context, i *install.Installer, cluster string, removal install.Removal) error {

@@ -80,10 +80,11 @@ func balancerClass(service *unstructured.Unstructured) string {
 	return class
 }
 
-// needsReplacing reports whether a step changes the class of a load balancer that has no address. The class is immutable, and nothing depends on such a
-// Service yet.
-func (s Step) needsReplacing(there *unstructured.Unstructured) bool {
-	return s.isBalancer() && balancerAddress(there) == "" && balancerClass(there) != balancerClass(s.object)
+// needsReplacing reports whether a step changes the immutable class of a load balancer that can be deleted: one that
+// has no address yet, or that of a node, which 'hanse install' moves.
+func (s Step) needsReplacing(found Found, there *unstructured.Unstructured) bool {
+	expendable := !s.hasAddress || s.isNodeBalancer() && found.Record != ""
+	return s.isBalancer() && expendable && balancerClass(there) != balancerClass(s.object)
 }
 
 // vacate deletes a step's object, and waits until its name is free.

@@ -105,13 +105,15 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 	}
 	f.Record = string(record)
 	agent, err := i.get(ctx, "Deployment", helm.Namespace, agentName)
-	if err != nil || agent == nil {
+	// With a record, the keys count also if somebody has deleted the Deployment: the cluster must not be replaced.
+	if err != nil || agent == nil && f.Record == "" {
 		return f, err
 	}
-	f.Manager = agent.GetLabels()[labelManagedBy]
-	f.Manager = cmp.Or(f.Manager, "somebody")
-	f.Cluster, f.Region = argument(agent, "--cluster="), argument(agent, "--region=")
-	f.WebhookListen = cmp.Or(argument(agent, "--webhook-listen="), variable(agent, "HANSE_WEBHOOK_LISTEN"))
+	if agent != nil {
+		f.Manager = cmp.Or(agent.GetLabels()[labelManagedBy], "somebody")
+		f.Cluster, f.Region = argument(agent, "--cluster="), argument(agent, "--region=")
+		f.WebhookListen = cmp.Or(argument(agent, "--webhook-listen="), variable(agent, "HANSE_WEBHOOK_LISTEN"))
+	}
 	joinToken, err := i.get(ctx, "Secret", helm.Namespace, tokenSecret)
 	if err != nil {
 		return f, err

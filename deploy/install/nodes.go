@@ -7,20 +7,19 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/hanse-mesh/hanse/deploy/helm"
+	"github.com/hanse-mesh/hanse/deploy/pods"
 )
 
 const (
 	nodeComponent = "server"
 	nodeSet       = "hanse-server"
 )
-
-// nodeObject returns the name of the n-th federation node's pod, and of its Service.
-func nodeObject(n int) string { return fmt.Sprintf("%s-%d", nodeSet, n) }
 
 // Groundwork is the part of a plan that starts no pod: namespaces, CRDs, service accounts and load balancers.
 func (p Plan) Groundwork() Plan {
@@ -29,12 +28,34 @@ func (p Plan) Groundwork() Plan {
 	})
 }
 
-// Nodes is the part of a plan that runs the federation nodes.
+// Missing is the part of a plan that changes nothing that works: new objects, and load balancers without an address.
+func (p Plan) Missing() Plan {
+	return p.only(func(s Step) bool { return s.Action == Create || s.isBalancer() && !s.hasAddress })
+}
+
+// Nodes is the part of a plan that runs the federation nodes, without their own load balancers.
 func (p Plan) Nodes() Plan {
 	return p.only(func(s Step) bool {
-		return s.object != nil && (s.object.GetLabels()[labelComponent] == nodeComponent || s.Kind == "NetworkPolicy" && s.Name == "hanse-outgoing")
+		outgoing := s.object != nil && s.Kind == "NetworkPolicy" && s.Name == "hanse-outgoing"
+		return outgoing || s.isOfNodes() && !s.isNodeBalancer()
 	})
 }
+
+// NodeBalancer is the part of a plan with the n-th node's load balancer.
+func (p Plan) NodeBalancer(n int) Plan {
+	return p.only(func(s Step) bool { return s.isNodeBalancer() && s.Name == pods.NodePod(n) })
+}
+
+// WithoutNodes is the part of a plan that leaves the federation nodes as they are.
+func (p Plan) WithoutNodes() Plan {
+	return p.only(func(s Step) bool { return !s.isOfNodes() })
+}
+
+func (s Step) isOfNodes() bool {
+	return s.object != nil && s.object.GetLabels()[labelComponent] == nodeComponent
+}
+
+func (s Step) isNodeBalancer() bool { return s.isBalancer() && strings.HasPrefix(s.Name, nodeSet+"-") }
 
 func (s Step) isBalancer() bool {
 	if s.Kind != "Service" || s.object == nil {
@@ -78,8 +99,8 @@ func (i *Installer) AwaitBalancers(ctx context.Context, p Plan) ([]string, error
 		i.Say("Service %s is at %s", s.Name, addresses[s.Name])
 	}
 	var nodes []string
-	for n := 0; addresses[nodeObject(n)] != ""; n++ {
-		nodes = append(nodes, addresses[nodeObject(n)])
+	for n := 0; addresses[pods.NodePod(n)] != ""; n++ {
+		nodes = append(nodes, addresses[pods.NodePod(n)])
 	}
 	return nodes, nil
 }

@@ -21,6 +21,13 @@ func (i *Installer) ApplyInOrder(ctx context.Context, p Plan, patience time.Dura
 		return err
 	}
 	p = p.only(func(s Step) bool { return !unwanted(s) })
+	if patience > 0 {
+		proving, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		if err := i.ProveProxy(proving, p); err != nil {
+			return err
+		}
+	}
 	if patience == 0 || !slices.ContainsFunc(p.Steps, Step.replacesEgress) {
 		return i.Apply(ctx, p)
 	}

@@ -35,6 +35,8 @@ type Step struct {
 	object *unstructured.Unstructured
 	// replace is set if the change requires deleting the object first.
 	replace bool
+	// hasAddress is set for a load balancer that has one.
+	hasAddress bool
 }
 
 // Plan is what has to be done, in order.
@@ -119,7 +121,7 @@ func (i *Installer) Plan(ctx context.Context, found Found, values map[string]any
 	}
 	p := Plan{}
 	for _, o := range wanted {
-		s, err := i.compare(ctx, o)
+		s, err := i.compare(ctx, found, o)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -169,7 +171,7 @@ func (i *Installer) placesExist(ctx context.Context, wanted []*unstructured.Unst
 }
 
 // compare finds out what applying an object would do: the API server itself says so.
-func (i *Installer) compare(ctx context.Context, o *unstructured.Unstructured) (Step, error) {
+func (i *Installer) compare(ctx context.Context, found Found, o *unstructured.Unstructured) (Step, error) {
 	k, err := kindOf(o)
 	if err != nil {
 		return Step{}, err
@@ -188,12 +190,13 @@ func (i *Installer) compare(ctx context.Context, o *unstructured.Unstructured) (
 		return s, nil
 	}
 	s.Action = Change
+	s.hasAddress = balancerAddress(there) != ""
 	after, err := i.apply(ctx, s, metav1.DryRunAll)
 	switch {
 	case apierrors.IsForbidden(err):
 		// All that is missing is named at once, later.
 		return s, nil
-	case apierrors.IsInvalid(err) && s.needsReplacing(there):
+	case apierrors.IsInvalid(err) && s.needsReplacing(found, there):
 		s.replace = true
 	case err != nil:
 		return Step{}, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,6 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/hanse-mesh/hanse/deploy/helm"
+	"github.com/hanse-mesh/hanse/deploy/pods"
+	"github.com/hanse-mesh/hanse/federation/node"
 )
 
 const (
@@ -58,25 +61,38 @@ func (i *Installer) SaveRecord(ctx context.Context, text []byte) error {
 	return i.writeSecret(ctx, recordSecret, map[string]string{recordKey: string(text)})
 }
 
+// NodeJoin is the input with which a node joins. Either field may be empty.
+type NodeJoin struct {
+	Token string
+	// Reset is an order for node.Reset.
+	Reset string
+}
+
 // SetNodeTokens replaces the tokens of the federation nodes, by their numbers. Without tokens, it deletes their Secret,
 // and waits until that is gone.
-func (i *Installer) SetNodeTokens(ctx context.Context, tokens map[int]string) error {
+func (i *Installer) SetNodeTokens(ctx context.Context, tokens map[int]NodeJoin) error {
 	if len(tokens) == 0 {
 		return i.vacate(ctx, Step{Kind: "Secret", Namespace: helm.Namespace, Name: nodeTokenSecret})
 	}
 	return i.writeSecret(ctx, nodeTokenSecret, byPod(tokens))
 }
 
-func byPod(tokens map[int]string) map[string]string {
+func byPod(tokens map[int]NodeJoin) map[string]string {
 	out := map[string]string{}
-	for n, text := range tokens {
-		out[nodeObject(n)] = text
+	for n, join := range tokens {
+		out[pods.NodePod(n)] = join.Token
+		out[pods.NodePod(n)+node.ResetSuffix] = join.Reset
 	}
+	maps.DeleteFunc(out, func(_, text string) bool { return text == "" })
 	return out
 }
 
 // JoinSecrets returns the manifests of the namespace, and of the Secrets with which the nodes and the agent join.
-func JoinSecrets(nodeTokens map[int]string, clusterToken string) (text []byte, _ error) {
+func JoinSecrets(tokens map[int]string, clusterToken string) (text []byte, _ error) {
+	nodeTokens := map[int]NodeJoin{}
+	for n, token := range tokens {
+		nodeTokens[n] = NodeJoin{Token: token}
+	}
 	for _, o := range []*unstructured.Unstructured{namespace(), secret(nodeTokenSecret, byPod(nodeTokens)), secret(tokenSecret, map[string]string{"token": clusterToken})} {
 		unstructured.RemoveNestedField(o.Object, "metadata", "labels", labelManagedBy)
 		manifest, err := yaml.Marshal(o.Object)
@@ -93,7 +109,7 @@ func (i *Installer) writeSecret(ctx context.Context, name string, values map[str
 }
 
 // WithNodeTokens adds the Secret that SetNodeTokens has written to a plan, so that Wait restores it.
-func (p Plan) WithNodeTokens(tokens map[int]string) Plan {
+func (p Plan) WithNodeTokens(tokens map[int]NodeJoin) Plan {
 	if len(tokens) == 0 {
 		return p
 	}

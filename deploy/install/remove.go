@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,6 +25,14 @@ type Removal struct {
 	KeepsNamespace string
 	// Injected are the namespaces with pods that have an injected sidecar, sorted.
 	Injected []string
+}
+
+// SidecarWarning describes the effect of the removal on the pods in Injected.
+func (r Removal) SidecarWarning() string {
+	return "pods with sidecars still run in " + strings.Join(r.Injected, ", ") + ". Their requests to and from other " +
+		"clusters fail at once. Within the cluster they keep their last endpoints and policies, so requests fail as " +
+		"pods are replaced, and all fail when their certificates expire. To avoid that, first remove the label " +
+		capture.LabelMesh + " and restart them; otherwise restart all of them right after the removal"
 }
 
 // Identity returns a file of the agent's identity; nil if the cluster does not have it.

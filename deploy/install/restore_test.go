@@ -16,7 +16,7 @@ func TestObjectsThatAreBeingDeletedAreCreatedAgain(t *testing.T) {
 	l.paused = l.Collect
 	installAll := func() {
 		l.install(t, values())
-		if err := l.SetNodeTokens(t.Context(), map[int]string{1: "token"}); err != nil {
+		if err := l.SetNodeTokens(t.Context(), map[int]NodeJoin{1: {Token: "token"}}); err != nil {
 			t.Fatal(err)
 		}
 		l.Collect()

@@ -21,6 +21,11 @@ import (
 // it in. When ctx ends, the error says what is missing, and why as far as the cluster tells.
 // Objects of the plan that disappear meanwhile are created again.
 func (i *Installer) Wait(ctx context.Context, p Plan) error {
+	return i.WaitWhile(ctx, p, func() error { return nil })
+}
+
+// WaitWhile is Wait with a function that runs after each poll that finds something missing. Its error ends the wait.
+func (i *Installer) WaitWhile(ctx context.Context, p Plan, meanwhile func() error) error {
 	said, looks := map[string]progress{}, 0
 	var missing []string
 	err := i.untilRestoring(ctx, p, func() (bool, error) {
@@ -47,7 +52,10 @@ func (i *Installer) Wait(ctx context.Context, p Plan) error {
 			}
 		}
 		missing = now
-		return len(missing) == 0, nil
+		if len(missing) == 0 {
+			return true, nil
+		}
+		return false, meanwhile()
 	})
 	if errors.Is(err, context.DeadlineExceeded) && len(missing) > 0 {
 		return fmt.Errorf("%w:\n  %s\nKubernetes keeps retrying, and keeps the old pods meanwhile. Fix the cause, and run the command again",
@@ -133,12 +141,11 @@ func number(o *unstructured.Unstructured, path ...string) int64 {
 
 // trouble is what keeps the pods of a component from being ready, in the cluster's words; stage is as in progress.
 func (i *Installer) trouble(ctx context.Context, namespace, component string) (why, stage string, err error) {
-	selector := labelName + "=" + helm.Release + "," + labelComponent + "=" + component
-	pods, err := i.Cluster.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 100})
+	list, err := i.podsOf(ctx, namespace, component)
 	if err != nil {
-		return "", "", fmt.Errorf("list pods: %w", err)
+		return "", "", err
 	}
-	for _, pod := range pods.Items {
+	for _, pod := range list {
 		if image, why := unpulled(pod); why != "" {
 			return fmt.Sprintf("%s: the kubelet cannot pull image %s: %s", pod.Name, image, why), "without " + image, nil
 		}
@@ -150,6 +157,16 @@ func (i *Installer) trouble(ctx context.Context, namespace, component string) (w
 		}
 	}
 	return "", "", nil
+}
+
+// podsOf lists the first pods of a component.
+func (i *Installer) podsOf(ctx context.Context, namespace, component string) ([]corev1.Pod, error) {
+	selector := labelName + "=" + helm.Release + "," + labelComponent + "=" + component
+	list, err := i.Cluster.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 100})
+	if err != nil {
+		return nil, fmt.Errorf("list pods: %w", err)
+	}
+	return list.Items, nil
 }
 
 // complaint is what keeps a pod from being ready, by its events: what the agent in it last said that it waits for, or what the kubelet last complained of while it

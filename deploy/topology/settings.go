@@ -26,7 +26,22 @@ type Request struct {
 	KeepCoreDNS *bool
 	// Values are files of chart values, in order of increasing precedence.
 	Values []Values
+	// Only, unless empty, names the clusters to change.
+	Only []string
+	// Lost names clusters, and nodes outside clusters, that are gone for good.
+	Lost []string
+	// Recover allows the federation to continue without a majority. Pin is that of its snapshot, if there is one.
+	Recover bool
+	Pin     string
 }
+
+// Chooses reports whether the request applies to a cluster.
+func (req Request) Chooses(cluster string) bool {
+	return len(req.Only) == 0 || slices.Contains(req.Only, cluster)
+}
+
+// AfterLoss reports whether the operator has said that nodes are lost.
+func (req Request) AfterLoss() bool { return req.Recover || len(req.Lost) > 0 }
 
 // Values are chart values for one cluster, or for all if Cluster is empty.
 type Values struct {
@@ -42,6 +57,9 @@ var derived = []string{
 
 // applyTo lays the request over a cluster's settings.
 func (req Request) applyTo(r *Record) error {
+	if !req.Chooses(r.Cluster) {
+		return nil
+	}
 	r.Shared.Image = cmp.Or(req.Image, r.Shared.Image)
 	if r.Shared.Image == "" {
 		return fmt.Errorf("%w: --image is required for a new federation: name an image with hanse and Envoy that all clusters can pull", ErrInput)
@@ -83,6 +101,54 @@ func (req Request) check(records []Record) error {
 		}
 	}
 	return nil
+}
+
+// checkChoice rejects names in Only and Lost that contradict the clusters.
+func (req Request) checkChoice(records []Record, clusters []Cluster) error {
+	for _, name := range req.Lost {
+		if err := model.ValidateLabel("--lost", name); err != nil {
+			return fmt.Errorf("%w: %w", ErrInput, err)
+		}
+		if Covers(Names(records), name) {
+			return fmt.Errorf("%w: --lost names %s, which is among --contexts: omit it from one of them; a lost "+
+				"volume, or a cluster that is rebuilt under its name, needs no --lost", ErrInput, name)
+		}
+	}
+	if len(req.Only) == 0 {
+		return nil
+	}
+	for _, name := range req.Only {
+		if !slices.Contains(Names(records), name) {
+			return fmt.Errorf("%w: --only names %q, but the clusters that respond are %s", ErrInput, name,
+				strings.Join(Names(records), ", "))
+		}
+	}
+	isNew := func(c Cluster) bool { return !c.Started() || c.Record.Founding }
+	if req.AfterLoss() || slices.ContainsFunc(clusters, isNew) {
+		return fmt.Errorf("%w: --only cannot add or remove clusters, because that moves votes", ErrInput)
+	}
+	for _, v := range req.Values {
+		if v.Cluster != "" && !req.Chooses(v.Cluster) {
+			return fmt.Errorf("%w: --values names cluster %s, which --only leaves out", ErrInput, v.Cluster)
+		}
+	}
+	return nil
+}
+
+// checkFederation rejects a request that does not fit the federation that the clusters have.
+func (req Request) checkFederation(held Record) error {
+	switch {
+	case req.Recover && held.Pin == "":
+		return fmt.Errorf("%w: 'hanse install' has no federation in these clusters: add a surviving cluster to "+
+			"--contexts, or pass --snapshot, --root-key-file and --image", ErrInput)
+	case req.Federation == "":
+		return fmt.Errorf("%w: --federation is required: name the federation, for example example.org", ErrInput)
+	case held.Federation != "" && held.Federation != req.Federation:
+		return fmt.Errorf("%w: cluster %s belongs to the federation %s, not %s: keep that name, or run "+
+			"'hanse uninstall' first", ErrConflict, held.Cluster, held.Federation, req.Federation)
+	default:
+		return nil
+	}
 }
 
 // setRegion takes the region from the chart values, if they have one. It is part of the identity of a cluster that has started.

@@ -90,6 +90,8 @@ type Record struct {
 	// Shared is inherited by clusters that are added later. Values are chart values of this cluster alone, and take precedence.
 	Shared Settings       `json:"shared"`
 	Values map[string]any `json:"values,omitempty"`
+	// Previous has the settings that last worked, until an update has finished in this cluster.
+	Previous *Revision `json:"previous,omitempty"`
 }
 
 // NodeName returns the name of the cluster's n-th federation node.
@@ -109,9 +111,9 @@ func Plan(req Request, clusters []Cluster) ([]Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	if held.Federation != "" && held.Federation != req.Federation {
-		return nil, fmt.Errorf("%w: cluster %s belongs to the federation %s, not %s: keep that name, or run 'hanse uninstall' first", ErrConflict, held.Cluster,
-			held.Federation, req.Federation)
+	held.Pin = cmp.Or(held.Pin, req.Pin)
+	if err := req.checkFederation(held); err != nil {
+		return nil, err
 	}
 	var out []Record
 	for n, c := range clusters {
@@ -132,9 +134,13 @@ func Plan(req Request, clusters []Cluster) ([]Record, error) {
 		if err := r.setRegion(c.Started()); err != nil {
 			return nil, err
 		}
+		if c.Started() {
+			r.beginUpdate(c.Record.revision())
+		}
 		out = append(out, r)
 	}
-	return out, req.check(out)
+	placeVoters(out, clusters, req.AfterLoss())
+	return out, cmp.Or(req.check(out), req.checkChoice(out, clusters))
 }
 
 // Held returns a record of the installation that the clusters share, if possible one with a pin; the zero value if they have none.

@@ -13,6 +13,8 @@ import (
 type State struct {
 	Nodes   []Node
 	Members []string
+	// Connected are the members whose agents were heard in the last seconds.
+	Connected []string
 }
 
 // Node is a federation node. Joining is set while a voter waits for its vote.
@@ -52,43 +54,50 @@ func (s State) Addresses() (out []string) {
 // home returns the member cluster that runs a node, by the node's name; empty for a node that runs elsewhere.
 func (s State) home(node string) string {
 	for _, member := range s.Members {
-		if slices.Contains(Record{Cluster: member, Nodes: fewestVoters}.NodeNames(), node) {
+		if runs(member, node) {
 			return member
 		}
 	}
 	return ""
 }
 
-// CheckComplete rejects records that omit a cluster with a node: all nodes must be upgraded before any agent.
-func (s State) CheckComplete(records []Record) error {
+// Responding returns the addresses of the nodes that respond.
+func (s State) Responding() []string {
+	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return !n.Alive })
+	return s.Addresses()
+}
+
+// CheckComplete rejects records that omit a cluster with a node, because the placement of voters depends on all.
+func (s State) CheckComplete(records []Record, lost []string) error {
 	for _, n := range s.Nodes {
-		if home := s.home(n.Name); home != "" && !slices.ContainsFunc(records, func(r Record) bool { return r.Cluster == home }) {
-			return fmt.Errorf("%w: cluster %s runs node %s, but is not among --contexts: add it; if it is lost for good, run 'hanse node remove %[3]s' and "+
-				"'hanse leave %[2]s' first", ErrConflict, home, n.Name)
+		if home := s.home(n.Name); home != "" && !Covers(append(Names(records), lost...), n.Name) {
+			return fmt.Errorf("%w: cluster %s runs node %s, but is not among --contexts: add it, and choose clusters "+
+				"with --only; if it is gone for good, pass --lost %[2]s", ErrConflict, home, n.Name)
 		}
 	}
 	return nil
 }
 
-// CheckFree rejects a new cluster whose name, or whose node's name, is taken.
-func (s State) CheckFree(r Record) error {
-	if _, taken := s.Node(r.NodeName(0)); taken || slices.Contains(s.Members, r.Cluster) {
-		return fmt.Errorf("%w: the federation already has a cluster %s or a node %s: choose another name with --contexts NAME=CONTEXT; if that cluster is lost "+
-			"for good, run 'hanse node remove %[3]s' and 'hanse leave %[2]s' first", ErrConflict, r.Cluster, r.NodeName(0))
+// CheckNodeNames rejects new clusters whose nodes would have the name of one that responds.
+func (s State) CheckNodeNames(added []Record) error {
+	for _, n := range s.Nodes {
+		if n.Alive && slices.ContainsFunc(added, func(r Record) bool { return runs(r.Cluster, n.Name) }) {
+			return fmt.Errorf("%w: the federation already has a node %s, which is responding: choose another name "+
+				"with --contexts NAME=CONTEXT; if it has just been lost, try again in a few seconds",
+				ErrConflict, n.Name)
+		}
 	}
 	return nil
 }
 
-// CheckSettled returns an error unless all voters and all nodes of the records respond, so that one of them can be restarted.
+// CheckSettled returns an error unless all nodes of the records respond at their load balancers.
 func (s State) CheckSettled(records []Record) error {
+	if moved := s.Moved(records); len(moved) > 0 {
+		return fmt.Errorf("node %s has not announced its new address", moved[0])
+	}
 	var wanted []string
 	for _, r := range records {
 		wanted = append(wanted, r.NodeNames()...)
-	}
-	for _, n := range s.Nodes {
-		if n.Voter {
-			wanted = append(wanted, n.Name)
-		}
 	}
 	for _, name := range wanted {
 		switch n, joined := s.Node(name); {
@@ -109,6 +118,10 @@ func (s State) Spread(records []Record) []RoleChange {
 	if len(records) < fewestVoters || len(s.Quorum().StoppedBy) == 0 {
 		return nil
 	}
+	return s.oneVoteEach(records)
+}
+
+func (s State) oneVoteEach(records []Record) []RoleChange {
 	var promotions, demotions []RoleChange
 	voting := len(s.votes())
 	for _, r := range records {

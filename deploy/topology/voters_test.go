@@ -44,7 +44,7 @@ func TestTheQuorumNamesWhatStopsWrites(t *testing.T) {
 	}
 	joining := federation("a-0 b-0 c-0")
 	joining.Nodes[2].Joining = true
-	if q := joining.Quorum(); q.Voters != 2 || joining.CheckSettled(nil) == nil {
+	if q := joining.Quorum(); q.Voters != 2 || joining.CheckSettled(recordsOf(joining, "c")) == nil {
 		t.Errorf("a node without its vote counts: %+v", q)
 	}
 }
@@ -94,8 +94,8 @@ func TestDepartures(t *testing.T) {
 func TestTheFederationIsChecked(t *testing.T) {
 	s := federation("a-0 b-0 c-0r! vm")
 	for want, err := range map[string]error{
-		"cluster b runs node b-0":    s.CheckComplete(recordsOf(s, "a", "c")),
-		"already has a cluster a":    s.CheckFree(Record{Cluster: "a"}),
+		"cluster b runs node b-0":    s.CheckComplete(recordsOf(s, "a", "c"), nil),
+		"already has a node a-0":     s.CheckNodeNames([]Record{{Cluster: "a"}}),
 		"node c-0 is not responding": s.CheckSettled(recordsOf(s, "c")),
 		"node d-0 has not joined":    s.CheckSettled([]Record{{Cluster: "d", Nodes: 1}}),
 	} {
@@ -103,7 +103,9 @@ func TestTheFederationIsChecked(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	if err := errors.Join(s.CheckComplete(recordsOf(s, "a", "b", "c")), s.CheckFree(Record{Cluster: "d"}), s.CheckSettled(recordsOf(s, "a"))); err != nil {
+	err := errors.Join(s.CheckComplete(recordsOf(s, "a", "b"), []string{"c"}), s.CheckSettled(recordsOf(s, "a")),
+		s.CheckNodeNames([]Record{{Cluster: "c"}, {Cluster: "d"}}))
+	if err != nil {
 		t.Error(err)
 	}
 }

@@ -25,7 +25,7 @@ To restore it, stop the agent, move its data directory away, and unpack the file
 		RunE: func(cmd *cobra.Command, args []string) error { return backUpAgent(cmd, agentDir, args[0], force) },
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
-	bindAgentDir(cmd, &agentDir)
+	bindVMAgentDir(cmd, &agentDir)
 	return cmd
 }
 

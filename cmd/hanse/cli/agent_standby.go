@@ -36,7 +36,7 @@ Creating another token ends this one.`,
 			return out.Print(cmd, made, func(w io.Writer) { fmt.Fprintln(w, made.Text) })
 		},
 	}
-	bindAgentDir(cmd, &agentDir)
+	bindVMAgentDir(cmd, &agentDir)
 	out.Bind(cmd)
 	return cmd
 }
@@ -61,7 +61,7 @@ all workload tokens expire, and revocations are recovered from the federation.`,
 		},
 	}
 	cmd.Flags().BoolVar(&req.Force, "force", false, "promote a stale agent, and lose what only the other one has")
-	bindAgentDir(cmd, &agentDir)
+	bindVMAgentDir(cmd, &agentDir)
 	return cmd
 }
 
@@ -80,7 +80,7 @@ and of the agent: delete it, or rotate both.`,
 			return nil
 		},
 	}
-	bindAgentDir(cmd, &agentDir)
+	bindVMAgentDir(cmd, &agentDir)
 	return cmd
 }
 

@@ -245,7 +245,16 @@ func (j *clusterJoin) needsToken(opts *client.Options, found install.Found) (boo
 // carryOut executes the plan and prints the result.
 func (j *clusterJoin) carryOut(cmd *cobra.Command, opts *client.Options, todo joinPlan) error {
 	report := Joined{Cluster: j.name, Region: j.region, Kubernetes: todo.found.Version, Objects: todo.plan.Steps}
-	if err := j.do(cmd.Context(), opts, todo, &report); err != nil {
+	err := j.do(cmd.Context(), opts, todo, &report)
+	if err == nil && j.wait > 0 {
+		// Last, so that everything is installed also when this fails.
+		var note string
+		note, err = j.awaitCalls(cmd.Context(), opts, todo.Installer, !todo.found.Admitted)
+		if note != "" {
+			report.Notes = append(report.Notes, note)
+		}
+	}
+	if err != nil {
 		if cmd.Context().Err() != nil {
 			fmt.Fprintln(cmd.ErrOrStderr(), "interrupted: rerun the command to continue, or run 'hanse cluster leave' to uninstall")
 		}
@@ -291,14 +300,6 @@ func (j *clusterJoin) do(ctx context.Context, opts *client.Options, todo joinPla
 	if awaited {
 		report.Notes = append(report.Notes, "the Service hanse-gateway has no address yet: other clusters can reach this one once its load balancer assigns one. If there is no "+
 			"load balancer, set gateway.service.type to NodePort in --values")
-	}
-	if err != nil || j.wait == 0 {
-		return err
-	}
-	// Last, so that everything is installed also when this fails.
-	note, err := j.awaitCalls(ctx, opts, todo)
-	if note != "" {
-		report.Notes = append(report.Notes, note)
 	}
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,7 +48,7 @@ cluster's name unless you pass --yes.
 A cluster that rejoins has a new CA. With --remove-member, the old CA signs its own retirement, and the other clusters
 accept the new one automatically. Otherwise they reject it until you run 'hanse trust forget DOMAIN' on each of their
 agents; 'hanse check' lists them. In Kubernetes, run it in the active agent's pod:
-  kubectl -n hanse-system exec $(kubectl -n hanse-system get lease hanse-agent -o jsonpath={.spec.holderIdentity}) -- hanse trust forget DOMAIN`,
+  hanse trust forget DOMAIN --kube-context CONTEXT`,
 		Example: `  hanse cluster leave --kubeconfig eu.kubeconfig --dry-run
   hanse cluster leave --kubeconfig eu.kubeconfig --remove-member --yes`,
 		Args: daemon.NoArgs,
@@ -111,7 +110,7 @@ func (l *clusterLeave) run(cmd *cobra.Command, opts *client.Options) error {
 	}
 	report.announce(cmd.ErrOrStderr())
 	if len(removal.Injected) > 0 {
-		note := "pods with sidecars fail when their certificates expire, unless you restart them after this command; they run in " + strings.Join(removal.Injected, ", ")
+		note := removal.SidecarWarning()
 		report.Notes = append(report.Notes, note)
 		warn(cmd, []string{note})
 	}

@@ -103,7 +103,9 @@ func (j *clusterJoin) lacking(ctx context.Context, c *client.Client, newMember b
 
 // awaitCalls waits until the cluster's sidecars are registered and requests between it and the other clusters pass, and fails if they do not. Without an
 // operator's credential, and when the federation does not answer, it returns a note that this is not known.
-func (j *clusterJoin) awaitCalls(ctx context.Context, opts *client.Options, todo joinPlan) (note string, err error) {
+func (j *clusterJoin) awaitCalls(
+	ctx context.Context, opts *client.Options, i *install.Installer, newMember bool,
+) (note string, err error) {
 	const unknown = "connectivity was not checked (run 'hanse check'): "
 	c, err := opts.Client()
 	if err != nil {
@@ -111,7 +113,7 @@ func (j *clusterJoin) awaitCalls(ctx context.Context, opts *client.Options, todo
 	}
 	waited := map[time.Duration]time.Duration{}
 	for ctx.Err() == nil {
-		what, patience, err := j.lacking(ctx, c, !todo.found.Admitted)
+		what, patience, err := j.lacking(ctx, c, newMember)
 		switch {
 		case err != nil:
 			return unknown + "the federation is not responding", ctx.Err()
@@ -120,12 +122,12 @@ func (j *clusterJoin) awaitCalls(ctx context.Context, opts *client.Options, todo
 		case waited[patience] >= min(patience, j.wait):
 			return "", fmt.Errorf("%w: cluster %s has joined and everything is installed, but %s: run 'hanse check' for the cause", install.ErrLate, j.name, what)
 		case waited[patience] == 0:
-			todo.Say("everything is running, but %s; waiting", what)
+			i.Say("everything is running, but %s; waiting", what)
 		}
 		waited[patience] += time.Second
 		select {
 		case <-ctx.Done():
-		case <-todo.Clock.After(time.Second):
+		case <-i.Clock.After(time.Second):
 		}
 	}
 	return "", ctx.Err()

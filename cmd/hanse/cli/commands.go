@@ -13,7 +13,7 @@ import (
 
 // NewOperatorCommands returns the commands that use a federation's REST API. first makes new first nodes of lost federations.
 func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Command {
-	setup := []*cobra.Command{newInstallCommand(opts), newUninstallCommand(opts)}
+	setup := []*cobra.Command{newInstallCommand(opts), newRecoverCommand(opts), newUninstallCommand(opts)}
 	read := []*cobra.Command{
 		newStatusCommand(opts), newGetCommand(opts), newDescribeCommand(opts), newEventsCommand(opts), newExplainCommand(opts), newTopCommand(opts), newGraphCommand(opts),
 		newTapCommand(opts), newWaitCommand(opts), newCheckCommand(opts), newTestCommand(opts), newSimulateCommand(opts),
@@ -90,5 +90,8 @@ func Quoted(word string) string {
 
 // NewAgentCommands returns the commands that talk to the agent on this machine.
 func NewAgentCommands() []*cobra.Command {
-	return []*cobra.Command{newAgentStatusCommand(), newAgentBackupCommand(), newAgentPromoteCommand(), newAgentRemoveStandbyCommand(), newAgentConfirmCommand(), newAgentExplainCommand()}
+	return []*cobra.Command{
+		newAgentStatusCommand(), newAgentBackupCommand(), newAgentPromoteCommand(), newAgentRemoveStandbyCommand(),
+		newAgentConfirmCommand(), newAgentExplainCommand(), newAgentRedirectCommand(),
+	}
 }

@@ -107,12 +107,14 @@ with --key, --token-file, or --socket. With --certificate or --token-file, also 
 optional if the certificate file ends with the federation's root certificate.
 
 If the nodes run in Kubernetes and this machine cannot reach their addresses, name their clusters with --kube-contexts.
-Commands then connect by port forwarding, and --server is optional.
+Commands then connect by port forwarding, and --server is optional. If you may exec into the nodes' pods, you need no
+other credential: commands create an admin token there, valid for 15 minutes and labelled with your Kubernetes user.
 
 The context refers to the credential files by path, so do not move them. The first context becomes the current one.`,
 		Example: `  hanse context set production --operator-token-file ~/production.token
   hanse context set alice --certificate alice.pem --key alice.key --server n1.example.org:7700
   hanse context set private --operator-token-file ~/production.token --kube-contexts eu,us,ap
+  hanse context set shared --kube-contexts eu,us,ap
   hanse context set here --socket /var/lib/hanse/server/admin.sock`,
 		Args: daemon.OneArg("a name for the context"), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -123,7 +125,7 @@ The context refers to the credential files by path, so do not move them. The fir
 			if opts.Kube, err = checkKubeContexts(kubeconfig, kube); err != nil {
 				return err
 			}
-			spec, err := opts.AsContext()
+			spec, err := opts.AsContext(cmd.Context())
 			if err != nil {
 				return err
 			}

@@ -20,6 +20,7 @@ func newNodeCommand(opts *client.Options) *cobra.Command {
 	remove.Long = `Stop the node first: a node that is still responding cannot be removed. To reuse its name, join with a new token and an
 empty data directory.`
 	cmd.AddCommand(listCommand(opts, "nodes", "List the federation nodes", "  hanse node list\n  hanse node list -o wide"), newNodePromoteCommand(opts), newNodeDemoteCommand(opts), remove)
+	cmd.AddCommand(newNodeRedirectCommand())
 	return cmd
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +17,12 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/deploy/federate"
+	"github.com/hanse-mesh/hanse/deploy/pods"
 	"github.com/hanse-mesh/hanse/deploy/selftest"
 	"github.com/hanse-mesh/hanse/deploy/selftest/plan"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/kubeclient"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/userfile"
 )
@@ -29,11 +32,13 @@ type kubeTargets struct {
 	kubeconfig string
 	contexts   []string
 	wait       time.Duration
+	yes        bool
 	out        output.Output
 }
 
 func (t *kubeTargets) bind(cmd *cobra.Command) {
 	t.bindClusters(cmd, 10*time.Minute)
+	cmd.Flags().BoolVarP(&t.yes, "yes", "y", false, "skip the confirmation prompt")
 	t.out.Bind(cmd)
 }
 
@@ -61,6 +66,13 @@ func (t *kubeTargets) config(cmd *cobra.Command, opts *client.Options) (federate
 	}
 	w := &workstation{opts: opts, wait: t.wait, say: say, kube: contextsOf(t.kubeconfig, targets)}
 	c := federate.Config{Workstation: w, Wait: t.wait, Clock: clock.Real{}, Say: say}
+	c.Confirm = func(warning, word string) error {
+		if !t.yes {
+			return output.Confirm(cmd, warning, word)
+		}
+		say("%s", warning)
+		return nil
+	}
 	for _, target := range targets {
 		config, err := (&kubeTarget{t.kubeconfig, target.Context}).config()
 		if err != nil {
@@ -75,7 +87,12 @@ func (t *kubeTargets) config(cmd *cobra.Command, opts *client.Options) (federate
 		if err != nil {
 			return c, nil, err
 		}
-		c.Clusters = append(c.Clusters, federate.Cluster{Target: target, Installer: i, Access: access})
+		clients, err := kubeclient.New(config)
+		if err != nil {
+			return c, nil, err
+		}
+		c.Clusters = append(c.Clusters,
+			federate.Cluster{Target: target, Installer: i, Access: access, Pods: pods.Cluster{Clients: clients}})
 	}
 	return c, w, nil
 }
@@ -102,6 +119,8 @@ type installation struct {
 	values      []string
 	keepCoreDNS bool
 	skipChecks  bool
+	dryRun      bool
+	recovery    federate.Recovery
 	renderDir   string
 	addresses   map[string]string
 }
@@ -122,30 +141,52 @@ exits with 7 if that fails.
 
 It saves a context, an operator token and the federation's root key on this machine. Move the root key to a safe place.
 
-Run it again with all contexts to resume after an interruption, to add a cluster, or to upgrade with a new --image: first
-the nodes, then the clusters, each in turn. Omitted flags keep their earlier values, and --values is merged into the
-earlier ones.
+Run it again, from any machine with the kubeconfig, to resume after an interruption, to add a cluster, or to upgrade
+with a new --image. Each cluster is finished before the next, and rolled back if it fails. Clusters that do not respond
+are skipped, with exit code 3. Omitted flags keep their earlier values, and --values is merged into the earlier ones.
+
+It also repairs lost volumes, changed addresses and, after a confirmation, rebuilt clusters. If the quorum is lost for
+good, use 'hanse recover'.
 
 For Helm or GitOps, --render contacts no cluster. It writes chart values and Secrets for a new federation, whose nodes
 have the addresses that you give with --addresses.`,
 		Example: `  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:1
   hanse install --federation example.org --contexts eu,us,ap,sa=gke_shop_southamerica-east1_main
-  hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:2
+  hanse install --contexts eu,us,ap --image registry.example.org/hanse:2 --only ap --dry-run
+  hanse install --contexts eu2,us,ap --lost eu
   hanse install --federation example.org --contexts eu,us,ap --image registry.example.org/hanse:1 --render hanse \
     --addresses eu-0=eu.example.org:443,us-0=us.example.org:443,ap-0=ap.example.org:443`,
 		Args: daemon.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return in.run(cmd, opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := daemon.RejectEmpty(cmd, "only", "all clusters"); err != nil {
+				return err
+			}
+			return in.run(cmd, opts)
+		},
 	}
-	in.bind(cmd)
+	in.bindRun(cmd)
 	f := cmd.Flags()
-	f.StringVar(&in.request.Federation, "federation", "", "name of the federation: the trust domain of its nodes and agents, for example example.org")
-	in.bindSettings(cmd)
-	f.StringSliceVar(&in.request.Export, "export", nil, "namespaces that clusters may export, fixed when each first joins (default: all)")
-	f.BoolVar(&in.keepCoreDNS, "keep-coredns", false, "do not change the clusters' DNS configuration")
-	f.BoolVar(&in.skipChecks, "skip-checks", false, "run neither 'hanse check --pre' before the installation nor 'hanse test' after it")
+	f.StringSliceVar(&in.request.Only, "only", nil, "change only these of the clusters, by name (default: all)")
 	f.StringVar(&in.renderDir, "render", "", "write chart values and Secrets for each cluster into this directory, instead of installing")
 	f.StringToStringVar(&in.addresses, "addresses", nil, "with --render: NODE=HOST:PORT of each federation node")
 	return cmd
+}
+
+// bindRun adds the flags that "hanse recover" has too.
+func (in *installation) bindRun(cmd *cobra.Command) {
+	in.bind(cmd)
+	in.bindSettings(cmd)
+	f := cmd.Flags()
+	f.StringVar(&in.request.Federation, "federation", "",
+		"name of the federation: the trust domain of its nodes and agents, for example example.org")
+	f.StringSliceVar(&in.request.Export, "export", nil,
+		"namespaces that clusters may export, fixed when each first joins (default: all)")
+	f.BoolVar(&in.keepCoreDNS, "keep-coredns", false, "do not change the clusters' DNS configuration")
+	f.BoolVar(&in.skipChecks, "skip-checks", false,
+		"run neither 'hanse check --pre' before the installation nor 'hanse test' after it")
+	f.StringSliceVar(&in.request.Lost, "lost", nil,
+		"clusters, or nodes outside clusters, that are gone for good: remove them from the federation")
+	f.BoolVar(&in.dryRun, "dry-run", false, "show what would change; do not change anything")
 }
 
 // bindSettings adds the flags that "hanse check --pre" has too.
@@ -168,11 +209,34 @@ func (in *installation) run(cmd *cobra.Command, opts *client.Options) error {
 	if len(in.addresses) > 0 {
 		return process.UsageError("--addresses requires --render: otherwise the nodes' addresses are those of their load balancers")
 	}
+	in.defaultContexts(cmd, opts)
+	if in.request.Federation == "" && len(in.contexts) == 0 && !in.request.Recover {
+		return process.UsageError("--federation is required for a new federation, and --contexts names its clusters: " +
+			"for example --federation example.org --contexts eu,us,ap")
+	}
 	config, w, err := in.config(cmd, opts)
 	if err != nil {
 		return err
 	}
 	config.Checks = !in.skipChecks
+	config.Recovery = in.recovery
+	if in.dryRun {
+		return in.preview(cmd, config)
+	}
+	return in.install(cmd, config, w)
+}
+
+// defaultContexts takes the clusters from the Hanse context, without the lost ones, unless flags name a federation or
+// its clusters.
+func (in *installation) defaultContexts(cmd *cobra.Command, opts *client.Options) {
+	if cmd.Flags().Changed("contexts") || in.request.Federation != "" {
+		return
+	}
+	_ = in.defaultToSaved(opts) // Without a usable context, the missing flag is reported.
+	in.contexts = slices.DeleteFunc(in.contexts, func(c string) bool { return slices.Contains(in.request.Lost, c) })
+}
+
+func (in *installation) install(cmd *cobra.Command, config federate.Config, w *workstation) error {
 	done, err := federate.Install(cmd.Context(), config, in.request)
 	if failed, is := errors.AsType[federate.PreflightError](err); is {
 		printLines(cmd.ErrOrStderr(), failed.Report)
@@ -182,19 +246,27 @@ func (in *installation) run(cmd *cobra.Command, opts *client.Options) error {
 		return installError(cmd, err)
 	}
 	report := Installed{Installed: done, Context: w.context, RootKeyFile: w.rootKey}
-	if err := in.out.Print(cmd, report, report.explain); err != nil || done.Test == nil || done.Test.Count(plan.Failed) == 0 {
+	switch err := in.out.Print(cmd, report, report.explain); {
+	case err != nil:
 		return err
+	case done.Test != nil && done.Test.Count(plan.Failed) > 0:
+		return process.WithCode(process.ExitDifferences,
+			errors.New("the federation is installed, but its test failed: fix the causes, and run 'hanse test'"))
+	case len(done.Skipped) > 0:
+		return process.WithCode(process.ExitUnavailable, errors.New("some work was skipped: run the same command "+
+			"again when all clusters and nodes respond, or name those that are gone for good in --lost"))
+	default:
+		return nil
 	}
-	return process.WithCode(process.ExitDifferences, errors.New("the federation is installed, but its test failed: fix the causes, and run 'hanse test'"))
 }
 
 // complete validates the federation's name, and reads the files of values into the request.
 func (in *installation) complete(cmd *cobra.Command) error {
 	name := in.request.Federation
-	if name == "" {
-		return process.UsageError("--federation is required: name the federation, for example example.org")
+	if in.renderDir != "" && (in.dryRun || len(in.request.Only)+len(in.request.Lost) > 0) {
+		return process.UsageError("--render contacts no cluster, so --dry-run, --only and --lost do not apply")
 	}
-	if domain, err := spiffeid.TrustDomainFromString(name); err != nil || domain.Name() != name {
+	if domain, err := spiffeid.TrustDomainFromString(name); name != "" && (err != nil || domain.Name() != name) {
 		return process.UsageError("--federation %q is not a trust domain: use lower-case letters, digits, '.', '-', for example example.org", name)
 	}
 	if cmd.Flags().Changed("keep-coredns") {
@@ -236,6 +308,7 @@ func (r Installed) explain(w io.Writer) {
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "Note: %s.\n", note)
 	}
+	printSkipped(w, r.Skipped)
 	if r.RootKeyFile != "" {
 		fmt.Fprintf(w, "The root key is in %s. Move it to a safe place offline; no cluster has it.\n", r.RootKeyFile)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/install"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -31,6 +32,9 @@ func (f installedFederation) State(ctx context.Context) (s topology.State, _ err
 	}
 	for _, c := range status.Clusters {
 		s.Members = append(s.Members, string(c.Name))
+		if c.Feed != nil && c.Feed.AgeSeconds <= view.SilentAfter.Seconds() {
+			s.Connected = append(s.Connected, string(c.Name))
+		}
 	}
 	return s, nil
 }
@@ -48,16 +52,26 @@ func (f installedFederation) SetRole(ctx context.Context, change topology.RoleCh
 }
 
 func (f installedFederation) RemoveNode(ctx context.Context, name string) error {
-	if err := f.client.Call(ctx, http.MethodDelete, "/v1/nodes/"+name, nil, nil); process.CodeOf(err) != process.ExitNotFound {
+	return f.remove(ctx, "/v1/nodes/"+name)
+}
+
+func (f installedFederation) RemoveCluster(ctx context.Context, name string) error {
+	return f.remove(ctx, "/v1/clusters/"+name)
+}
+
+func (f installedFederation) remove(ctx context.Context, path string) error {
+	if err := f.client.Call(ctx, http.MethodDelete, path, nil, nil); process.CodeOf(err) != process.ExitNotFound {
 		return err
 	}
 	return nil
 }
 
-func (f installedFederation) Join(ctx context.Context, i *install.Installer, r topology.Record) ([]string, error) {
+func (f installedFederation) Join(
+	ctx context.Context, i *install.Installer, r topology.Record, values map[string]any,
+) ([]string, error) {
 	j := clusterJoin{
 		name: r.Cluster, region: r.Region, export: r.Shared.Export, image: r.Shared.Image, proxyImage: r.Shared.Image, keepCoreDNS: r.Shared.KeepCoreDNS,
-		wait: f.wait, recorded: r.ChartValues(),
+		wait: f.wait, recorded: values,
 	}
 	todo, err := j.makePlan(ctx, f.opts, i)
 	if err != nil {
@@ -66,12 +80,20 @@ func (f installedFederation) Join(ctx context.Context, i *install.Installer, r t
 	if err := j.addToken(ctx, f.opts, &todo); err != nil {
 		return nil, err
 	}
+	todo.plan = todo.plan.WithoutNodes()
 	var report Joined
 	err = j.do(ctx, f.opts, todo, &report)
 	if todo.forwarding.Note != "" {
 		report.Notes = append(report.Notes, todo.forwarding.Note)
 	}
 	return report.Notes, err
+}
+
+func (f installedFederation) AwaitTraffic(
+	ctx context.Context, i *install.Installer, cluster string, newMember bool, limit time.Duration,
+) (string, error) {
+	j := clusterJoin{name: cluster, wait: limit}
+	return j.awaitCalls(ctx, f.opts, i, newMember)
 }
 
 func (f installedFederation) Leave(ctx context.Context, i *install.Installer, cluster string, removal install.Removal) error {

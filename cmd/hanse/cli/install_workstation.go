@@ -83,23 +83,26 @@ func (w *workstation) Keep(of topology.Record, rootKey []byte, operatorToken str
 	return errors.Join(atomicfile.Write(rootKeyFileOf(of), rootKey, 0o600), atomicfile.Write(tokenFileOf(of), []byte(operatorToken+"\n"), 0o600))
 }
 
-// Remember saves the context on the machine that has the first operator token, and never replaces one with another credential.
+// Remember saves a context with the first operator token or, on another machine, with only the kubeconfig. It never
+// replaces a context with another credential.
 func (w *workstation) Remember(of topology.Record, servers []string) error {
 	w.rootKey = existing(rootKeyFileOf(of))
+	tokenFile := existing(tokenFileOf(of))
 	held, err := client.LoadContexts()
-	if err != nil || existing(tokenFileOf(of)) == "" {
+	if err != nil || tokenFile == "" && (w.leaving && !isSaved(held, of) || !w.needsContext(of)) {
 		return err
 	}
 	name := contextName(of.Federation)
 	spec, known := held.Contexts[name]
-	if known && spec.TokenFile != tokenFileOf(of) {
+	if known && !isSaved(held, of) {
 		return nil
 	}
 	kube := w.kube
 	if w.leaving {
 		kube = slices.DeleteFunc(spec.Kube, func(c kubeclient.Context) bool { return slices.Contains(w.kube, c) })
 	}
-	held.Contexts[name], w.context = client.ContextSpec{Servers: servers, TokenFile: tokenFileOf(of), Pin: of.Pin, Kube: kube}, name
+	held.Contexts[name] = client.ContextSpec{Servers: servers, TokenFile: tokenFile, Pin: of.Pin, Kube: kube}
+	w.context = name
 	if known {
 		return held.Save()
 	}
@@ -107,8 +110,23 @@ func (w *workstation) Remember(of topology.Record, servers []string) error {
 	if err := held.Save(); err != nil {
 		return err
 	}
+	if tokenFile == "" {
+		w.say("  the current context is now %s, which uses your kubeconfig as its credential", name)
+		return nil
+	}
 	w.say("  saved the operator token and the root key in %s; the current context is now %s", credentialDir(of), name)
 	return nil
+}
+
+// isSaved reports whether the context of a federation's name is one that Remember writes.
+func isSaved(held client.Contexts, of topology.Record) bool {
+	spec := held.Contexts[contextName(of.Federation)]
+	return spec.TokenFile == tokenFileOf(of) || spec.UsesKubeconfig() && spec.Pin == of.Pin
+}
+
+// needsContext reports whether this machine has a configuration directory, but no credential for a federation.
+func (w *workstation) needsContext(of topology.Record) bool {
+	return daemon.ConfigDir() != "" && !w.opts.HasCredential(of.Pin)
 }
 
 func (w *workstation) Forget(of topology.Record) error {
@@ -117,7 +135,7 @@ func (w *workstation) Forget(of topology.Record) error {
 	if err != nil {
 		return err
 	}
-	if name := contextName(of.Federation); held.Contexts[name].TokenFile == tokenFileOf(of) {
+	if name := contextName(of.Federation); isSaved(held, of) {
 		delete(held.Contexts, name)
 		if held.Current == name {
 			held.Current = ""
@@ -141,6 +159,7 @@ func (w *workstation) Connect(of topology.Record, servers []string) (federate.Fe
 	opts := w.opts.At(servers, of.Pin)
 	if !w.opts.Given() {
 		opts.TokenFile = existing(tokenFileOf(of))
+		opts.FromPods = opts.TokenFile != "" || !w.opts.HasCredential(of.Pin)
 	}
 	held, err := client.LoadContexts()
 	if err != nil {
@@ -148,12 +167,14 @@ func (w *workstation) Connect(of topology.Record, servers []string) (federate.Fe
 	}
 	// The saved context has the clusters that remain after an uninstallation.
 	opts.Kube = w.kube
-	if saved := held.Contexts[contextName(of.Federation)]; saved.Pin == of.Pin {
-		opts.Kube = slices.Concat(w.kube, saved.Kube)
+	for _, name := range []string{contextName(of.Federation), held.Current} {
+		if saved := held.Contexts[name]; saved.Pin == of.Pin {
+			opts.Kube = slices.Concat(opts.Kube, saved.Kube)
+		}
 	}
 	c, err := opts.Client()
 	if err != nil {
-		return nil, fmt.Errorf("the clusters belong to the federation %s, whose first operator token is not in %s: %w", of.Federation, credentialDir(of), err)
+		return nil, fmt.Errorf("connect to the federation %s: %w", of.Federation, err)
 	}
 	return installedFederation{testedFederation{c}, opts, w.wait}, nil
 }

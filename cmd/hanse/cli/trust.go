@@ -127,5 +127,12 @@ second or two.`,
 
 // bindAgentDir adds the flag for the data folder of the agent that a command talks to.
 func bindAgentDir(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "data-dir", "/var/lib/hanse/agent", "the agent's data directory, which contains its admin socket")
+	bindVMAgentDir(cmd, dir)
+	markAgentDir(cmd)
+}
+
+// bindVMAgentDir is bindAgentDir for a command that does not apply to Kubernetes.
+func bindVMAgentDir(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "data-dir", defaultAgentDir,
+		"the agent's data directory, which contains its admin socket")
 }

@@ -8,14 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
-	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/deploy/federate"
 )
 
 func newUninstallCommand(opts *client.Options) *cobra.Command {
 	var targets kubeTargets
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Remove what 'hanse install' created from Kubernetes clusters",
@@ -35,12 +33,7 @@ CRDs that have objects, such as your ServiceExports, or that another tool has in
 				return err
 			}
 			w.leaving = true
-			done, err := federate.Uninstall(cmd.Context(), config, func(warning, word string) error {
-				if yes {
-					return nil
-				}
-				return output.Confirm(cmd, warning, word)
-			})
+			done, err := federate.Uninstall(cmd.Context(), config)
 			if err != nil {
 				return installError(cmd, err)
 			}
@@ -51,7 +44,6 @@ CRDs that have objects, such as your ServiceExports, or that another tool has in
 		},
 	}
 	targets.bind(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
 	return cmd
 }
 

@@ -24,6 +24,7 @@ type agentSocket struct {
 // bindSocket adds the flag. It counts on the command line only: HANSE_DATA_DIR may be set for another process of the machine.
 func (s *agentSocket) bindSocket(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.dir, "data-dir", "", "use the agent's admin socket in this data directory instead of the federation")
+	markAgentDir(cmd)
 	// Arguments are checked before the environment is applied.
 	check := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {

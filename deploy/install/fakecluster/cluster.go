@@ -204,3 +204,13 @@ func answer(w http.ResponseWriter, code int, value any) {
 func refuse(w http.ResponseWriter, code int, reason, message string) {
 	answer(w, code, map[string]any{"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "message": message, "code": code})
 }
+
+// Resync passes an object to Changed again, as a controller looks at it periodically.
+func (c *Cluster) Resync(groupVersion, resource, namespace, name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := place{groupVersion: groupVersion, resource: resource, namespace: namespace, name: name}
+	if o := c.objects[p.key()]; o != nil {
+		c.Changed(o)
+	}
+}

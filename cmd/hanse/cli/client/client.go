@@ -50,6 +50,8 @@ type Client struct {
 	Clock   clock.Clock
 	// Progress receives messages on what the client waits for.
 	Progress io.Writer
+	// podToken, unless nil, takes the place of Bearer.
+	podToken *podToken
 	// forwards is set if nodes are also dialed through Kubernetes API servers.
 	forwards bool
 	// last is the node that has answered last; nil before any has.
@@ -89,6 +91,9 @@ func (o *Options) Client() (*Client, error) {
 	}
 	if c.forwards = len(w.kube) > 0; c.forwards {
 		transport.DialTLSContext = (&kubeDialer{clusters: w.kube, tls: transport.TLSClientConfig, direct: dialer}).dial
+	}
+	if w.fromPods {
+		c.podToken = newPodToken(w)
 	}
 	for _, s := range w.servers {
 		c.Nodes = append(c.Nodes, "https://"+s)
@@ -140,8 +145,11 @@ func (c *Client) answer(ctx context.Context, o outgoing) (*http.Response, error)
 		if err != nil {
 			return nil, err
 		}
-		if resp.StatusCode == http.StatusTooManyRequests && resp.Header.Get("WWW-Authenticate") != "" {
-			// The credential is invalid and its address is throttled, so no retry can succeed.
+		if rejectsCredential(resp) {
+			if c.podToken != nil && try == 1 {
+				continue
+			}
+			// No retry can succeed, also if the response asks for one.
 			resp.StatusCode = http.StatusUnauthorized
 		}
 		wait, asked := retryAfter(resp)
@@ -153,6 +161,12 @@ func (c *Client) answer(ctx context.Context, o outgoing) (*http.Response, error)
 			return nil, err
 		}
 	}
+}
+
+// rejectsCredential reports whether a response is for an invalid credential, also from a throttled address.
+func rejectsCredential(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusUnauthorized ||
+		resp.StatusCode == http.StatusTooManyRequests && resp.Header.Get("WWW-Authenticate") != ""
 }
 
 // whole sends a request and reads its answer to the end.
@@ -209,8 +223,12 @@ func (c *Client) ask(ctx context.Context, by *http.Client, node string, o outgoi
 	if err != nil {
 		return nil, err
 	}
-	if c.Bearer != "" {
-		req.Header.Set("Authorization", "Bearer "+c.Bearer)
+	bearer, err := c.bearer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if bearer != "" {
+		req.Header.Set("Authorization", "Bearer "+bearer)
 	}
 	if len(o.body) > 0 {
 		req.Header.Set("Content-Type", cmp.Or(o.contentType, "application/json"))
@@ -227,6 +245,9 @@ func (c *Client) ask(ctx context.Context, by *http.Client, node string, o outgoi
 	resp, err := by.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", req.URL.Host, innermost(err))
+	}
+	if c.podToken != nil && rejectsCredential(resp) {
+		c.podToken.discard(bearer)
 	}
 	c.Known.save(resp.Header.Get(rest.ServersHeader))
 	c.Known.saveKeys(resp.Header.Get(rest.KeysHeader) == rest.KeysKept)

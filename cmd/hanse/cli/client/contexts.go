@@ -38,7 +38,7 @@ type ContextSpec struct {
 	Socket      string   `json:"socket,omitempty"`
 	// Pin is the SHA-256 of the federation's root certificate in hex; a TokenFile has its own.
 	Pin string `json:"pin,omitempty"`
-	// Kube has the clusters that run the federation's nodes.
+	// Kube has the clusters that run the federation's nodes. Without a credential, their pods provide a token.
 	Kube []kubeclient.Context `json:"kubeContexts,omitempty"`
 }
 
@@ -134,6 +134,8 @@ func (c ContextSpec) As() string {
 		return "certificate " + c.Certificate
 	case c.BearerFile != "":
 		return "token in " + c.BearerFile
+	case c.UsesKubeconfig():
+		return "kubeconfig"
 	default:
 		return "operator token in " + c.TokenFile
 	}

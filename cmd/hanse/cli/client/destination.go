@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"path/filepath"
 	"slices"
 
@@ -31,13 +32,15 @@ type destination struct {
 	Bearer      string
 	Certificate *tls.Certificate
 	known       KnownServers
+	// fromPods is set if the pods in kube provide a token when Bearer is empty or rejected.
+	fromPods bool
 }
 
 // Resolve returns addresses and credential. The command's flags win over the context, and the context over the files of "server init". An operator
 // token contains everything, so one that is given is not sent to the servers of a context that happens to be in use.
 func (o *Options) Resolve() (destination, error) {
 	var spec ContextSpec
-	if o.Context != "" || !o.selfContained() {
+	if o.Context != "" || !o.selfContained() && !o.FromPods {
 		held, err := LoadContexts()
 		if err != nil {
 			return destination{}, err
@@ -55,6 +58,16 @@ func (o *Options) SavedKube() ([]kubeclient.Context, error) {
 	return w.kube, err
 }
 
+// HasCredential reports whether flags are given, or the default credential is for the federation with a pin and is
+// not the kubeconfig.
+func (o *Options) HasCredential(pin string) bool {
+	w, err := o.Resolve()
+	return o.Given() || err == nil && !w.fromPods && hex.EncodeToString(w.Pin) == pin
+}
+
+// UsesKubeconfig reports whether the kubeconfig is the context's only credential.
+func (c ContextSpec) UsesKubeconfig() bool { return !c.credential() && len(c.Kube) > 0 }
+
 // find returns addresses and credential by the flags, and by the context where flags are not set.
 func (o *Options) find(spec ContextSpec) (destination, error) {
 	if err := o.check(); err != nil {
@@ -64,6 +77,7 @@ func (o *Options) find(spec ContextSpec) (destination, error) {
 	if err != nil || w.Socket != "" {
 		return w, err
 	}
+	w.fromPods = w.fromPods || o.FromPods
 	return o.locate(w, spec)
 }
 
@@ -79,6 +93,8 @@ func (o *Options) Identify(spec ContextSpec) (destination, error) {
 	case told.credential() || o.token != "":
 	case spec.credential():
 		told = spec
+	case o.FromPods || spec.UsesKubeconfig():
+		return destination{fromPods: true}, nil
 	default:
 		told.TokenFile = daemon.DefaultTokenFile()
 	}
@@ -96,6 +112,7 @@ func (o *Options) Identify(spec ContextSpec) (destination, error) {
 	text, err := readSecret("--operator-token-file", told.TokenFile)
 	if err != nil {
 		return destination{}, process.UsageError("no operator token: without a federation, run 'hanse install' or 'hanse init' first; otherwise "+
+			"use your kubeconfig ('hanse context set NAME --kube-contexts eu,us'), "+
 			"set HANSE_OPERATOR_TOKEN, point --operator-token-file at the file that 'hanse server init' wrote, or "+
 			"create a context ('hanse context set --help'); on a node's host, --socket DATA_DIR/admin.sock needs no token: %w", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -15,10 +14,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/klog/v2"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/deploy/pods"
 	"github.com/hanse-mesh/hanse/internal/connect"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 )
@@ -26,9 +24,8 @@ import (
 const (
 	// anyNode is the chart's Service for all nodes. It stands for any of their pods, until a node has named the real addresses.
 	anyNode = "hanse-federation." + model.SystemNamespace + ".svc:7701"
-	// nodePods selects the chart's nodes. They serve the REST API on podPort, whichever port they advertise.
-	nodePods = "app.kubernetes.io/name=hanse,app.kubernetes.io/component=server"
-	podPort  = 7701
+	// podPort is the port on which the chart's nodes serve the REST API, whichever they advertise.
+	podPort = 7701
 	// headStart is the time in which a node's own address must accept a connection, so that no kubeconfig is read and no credential plugin runs.
 	headStart = 400 * time.Millisecond
 	// forwardTimeout limits a dial through an API server, including its credential plugin.
@@ -119,22 +116,16 @@ func (d *kubeDialer) dialAddress(ctx context.Context, address string, fallBack f
 
 // dialPod connects to the pod with an address. It returns nil if the cluster has none.
 func (d *kubeDialer) dialPod(ctx context.Context, cluster kubeclient.Context, address string) (net.Conn, error) {
-	config, err := cluster.Config()
+	api, err := pods.Open(cluster)
 	if err != nil {
 		return nil, err
 	}
-	api, err := kubeclient.New(config)
-	if err != nil {
-		return nil, err
-	}
-	// client-go would log the cancellation that follows another way's success.
-	quiet := klog.NewContext(ctx, klog.Logger{})
-	pods, err := api.CoreV1().Pods(model.SystemNamespace).List(quiet, metav1.ListOptions{LabelSelector: nodePods})
+	nodes, err := api.Nodes(ctx)
 	if err != nil {
 		return nil, innermost(err)
 	}
 	var errs []error
-	for _, pod := range pods.Items {
+	for _, pod := range nodes {
 		if address != anyNode && !slices.Contains(advertised(pod), address) {
 			continue
 		}
@@ -162,12 +153,8 @@ func (d *kubeDialer) handshake(ctx context.Context, conn net.Conn, address strin
 }
 
 // advertised returns the addresses that the chart has given a node's pod: by server.addresses, or by server.advertise.
-func advertised(pod corev1.Pod) (addresses []string) {
-	var flags struct{ Advertise string }
-	ordinal := pod.Name[strings.LastIndex(pod.Name, "-")+1:]
-	if json.Unmarshal([]byte(pod.Annotations["server.hanse.dev/node-"+ordinal]), &flags) == nil {
-		addresses = append(addresses, flags.Advertise)
-	}
+func advertised(pod corev1.Pod) []string {
+	addresses := []string{pods.Advertised(&pod)}
 	for _, c := range pod.Spec.Containers {
 		for _, v := range c.Env {
 			if v.Name == "HANSE_REST_ADVERTISE" {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/deploy/pods"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -31,6 +33,8 @@ type Options struct {
 	Timeout     time.Duration
 	// Kube has the clusters that a command works on. Like the context's, they are a way to the nodes that run there.
 	Kube []kubeclient.Context
+	// FromPods has the nodes' pods in Kube provide a token, if TokenFile is empty or its token is rejected.
+	FromPods bool
 	// stderr returns the standard error of the command that runs.
 	stderr func() io.Writer
 }
@@ -128,7 +132,7 @@ func parsePin(from, text string) ([]byte, error) {
 }
 
 // AsContext turns the command's own flags into a context, and checks that its addresses and credential are complete.
-func (o *Options) AsContext() (ContextSpec, error) {
+func (o *Options) AsContext(ctx context.Context) (ContextSpec, error) {
 	spec := ContextSpec{Servers: o.servers, Pin: o.pin, Kube: o.Kube}
 	for _, f := range []struct {
 		to   *string
@@ -149,14 +153,30 @@ func (o *Options) AsContext() (ContextSpec, error) {
 	case spec.credential():
 	case o.token != "":
 		return ContextSpec{}, process.UsageError("--operator-token: a context stores the path of a token file, not the token: write the token to a file and pass --operator-token-file")
+	case len(o.Kube) > 0:
+		return o.asKubeContext(ctx)
 	default:
-		return ContextSpec{}, process.UsageError("no credential specified: add --operator-token-file, --certificate with --key, --token-file or --socket")
+		return ContextSpec{}, process.UsageError("no credential specified: add --operator-token-file, " +
+			"--certificate with --key, --token-file, --socket or --kube-contexts")
 	}
 	alone := Options{Timeout: o.Timeout, servers: o.servers, pin: o.pin, Kube: o.Kube,
 		TokenFile: spec.TokenFile, bearerFile: spec.BearerFile, certificate: spec.Certificate, key: spec.Key, socket: spec.Socket}
 	w, err := alone.find(ContextSpec{})
 	spec.Pin = fmt.Sprintf("%x", w.Pin)
 	return spec, err
+}
+
+// asKubeContext returns a context whose only credential is the kubeconfig. A first token proves that this suffices,
+// and has the federation's pin and addresses.
+func (o *Options) asKubeContext(ctx context.Context) (ContextSpec, error) {
+	text, err := pods.AdminToken(ctx, o.Kube)
+	if err != nil {
+		return ContextSpec{}, err
+	}
+	first := *o
+	first.token = text
+	w, err := first.find(ContextSpec{})
+	return ContextSpec{Servers: w.servers, Pin: hex.EncodeToString(w.Pin), Kube: o.Kube}, err
 }
 
 // At returns options with the same credential for the nodes of a given federation, unless flags name others. Its clients print no progress.

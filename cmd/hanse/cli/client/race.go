@@ -46,6 +46,10 @@ func (c *Client) send(ctx context.Context, by *http.Client, method, path string,
 
 // race is send with a given interval between the nodes.
 func (c *Client) race(ctx context.Context, by *http.Client, interval time.Duration, request outgoing) (*http.Response, error) {
+	// A missing token is not the failure of each node.
+	if _, err := c.bearer(ctx); err != nil {
+		return nil, err
+	}
 	nodes := c.inTurn()
 	arrivals, ends := make(chan arrival, len(nodes)), []context.CancelFunc{}
 	next := func() {
@@ -100,6 +104,9 @@ func (c *Client) noNode(unreachable []error) error {
 	err := fmt.Errorf("%w: %w", ErrNoNode, errors.Join(unreachable...))
 	if len(c.Nodes) == 1 && !c.BySocket() {
 		err = fmt.Errorf("%w; only this node was tried: if the federation has others, pass one with --server HOST:PORT, and all of them will be remembered", err)
+	}
+	if c.forwards {
+		err = fmt.Errorf("%w\nif 'hanse install' created the nodes, run it again to repair them", err)
 	}
 	return process.WithCode(process.ExitUnavailable, err)
 }

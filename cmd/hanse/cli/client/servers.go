@@ -73,6 +73,7 @@ func Unique[T comparable](list []T) []T {
 func (c *Client) Only(address string) *Client {
 	return &Client{
 		Nodes: []string{"https://" + address}, Bearer: c.Bearer, Known: c.Known, HTTP: c.HTTP, streams: c.streams, timeout: c.timeout, Clock: c.Clock, Progress: c.Progress,
+		podToken: c.podToken,
 	}
 }
 

@@ -1,0 +1,170 @@
+package federate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hanse-mesh/hanse/deploy/contexts"
+)
+
+// join updates the members, and then installs agents and gateways in the new clusters. Each member is finished before
+// the next is touched, so a bad image or value harms at most one.
+func (r *run) join(ctx context.Context) error {
+	if _, err := r.settled(ctx); err != nil {
+		return err
+	}
+	members, others := partition(r.sites, func(s *site) bool { return s.found.Admitted })
+	if err := contexts.Each(members, func(s *site) error { return r.introduce(ctx, s) }); err != nil {
+		return err
+	}
+	if err := contexts.InTurn(members, func(s *site) error { return r.update(ctx, s) }); err != nil {
+		return err
+	}
+	if err := contexts.InTurn(others, func(s *site) error { return r.updateNodes(ctx, s) }); err != nil {
+		return err
+	}
+	err := contexts.Each(others, func(s *site) error {
+		if err := r.joinCluster(ctx, s); err != nil {
+			return err
+		}
+		if err := r.introduce(ctx, s); err != nil {
+			return err
+		}
+		return r.awaitTraffic(ctx, s)
+	})
+	if err != nil {
+		return err
+	}
+	return contexts.Each(others, func(s *site) error { return s.finish(ctx) })
+}
+
+// update brings a member to its record, and rolls it back if that fails.
+func (r *run) update(ctx context.Context, s *site) error {
+	_, brokenBefore := r.federation.AwaitTraffic(ctx, s.Installer, s.record.Cluster, false, 0)
+	for _, step := range []func(context.Context, *site) error{r.proveProxy, r.updateNodes, r.joinCluster} {
+		if err := step(ctx, s); err != nil {
+			return r.rollBack(ctx, s, err)
+		}
+	}
+	switch err := r.awaitTraffic(ctx, s); {
+	case err == nil:
+	case brokenBefore == nil:
+		return r.rollBack(ctx, s, err)
+	case s.record.Previous != nil:
+		return err // The update is not the cause, but is not proved either.
+	default:
+		// A path that was already broken must not keep other clusters from being repaired.
+		r.brokenPaths = errors.Join(r.brokenPaths, contexts.Blame(s, err))
+	}
+	if err := r.testSidecars(ctx, s); err != nil {
+		return r.rollBack(ctx, s, err)
+	}
+	return s.finish(ctx)
+}
+
+func (r *run) proveProxy(ctx context.Context, s *site) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Wait)
+	defer cancel()
+	return s.ProveProxy(ctx, s.plan)
+}
+
+// updateNodes applies the changes of a cluster's nodes, unless that would lose the quorum.
+func (r *run) updateNodes(ctx context.Context, s *site) error {
+	if err := s.replan(ctx); err != nil {
+		return err
+	}
+	if s.plan.Changes() == s.plan.WithoutNodes().Changes() {
+		return nil
+	}
+	state, err := r.settled(ctx)
+	if err != nil {
+		return err
+	}
+	if err := state.CheckRestart(s.record); err != nil {
+		s.postponed = "its federation nodes are unchanged, because " + err.Error()
+		return nil
+	}
+	if err := r.restartNodes(ctx, s); err != nil {
+		return err
+	}
+	return r.moveNodes(ctx, s)
+}
+
+// restartNodes lets the StatefulSet replace a cluster's nodes one at a time, if their template has changed.
+func (r *run) restartNodes(ctx context.Context, s *site) error {
+	if err := r.applyNodes(ctx, s, func() {}); err != nil {
+		return err
+	}
+	_, err := r.settled(ctx)
+	return err
+}
+
+// joinCluster applies everything but the nodes, and waits until the agent is connected.
+func (r *run) joinCluster(ctx context.Context, s *site) error {
+	notes, err := r.federation.Join(ctx, s.Installer, s.record, s.values())
+	s.notes = append(s.notes, notes...)
+	if err != nil {
+		return err
+	}
+	return r.awaitAgent(ctx, s)
+}
+
+func (r *run) awaitTraffic(ctx context.Context, s *site) error {
+	note, err := r.federation.AwaitTraffic(ctx, s.Installer, s.record.Cluster, !s.found.Admitted || s.replaced, r.Wait)
+	if note != "" {
+		s.notes = append(s.notes, note)
+	}
+	return err
+}
+
+// finish records that a cluster runs its new settings.
+func (s *site) finish(ctx context.Context) error {
+	s.finished = true
+	if s.record.Previous == nil || s.postponed != "" {
+		return nil
+	}
+	s.record.Previous = nil
+	return s.save(ctx, s.record)
+}
+
+// rollBack returns a cluster to its previous settings after a failure, and withdraws the update from the clusters
+// that have not had it. An interruption is no failure: the next run continues.
+func (r *run) rollBack(ctx context.Context, s *site, cause error) error {
+	if ctx.Err() != nil || s.record.Previous == nil {
+		return cause
+	}
+	s.Say("rolling back, because the update failed: %v", cause)
+	_, unfinished := partition(r.sites, func(s *site) bool { return s.finished })
+	// A failure to write another cluster's record must not keep this one from being repaired.
+	withdrawal := contexts.Each(unfinished, func(s *site) error {
+		s.record.RollBack()
+		return s.save(ctx, s.record)
+	})
+	if err := errors.Join(r.reapply(ctx, s), withdrawal); err != nil {
+		return fmt.Errorf("%w\nThe rollback has not finished; run the command without the new settings to continue "+
+			"it: %w", cause, err)
+	}
+	return fmt.Errorf("%w\nThis cluster was rolled back to image %s and its previous values, and no further cluster "+
+		"was updated. Restart any application pod that got a failing sidecar meanwhile", cause, s.record.Shared.Image)
+}
+
+// reapply brings a cluster to its record without the precautions of update, which need working nodes.
+func (r *run) reapply(ctx context.Context, s *site) error {
+	if err := s.replan(ctx); err != nil {
+		return err
+	}
+	if err := r.readdress(ctx, s, s.plan.Groundwork()); err != nil {
+		return err
+	}
+	if _, err := r.regainQuorum(ctx, []*site{s}); err != nil {
+		return err
+	}
+	if err := r.bringUp(ctx, s); err != nil {
+		return err
+	}
+	if _, err := r.settled(ctx); err != nil {
+		return err
+	}
+	return r.joinCluster(ctx, s)
+}
