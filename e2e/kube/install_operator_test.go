@@ -69,7 +69,7 @@ func (o *operator) run(interruptAt string, args ...string) (string, error) {
 	began := time.Now()
 	for lines := bufio.NewScanner(pipe); lines.Scan(); {
 		fmt.Fprintln(&out, lines.Text())
-		if strings.HasSuffix(args[0], "install") {
+		if strings.HasSuffix(args[0], "install") || args[0] == "recover" {
 			o.t.Logf("%3.0f s %s", time.Since(began).Seconds(), lines.Text())
 		}
 		if interruptAt != "" && strings.Contains(lines.Text(), interruptAt) {

@@ -91,7 +91,7 @@ func disconnect(m *member, cut bool) (err error) {
 func loseFoundersVolume(t *testing.T, o *operator, s *stage) {
 	m := world.members[0]
 	core := m.Kube.CoreV1()
-	must(t, m.AwaitAPI(s.ctx), emptyVolume(s.ctx, m))
+	must(t, m.AwaitAPI(s.ctx), emptyVolume(s.ctx, m, "hanse-server-0"))
 	must(t, suite.Wait(s.ctx, func(ctx context.Context) error {
 		pod, err := core.Pods(systemNamespace).Get(ctx, "hanse-server-0", metav1.GetOptions{})
 		if err != nil {
@@ -107,11 +107,12 @@ func loseFoundersVolume(t *testing.T, o *operator, s *stage) {
 	o.says("after-the-loss", "get", "exportrules", "--server", o.status().Nodes[0].RESTAddress)
 }
 
-// emptyVolume replaces the pod of a cluster's first node, and its volume.
-func emptyVolume(ctx context.Context, m *member) error {
+// emptyVolume replaces the pod of a federation node, and its volume.
+func emptyVolume(ctx context.Context, m *member, pod string) error {
+	core := m.Kube.CoreV1()
 	return errors.Join(
-		m.Kube.CoreV1().PersistentVolumeClaims(systemNamespace).Delete(ctx, "data-hanse-server-0", metav1.DeleteOptions{}),
-		m.Kube.CoreV1().Pods(systemNamespace).Delete(ctx, "hanse-server-0", metav1.DeleteOptions{}))
+		core.PersistentVolumeClaims(systemNamespace).Delete(ctx, "data-"+pod, metav1.DeleteOptions{}),
+		core.Pods(systemNamespace).Delete(ctx, pod, metav1.DeleteOptions{}))
 }
 
 func uninstallAll(t *testing.T, o *operator, s *stage) {
@@ -176,10 +177,13 @@ func TestInstallGrowth(t *testing.T) {
 	}
 }
 
-// upgradedInOrder checks that all pods run an image, that no agent started before a node, and that the first values still apply in every cluster.
+// upgradedInOrder checks that all pods run an image, that each cluster was finished before the next, and that the
+// first values still apply in every cluster.
 func upgradedInOrder(ctx context.Context, image string) error {
-	created := map[string][]time.Time{}
+	var previousEnd time.Time
 	for _, m := range world.members {
+		var created []time.Time
+		agents := 0
 		pods, err := m.Kube.CoreV1().Pods(systemNamespace).List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return err
@@ -191,13 +195,18 @@ func upgradedInOrder(ctx context.Context, image string) error {
 			if has := pod.Spec.Containers[0].Image; has != image {
 				return fmt.Errorf("pod %s in %s runs %s", pod.Name, m.Name, has)
 			}
-			component := pod.Labels["app.kubernetes.io/component"]
-			created[component] = append(created[component], pod.CreationTimestamp.Time)
+			created = append(created, pod.CreationTimestamp.Time)
+			if pod.Labels["app.kubernetes.io/component"] == "agent" {
+				agents++
+			}
 		}
+		if agents != 1 {
+			return fmt.Errorf("%d agents in %s, want one", agents, m.Name)
+		}
+		if start := slices.MinFunc(created, time.Time.Compare); start.Before(previousEnd) {
+			return fmt.Errorf("%s began at %s, before the previous cluster ended at %s", m.Name, start, previousEnd)
+		}
+		previousEnd = slices.MaxFunc(created, time.Time.Compare)
 	}
-	if n := len(created["agent"]); n != len(world.members) {
-		return fmt.Errorf("%d agents, want one per cluster", n)
-	}
-	lastNode, firstAgent := slices.MaxFunc(created["server"], time.Time.Compare), slices.MinFunc(created["agent"], time.Time.Compare)
-	return suite.Expect(!firstAgent.Before(lastNode), "an agent was replaced at %s, before the last node at %s", firstAgent, lastNode)
+	return nil
 }

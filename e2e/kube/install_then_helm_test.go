@@ -134,7 +134,8 @@ func dropNamespace(ctx context.Context, m *member) error {
 func rebuildFounder(o *operator) {
 	t, founder := o.t, world.members[0]
 	must(t, disconnect(founder, true), founder.Kube.CoreV1().ConfigMaps(systemNamespace).Delete(o.ctx, "hanse-founded", metav1.DeleteOptions{}))
-	must(t, emptyVolume(o.ctx, founder), awaitWaiting(o.ctx, founder, "waiting for the nodes c2-0, c3-0"))
+	must(t, emptyVolume(o.ctx, founder, "hanse-server-0"),
+		awaitWaiting(o.ctx, founder, "waiting for the nodes c2-0, c3-0"))
 	must(t, disconnect(founder, false), awaitRefusal(o.ctx, founder, "the federation already exists"))
 
 	o.eventually("node", "remove", "c1-0")
