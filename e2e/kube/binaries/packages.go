@@ -25,6 +25,7 @@ var packages = []struct{ program, name string }{
 	{"nft", "nftables"},
 	{"iptables", "iptables"},
 	{"ip6tables", "iptables"},
+	{"ipset", "ipset"},
 	{"busybox", "busybox-static"},
 	{"dash", "dash"},
 	{"socat", "socat"},
