@@ -115,6 +115,8 @@ const (
 	ProblemMarkLost ProblemCode = "mark-lost"
 	// ProblemNetworkPolicy: Kubernetes NetworkPolicies block connections that the sidecars of a namespace need.
 	ProblemNetworkPolicy ProblemCode = "network-policy"
+	// ProblemFailoverDenied: Kubernetes NetworkPolicies deny connections that a failover would need.
+	ProblemFailoverDenied ProblemCode = "failover-denied"
 	// ProblemIsolationBypassed: a gateway carries connections within a cluster that its NetworkPolicies may not allow.
 	ProblemIsolationBypassed ProblemCode = "isolation-bypassed"
 	// ProblemEnrolment: machines cannot enrol or renew by an EnrolmentRule.
@@ -166,6 +168,8 @@ const (
 	ProblemNodeTrouble ProblemCode = "node-trouble"
 	// ProblemNodeDiskSlow: writes to a node's Raft log are repeatedly slow.
 	ProblemNodeDiskSlow ProblemCode = "node-disk-slow"
+	// ProblemSnapshotOld: a node's last scheduled snapshot is older than two intervals.
+	ProblemSnapshotOld ProblemCode = "snapshot-old"
 	// ProblemMore stands for the problems that a full list leaves out.
 	ProblemMore ProblemCode = "more-problems"
 )

@@ -96,6 +96,8 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemRouteNoFailover:     {Finding: "route-no-failover", Severity: SeverityWarning},
 	ProblemNodeTrouble:         {Finding: "node-trouble", Severity: SeverityWarning},
 	ProblemNodeDiskSlow:        {Finding: "node-disk-slow", Severity: SeverityWarning},
+	ProblemSnapshotOld:         {Finding: "snapshot-old", Severity: SeverityWarning},
+	ProblemFailoverDenied:      {Finding: "failover-denied", Severity: SeverityWarning},
 	ProblemBackupOutdated:      {"agent-backup-outdated", SeverityInfo, 0},
 	ProblemConnectMasked:       {"connect-masked", SeverityInfo, 0},
 	ProblemFailbackPending:     {"failback-pending", SeverityInfo, 5 * time.Second},

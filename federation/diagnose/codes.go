@@ -63,7 +63,7 @@ var kinds = []kind{
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, foreignMissing, foreignOld, caInvalid, caRotation, revocationNotEnforced,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
-	standbyUnfit,
+	standbyUnfit, snapshotOld, failoverDenied,
 	nack, proxyAway, proxyUnready, proxyDraining, proxyTrouble, enrolmentRefused, workloadLost, envoyOutdated, upstreamUnknown, callerDenied, upstreamWrong, configOmitted,
 	sidecarMissing, sidecarOutdated, plainClients, strictRejected, wrongProtocol, connectMasked, portOpaque, labelInvalid, labelUnknown, markLost, socketLB, sidecarBlocked,
 	isolationBypassed, envoyRestarting, configUndecodable, nodeDiskSlow, storedFile, requestsRefused, routeNoFailover,
@@ -243,6 +243,14 @@ var (
 	socketLB       = kind{"socket-lb", Warning, Proxies, "exempt pods from socket load balancing (Cilium: socketLB.hostNamespaceOnly=true; Calico: bpfConnectTimeLoadBalancing: Disabled), then restart the reported pods"}
 	markLost       = kind{"mark-lost", Warning, Proxies, "set the chart value 'inbound: dedicated', and allow port 7721 in NetworkPolicies that list ports"}
 	sidecarBlocked = kind{"sidecar-blocked", Error, Proxies, "add the reported port to the NetworkPolicies; the chart value networkPolicy.namespaces allows a namespace to reach the agent"}
+
+	failoverDenied = kind{"failover-denied", Warning, Proxies,
+		"set the chart value networkPolicy.enabled and list the namespace in networkPolicy.namespaces, " +
+			"or allow the reported connections in your own NetworkPolicies"}
+
+	snapshotOld = kind{"snapshot-old", Warning, Nodes,
+		"run 'hanse snapshot save' now, and check the volume of the node's --backup-dir " +
+			"(in Kubernetes, the chart values under server.snapshots)"}
 
 	isolationBypassed = kind{"isolation-bypassed", Warning, Proxies,
 		"inject sidecars into the Service's pods, or allow only the intended clients with an AuthorizationPolicy"}

@@ -101,6 +101,17 @@ var faults = map[string]fault{
 		})),
 		severity: Warning, code: "node-disk-slow", subject: "node/n1", more: 1,
 	},
+	"an old snapshot": {
+		report: with(node("n1", func(_ *Node, s *NodeSelf) {
+			s.Troubles = []string{"its last snapshot is 3h0m0s old"}
+			s.TroubleCodes = []string{string(model.ProblemSnapshotOld)}
+		})),
+		severity: Warning, code: "snapshot-old", subject: "node/n1",
+	},
+	"a NetworkPolicy that denies failover": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemFailoverDenied, Text: "text"}))),
+		severity: Warning, code: "failover-denied", subject: "cluster/eu",
+	},
 	"a damaged stored file": {
 		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStoredFile, Text: "text"}))),
 		severity: Warning, code: "agent-stored-file", subject: "cluster/eu",

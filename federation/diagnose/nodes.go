@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // behindAfter is how old a node's knowledge of the leader's log may be: followers hear the leader several times a second.
@@ -46,8 +44,10 @@ func (d *diagnosis) nodeTroubles(n Node) {
 	self := n.Self.Value()
 	for i, text := range self.Troubles {
 		k := nodeTrouble
-		if i < len(self.TroubleCodes) && self.TroubleCodes[i] == string(model.ProblemNodeDiskSlow) {
-			k = nodeDiskSlow
+		for _, specific := range []kind{nodeDiskSlow, snapshotOld} {
+			if i < len(self.TroubleCodes) && self.TroubleCodes[i] == string(specific.code) {
+				k = specific
+			}
 		}
 		d.add(k, "node/"+n.Name, text, nil, text)
 	}

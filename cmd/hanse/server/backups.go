@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/backup/keep"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -42,6 +43,8 @@ func (p *serverParts) openBackups() {
 	k := keep.New(keep.Config{
 		Dir: o.dir, Every: o.every, Most: o.keep, Federation: p.own.Federation, Node: p.node.Name, Newest: p.consensus.Newest, Clock: p.clock, Problems: p.problems.Part("backups"),
 	})
+	age := p.problems.Registry().Source("node/snapshot-age", model.SiteProblem{Code: model.ProblemSnapshotOld})
+	age.DeriveText(k.Overdue)
 	p.registry.MustRegister(backupMetrics{k, o.every, p.clock.Now})
 	p.optional = append(p.optional, k.Run)
 }

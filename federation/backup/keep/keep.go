@@ -53,13 +53,17 @@ type Status struct {
 
 // Keeper writes backups. It is safe for concurrent use.
 type Keeper struct {
-	cfg    Config
-	mu     sync.Mutex
-	status Status
+	cfg     Config
+	started time.Time
+	mu      sync.Mutex
+	status  Status
 }
 
 // New returns a Keeper. It does not touch the folder, which may be on a disk that does not answer.
-func New(cfg Config) *Keeper { return &Keeper{cfg: cfg, status: Status{At: cfg.Clock.Now()}} }
+func New(cfg Config) *Keeper {
+	now := cfg.Clock.Now()
+	return &Keeper{cfg: cfg, started: now, status: Status{At: now}}
+}
 
 // begin goes on from the backups in the folder, and tries whether another one could be written: the first may be due in an hour only.
 func (k *Keeper) begin() {
@@ -102,6 +106,20 @@ func (k *Keeper) Status() Status {
 	defer k.mu.Unlock()
 	k.status.Failing = len(k.cfg.Problems.List()) > 0
 	return k.status
+}
+
+// Overdue returns a text with the age of the newest backup if that exceeds two intervals. Unlike the errors of Run,
+// it also covers a volume that hangs.
+func (k *Keeper) Overdue() []string {
+	s, now := k.Status(), k.cfg.Clock.Now()
+	age := now.Sub(s.At).Round(time.Second)
+	switch {
+	case age <= max(2*k.cfg.Every, retryWait), now.Sub(k.started) <= retryWait:
+		return nil
+	case s.Bytes == 0:
+		return []string{fmt.Sprintf("has written no snapshot in %s, although one is due every %s", age, k.cfg.Every)}
+	}
+	return []string{fmt.Sprintf("its last snapshot is %s old, although one is due every %s", age, k.cfg.Every)}
 }
 
 const (

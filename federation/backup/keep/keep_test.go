@@ -187,3 +187,29 @@ func TestTheNewestStaysThoughTheClockWasSetBack(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOverdueBackupIsReportedWithItsAge(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		k := New(config(dir))
+		expectAfter := func(d time.Duration, want string) {
+			t.Helper()
+			time.Sleep(d)
+			if got, _, _ := strings.Cut(strings.Join(k.Overdue(), ""), ","); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		expectAfter(3*time.Hour, "has written no snapshot in 3h0m0s")
+		if err := k.Save(); err != nil {
+			t.Fatal(err)
+		}
+		expectAfter(2*time.Hour, "")
+		expectAfter(time.Hour, "its last snapshot is 3h0m0s old")
+
+		// A restarted node has time for its first backup, and keeps the age.
+		k = New(config(dir))
+		k.begin()
+		expectAfter(time.Minute, "")
+		expectAfter(time.Minute, "its last snapshot is 3h2m0s old")
+	})
+}
