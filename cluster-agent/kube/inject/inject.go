@@ -68,6 +68,8 @@ type Config struct {
 	Version string
 	// Namespace is the pod's, and PodSecurity the level that it enforces; empty if it has none or is not known.
 	Namespace, PodSecurity string
+	// LimitRanges are those of the namespace.
+	LimitRanges []corev1.LimitRange
 	// ServiceCIDRs are the ranges of the cluster's Services, which need not be private ones.
 	ServiceCIDRs []string
 	// Agent is the agent's IP address and port, for pods that do not use the cluster's DNS.

@@ -2,13 +2,10 @@ package inject
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/yaml"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
@@ -33,7 +30,7 @@ func (c Config) containers(pod *corev1.Pod, annotations map[string]string, probe
 	if err != nil {
 		return nil, err
 	}
-	resources, err := c.resources(pod)
+	resources, forRules, err := c.resources(pod)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +50,7 @@ func (c Config) containers(pod *corev1.Pod, annotations map[string]string, probe
 		return nil, fmt.Errorf("namespace %s enforces the Pod Security level %s, which forbids the init container that captures traffic: "+
 			"set the chart value injection.capture to %s, which installs a DaemonSet for such namespaces", c.Namespace, c.PodSecurity, CaptureAuto)
 	}
-	return []corev1.Container{proxy, c.rules(scope, resources)}, nil
+	return []corev1.Container{proxy, c.rules(scope, forRules)}, nil
 }
 
 func (c Config) proxyArgs(pod *corev1.Pod, probes string) ([]string, error) {
@@ -131,30 +128,6 @@ func healthRequest(path string) *corev1.HTTPGetAction {
 
 func fieldVariable(name, field string) corev1.EnvVar {
 	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: field}}}
-}
-
-// resources returns all four requests and limits, because a ResourceQuota rejects a container that lacks one that it counts. In a pod with resources
-// of its own the sidecar shares those: its defaults might exceed them.
-func (c Config) resources(pod *corev1.Pod) (corev1.ResourceRequirements, error) {
-	var own, out corev1.ResourceRequirements
-	if err := yaml.UnmarshalStrict([]byte(pod.Annotations[AnnotationResources]), &own); err != nil {
-		return out, fmt.Errorf("annotation %s: %w: write for example {limits: {memory: 512Mi}}", AnnotationResources, err)
-	}
-	if pod.Spec.Resources != nil {
-		return own, nil
-	}
-	out.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("25m"), corev1.ResourceMemory: resource.MustParse("64Mi")}
-	out.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1"), corev1.ResourceMemory: resource.MustParse("256Mi")}
-	for _, r := range []corev1.ResourceRequirements{c.Resources, own} {
-		maps.Copy(out.Requests, r.Requests)
-		maps.Copy(out.Limits, r.Limits)
-	}
-	for _, name := range slices.Sorted(maps.Keys(out.Limits)) {
-		if request, limit := out.Requests[name], out.Limits[name]; request.Cmp(limit) > 0 {
-			return out, fmt.Errorf("the sidecar's %s request %s exceeds its limit %s: set both in the annotation %s", name, &request, &limit, AnnotationResources)
-		}
-	}
-	return out, nil
 }
 
 // volumes returns the sidecar's volumes. They keep the default modes, so that the proxy needs no fsGroup, which would change the application's files.

@@ -43,6 +43,8 @@ const (
 	labelPodSecurity = "pod-security.kubernetes.io/enforce"
 )
 
+var errNoPodWatch = errors.New("sidecar injection requires the chart value agent.watchPods: true")
+
 // Client is the part of client-go's Clientset that a Server needs.
 type Client interface {
 	CoreV1() coreclient.CoreV1Interface
@@ -103,7 +105,7 @@ func (s *Server) Run(ctx context.Context, to *problems.Source, l net.Listener) e
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == scopePath {
+	if r.URL.Path == scopePath && r.Method == http.MethodGet {
 		s.serveScope(w, r)
 		return
 	}
@@ -113,8 +115,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	admit := s.admit
-	if review.Request.Kind.Group == policy.ObjectGroup {
+	switch kind := review.Request.Kind; {
+	case kind.Group == policy.ObjectGroup:
 		admit = s.warn
+	case kind.Kind == "Namespace":
+		admit = s.warnNamespace
 	}
 	response, err := admit(r.Context(), review.Request)
 	if err != nil {
@@ -134,8 +139,14 @@ func (s *Server) admit(ctx context.Context, request *admissionv1.AdmissionReques
 	if err != nil {
 		return nil, err
 	}
-	result, err := inject.Pod(&pod, config)
 	response := &admissionv1.AdmissionResponse{Allowed: true}
+	// The API server enforces LimitRanges itself, so a failure to read them need not deny the pod.
+	if ranges, err := s.cfg.Client.CoreV1().LimitRanges(request.Namespace).List(ctx, metav1.ListOptions{}); err != nil {
+		response.Warnings = []string{"the Hanse sidecar may not fit the namespace's LimitRanges: " + err.Error()}
+	} else {
+		config.LimitRanges = ranges.Items
+	}
+	result, err := inject.Pod(&pod, config)
 	switch {
 	case err != nil:
 		return nil, err
@@ -143,7 +154,7 @@ func (s *Server) admit(ctx context.Context, request *admissionv1.AdmissionReques
 		response.Warnings = []string{"the pod gets no Hanse sidecar: " + result.Skipped}
 		result.Patch = inject.MarkSkipped(&pod, result.Skipped)
 	case !s.cfg.WatchesPods:
-		return nil, errors.New("sidecar injection requires the chart value agent.watchPods: true")
+		return nil, errNoPodWatch
 	}
 	if len(result.Patch) > 0 {
 		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
@@ -154,8 +165,7 @@ func (s *Server) admit(ctx context.Context, request *admissionv1.AdmissionReques
 
 // configFor reads the namespace for each pod: a cache would miss the labels of one that the same manifest has just created.
 func (s *Server) configFor(ctx context.Context, name string) (inject.Config, error) {
-	c := s.cluster.Load()
-	config := inject.Config{Settings: s.cfg.Settings, Version: process.Version, Namespace: name, ServiceCIDRs: c.serviceCIDRs, Agent: c.agent}
+	config := s.baseConfig(name)
 	if config.Capture == inject.CaptureNode {
 		return config, nil
 	}
@@ -167,4 +177,16 @@ func (s *Server) configFor(ctx context.Context, name string) (inject.Config, err
 	}
 	config.PodSecurity = namespace.Labels[labelPodSecurity]
 	return config, nil
+}
+
+// baseConfig returns the settings that need no request to the API server.
+func (s *Server) baseConfig(namespace string) inject.Config {
+	c := s.cluster.Load()
+	return inject.Config{
+		Settings:     s.cfg.Settings,
+		Version:      process.Version,
+		Namespace:    namespace,
+		ServiceCIDRs: c.serviceCIDRs,
+		Agent:        c.agent,
+	}
 }
