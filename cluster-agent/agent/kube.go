@@ -51,7 +51,7 @@ func (a *agentParts) standBy(ctx context.Context) error {
 func (a *agentParts) kubeSite(port int) *kubeSite {
 	return &kubeSite{
 		environment: a.environment, member: a.member, federation: a.federation(), serving: a.serving,
-		core: a.core, site: a.site, kube: a.kube, webhook: a.webhook, port: port,
+		core: a.core, site: a.site, kube: a.kube, calls: a.calls, webhook: a.webhook, port: port,
 		feed: func(ctx context.Context) error { return a.feed(ctx, site.FromKubernetes, a.kube.Source) },
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject/webhook"
@@ -25,6 +26,7 @@ type kubeSite struct {
 	core       *site.Core
 	site       *proxies.Site
 	kube       *kube.Cluster
+	calls      *calls.Book
 	// webhook is nil without sidecar injection.
 	webhook *webhook.Server
 	// port is the one at which proxies reach the agent.
@@ -46,7 +48,7 @@ func (k *kubeSite) control(ctx context.Context) error {
 	k.kube.SetSidecarCheck(k.sidecarServes)
 	return k.kube.Control(ctx, kube.Site{
 		Core: k.core, TrustDomain: k.member.TrustDomain, Federation: k.federation, Port: k.port,
-		Snapshot: k.settledSnapshot, Proxies: k.gatewayProxies,
+		Snapshot: k.settledSnapshot, Proxies: k.gatewayProxies, Requests: k.calls.Pairs,
 		Feed: func(ctx context.Context) error { return run.Group(ctx, k.restoreProtocols(), k.feed) },
 	})
 }

@@ -102,13 +102,15 @@ func (b *Book) pairOf(w model.Workload, reported model.CallPair) model.CallPair 
 		return b.otherPairs()
 	}
 	return model.CallPair{
-		Service: reported.Service, Caller: callerName(w), CallerIdentity: w.SPIFFEID(b.cfg.TrustDomain), CallerCluster: b.cfg.Cluster, ServingCluster: reported.ServingCluster,
+		Service: reported.Service, Caller: CallerName(w), CallerIdentity: w.SPIFFEID(b.cfg.TrustDomain),
+		CallerCluster: b.cfg.Cluster, ServingCluster: reported.ServingCluster,
 	}
 }
 
-// callerName returns whose calls an Envoy makes: those of its workload's service or its captured pod's Deployment, or else of a namespace.
+// CallerName returns whose calls an Envoy makes: those of its workload's service or its captured pod's Deployment,
+// or else of a namespace.
 // The cluster's egress gateways call for pods of which they know only the address.
-func callerName(w model.Workload) string {
+func CallerName(w model.Workload) string {
 	switch {
 	case w.Egress != nil:
 		return w.Egress.Namespace

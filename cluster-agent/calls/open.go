@@ -18,7 +18,7 @@ type opened struct {
 func (b *Book) openNow() opened {
 	out := opened{pairs: map[model.CallPair]model.Open{}, telling: map[string]bool{}, silent: map[string]bool{}}
 	b.cfg.Open(func(w model.Workload, open []model.OpenCalls, tells bool) {
-		who := callerName(w)
+		who := CallerName(w)
 		if !tells {
 			out.silent[who] = true
 			return

@@ -29,7 +29,7 @@ func (b *Book) addOutcomes(w model.Workload, r model.CallReport) {
 		add = b.outcomes.reasons.AddToTotal
 	}
 	for _, o := range r.Outcomes {
-		switch name := callerName(w); {
+		switch name := CallerName(w); {
 		case o.Reason == model.OutcomeReceived:
 			if name != o.Service && strings.Contains(name, "/") {
 				b.outcomes.backends.Add(b.latest, model.Backend{Caller: name, Service: o.Service, Cluster: b.cfg.Cluster}, o.Count)

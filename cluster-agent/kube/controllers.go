@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/dns/check"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/anchors"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/dnsendpoint"
@@ -50,7 +51,7 @@ var Controllers = []Controller{
 	{"trust-bundles", failing, "not all trust bundles were published to the cluster", (*Cluster).runTrust},
 	{"policies", failing, "", (*Cluster).runPolicies},
 	{"gateway-api", degraded, "", (*Cluster).runStatuses},
-	{"network-policies", degraded, "NetworkPolicies that block sidecars are not reported", (*Cluster).runSurvey},
+	{"network-policies", degraded, "NetworkPolicies may block sidecars or failover", (*Cluster).runSurvey},
 	{"dns-endpoint", failing, "the DNSEndpoint " + dnsendpoint.Name + " cannot be written (is the CRD of external-dns installed?)", (*Cluster).runDNSEndpoint},
 }
 
@@ -76,6 +77,8 @@ type Site struct {
 	// Snapshot and Proxies are as in gatewayapi.Writer.
 	Snapshot func() *snapshot.Snapshot
 	Proxies  func(*snapshot.Snapshot) map[model.ServiceKey]gatewayapi.Proxies
+	// Requests is as in survey.Survey.
+	Requests func() []calls.Pair
 }
 
 // Control runs the controllers of an active agent until ctx ends.
@@ -151,7 +154,14 @@ func (k *Cluster) runSurvey(ctx context.Context, to *problems.Source) error {
 	if !k.cfg.Source.WatchPods {
 		return nil
 	}
-	s := survey.Survey{Policies: k.client.NetworkingV1(), Metadata: k.metadata, Namespace: k.cfg.Pod.Namespace, Cluster: k.cfg.Source.Cluster, Dedicated: k.cfg.Source.DedicatedPort}
+	s := survey.Survey{
+		Policies:  k.client.NetworkingV1(),
+		Members:   k.NetworkMembers,
+		Snapshot:  k.site.Snapshot,
+		Requests:  k.site.Requests,
+		Cluster:   k.cfg.Source.Cluster,
+		Dedicated: k.cfg.Source.DedicatedPort,
+	}
 	return s.Run(ctx, to)
 }
 

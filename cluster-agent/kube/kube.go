@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -86,7 +85,6 @@ type Cluster struct {
 	known    *problems.Registry
 	client   *kubeclient.Clients
 	objects  dynamic.Interface
-	metadata metadata.Interface
 	reviewer *attest.Reviewer
 	events   *apply.Events
 	applier  *apply.Applier
@@ -100,14 +98,13 @@ type Cluster struct {
 func New(cfg Config, files *store.Store, known *problems.Registry) (*Cluster, error) {
 	client, multi, clientErr := kubeclient.For(cfg.api())
 	objects, objectsErr := dynamic.NewForConfig(cfg.api())
-	names, err := metadata.NewForConfig(cfg.api())
-	if err := cmp.Or(clientErr, objectsErr, err); err != nil {
+	if err := cmp.Or(clientErr, objectsErr); err != nil {
 		return nil, fmt.Errorf("create API server client: %w", err)
 	}
 	s, namespace := cfg.Source, cfg.Pod.Namespace
 	s.Client, s.MCS, s.Objects, s.SystemNamespace = client, multi, objects, namespace
 	k := &Cluster{
-		Source: kubesource.New(s), cfg: cfg, known: known, client: client, objects: objects, metadata: names,
+		Source: kubesource.New(s), cfg: cfg, known: known, client: client, objects: objects,
 		reviewer: attest.New(client.AuthenticationV1().TokenReviews()),
 		events:   apply.NewEvents(client, cfg.Pod.Name, s.Clock, s.Logger),
 		lease:    &standby.Lease{Api: client.CoordinationV1().Leases(namespace), Self: cfg.Pod.Name, Problems: lease.source(known, s.Cluster), Clock: s.Clock, Logger: s.Logger},

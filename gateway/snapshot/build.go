@@ -35,6 +35,7 @@ func (b *builder) build() *Snapshot {
 		s.Withdrawn = b.in.Withdrawn
 	}
 	s.Shared, s.Relays, s.Proxied = b.in.Shared, b.in.Relays, b.in.Proxied
+	s.RemoteGateways = b.remoteGateways()
 	s.Isolation = b.in.Isolation
 	b.isolationProblems(ports)
 	reached := b.reaches()

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -73,4 +74,17 @@ func unhealthyLast(x, y route.Endpoint) int {
 	default:
 		return 1
 	}
+}
+
+// remoteGateways returns the sorted addresses of all other clusters' gateways.
+func (b *builder) remoteGateways() (out []netip.AddrPort) {
+	for cluster, points := range b.in.Gateways {
+		for _, p := range points {
+			if ip, err := netip.ParseAddr(p.Address); err == nil && cluster != b.in.Cluster {
+				out = append(out, netip.AddrPortFrom(ip.Unmap(), p.Port))
+			}
+		}
+	}
+	slices.SortFunc(out, netip.AddrPort.Compare)
+	return slices.Compact(out)
 }

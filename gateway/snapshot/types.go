@@ -103,6 +103,8 @@ type Snapshot struct {
 	TrustDomain string
 	// Shared is Inputs.Shared.
 	Shared map[model.ServiceKey]SharedIngress
+	// RemoteGateways are the addresses of Inputs.Gateways, sorted.
+	RemoteGateways []netip.AddrPort
 	// Relays and Proxied are those of Inputs.
 	Relays  map[model.ClusterName][]model.Gateway
 	Proxied map[netip.AddrPort]string

@@ -147,7 +147,10 @@ var rules = []rule{
 	{path: "cluster-agent/kube/inject", pure: true, ours: []string{"api/model", "trust/svid", "gateway/capture"}},
 	{path: "cluster-agent/kube/inject/webhook", ours: []string{"api/model", "api/policy", "cluster-agent/kube/inject", "cluster-agent/kube/standby", "internal/..."}},
 	{path: "cluster-agent/kube/netpol", pure: true, ours: []string{"api/model", "gateway/capture"}},
-	{path: "cluster-agent/kube/netpol/survey", ours: []string{"api/model", "gateway/capture", "cluster-agent/kube/inject", "cluster-agent/kube/netpol", "internal/..."}},
+	{path: "cluster-agent/kube/netpol/survey", ours: []string{
+		"api/model", "gateway/route", "gateway/snapshot", "cluster-agent/calls", "cluster-agent/kube/netpol",
+		"cluster-agent/kube/standby", "internal/...",
+	}},
 	{path: "cluster-agent/meshclient", ours: []string{"api/model", "gateway/capture", "gateway/route", "gateway/snapshot", "internal/..."}},
 	{path: "cluster-agent/taps", ours: []string{"api/model", "gateway/capture", "gateway/snapshot", "gateway/tap"}},
 	{path: "cluster-agent/calls", ours: []string{"api/model", "gateway/ledger"}},

@@ -19,7 +19,8 @@ type Peer struct {
 
 // filter is the effect of all policies on one direction of a pod's traffic.
 type filter struct {
-	isolated bool
+	// policies names those that isolate the pod.
+	policies []string
 	rules    []rule
 }
 
@@ -29,8 +30,8 @@ func Host(address netip.Addr) Peer { return Peer{address: address} }
 // Peer returns a pod at one of its addresses, given its named ports and the policies of its namespace.
 func (p Pod) Peer(address netip.Addr, ports []corev1.ContainerPort, policies []networkingv1.NetworkPolicy) Peer {
 	filterOf := func(direction networkingv1.PolicyType) filter {
-		names, rules := Cluster{Policies: policies}.rulesOf(p, direction)
-		return filter{isolated: len(names) > 0, rules: rules}
+		names, rules := rulesOf(policies, p, direction)
+		return filter{policies: names, rules: rules}
 	}
 	return Peer{
 		address: address,
@@ -69,10 +70,10 @@ func (p *Peer) AllowsEgress(s Server) bool {
 }
 
 // EgressIsolated reports whether any policy limits the peer's outbound connections.
-func (p *Peer) EgressIsolated() bool { return p.egress.isolated }
+func (p *Peer) EgressIsolated() bool { return len(p.egress.policies) > 0 }
 
 func (f filter) allows(other *Peer, target port) bool {
-	return !f.isolated || slices.ContainsFunc(f.rules, func(r rule) bool {
+	return len(f.policies) == 0 || slices.ContainsFunc(f.rules, func(r rule) bool {
 		return r.covers(target) && r.matches(other)
 	})
 }

@@ -1,15 +1,13 @@
-// Package netpol owns the evaluation of Kubernetes NetworkPolicies: whether they allow a connection, and which of them
-// block connections that sidecars need.
+// Package netpol owns the table of Hanse's network flows, and the evaluation of Kubernetes NetworkPolicies: whether
+// they allow a connection, and which of them deny a flow.
 //
 // It is pure. Where the result depends on the network plugin, as for IP blocks, Problems assumes that a connection is
 // allowed.
 package netpol
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -18,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -26,17 +23,6 @@ import (
 type Pod struct {
 	Namespace               string
 	Labels, NamespaceLabels labels.Set
-}
-
-// Cluster is the input of Problems.
-type Cluster struct {
-	Name     model.ClusterName
-	Policies []networkingv1.NetworkPolicy
-	// Meshed are the pods that have a sidecar, or whose labels ask for one.
-	Meshed []Pod
-	Agent  Pod
-	// Dedicated is true if mTLS goes to capture.TLSPort instead of the applications' ports.
-	Dedicated bool
 }
 
 // port is a TCP or UDP port. Only a container's declared ports have names.
@@ -53,7 +39,7 @@ func (p port) protocol() corev1.Protocol {
 	return corev1.ProtocolTCP
 }
 
-var agentPort, tlsPort = port{number: 7710, names: []string{"proxies"}}, port{number: capture.TLSPort}
+var tlsPort = port{number: capture.TLSPort}
 
 // rule is an ingress or egress rule of a policy.
 type rule struct {
@@ -62,45 +48,12 @@ type rule struct {
 	ports  []networkingv1.NetworkPolicyPort
 }
 
-// Problems returns a problem for each namespace with meshed pods and each kind of blocked connection.
-func Problems(c Cluster) []model.SiteProblem {
-	type block struct{ namespace, effect string }
-	blocks := map[block][]string{}
-	add := func(pod Pod, effect string, policies []string) {
-		if b := (block{pod.Namespace, effect}); len(policies) > 0 {
-			blocks[b] = append(blocks[b], policies...)
-		}
-	}
-	for _, pod := range c.Meshed {
-		add(pod, fmt.Sprintf("cannot reach the agent, so new ones do not start: allow TCP port %d to the namespace %s", agentPort.number, c.Agent.Namespace),
-			append(c.denying(pod, networkingv1.PolicyTypeEgress, c.Agent), c.denying(c.Agent, networkingv1.PolicyTypeIngress, pod)...))
-		if c.Dedicated {
-			add(pod, fmt.Sprintf("use TCP port %d for mTLS, because the chart value inbound is dedicated: add it to the rules that list ports", tlsPort.number),
-				append(c.lackingTLSPort(pod, networkingv1.PolicyTypeIngress), c.lackingTLSPort(pod, networkingv1.PolicyTypeEgress)...))
-		}
-	}
-	var out []model.SiteProblem
-	for b, policies := range blocks {
-		slices.Sort(policies)
-		policies = slices.Compact(policies)
-		if len(policies) > maxNamed {
-			policies = append(policies[:maxNamed], "others")
-		}
-		out = append(out, model.SiteProblem{
-			Code: model.ProblemNetworkPolicy, Subject: "namespace/" + string(c.Name) + "/" + b.namespace,
-			Text: fmt.Sprintf("blocked by NetworkPolicy %s: pods with sidecars in namespace %s %s", strings.Join(policies, ", "), b.namespace, b.effect),
-		})
-	}
-	return model.SortProblems(out)
-}
-
-// maxNamed bounds the policies in a problem.
-const maxNamed = 5
-
 // rulesOf returns the policies that isolate a pod in one direction, and their rules.
-func (c Cluster) rulesOf(pod Pod, direction networkingv1.PolicyType) (policies []string, rules []rule) {
-	for i := range c.Policies {
-		p := &c.Policies[i]
+func rulesOf(
+	all []networkingv1.NetworkPolicy, pod Pod, direction networkingv1.PolicyType,
+) (policies []string, rules []rule) {
+	for i := range all {
+		p := &all[i]
 		if p.Namespace != pod.Namespace || !slices.Contains(p.Spec.PolicyTypes, direction) || !selects(&p.Spec.PodSelector, pod.Labels) {
 			continue
 		}
@@ -118,25 +71,12 @@ func (c Cluster) rulesOf(pod Pod, direction networkingv1.PolicyType) (policies [
 	return policies, rules
 }
 
-// denying returns the policies that isolate a pod, unless one of them allows a connection with a peer at the agent's port.
-func (c Cluster) denying(pod Pod, direction networkingv1.PolicyType, peer Pod) []string {
-	policies, rules := c.rulesOf(pod, direction)
-	if slices.ContainsFunc(rules, func(r rule) bool { return r.covers(agentPort) && (r.mayMatchAny() || r.names(peer)) }) {
-		return nil
-	}
-	return policies
-}
-
-// lackingTLSPort returns the policies that allow a pod's peers at an application's port, while none allows them at the port of mTLS. An egress rule counts
-// only if it selects meshed pods: the others are for DNS or the internet.
-func (c Cluster) lackingTLSPort(pod Pod, direction networkingv1.PolicyType) (policies []string) {
-	_, rules := c.rulesOf(pod, direction)
-	for _, r := range rules {
+// lackingTLSPort returns the policies whose rules for the mesh allow peers at an application's port, while no rule
+// allows them at the port of mTLS.
+func (f filter) lackingTLSPort(forMesh func(rule) bool) (policies []string) {
+	for _, r := range f.rules {
 		allowed := func(o rule) bool { return o.covers(tlsPort) && o.includes(r) }
-		forMesh := func() bool {
-			return direction == networkingv1.PolicyTypeIngress || slices.ContainsFunc(c.Meshed, r.names)
-		}
-		if slices.ContainsFunc(r.ports, isApplicationPort) && !slices.ContainsFunc(rules, allowed) && forMesh() {
+		if slices.ContainsFunc(r.ports, isApplicationPort) && !slices.ContainsFunc(f.rules, allowed) && forMesh(r) {
 			policies = append(policies, nameOf(r.policy))
 		}
 	}
@@ -151,7 +91,7 @@ func isTCP(p networkingv1.NetworkPolicyPort) bool {
 
 func isApplicationPort(p networkingv1.NetworkPolicyPort) bool {
 	const dns = 53
-	uncaptured := []int{dns, capture.HealthPort, int(agentPort.number)}
+	uncaptured := []int{dns, capture.HealthPort, agentPort}
 	return isTCP(p) && p.Port != nil && !slices.Contains(uncaptured, p.Port.IntValue())
 }
 

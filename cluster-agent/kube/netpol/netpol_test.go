@@ -54,7 +54,11 @@ func TestBlockingPolicies(t *testing.T) {
 		"egress to a meshed pod": {specs: []string{toAgent, egress + "[{to: [" + web + "], ports: [{port: 8080}]}]"}, dedicated: true, policies: "shop/p1", problem: tls},
 		"egress to the internet": {specs: []string{toAgent, egress + "[{ports: [{port: 443}]}]"}, dedicated: true},
 	} {
-		cluster := Cluster{Name: "eu", Meshed: []Pod{podIn("shop", "web"), podIn("shop", "cart")}, Agent: podIn("hanse-system", "agent"), Dedicated: c.dedicated}
+		cluster := Cluster{Name: "eu", Dedicated: c.dedicated, Members: []Member{
+			memberIn("shop", "web", Sidecar, "10.0.0.1"),
+			memberIn("shop", "cart", Sidecar, "10.0.0.2"),
+			memberIn("hanse-system", "agent", Agent, "10.0.0.3"),
+		}}
 		for i, spec := range c.specs {
 			var p networkingv1.NetworkPolicy
 			if err := yaml.UnmarshalStrict(fmt.Appendf(nil, "{metadata: {name: p%d, namespace: %s}, spec: {%s}}", i, cmp.Or(c.namespace, "shop"), spec), &p); err != nil {

@@ -23,7 +23,7 @@ type networkPod struct {
 
 func readNetworkPod(p *corev1.Pod) (networkPod, bool) {
 	if p.Spec.HostNetwork {
-		return networkPod{hostNetwork: true}, true
+		return networkPod{labels: p.Labels, hostNetwork: true}, true
 	}
 	out := networkPod{labels: p.Labels, ports: namedPorts(p)}
 	// As in the sidecar, the valid ports of an invalid annotation apply.
@@ -72,14 +72,9 @@ func (x *index) peerOf(k objectKey, address netip.Addr) *peer {
 	if !isPod || p.hostNetwork {
 		return &peer{Peer: netpol.Host(address), key: k}
 	}
-	selected := netpol.Pod{
-		Namespace:       k.namespace,
-		Labels:          p.labels,
-		NamespaceLabels: x.namespaces.held[objectKey{name: k.namespace}].labels,
-	}
 	meshed := x.pods.held[k]
 	return &peer{
-		Peer:       selected.Peer(address, p.ports, x.isolation.policiesIn[k.namespace]),
+		Peer:       x.selectable(k, p).Peer(address, p.ports, x.isolation.policiesIn[k.namespace]),
 		key:        k,
 		strict:     meshed.captured && x.modeOf(k, meshed).Strict(),
 		plainPorts: p.plainPorts,

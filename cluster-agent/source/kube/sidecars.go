@@ -131,10 +131,7 @@ func (s *Source) sidecarKinds() []kind {
 		}
 		return list, err
 	}
-	held := holders{s.index.sidecars, s.index.pods}
-	if s.index.isolation.enabled {
-		held = append(held, s.index.isolation.pods)
-	}
+	held := holders{s.index.sidecars, s.index.pods, s.index.isolation.pods}
 	source := kubeclient.Source{Example: &corev1.Pod{}, List: page, Watch: pods.Watch}
 	return []kind{{resource: allPods, source: source, held: held, optional: true}}
 }

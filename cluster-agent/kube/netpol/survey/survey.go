@@ -1,104 +1,112 @@
-// Package survey owns the periodic reading of a cluster's NetworkPolicies and meshed pods, for package netpol.
+// Package survey owns the controller that reports the NetworkPolicies that deny Hanse's flows, and keeps the addresses
+// of remote gateways in the chart's policies.
 //
-// It polls, because a finding need not be immediate, and most clusters need one request.
+// It polls the policies, because a finding need not be immediate. A changed address starts a pass within a second.
 package survey
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/netip"
+	"reflect"
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	networkingclient "k8s.io/client-go/kubernetes/typed/networking/v1"
-	"k8s.io/client-go/metadata"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
+	"github.com/hanse-mesh/hanse/cluster-agent/calls"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/netpol"
-	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/standby"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
+	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// interval is the pause between two readings.
+// interval is the pause between two passes.
 const interval = 15 * time.Second
 
-// Survey finds the NetworkPolicies that block sidecars.
+// Survey is the controller.
 type Survey struct {
 	Policies networkingclient.NetworkPoliciesGetter
-	Metadata metadata.Interface
-	// Namespace is the agent's. Cluster and Dedicated are as in netpol.Cluster.
-	Namespace string
+	// Members returns the cluster's pods, without their Remotes.
+	Members func() []netpol.Member
+	// Snapshot returns nil until the agent knows the federation's state.
+	Snapshot func() *snapshot.Snapshot
+	// Requests returns the recent pairs of client and service.
+	Requests func() []calls.Pair
+	// Cluster and Dedicated are as in netpol.Cluster.
 	Cluster   model.ClusterName
 	Dedicated bool
 }
 
-// Run reads until ctx ends. The problems of the last successful reading stay while it fails.
+// Run runs until ctx ends. The last problems stay while the policies cannot be read.
 func (s *Survey) Run(ctx context.Context, to *problems.Source) error {
-	return reconcile.Run(ctx, to, func(ctx context.Context) error {
-		c, err := s.read(ctx)
-		if err == nil {
-			to.Part("found").Set(netpol.Problems(c))
+	changed := make(chan struct{}, 1)
+	options := reconcile.Options{Wake: []<-chan struct{}{changed}, Resync: interval, Rest: 2 * interval}
+	pass := func(ctx context.Context) error { return s.pass(ctx, to.Part("found")) }
+	return run.Group(ctx,
+		func(ctx context.Context) error { return s.watchGateways(ctx, to.Clock(), changed) },
+		func(ctx context.Context) error { return reconcile.Run(ctx, to, pass, options) },
+	)
+}
+
+func (s *Survey) watchGateways(ctx context.Context, c clock.Clock, changed chan struct{}) error {
+	var last []netip.AddrPort
+	for clock.Sleep(ctx, c, time.Second) == nil {
+		if served := s.Snapshot(); served != nil && !slices.Equal(served.RemoteGateways, last) {
+			last = served.RemoteGateways
+			run.Signal(changed)
 		}
-		return err
-	}, reconcile.Options{Resync: interval, Rest: 2 * interval})
-}
-
-// cached asks for objects from the API server's cache.
-func cached(labelSelector, fieldSelector string) metav1.ListOptions {
-	return metav1.ListOptions{ResourceVersion: "0", LabelSelector: labelSelector, FieldSelector: fieldSelector}
-}
-
-func (s *Survey) read(ctx context.Context) (netpol.Cluster, error) {
-	c := netpol.Cluster{Name: s.Cluster, Dedicated: s.Dedicated}
-	policies, err := s.Policies.NetworkPolicies(metav1.NamespaceAll).List(ctx, cached("", ""))
-	if err != nil || len(policies.Items) == 0 {
-		return c, err
 	}
-	list, err := s.Metadata.Resource(corev1.SchemeGroupVersion.WithResource("namespaces")).List(ctx, cached("", ""))
+	return ctx.Err()
+}
+
+func (s *Survey) pass(ctx context.Context, found *problems.Source) error {
+	list, err := s.Policies.NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 	if err != nil {
-		return c, err
+		return err
 	}
-	namespaces := map[string]labels.Set{}
-	// Pods with a sidecar, and pods with a label of their own, may be in any namespace.
-	queries := []query{{selector: capture.LabelSidecar}, {selector: fmt.Sprintf("%s in (%s, %s)", capture.LabelMesh, capture.ModeEnabled, capture.ModeStrict)}}
-	for _, n := range list.Items {
-		if namespaces[n.Name] = n.Labels; capture.Mode(n.Labels[capture.LabelMesh]).Meshed() {
-			queries = append(queries, query{n.Name, "!" + capture.LabelSidecar + ",!" + capture.LabelMesh})
-		}
+	if len(list.Items) == 0 {
+		found.Set(nil)
+		return nil
 	}
-	agents, err := s.pods(ctx, namespaces, query{s.Namespace, "app.kubernetes.io/name=hanse,app.kubernetes.io/component=agent"})
-	if err != nil || len(agents) == 0 {
-		return c, err
+	c := netpol.Cluster{Name: s.Cluster, Dedicated: s.Dedicated, Policies: list.Items, Members: s.Members()}
+	if served := s.Snapshot(); served != nil {
+		err = s.allowGateways(ctx, c.Policies, served.RemoteGateways)
+		c.Exported = exportedEndpoints(served)
+		addRemotes(c.Members, served, s.Requests())
 	}
-	c.Policies, c.Agent = policies.Items, agents[0]
-	c.Meshed, err = s.pods(ctx, namespaces, queries...)
-	c.Meshed = slices.DeleteFunc(c.Meshed, func(p netpol.Pod) bool { return slices.Contains(inject.SystemNamespaces, p.Namespace) })
-	return c, err
+	found.Set(netpol.Problems(c))
+	return err
 }
 
-// query selects pods by namespace and labels.
-type query struct{ namespace, selector string }
-
-// pods returns one pod for each set of labels, without those that have ended or that injection has skipped.
-func (s *Survey) pods(ctx context.Context, namespaces map[string]labels.Set, queries ...query) ([]netpol.Pod, error) {
-	var out []netpol.Pod
-	seen := map[string]bool{}
-	for _, q := range queries {
-		list, err := s.Metadata.Resource(corev1.SchemeGroupVersion.WithResource("pods")).Namespace(q.namespace).
-			List(ctx, cached(q.selector, "status.phase!=Succeeded,status.phase!=Failed"))
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range list.Items {
-			if key := p.Namespace + "/" + labels.Set(p.Labels).String(); !seen[key] && p.Annotations[capture.AnnotationSkipped] == "" {
-				seen[key] = true
-				out = append(out, netpol.Pod{Namespace: p.Namespace, Labels: p.Labels, NamespaceLabels: namespaces[p.Namespace]})
-			}
-		}
+// allowGateways updates each netpol.GatewaysPolicy, both in the API server and in the list. It returns the first error.
+func (s *Survey) allowGateways(ctx context.Context, list []networkingv1.NetworkPolicy, to []netip.AddrPort) error {
+	rules := netpol.GatewayRules(to)
+	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"egress": rules}})
+	if err != nil {
+		return err
 	}
-	return out, nil
+	var first error
+	for i, p := range list {
+		if p.Name != netpol.GatewaysPolicy || reflect.DeepEqual(p.Spec.Egress, rules) {
+			continue
+		}
+		options := metav1.PatchOptions{FieldManager: standby.AgentService}
+		patched, err := s.Policies.NetworkPolicies(p.Namespace).Patch(ctx, p.Name, types.MergePatchType, patch, options)
+		if err != nil {
+			first = cmp.Or(first, fmt.Errorf("update NetworkPolicy %s/%s: %w", p.Namespace, p.Name, err))
+			continue
+		}
+		list[i] = *patched
+	}
+	return first
 }
