@@ -106,7 +106,7 @@ func (k keys) render(records []topology.Record, expires time.Time) ([]file, erro
 		if err != nil {
 			return nil, fmt.Errorf("cluster %s: %w", r.Cluster, err)
 		}
-		secrets, err := install.JoinSecrets(nodeTokens[n], clusterTokens[n])
+		secrets, err := install.JoinSecrets(r.ChartValues(), nodeTokens[n], clusterTokens[n])
 		if err != nil {
 			return nil, err
 		}

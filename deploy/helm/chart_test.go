@@ -164,6 +164,19 @@ func TestRefusals(t *testing.T) {
 		"a server in its zone": {"{cluster: eu, region: eu, nameServer: {enabled: true, zone: a.org., hostnames: [ns.ba.org, ns.a.org]}}", kubeVersion, "ns.a.org must be outside"},
 		"old cluster":          {"{cluster: eu, region: eu}", "v1.28.9", "Kubernetes v1.28.9, but Hanse requires >=1.29.0"},
 		"no version":           {"{cluster: eu, region: eu}", "new", `Kubernetes version "new"`},
+
+		"the kubelet's port": {
+			values:  "{cluster: eu, region: eu, agent: {hostNetwork: true}, injection: {port: 10250}}",
+			version: kubeVersion, want: "cannot be the kubelet's port",
+		},
+		"snapshots by days": {
+			values:  "{cluster: eu, region: eu, server: {snapshots: {enabled: true, every: 1d}}}",
+			version: kubeVersion, want: "/server/snapshots/every",
+		},
+		"a claim without snapshots": {
+			values:  "{cluster: eu, region: eu, server: {snapshots: {claimName: snapshots}}}",
+			version: kubeVersion, want: "without server.snapshots.enabled",
+		},
 	} {
 		var given map[string]any
 		if err := yaml.Unmarshal([]byte(c.values), &given); err != nil {

@@ -104,7 +104,8 @@ func TestNoPodHasPrivileges(t *testing.T) {
 			t.Errorf("has a token for the API server: %t", mounted)
 		}
 		for _, v := range pod.Volumes {
-			if v.EmptyDir == nil && v.Projected == nil && v.Secret == nil && v.DownwardAPI == nil {
+			claim := v.PersistentVolumeClaim != nil
+			if !claim && v.EmptyDir == nil && v.Projected == nil && v.Secret == nil && v.DownwardAPI == nil {
 				t.Errorf("volume %s is of a kind that nobody decided about", v.Name)
 			}
 		}

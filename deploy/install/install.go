@@ -133,9 +133,15 @@ func (i *Installer) Look(ctx context.Context) (Found, error) {
 func (f Found) DefaultWebhookPort(values map[string]any) {
 	const kubeletPort = 10250
 	_, set, _ := unstructured.NestedFieldNoCopy(values, "injection", "port")
-	if !set && (f.Manager == "" || f.WebhookListen == fmt.Sprint(":", kubeletPort)) {
+	if !set && !usesHostNetwork(values) && (f.Manager == "" || f.WebhookListen == fmt.Sprint(":", kubeletPort)) {
 		_ = unstructured.SetNestedField(values, float64(kubeletPort), "injection", "port") // The chart's schema reports values of the wrong type.
 	}
+}
+
+// usesHostNetwork reports whether chart values put the agents into the host's network.
+func usesHostNetwork(values map[string]any) bool {
+	set, _, _ := unstructured.NestedBool(values, "agent", "hostNetwork")
+	return set
 }
 
 func (i *Installer) version(ctx context.Context) (string, error) {

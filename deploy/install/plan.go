@@ -86,15 +86,20 @@ func (f Found) Manifests(values map[string]any) ([]*unstructured.Unstructured, e
 		return nil, err
 	}
 	objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return f.lacks(o.GetKind()) })
-	return append([]*unstructured.Unstructured{namespace()}, objects...), nil
+	return append([]*unstructured.Unstructured{namespace(values)}, objects...), nil
 }
 
 // namespace is where everything runs, with Kubernetes' own guard against privileges switched on.
-func namespace() *unstructured.Unstructured {
+func namespace(values map[string]any) *unstructured.Unstructured {
+	level := "restricted"
+	if usesHostNetwork(values) {
+		// No other level allows the host's network.
+		level = "privileged"
+	}
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Namespace",
 		"metadata": map[string]any{"name": helm.Namespace, "labels": map[string]any{
-			labelName: helm.Release, labelManagedBy: Manager, "pod-security.kubernetes.io/enforce": "restricted",
+			labelName: helm.Release, labelManagedBy: Manager, "pod-security.kubernetes.io/enforce": level,
 		}},
 	}}
 }

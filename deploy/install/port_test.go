@@ -34,3 +34,16 @@ func TestASecondRunKeepsTheKubeletsPort(t *testing.T) {
 		t.Errorf("the second run has %v", second["injection"])
 	}
 }
+
+func TestAgentsInTheHostNetworkAvoidTheKubeletsPortAndAreAdmitted(t *testing.T) {
+	found := Found{Version: "v1.34.0", Manager: Manager, WebhookListen: ":10250"}
+	values := map[string]any{"cluster": "eu", "region": "eu", "agent": map[string]any{"hostNetwork": true}}
+	found.DefaultWebhookPort(values)
+	objects, err := found.Manifests(values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if level := objects[0].GetLabels()["pod-security.kubernetes.io/enforce"]; level != "privileged" {
+		t.Errorf("the namespace enforces %s", level)
+	}
+}

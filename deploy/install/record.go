@@ -76,8 +76,12 @@ func byPod(tokens map[int]string) map[string]string {
 }
 
 // JoinSecrets returns the manifests of the namespace, and of the Secrets with which the nodes and the agent join.
-func JoinSecrets(nodeTokens map[int]string, clusterToken string) (text []byte, _ error) {
-	for _, o := range []*unstructured.Unstructured{namespace(), secret(nodeTokenSecret, byPod(nodeTokens)), secret(tokenSecret, map[string]string{"token": clusterToken})} {
+func JoinSecrets(values map[string]any, nodeTokens map[int]string, clusterToken string) (text []byte, _ error) {
+	for _, o := range []*unstructured.Unstructured{
+		namespace(values),
+		secret(nodeTokenSecret, byPod(nodeTokens)),
+		secret(tokenSecret, map[string]string{"token": clusterToken}),
+	} {
 		unstructured.RemoveNestedField(o.Object, "metadata", "labels", labelManagedBy)
 		manifest, err := yaml.Marshal(o.Object)
 		if err != nil {

@@ -46,7 +46,8 @@ injection:
   capture: init
   # PriorityClass of the DaemonSet, for example system-node-critical.
   priorityClassName: ""
-  # Overrides of the sidecars' requests (cpu: 25m, memory: 64Mi) and limits (cpu: 1, memory: 256Mi).
+  # Overrides of the sidecars' requests (cpu: 25m, memory: 64Mi) and limits (at most cpu: 1, memory: 256Mi).
+  # They are adjusted to LimitRanges and to Guaranteed pods. With any override, BestEffort pods become Burstable.
   resources: {}
   extraArgs: []
 
@@ -64,6 +65,9 @@ agent:
   # Let the agent list and watch all pods. Injection requires it. Otherwise requests bypass a sidecar that is not registered,
   # and egress gateways ignore NetworkPolicies.
   watchPods: true
+  # Run the agents, and so the webhook, in the host's network, for API servers that cannot reach pods, as on EKS with an
+  # overlay. Each replica needs its own node, and hanse-system the Pod Security level privileged.
+  hostNetwork: false
   # Your own CA, which certifies the cluster's CA as an intermediate. Set either certManagerIssuer or vault.address.
   upstream:
     # Lifetime to request. Default: 8760h.
@@ -251,8 +255,9 @@ nameServer:
 # NetworkPolicies that allow Hanse's traffic, for clusters that deny traffic by default.
 networkPolicy:
   enabled: false
-  # Application namespaces that also deny traffic by default. Their pods are allowed to reach the egress gateways and to receive traffic from the
-  # gateways. Do not list other namespaces: a NetworkPolicy denies everything that it does not allow.
+  # Application namespaces that also deny traffic by default. Their pods may exchange traffic with Hanse's pods, and
+  # reach the gateways of other clusters. Do not list other namespaces: a NetworkPolicy denies everything that it does
+  # not allow.
   namespaces: []
 
 # A Prometheus Operator PodMonitor for all pods of this chart.
@@ -312,6 +317,15 @@ server:
   persistence:
     size: 4Gi
     storageClassName: ""
+  # Scheduled snapshots of the federation's state, which each node writes to /var/lib/hanse/snapshots.
+  snapshots:
+    enabled: false
+    every: 1h
+    # Number of snapshots that each node keeps.
+    keep: 24
+    # An existing PersistentVolumeClaim in hanse-system; ReadWriteMany if the cluster has several federation nodes.
+    # Default: each node's own volume, so that its snapshots are lost with it.
+    claimName: ""
   extraArgs: []
   podAnnotations: {}
   podLabels: {}

@@ -110,6 +110,14 @@ rules:
   - list
   - watch
 - apiGroups:
+  - networking.k8s.io
+  resourceNames:
+  - hanse-remote-gateways
+  resources:
+  - networkpolicies
+  verbs:
+  - patch
+- apiGroups:
   - multicluster.x-k8s.io
   resources:
   - serviceexports
@@ -260,6 +268,13 @@ rules:
   verbs:
   - list
   - patch
+- apiGroups:
+  - ""
+  resources:
+  - limitranges
+  - resourcequotas
+  verbs:
+  - list
 - apiGroups:
   - ""
   resources:
@@ -644,6 +659,14 @@ spec:
       resources:
       - configmaps
       - secrets
+    - apiGroups:
+      - networking.k8s.io
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - networkpolicies
   validations:
   - expression: request.resource.resource != 'services' || request.name.startsWith('derived-')
       && variables.labels[?'app.kubernetes.io/managed-by'].orValue('') == 'hanse'
@@ -661,8 +684,14 @@ spec:
     message: the agent may write its own ConfigMaps only
   - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
     message: the agent may write Secrets of type Opaque only
-  - expression: 'request.resource.resource in [''configmaps'', ''secrets''] || variables.address
-      || request.operation != ''UPDATE'' || request.name.startsWith(''derived-'')
+  - expression: 'request.resource.resource != ''networkpolicies'' || object.spec.?podSelector
+      == oldObject.spec.?podSelector && object.spec.?ingress == oldObject.spec.?ingress
+      && object.spec.policyTypes == oldObject.spec.policyTypes && object.spec.?egress.orValue([]).all(rule,
+      has(rule.to) && rule.to.all(peer, has(peer.ipBlock) && peer.ipBlock.cidr.endsWith(peer.ipBlock.cidr.contains('':'')
+      ? ''/128'' : ''/32'')))'
+    message: the agent may only allow egress to single addresses
+  - expression: 'request.resource.resource in [''configmaps'', ''secrets'', ''networkpolicies'']
+      || variables.address || request.operation != ''UPDATE'' || request.name.startsWith(''derived-'')
       && (request.resource.resource == ''services'' ? !has(oldObject.spec.selector)
       : oldObject.metadata.?labels.orValue({})[?''endpointslice.kubernetes.io/managed-by''].orValue(''hanse'')
       == ''hanse'') || ''multicluster.kubernetes.io/service-name'' in oldObject.metadata.?labels.orValue({})
@@ -1080,6 +1109,40 @@ webhooks:
     scope: Namespaced
   sideEffects: None
   timeoutSeconds: 3
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: hanse-webhook
+      namespace: hanse-system
+      path: /scope
+      port: 443
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: oldObject == null || !(oldObject.metadata.?labels[?'hanse.dev/mesh'].orValue('')
+      in ['enabled', 'strict'])
+    name: newly-labelled
+  name: warnings.namespace.hanse.dev
+  objectSelector:
+    matchExpressions:
+    - key: hanse.dev/mesh
+      operator: In
+      values:
+      - enabled
+      - strict
+  rules:
+  - apiGroups:
+    - ""
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - namespaces
+    scope: Cluster
+  sideEffects: None
+  timeoutSeconds: 5
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -1113,6 +1176,18 @@ spec:
         app.kubernetes.io/component: agent
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: agent
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: true
       containers:
       - args:
@@ -1274,6 +1349,18 @@ spec:
         app.kubernetes.io/component: dns
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: dns
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: true
       containers:
       - args:
@@ -1409,6 +1496,18 @@ spec:
         app.kubernetes.io/component: egress
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: egress
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -1569,6 +1668,18 @@ spec:
         app.kubernetes.io/component: gateway
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: gateway
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:

@@ -55,6 +55,7 @@ server:
   advertise: {grpc: "$(POD_NAME).example.org:7700", raft: "$(POD_NAME).example.org:7702"}
   service: {type: LoadBalancer, annotations: {example.org/nlb: "true"}}
   persistence: {size: 8Gi, storageClassName: fast}
+  snapshots: {enabled: true, every: 30m, keep: 48, claimName: snapshots}
   bundles: {spiffe: true, webSecret: trust-tls}
 ingress:
   enabled: true

@@ -252,6 +252,14 @@ rules:
   - list
   - watch
 - apiGroups:
+  - networking.k8s.io
+  resourceNames:
+  - hanse-remote-gateways
+  resources:
+  - networkpolicies
+  verbs:
+  - patch
+- apiGroups:
   - multicluster.x-k8s.io
   resources:
   - serviceexports
@@ -444,6 +452,13 @@ rules:
   verbs:
   - list
   - patch
+- apiGroups:
+  - ""
+  resources:
+  - limitranges
+  - resourcequotas
+  verbs:
+  - list
 - apiGroups:
   - ""
   resources:
@@ -1131,6 +1146,14 @@ spec:
       resources:
       - configmaps
       - secrets
+    - apiGroups:
+      - networking.k8s.io
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - networkpolicies
   validations:
   - expression: request.resource.resource != 'services' || request.name.startsWith('derived-')
       && variables.labels[?'app.kubernetes.io/managed-by'].orValue('') == 'hanse'
@@ -1148,8 +1171,14 @@ spec:
     message: the agent may write its own ConfigMaps only
   - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
     message: the agent may write Secrets of type Opaque only
-  - expression: 'request.resource.resource in [''configmaps'', ''secrets''] || variables.address
-      || request.operation != ''UPDATE'' || request.name.startsWith(''derived-'')
+  - expression: 'request.resource.resource != ''networkpolicies'' || object.spec.?podSelector
+      == oldObject.spec.?podSelector && object.spec.?ingress == oldObject.spec.?ingress
+      && object.spec.policyTypes == oldObject.spec.policyTypes && object.spec.?egress.orValue([]).all(rule,
+      has(rule.to) && rule.to.all(peer, has(peer.ipBlock) && peer.ipBlock.cidr.endsWith(peer.ipBlock.cidr.contains('':'')
+      ? ''/128'' : ''/32'')))'
+    message: the agent may only allow egress to single addresses
+  - expression: 'request.resource.resource in [''configmaps'', ''secrets'', ''networkpolicies'']
+      || variables.address || request.operation != ''UPDATE'' || request.name.startsWith(''derived-'')
       && (request.resource.resource == ''services'' ? !has(oldObject.spec.selector)
       : oldObject.metadata.?labels.orValue({})[?''endpointslice.kubernetes.io/managed-by''].orValue(''hanse'')
       == ''hanse'') || ''multicluster.kubernetes.io/service-name'' in oldObject.metadata.?labels.orValue({})
@@ -1571,9 +1600,9 @@ spec:
   - ports:
     - port: 7710
       protocol: TCP
-    - port: 7711
-      protocol: TCP
     - port: 10250
+      protocol: TCP
+    - port: 7711
       protocol: TCP
   podSelector:
     matchExpressions:
@@ -1593,6 +1622,34 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   labels:
+    app.kubernetes.io/component: capture
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.5.0-dev
+    helm.sh/chart: hanse-0.5.0-dev
+  name: hanse-capture
+  namespace: hanse-capture
+spec:
+  egress:
+  - {}
+  ingress:
+  - ports:
+    - port: 7726
+      protocol: TCP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: capture
+      app.kubernetes.io/name: hanse
+  policyTypes:
+  - Ingress
+  - Egress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
     app.kubernetes.io/component: dns
     app.kubernetes.io/instance: hanse
     app.kubernetes.io/managed-by: Helm
@@ -1606,9 +1663,9 @@ spec:
   ingress:
   - ports:
     - port: 8053
-      protocol: UDP
-    - port: 8053
       protocol: TCP
+    - port: 8053
+      protocol: UDP
     - port: 8054
       protocol: TCP
   podSelector:
@@ -1713,8 +1770,9 @@ metadata:
 spec:
   ingress:
   - ports:
-    - endPort: 7731
-      port: 7730
+    - port: 7730
+      protocol: TCP
+    - port: 7731
       protocol: TCP
   podSelector:
     matchExpressions:
@@ -1747,9 +1805,9 @@ spec:
   ingress:
   - ports:
     - port: 8053
-      protocol: UDP
-    - port: 8053
       protocol: TCP
+    - port: 8053
+      protocol: UDP
     - port: 8054
       protocol: TCP
   podSelector:
@@ -1792,6 +1850,24 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   labels:
+    app.kubernetes.io/component: agent
+    app.kubernetes.io/instance: hanse
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: hanse
+    app.kubernetes.io/part-of: hanse
+    app.kubernetes.io/version: 0.5.0-dev
+    helm.sh/chart: hanse-0.5.0-dev
+  name: hanse-remote-gateways
+  namespace: shop
+spec:
+  podSelector: {}
+  policyTypes:
+  - Egress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
     app.kubernetes.io/component: server
     app.kubernetes.io/instance: hanse
     app.kubernetes.io/managed-by: Helm
@@ -1804,11 +1880,18 @@ metadata:
 spec:
   ingress:
   - ports:
-    - endPort: 7706
+    - endPort: 7702
       port: 7700
       protocol: TCP
     - port: 7703
+      protocol: TCP
+    - port: 7703
       protocol: UDP
+    - endPort: 7706
+      port: 7705
+      protocol: TCP
+    - port: 7704
+      protocol: TCP
   podSelector:
     matchExpressions:
     - key: app.kubernetes.io/name
@@ -2263,6 +2346,40 @@ webhooks:
     scope: Namespaced
   sideEffects: None
   timeoutSeconds: 3
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: hanse-webhook
+      namespace: hanse-system
+      path: /scope
+      port: 443
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: oldObject == null || !(oldObject.metadata.?labels[?'hanse.dev/mesh'].orValue('')
+      in ['enabled', 'strict'])
+    name: newly-labelled
+  name: warnings.namespace.hanse.dev
+  objectSelector:
+    matchExpressions:
+    - key: hanse.dev/mesh
+      operator: In
+      values:
+      - enabled
+      - strict
+  rules:
+  - apiGroups:
+    - ""
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - namespaces
+    scope: Cluster
+  sideEffects: None
+  timeoutSeconds: 5
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -2568,6 +2685,18 @@ spec:
         app.kubernetes.io/component: dns
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: dns
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: true
       containers:
       - args:
@@ -2702,6 +2831,18 @@ spec:
         app.kubernetes.io/component: egress
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: egress
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -2867,6 +3008,19 @@ spec:
         app.kubernetes.io/name: hanse
         hanse.dev/namespace: bank
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: namespace-egress
+                  app.kubernetes.io/name: hanse
+                  hanse.dev/namespace: bank
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -3029,6 +3183,19 @@ spec:
         app.kubernetes.io/name: hanse
         hanse.dev/namespace: shop
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: namespace-egress
+                  app.kubernetes.io/name: hanse
+                  hanse.dev/namespace: shop
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -3189,6 +3356,18 @@ spec:
         app.kubernetes.io/component: gateway
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: gateway
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -3350,6 +3529,18 @@ spec:
         app.kubernetes.io/component: ingress-controller
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ingress-controller
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: true
       containers:
       - args:
@@ -3372,7 +3563,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HANSE_POD_TEMPLATE
-          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"nodeSelector":{"kubernetes.io/os":"linux"},"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
+          value: '{"metadata":{"annotations":{"cluster-autoscaler.kubernetes.io/safe-to-evict":"true"},"labels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"spec":{"affinity":{"podAntiAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"podAffinityTerm":{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"topologyKey":"kubernetes.io/hostname"},"weight":100}]}},"automountServiceAccountToken":false,"containers":[{"args":["proxy","--address=$$(POD_IP)","--service-account-token=/var/run/hanse/identity/token","--site-roots=/var/run/hanse/identity/roots.pem","--ingress-controller=hanse-ingress-controller.hanse-system.svc:7730","--tls-dir=/var/run/hanse/tls","--health-listen=[$$(POD_IP)]:7720","--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"env":[{"name":"POD_NAME","valueFrom":{"fieldRef":{"fieldPath":"metadata.name"}}},{"name":"POD_NAMESPACE","valueFrom":{"fieldRef":{"fieldPath":"metadata.namespace"}}},{"name":"POD_IP","valueFrom":{"fieldRef":{"fieldPath":"status.podIP"}}}],"image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","imagePullPolicy":"Always","livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":20,"timeoutSeconds":5},"name":"ingress","ports":[{"containerPort":7720,"name":"health","protocol":"TCP"}],"readinessProbe":{"failureThreshold":3,"httpGet":{"path":"/readyz","port":"health"},"periodSeconds":2,"timeoutSeconds":2},"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m","memory":"128Mi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"privileged":false,"readOnlyRootFilesystem":true,"runAsNonRoot":true},"startupProbe":{"failureThreshold":60,"httpGet":{"path":"/healthz","port":"health"},"periodSeconds":2},"terminationMessagePolicy":"FallbackToLogsOnError","volumeMounts":[{"mountPath":"/var/lib/hanse","name":"data"},{"mountPath":"/var/run/hanse/tls","name":"tls"},{"mountPath":"/var/run/hanse/identity","name":"identity","readOnly":true}]}],"enableServiceLinks":false,"imagePullSecrets":[{"name":"registry"}],"nodeSelector":{"kubernetes.io/os":"linux"},"securityContext":{"fsGroup":1000,"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"},"sysctls":[{"name":"net.ipv4.ip_unprivileged_port_start","value":"0"}]},"serviceAccountName":"ingress","topologySpreadConstraints":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"ScheduleAnyway"},{"labelSelector":{"matchLabels":{"app.kubernetes.io/component":"ingress","app.kubernetes.io/name":"hanse"}},"matchLabelKeys":["pod-template-hash"],"maxSkew":1,"topologyKey":"kubernetes.io/hostname","whenUnsatisfiable":"ScheduleAnyway"}],"volumes":[{"emptyDir":{"medium":"Memory"},"name":"data"},{"emptyDir":{"medium":"Memory"},"name":"tls"},{"name":"identity","projected":{"defaultMode":288,"sources":[{"serviceAccountToken":{"audience":"hanse","expirationSeconds":3600,"path":"token"}},{"configMap":{"items":[{"key":"roots.pem","path":"roots.pem"}],"name":"hanse-roots"}}]}}]}}'
         image: registry.example.org:5000/hanse:v2
         imagePullPolicy: Always
         livenessProbe:
@@ -3505,6 +3696,18 @@ spec:
         app.kubernetes.io/component: name-server
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: name-server
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -3648,6 +3851,18 @@ spec:
         app.kubernetes.io/component: server
         app.kubernetes.io/name: hanse
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: server
+                  app.kubernetes.io/name: hanse
+              matchLabelKeys:
+              - pod-template-hash
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - args:
@@ -3699,6 +3914,12 @@ spec:
           value: /var/run/hanse/web/tls.crt
         - name: HANSE_BUNDLE_WEB_KEY
           value: /var/run/hanse/web/tls.key
+        - name: HANSE_BACKUP_DIR
+          value: /var/lib/hanse/snapshots
+        - name: HANSE_BACKUP_EVERY
+          value: 30m
+        - name: HANSE_BACKUP_KEEP
+          value: "48"
         - name: HANSE_TRACES
           value: http://otel.monitoring.svc:4317
         - name: HANSE_LOG_LEVEL
@@ -3765,6 +3986,8 @@ spec:
         volumeMounts:
         - mountPath: /var/lib/hanse
           name: data
+        - mountPath: /var/lib/hanse/snapshots
+          name: snapshots
         - mountPath: /var/run/hanse/join
           name: join
           readOnly: true
@@ -3804,6 +4027,9 @@ spec:
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
       volumes:
+      - name: snapshots
+        persistentVolumeClaim:
+          claimName: snapshots
       - name: web
         secret:
           defaultMode: 288

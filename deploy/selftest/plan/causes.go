@@ -55,7 +55,9 @@ var (
 		remedy: "allow the API server to reach pods on the port of the chart value injection.port, and check that the agents run",
 		on: map[Platform]string{
 			GKE: "the firewall of a private cluster admits only 443 and 10250: " + chartValue + "injection.port to 10250, or add a rule for the control plane's range",
-			EKS: "allow the port of the chart value injection.port from the cluster's security group in that of the nodes; 10250 usually is allowed",
+			EKS: "allow the port of the chart value injection.port from the cluster's security group " +
+				"in that of the nodes; 10250 usually is allowed. With an overlay network, " +
+				chartValue + "agent.hostNetwork to true",
 		}}
 	captureForbidden = &cause{code: "capture-forbidden", outcome: Failed,
 		pattern: regexp.MustCompile(`NET_ADMIN|SYS_ADMIN|hostPID|PodSecurity|Pod Security|security context constraint|operation not permitted`),

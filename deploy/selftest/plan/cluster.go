@@ -92,8 +92,11 @@ func (c *Cluster) flag(prefix string) (string, bool) {
 	return "", false
 }
 
-// webhookPort is 0 without the webhook.
+// webhookPort is 0 unless the webhook is in the pod network.
 func (c *Cluster) webhookPort() int32 {
+	if c.agent.HostNetwork {
+		return 0
+	}
 	ports := c.agent.Containers[0].Ports
 	if at := slices.IndexFunc(ports, func(p corev1.ContainerPort) bool { return p.Name == "webhook" }); at >= 0 {
 		return ports[at].ContainerPort

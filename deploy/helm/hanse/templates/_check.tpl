@@ -28,6 +28,12 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- if and $v.agent.hostNetwork (include "hanse.injects" .) (eq (include "hanse.webhookPort" .) "10250") }}
+  {{- fail "with agent.hostNetwork, injection.port cannot be the kubelet's port 10250: set it to 7712, for example" }}
+{{- end }}
+{{- if and ($v.server.snapshots).claimName (not ($v.server.snapshots).enabled) }}
+  {{- fail "server.snapshots.claimName has no effect without server.snapshots.enabled=true" }}
+{{- end }}
 {{- if and $v.gateway.relay $v.gateway.relayVia }}
   {{- fail "gateway.relay cannot be combined with gateway.relayVia: a relay needs an inbound address" }}
 {{- end }}

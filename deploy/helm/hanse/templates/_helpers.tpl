@@ -98,7 +98,12 @@ nodeSelector:
 tolerations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with $v.affinity }}
+{{- $affinity := deepCopy ($v.affinity | default dict) }}
+{{- $ownSpread := or (kindIs "slice" $v.topologySpreadConstraints) (hasKey $affinity "podAntiAffinity") }}
+{{- if and (not $ownSpread) (semverCompare ">=1.31.0-0" .root.Capabilities.KubeVersion.Version) }}
+{{- $_ := set $affinity "podAntiAffinity" (include "hanse.antiAffinity" . | fromYaml) }}
+{{- end }}
+{{- with $affinity }}
 affinity:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -226,4 +231,28 @@ automountServiceAccountToken: false
 {{- $all = append $all (printf "%s%s" ($file | base | trimPrefix "policy.hanse.dev_" | trimSuffix ".yaml") $.behind) -}}
 {{- end -}}
 {{- toJson $all -}}
+{{- end }}
+
+{{/* hanse.ports: the ports of all flows to a component, as in a NetworkPolicy. The kubelet's probes need no rule. */}}
+{{- define "hanse.ports" -}}
+{{- range .root.Files.Get "flows.yaml" | fromYamlArray }}
+{{- if and (eq .to $.component) .webhook }}
+- {port: {{ include "hanse.webhookPort" $.root }}, protocol: TCP}
+{{- else if eq .to $.component }}
+{{ toYaml .ports }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* hanse.antiAffinity: a preference for nodes without another pod of the same revision. The default topology spread
+  constraints do not suffice, because the scheduler skips both of them on nodes without a zone label. */}}
+{{- define "hanse.antiAffinity" -}}
+preferredDuringSchedulingIgnoredDuringExecution:
+  - weight: 100
+    podAffinityTerm:
+      topologyKey: kubernetes.io/hostname
+      matchLabelKeys: [pod-template-hash]
+      labelSelector:
+        matchLabels:
+          {{- include "hanse.selector" . | nindent 10 }}
 {{- end }}

@@ -24,6 +24,10 @@ spec:
         apiVersions: [v1]
         resources: [configmaps, secrets]
         operations: [CREATE, UPDATE]
+      - apiGroups: [networking.k8s.io]
+        apiVersions: [v1]
+        resources: [networkpolicies]
+        operations: [UPDATE]
   matchConditions:
     - name: agent
       expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:agent'
@@ -57,10 +61,18 @@ spec:
     # Kubernetes fills others: with a service account's token, for one, that does not expire.
     - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
       message: the agent may write Secrets of type Opaque only
+    - expression: >-
+        request.resource.resource != 'networkpolicies' ||
+        object.spec.?podSelector == oldObject.spec.?podSelector && object.spec.?ingress == oldObject.spec.?ingress &&
+        object.spec.policyTypes == oldObject.spec.policyTypes &&
+        object.spec.?egress.orValue([]).all(rule, has(rule.to) && rule.to.all(peer, has(peer.ipBlock) &&
+        peer.ipBlock.cidr.endsWith(peer.ipBlock.cidr.contains(':') ? '/128' : '/32')))
+      message: the agent may only allow egress to single addresses
     # Labels that somebody changed may be put right, but nothing may be taken over: a Service with a selector and a slice of another manager are
     # somebody's, whatever they are called.
     - expression: >-
-        request.resource.resource in ['configmaps', 'secrets'] || variables.address || request.operation != 'UPDATE' ||
+        request.resource.resource in ['configmaps', 'secrets', 'networkpolicies'] ||
+        variables.address || request.operation != 'UPDATE' ||
         request.name.startsWith('derived-') && (request.resource.resource == 'services' ? !has(oldObject.spec.selector) :
         oldObject.metadata.?labels.orValue({})[?'endpointslice.kubernetes.io/managed-by'].orValue('hanse') == 'hanse') ||
         'multicluster.kubernetes.io/service-name' in oldObject.metadata.?labels.orValue({}) ||

@@ -27,6 +27,11 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
+  # The addresses of remote gateways, in the namespaces that have this policy. The agent cannot create it.
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    resourceNames: [hanse-remote-gateways]
+    verbs: [patch]
   {{- end }}
   # What the cluster exports.
   - apiGroups: [multicluster.x-k8s.io]
@@ -107,6 +112,10 @@ rules:
     resourceNames: [hanse-roots]
     verbs: [list, patch]
   {{- if include "hanse.injects" . }}
+  # The room that a namespace has for sidecars.
+  - apiGroups: [""]
+    resources: [limitranges, resourcequotas]
+    verbs: [list]
   # The Pod Security level of a new pod's namespace, and the webhook's caBundle.
   - apiGroups: [""]
     resources: [namespaces]

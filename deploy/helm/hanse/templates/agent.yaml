@@ -18,7 +18,13 @@ spec:
   # One of them works: the holder of the Lease hanse-agent. The others stand by.
   replicas: {{ .Values.agent.replicas }}
   strategy:
+    {{- if .Values.agent.hostNetwork }}
+    # A new pod may have to wait for the host ports of an old one.
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 1, maxSurge: 1}
+    {{- else }}
     {{- include "hanse.rollout" . | nindent 4 }}
+    {{- end }}
   selector:
     matchLabels:
       {{- include "hanse.selector" $c | nindent 6 }}
@@ -27,6 +33,10 @@ spec:
       {{- include "hanse.podMeta" (merge (dict "annotations" (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "true")) $c) | nindent 6 }}
     spec:
       {{- include "hanse.pod" $c | nindent 6 }}
+      {{- if .Values.agent.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       terminationGracePeriodSeconds: 15
       containers:
         - {{ include "hanse.container" $c | nindent 10 | trim }}

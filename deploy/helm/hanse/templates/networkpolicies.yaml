@@ -1,14 +1,5 @@
 {{- if .Values.networkPolicy.enabled }}
-{{- /* What each component's pods are asked for, by port. The kubelet's probes need no rule. */}}
-{{- $ports := dict
-  "agent" (printf "- {port: 7710, protocol: TCP}\n- {port: 7711, protocol: TCP}\n- {port: %s, protocol: TCP}" (include "hanse.webhookPort" .))
-  "gateway" "- {port: 7722, protocol: TCP}\n- {port: 7720, protocol: TCP}"
-  "egress" "- {port: 20000, endPort: 59999, protocol: TCP}\n- {port: 20000, endPort: 59999, protocol: UDP}\n- {port: 7720, protocol: TCP}"
-  "dns" "- {port: 8053, protocol: UDP}\n- {port: 8053, protocol: TCP}\n- {port: 8054, protocol: TCP}"
-  "name-server" "- {port: 8053, protocol: UDP}\n- {port: 8053, protocol: TCP}\n- {port: 8054, protocol: TCP}"
-  "ingress-controller" "- {port: 7730, endPort: 7731, protocol: TCP}"
-  "server" "- {port: 7700, endPort: 7706, protocol: TCP}\n- {port: 7703, protocol: UDP}" }}
-{{- range $component, $list := $ports }}
+{{- range $component := list "agent" "gateway" "egress" "dns" "name-server" "ingress-controller" "server" }}
 {{- if dig (trimSuffix "-controller" $component | replace "name-server" "nameServer") "enabled" false $.Values.AsMap }}
 ---
 apiVersion: networking.k8s.io/v1
@@ -23,7 +14,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
-        {{- $list | nindent 8 }}
+        {{- include "hanse.ports" (dict "root" $ "component" $component) | trim | nindent 8 }}
 {{- end }}
 {{- end }}
 ---
@@ -38,6 +29,28 @@ spec:
   policyTypes: [Egress]
   egress:
     - {}
+{{- if and .Values.agent.enabled (ne (include "hanse.capture" .) "init") }}
+{{- $c := dict "root" $ "component" "capture" }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: hanse-capture
+  namespace: hanse-capture
+  labels:
+    {{- include "hanse.labels" $c | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "hanse.selector" $c | nindent 6 }}
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - ports:
+        {{- include "hanse.ports" $c | trim | nindent 8 }}
+  # No selector matches the API server.
+  egress:
+    - {}
+{{- end }}
 {{- range .Values.networkPolicy.namespaces }}
 ---
 # The users' side: their pods call through Hanse's, and are called by them.
@@ -59,5 +72,27 @@ spec:
             matchLabels: {app.kubernetes.io/name: hanse}
   egress:
     - to: *hanse
+    {{- if $.Values.agent.hostNetwork }}
+    # No selector matches an agent in the host's network.
+    - ports:
+        {{- range $.Files.Get "flows.yaml" | fromYamlArray }}
+        {{- if and (eq .to "agent") (has "pods with sidecars" .from) }}
+        {{- toYaml .ports | nindent 8 }}
+        {{- end }}
+        {{- end }}
+    {{- end }}
+---
+# The agent adds the egress rules, with the addresses of other clusters' gateways. An upgrade keeps them, because the
+# chart leaves that field out.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: hanse-remote-gateways
+  namespace: {{ . | quote }}
+  labels:
+    {{- include "hanse.labels" (dict "root" $ "component" "agent") | nindent 4 }}
+spec:
+  podSelector: {}
+  policyTypes: [Egress]
 {{- end }}
 {{- end }}

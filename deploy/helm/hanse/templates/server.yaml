@@ -1,6 +1,7 @@
 {{- if .Values.server.enabled }}
 {{- $c := dict "root" $ "component" "server" "api" .Values.server.founder "image" .Values.image -}}
 {{- $domain := printf "hanse-server.%s.svc" .Release.Namespace -}}
+{{- $snapshots := .Values.server.snapshots | default dict -}}
 {{- $addresses := .Values.server.addresses | default list -}}
 {{- /* Each node's own flags, as annotations that its pod reads as a file. Unlike a ConfigMap, they restart the pods when they change. */ -}}
 {{- $flags := dict -}}
@@ -61,6 +62,11 @@ spec:
             - {name: HANSE_BUNDLE_WEB_CERT, value: /var/run/hanse/web/tls.crt}
             - {name: HANSE_BUNDLE_WEB_KEY, value: /var/run/hanse/web/tls.key}
             {{- end }}
+            {{- if $snapshots.enabled }}
+            - {name: HANSE_BACKUP_DIR, value: /var/lib/hanse/snapshots}
+            - {name: HANSE_BACKUP_EVERY, value: {{ $snapshots.every | default "1h" | quote }}}
+            - {name: HANSE_BACKUP_KEEP, value: {{ $snapshots.keep | default 24 | int | quote }}}
+            {{- end }}
             {{- with .Values.traces }}
             - {name: HANSE_TRACES, value: {{ . | quote }}}
             {{- end }}
@@ -75,6 +81,9 @@ spec:
             - {name: health, containerPort: 7704, protocol: TCP}
           volumeMounts:
             - {name: data, mountPath: /var/lib/hanse}
+            {{- if $snapshots.claimName }}
+            - {name: snapshots, mountPath: /var/lib/hanse/snapshots}
+            {{- end }}
             - {name: join, mountPath: /var/run/hanse/join, readOnly: true}
             {{- if $addresses }}
             - {name: flags, mountPath: /var/run/hanse/flags, readOnly: true}
@@ -83,6 +92,10 @@ spec:
             - {name: web, mountPath: /var/run/hanse/web, readOnly: true}
             {{- end }}
       volumes:
+        {{- with $snapshots.claimName }}
+        - name: snapshots
+          persistentVolumeClaim: {claimName: {{ . | quote }}}
+        {{- end }}
         {{- if $addresses }}
         - name: flags
           downwardAPI:

@@ -55,4 +55,22 @@ webhooks:
     sideEffects: None
     admissionReviewVersions: [v1]
     timeoutSeconds: 3
+  # It only warns, when a namespace gets the label, of pods that will be rejected with a sidecar.
+  - name: warnings.namespace.hanse.dev
+    rules:
+      - {apiGroups: [""], apiVersions: [v1], resources: [namespaces], operations: [CREATE, UPDATE], scope: Cluster}
+    objectSelector:
+      matchExpressions:
+        - {key: hanse.dev/mesh, operator: In, values: [enabled, strict]}
+    matchConditions:
+      - name: newly-labelled
+        expression: >-
+          oldObject == null || !(oldObject.metadata.?labels[?'hanse.dev/mesh'].orValue('') in ['enabled', 'strict'])
+    # At any other path, an agent of an older release would treat the namespace as a pod.
+    clientConfig:
+      service: {namespace: {{ $.Release.Namespace }}, name: hanse-webhook, port: 443, path: /scope}
+    failurePolicy: Ignore
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    timeoutSeconds: 5
 {{- end }}
