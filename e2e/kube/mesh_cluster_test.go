@@ -144,8 +144,7 @@ func (s *stage) awaitFinding(t *testing.T, texts ...string) {
 
 func (m mesh) restricted(t *testing.T) {
 	s := m.another(t, m.namespace+"-restricted", capture.LabelMesh+": strict, pod-security.kubernetes.io/enforce: restricted")
-	locked := app{name: "locked", spec: "securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}",
-		container: "securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}"}
+	locked := restrictedApp("locked")
 	m.await(t, func() error { return containing(fmt.Sprint(s.apply(s.first, locked.pod())), "injection.capture") })
 	m.install(t, "injection: {capture: auto}")
 	schedule := func(selector string) {

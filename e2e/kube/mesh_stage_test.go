@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,6 +40,15 @@ type app struct {
 	// grace is the termination grace period in seconds.
 	grace                                int
 	labels, annotations, spec, container string
+}
+
+// restrictedApp is valid under the Pod Security level restricted.
+func restrictedApp(name string) app {
+	return app{
+		name:      name,
+		spec:      "securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}",
+		container: "securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}",
+	}
 }
 
 // template returns the fields of a pod or pod template.
@@ -114,8 +124,12 @@ func meshStage(t *testing.T, limit time.Duration) *stage {
 
 // enforcePolicies enforces NetworkPolicies until the test ends. No longer, because kube-router rewrites all its rules whenever a pod changes.
 func (s *stage) enforcePolicies(t *testing.T) {
+	compile := exec.CommandContext(s.ctx, "../../deploy/scripts/kube-router.sh")
+	compile.Stderr = os.Stderr
+	program, err := compile.Output()
+	must(t, err)
 	for _, m := range s.members {
-		must(t, m.EnforcePolicies(os.Getenv("HANSE_KUBE_ROUTER")))
+		must(t, m.EnforcePolicies(strings.TrimSpace(string(program))))
 		t.Cleanup(func() { must(t, m.IgnorePolicies(world.ctx)) })
 	}
 }
@@ -147,7 +161,7 @@ func (s *stage) label(t *testing.T, mode capture.Mode) {
 func (s *stage) expectInjection(t *testing.T) {
 	must(t, s.each(func(m *member) error {
 		return suite.Within(s.ctx, suite.Timeout/4, func(context.Context) error {
-			pod, err := (&stage{ctx: s.ctx, namespace: s.namespace, first: m}).dryRun(app{name: "default"})
+			pod, err := (&stage{ctx: s.ctx, namespace: s.namespace, first: m}).dryRun(restrictedApp("default"))
 			return cmp.Or(err, suite.Expect(pod.Labels[capture.LabelSidecar] != "", "the webhook of %s injects no sidecar", m.Name))
 		})
 	}))

@@ -38,10 +38,12 @@ spec:
     metadata: {labels: {app: %[1]s, version: %[2]s}}
     spec:
       serviceAccountName: %[1]s
+      securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}
       containers:
       - name: app
         image: ` + images.Client + `
         command: [/sample, app, --service=%[1]s, --instance=%[2]s, --region=CLUSTER, "--http=:9080", "--next=%[3]s"]
+        securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
         readinessProbe: {httpGet: {path: /healthz, port: 9080}, periodSeconds: 2, timeoutSeconds: 5}
 `
 
@@ -61,13 +63,31 @@ spec:
 `
 )
 
+// shopLimits would reject a sidecar with fixed defaults, by the minimum, the maximum and the ratio.
+var shopLimits = manifest("v1", "LimitRange", "shop", `spec: {limits: [{type: Container,
+  min: {memory: 80Mi}, max: {cpu: 800m}, maxLimitRequestRatio: {cpu: 20},
+  default: {cpu: 600m, memory: 256Mi}, defaultRequest: {cpu: 30m, memory: 80Mi}}]}`)
+
+func shopQuota(cpus int) string {
+	return manifest("v1", "ResourceQuota", "shop",
+		fmt.Sprintf("spec: {hard: {requests.cpu: 1, requests.memory: 2Gi, limits.cpu: %d, limits.memory: 6Gi}}", cpus))
+}
+
 // shop is the application of the demo: front requests reviews, which requests ratings.
-type shop struct{ *stage }
+type shop struct {
+	*stage
+	// outside is a namespace without NetworkPolicies.
+	outside *stage
+}
 
 // An application that uses its ordinary names gets mTLS, authorization, traffic splits, failover and a call graph from one label. This is `make demo-kube`.
 func TestShop(t *testing.T) {
-	s := shop{labStage(t, 20*time.Minute).another(t, "shop", "")}
-	s.installIngress(t) // It restarts the agent, whose counts the call graph needs.
+	outside := labStage(t, 20*time.Minute)
+	s := shop{stage: outside.another(t, "shop", "pod-security.kubernetes.io/enforce: restricted"), outside: outside}
+	s.installGatewayAPI(t)
+	// This restarts the agents, whose counts the call graph needs.
+	const hardened = "injection: {capture: auto}\nnetworkPolicy: {enabled: true, namespaces: [shop]}\n"
+	s.configure(t, hardened+"ingress: {enabled: true}", hardened)
 	t.Cleanup(func() {
 		for kind, name := range map[string]string{"authorizationpolicies": "ratings", "httproutes": "reviews"} {
 			_, err := world.lab.Federation.CLI(world.ctx, "delete", "--ignore-not-found", kind, name)
@@ -79,6 +99,7 @@ func TestShop(t *testing.T) {
 		show  func(*testing.T)
 	}{
 		{"The application without the mesh: front -> reviews -> ratings", s.deploy},
+		{"Its namespace has default deny, a quota, a LimitRange and Pod Security restricted", s.restrictions},
 		{"Label the namespace hanse.dev/mesh=enabled, and restart its Deployments", s.join},
 		{"Only reviews may request ratings", s.authorize},
 		{"Split the requests for reviews 90 to 10", s.split},
@@ -128,6 +149,8 @@ func (s shop) sniff(t *testing.T) (plain, encrypted int, callers map[string]int)
 }
 
 func (s shop) deploy(t *testing.T) {
+	must(t, s.each(func(m *member) error { return s.apply(m, defaultDeny+shopLimits+shopQuota(4)) }))
+	must(t, s.outside.each(func(m *member) error { return s.outside.apply(m, app{name: "outsider"}.pod()) }))
 	both := fmt.Sprintf(shopDeployment, "ratings", "v1", "") + fmt.Sprintf(shopDeployment, "reviews", "v1", "http://ratings:9080")
 	must(t, s.apply(s.second, both))
 	s.run(t, both+fmt.Sprintf(shopDeployment, "reviews", "v2", "http://ratings:9080")+fmt.Sprintf(shopDeployment, "front", "v1", "http://reviews:9080"))
@@ -136,6 +159,35 @@ func (s shop) deploy(t *testing.T) {
 	if plain, _, _ := s.sniff(t); plain == 0 {
 		t.Fatal("the capture misses the application's requests")
 	}
+}
+
+// restrictions shows that both clusters enforce the NetworkPolicies, and that the quota has no room for sidecars yet.
+func (s shop) restrictions(t *testing.T) {
+	s.enforcePolicies(t)
+	for _, m := range s.members {
+		must(t, s.outside.awaitReady(m, "outsider"))
+		outsider := s.outside.addressesOf(t, m, "outsider")[0]
+		list, err := m.Kube.CoreV1().Pods(s.namespace).List(s.ctx, metav1.ListOptions{LabelSelector: "app=reviews"})
+		must(t, err)
+		reviews := list.Items[0].Name
+		connects := func(from *stage, pod, container, address string, want bool) {
+			s.await(t, func() error {
+				script := "nc -z -w 2 " + address + " 2>/dev/null && echo true || echo false"
+				out, err := m.ExecIn(s.ctx, from.namespace, pod, container, "sh", "-c", script)
+				return errors.Join(err, equal(pod+" connects to "+address, strings.TrimSpace(out), fmt.Sprint(want)))
+			})
+		}
+		connects(s.stage, reviews, "app", "ratings.shop 9080", true)
+		connects(s.outside, "request", "request", outsider+" 8080", true)
+		connects(s.outside, "request", "request", "ratings.shop 9080", false)
+		connects(s.stage, reviews, "app", outsider+" 8080", false)
+		show("%s denies connections into and out of the namespace", m.Name)
+	}
+	s.await(t, func() error { return containing(fmt.Sprint(s.labelWarnings(t)), "ResourceQuota shop will reject") })
+	show("a dry run of the label warns: %s", s.labelWarnings(t))
+	must(t, s.each(func(m *member) error { return s.apply(m, shopQuota(8)) }))
+	must(t, equal("warnings", fmt.Sprint(s.labelWarnings(t)), "[]"))
+	show("with a quota of 8 CPUs, it does not")
 }
 
 func (s shop) join(t *testing.T) {
@@ -195,6 +247,7 @@ func (s shop) failOver(t *testing.T) {
 		}
 	}
 	expect("before", s.first)
+	s.awaitNoFinding(t, "blocked by NetworkPolicy shop/")
 	deployments := s.first.Kube.AppsV1().Deployments(s.namespace)
 	must(t, errors.Join(deployments.Delete(s.ctx, "reviews-v1", metav1.DeleteOptions{}), deployments.Delete(s.ctx, "reviews-v2", metav1.DeleteOptions{})))
 	must(t, s.awaitRollouts(s.first))
@@ -202,7 +255,9 @@ func (s shop) failOver(t *testing.T) {
 }
 
 func (s shop) ingress(t *testing.T) {
-	s.run(t, publicGateway("front", 9080))
+	visitors := manifest("networking.k8s.io/v1", "NetworkPolicy", "visitors",
+		"spec: {podSelector: {matchLabels: {app.kubernetes.io/component: ingress}}, ingress: [{ports: [{port: 80}]}]}")
+	s.run(t, visitors+publicGateway("front", 9080))
 	address, identity := s.publicAddress(t), "spiffe://c1.lab.test/ns/shop/sa/"+publicProxies
 	s.await(t, func() error {
 		page, err := s.second.Command(s.ctx, "curl", "-sS", "--noproxy", "*", "--max-time", "10", address).CombinedOutput()

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Install is the alternative to Join for a lab with Options.NoFederation: `hanse install` with default settings runs the nodes in the clusters, which get
@@ -56,9 +58,26 @@ func (l *Lab) EnableIngress(ctx context.Context, c *Cluster, log io.Writer) erro
 	if l.Federation.sandbox != nil {
 		return l.Federation.Join(ctx, c, HanseImage, "--ingress")
 	}
-	values := c.file("ingress.yaml")
-	if err := os.WriteFile(values, []byte("ingress: {enabled: true}\n"), 0o644); err != nil {
-		return err
+	return l.Configure(ctx, map[*Cluster]string{c: "ingress: {enabled: true}"}, log)
+}
+
+// Configure sets chart values of some clusters, with the command that installed Hanse there.
+func (l *Lab) Configure(ctx context.Context, values map[*Cluster]string, log io.Writer) error {
+	const file = "values.yaml"
+	// Install has tested the federation already.
+	flags := []string{"--skip-checks"}
+	for c, text := range values {
+		if err := os.WriteFile(c.file(file), []byte(text), 0o644); err != nil {
+			return err
+		}
+		flags = append(flags, "--values", c.Name+"="+c.file(file))
 	}
-	return l.install(ctx, l.Federation, log, "--values", c.Name+"="+values)
+	if l.Federation.sandbox == nil {
+		return l.install(ctx, l.Federation, log, flags...)
+	}
+	var all errgroup.Group
+	for c := range values {
+		all.Go(func() error { return l.Federation.Join(ctx, c, HanseImage, "--values", c.file(file)) })
+	}
+	return all.Wait()
 }
