@@ -38,6 +38,7 @@ var generators = map[string]func(t *testing.T, arguments string) string{
 		}
 		return table
 	},
+	"flows":       func(*testing.T, string) string { return flowReference() },
 	"differences": func(t *testing.T, _ string) string { return differenceReference(t) },
 	"packages":    func(t *testing.T, _ string) string { return packageReference(t) },
 	"example":     func(t *testing.T, path string) string { return "```go\n" + readSource(t, path) + "```\n" },
