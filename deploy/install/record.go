@@ -88,12 +88,16 @@ func byPod(tokens map[int]NodeJoin) map[string]string {
 }
 
 // JoinSecrets returns the manifests of the namespace, and of the Secrets with which the nodes and the agent join.
-func JoinSecrets(tokens map[int]string, clusterToken string) (text []byte, _ error) {
+func JoinSecrets(values map[string]any, tokens map[int]string, clusterToken string) (text []byte, _ error) {
 	nodeTokens := map[int]NodeJoin{}
 	for n, token := range tokens {
 		nodeTokens[n] = NodeJoin{Token: token}
 	}
-	for _, o := range []*unstructured.Unstructured{namespace(), secret(nodeTokenSecret, byPod(nodeTokens)), secret(tokenSecret, map[string]string{"token": clusterToken})} {
+	for _, o := range []*unstructured.Unstructured{
+		namespace(values),
+		secret(nodeTokenSecret, byPod(nodeTokens)),
+		secret(tokenSecret, map[string]string{"token": clusterToken}),
+	} {
 		unstructured.RemoveNestedField(o.Object, "metadata", "labels", labelManagedBy)
 		manifest, err := yaml.Marshal(o.Object)
 		if err != nil {
