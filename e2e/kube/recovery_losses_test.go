@@ -101,8 +101,10 @@ func (r *recovery) awaitSilence(t *testing.T, o *operator) {
 	}))
 }
 
-// rebuildCluster also deletes Hanse's objects outside its namespace, and those that the agent has derived.
+// rebuildCluster also deletes the pods with sidecars, and Hanse's objects outside its namespace.
 func (r *recovery) rebuildCluster(t *testing.T, o *operator) {
+	meshed := metav1.ListOptions{LabelSelector: "hanse.dev/mesh=enabled"}
+	must(t, r.first.Kube.CoreV1().Pods(r.namespace).DeleteCollection(r.ctx, *metav1.NewDeleteOptions(0), meshed))
 	r.deleteNamespace(t, o)
 	r.stranger(t).says("They run no federation", "uninstall", "--contexts", r.first.Name, "--yes")
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/inject"
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/standby"
+	"github.com/hanse-mesh/hanse/internal/process"
 )
 
 var configurations = schema.GroupVersionResource{Group: "admissionregistration.k8s.io", Version: "v1", Resource: "mutatingwebhookconfigurations"}
@@ -81,7 +82,8 @@ func (s *Server) publish(ctx context.Context, certificate tls.Certificate) error
 	api := s.cfg.Objects.Resource(configurations)
 	configuration, err := api.Get(ctx, Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("the MutatingWebhookConfiguration %s is missing, so new pods get no sidecar: run 'hanse cluster join' or 'helm upgrade' again", Name)
+		return fmt.Errorf("the MutatingWebhookConfiguration %s is missing, so new pods get no sidecar: run %s again",
+			Name, process.Installer())
 	}
 	if err != nil {
 		return fmt.Errorf("read MutatingWebhookConfiguration %s: %w", Name, err)

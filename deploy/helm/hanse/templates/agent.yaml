@@ -89,6 +89,9 @@ spec:
             - name: POD_UID
               valueFrom:
                 fieldRef: {fieldPath: metadata.uid}
+            {{- if eq .Release.Service "Helm" }}
+            - {name: HANSE_MANAGED_BY, value: Helm}
+            {{- end }}
             {{- if include "hanse.injects" . }}
             # An older image ignores a variable, but would fail with a flag.
             - name: HANSE_INJECTION
