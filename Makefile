@@ -287,6 +287,12 @@ e2e-kube-ingress: #: Run Gateway API's conformance suite for Gateways, and an in
 	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ sigs.k8s.io/gateway-api/conformance/echo-basic
 	@$(MAKE) --no-print-directory e2e-gateway-api RUN='$(or $(RUN),TestIngress)'
 
+# The absolute path of the directory in a variable, which holds another project's programs.
+addon = $(or $(realpath $($(1))),$(error set $(1) to the directory that docs/development/testing.md describes))
+
+e2e-flagger: #: Promote and roll back versions with a real Flagger in real Kubernetes clusters, as root (FLAGGER=DIR)
+	@HANSE_FLAGGER="$(call addon,FLAGGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestFlagger
+
 bench-mesh: #: Measure an injected sidecar beside a pod without one and a bare Envoy, as root (SHORT=1 without 10,000 Services)
 	@HANSE_BENCH_MESH=1 $(MAKE) --no-print-directory e2e-kube RUN=TestSidecarCost
 

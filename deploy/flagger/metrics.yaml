@@ -15,7 +15,8 @@ kind: MetricTemplate
 metadata: {name: hanse-latency}
 spec:
   provider: {type: prometheus, address: "http://prometheus.monitoring:9090"}
-  # The 99th percentile, in milliseconds.
+  # The 99th percentile, in milliseconds. It is interpolated within a bucket, so use a bucket's bound as the threshold:
+  # 5, 10, 25, 50, 100, 250 or 1000.
   query: |
     1000 * histogram_quantile(0.99,
       sum by (le) (rate(hanse_pair_request_duration_seconds_bucket{service="{{ namespace }}/{{ service }}-canary"}[{{ interval }}])))
