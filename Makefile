@@ -293,6 +293,9 @@ addon = $(or $(realpath $($(1))),$(error set $(1) to the directory that docs/dev
 e2e-flagger: #: Promote and roll back versions with a real Flagger in real Kubernetes clusters, as root (FLAGGER=DIR)
 	@HANSE_FLAGGER="$(call addon,FLAGGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestFlagger
 
+e2e-cert-manager: #: Issue and renew certificates with a real cert-manager and pebble, as root (CERT_MANAGER=DIR)
+	@HANSE_CERT_MANAGER="$(call addon,CERT_MANAGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestCertManager
+
 bench-mesh: #: Measure an injected sidecar beside a pod without one and a bare Envoy, as root (SHORT=1 without 10,000 Services)
 	@HANSE_BENCH_MESH=1 $(MAKE) --no-print-directory e2e-kube RUN=TestSidecarCost
 
