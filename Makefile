@@ -296,6 +296,12 @@ e2e-flagger: #: Promote and roll back versions with a real Flagger in real Kuber
 e2e-cert-manager: #: Issue and renew certificates with a real cert-manager and pebble, as root (CERT_MANAGER=DIR)
 	@HANSE_CERT_MANAGER="$(call addon,CERT_MANAGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestCertManager
 
+e2e-calico: #: Install and test Hanse on a real Calico in each data plane, as root (CALICO=DIR, MODE=iptables or ebpf)
+	$(if $(filter-out iptables ebpf,$(MODE)),$(error MODE must be iptables or ebpf))
+	@for mode in $(or $(MODE),iptables ebpf); do echo "Calico with $$mode" && \
+	HANSE_CALICO="$(call addon,CALICO)" HANSE_CALICO_MODE=$$mode HANSE_KUBE_BARE=1 NODES=2 PROXY_MODE=iptables \
+	$(MAKE) --no-print-directory e2e-kube RUN=TestCalico || exit; done
+
 bench-mesh: #: Measure an injected sidecar beside a pod without one and a bare Envoy, as root (SHORT=1 without 10,000 Services)
 	@HANSE_BENCH_MESH=1 $(MAKE) --no-print-directory e2e-kube RUN=TestSidecarCost
 

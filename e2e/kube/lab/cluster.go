@@ -93,6 +93,9 @@ func (c *Cluster) up(ctx context.Context, b *binaries.Set, images []string) erro
 		if err := c.writeConfig(n); err != nil {
 			return err
 		}
+		if err := c.prepareCalico(ctx, n); err != nil {
+			return err
+		}
 		if err := c.start(b, n, Containerd); err != nil {
 			return err
 		}
@@ -119,6 +122,9 @@ func (c *Cluster) up(ctx context.Context, b *binaries.Set, images []string) erro
 			if err := c.register(running, b, n); err != nil {
 				return err
 			}
+		}
+		if err := c.startCalico(running); err != nil {
+			return err
 		}
 		return c.Apply(running, c.coreDNS())
 	})

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"path/filepath"
+	"strconv"
 
 	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
 )
@@ -66,5 +67,7 @@ func (c *Cluster) apiServerFlags() []string {
 		"--service-account-key-file=" + pki("account.key"), "--service-account-signing-key-file=" + pki("account.key"), "--allow-privileged",
 		"--audit-policy-file=" + c.file("audit.json"), "--audit-log-path=" + c.file("log/audit.log"),
 		"--feature-gates=ClusterTrustBundle=true", "--runtime-config=certificates.k8s.io/v1beta1/clustertrustbundles=true",
+		// Without kube-proxy, the API server reaches webhooks at their pods' addresses.
+		"--enable-aggregator-routing=" + strconv.FormatBool(CalicoEBPF()),
 	}
 }

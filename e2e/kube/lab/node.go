@@ -49,7 +49,7 @@ func (c *Cluster) addNode(ctx context.Context, network *wan.Switch) error {
 	if err := wire(ctx, n.sandbox, network, n.addresses); err != nil {
 		return err
 	}
-	if err := routeCluster(ctx, n.sandbox, n.addresses); err != nil || n.number == 0 {
+	if err := routeCluster(ctx, n.sandbox, n.addresses); err != nil || n.number == 0 || calicoDir() != "" {
 		return err
 	}
 	return overlay(ctx, c.Nodes[0], n)
@@ -91,7 +91,11 @@ func (n *Node) tunnelEnd() (end [2]netip.Addr) {
 
 // register starts a node's kubelet and kube-proxy, and waits for its pod CIDR. Kubernetes assigns those in order, as subnets does.
 func (c *Cluster) register(ctx context.Context, b *binaries.Set, n *Node) error {
-	if err := c.start(b, n, Kubelet, KubeProxy); err != nil {
+	programs := []string{Kubelet}
+	if !CalicoEBPF() {
+		programs = append(programs, KubeProxy)
+	}
+	if err := c.start(b, n, programs...); err != nil {
 		return err
 	}
 	return suite.Wait(ctx, func(ctx context.Context) error {
