@@ -40,7 +40,7 @@ func TestCertManager(t *testing.T) {
 		remote: &stage{ctx: s.ctx, namespace: "shop", first: s.second},
 	}
 	a.expectInjection(t)
-	a.run(t, app{name: "web", annotations: "hanse.dev/workload-api: app"}.pod()+httpService("web", "web"), "web")
+	a.run(t, app{name: "web"}.pod()+httpService("web", "web"), "web")
 	a.remote.run(t, app{name: "visitor", labels: withoutSidecar}.pod(), "visitor")
 	a.remote.pod("visitor").sh(t, "echo '"+root+"' >/tmp/roots")
 	if !t.Run("Gateway", a.gateway) {
