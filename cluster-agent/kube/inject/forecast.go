@@ -15,7 +15,7 @@ type replacement struct{ before, after corev1.PodSpec }
 
 // Forecast returns the reasons for which a namespace would reject its pods once they are recreated with sidecars.
 func Forecast(pods []corev1.Pod, quotas []corev1.ResourceQuota, c Config) (warnings []string) {
-	if err := c.checkNamespace(); err != nil {
+	if _, err := Pod(&corev1.Pod{}, c); err != nil {
 		return []string{"all new pods will be rejected: " + err.Error()}
 	}
 	var replacements []replacement
@@ -42,16 +42,6 @@ func Forecast(pods []corev1.Pod, quotas []corev1.ResourceQuota, c Config) (warni
 	}
 	slices.Sort(warnings)
 	return warnings
-}
-
-// checkNamespace returns the reason why not even the smallest pod can have a sidecar, if there is one.
-func (c Config) checkNamespace() error {
-	_, err := Pod(&corev1.Pod{}, c)
-	for _, d := range dimensions {
-		_, _, tooSmall := d.amounts(corev1.PodSpec{}, c.Resources, c.LimitRanges)
-		err = cmp.Or(err, tooSmall)
-	}
-	return err
 }
 
 // charge returns a pod's usage of each entry that a ResourceQuota can have for the resource.

@@ -207,9 +207,10 @@ func (d dimension) amounts(
 	return proxy, b.fit(rules), nil
 }
 
-// resources returns those of the sidecar and of the init container. They keep the pod's QoS class and fit the
-// namespace's LimitRanges. Except in a BestEffort pod, they have all four requests and limits, because a ResourceQuota
-// rejects a container that lacks one that it counts. Pod-level resources are shared instead.
+// resources returns those of the sidecar and of the init container. They keep a pod Guaranteed and fit the namespace's
+// LimitRanges. They have all four requests and limits, because a ResourceQuota rejects a container that lacks one that
+// it counts. That includes BestEffort pods: without a CPU request, Envoy starves on a busy node, and it sizes its
+// buffers by the memory limit. Pod-level resources are shared instead.
 func (c Config) resources(pod *corev1.Pod) (proxy, rules corev1.ResourceRequirements, err error) {
 	var own corev1.ResourceRequirements
 	if err := yaml.UnmarshalStrict([]byte(pod.Annotations[AnnotationResources]), &own); err != nil {
@@ -223,8 +224,7 @@ func (c Config) resources(pod *corev1.Pod) (proxy, rules corev1.ResourceRequirem
 	}
 	app := pod.Spec
 	app.InitContainers = slices.DeleteFunc(slices.Clone(app.InitContainers), isInjected)
-	overridden := len(overrides.Requests)+len(overrides.Limits) > 0
-	if app.Resources != nil || qosClass(app) == corev1.PodQOSBestEffort && !overridden {
+	if app.Resources != nil {
 		return own, own, nil
 	}
 	proxy, rules = *overrides.DeepCopy(), *overrides.DeepCopy()

@@ -21,7 +21,8 @@ const (
 )
 
 func podWith(resources string) []byte {
-	const pod = "{metadata: {name: web}, spec: {containers: [{name: web, image: web, resources: {%s}}]}}"
+	const pod = "{metadata: {name: web}, spec: {serviceAccountName: web, " +
+		"containers: [{name: web, image: web, resources: {%s}}]}}"
 	return fmt.Appendf(nil, pod, resources)
 }
 
@@ -32,7 +33,7 @@ func limitRanges(items string) (out []corev1.LimitRange) {
 
 // resourceCases have the pod's effective requests and limits after injection.
 var resourceCases = []struct{ app, ranges, want string }{
-	{want: "0/0 0/0"},
+	{want: "50m/2 128Mi/512Mi"},
 	{app: guaranteed, want: "500m/500m 512Mi/512Mi"},
 	{app: "limits: {cpu: 50m, memory: 64Mi}", want: "150m/150m 192Mi/192Mi"},
 	{app: "limits: {cpu: 8, memory: 1Gi}", want: "9/9 1280Mi/1280Mi"},
@@ -67,7 +68,16 @@ func TestResourcesFollowThePodAndItsNamespace(t *testing.T) {
 	}
 }
 
-// Each pod meets each LimitRange. One that is admitted without a sidecar must be admitted with it, in the same class.
+func TestZeroResourcesKeepAPodBestEffort(t *testing.T) {
+	c := config()
+	fixture.Must(0, yaml.Unmarshal([]byte("{requests: &zero {cpu: 0, memory: 0}, limits: *zero}"), &c.Resources))
+	if got := qosClass(podOf(injected(t, podWith(""), c)).Spec); got != corev1.PodQOSBestEffort {
+		t.Errorf("got %s", got)
+	}
+}
+
+// Each pod meets each LimitRange. One that is admitted without a sidecar must be admitted with it, in the same class
+// unless that is BestEffort.
 func TestSidecarsAreAdmittedAtARealAPIServer(t *testing.T) {
 	server := kubetest.Start(t)
 	server.Config.QPS = -1
@@ -77,10 +87,8 @@ func TestSidecarsAreAdmittedAtARealAPIServer(t *testing.T) {
 		name := fmt.Sprint("case-", i)
 		c := config()
 		c.LimitRanges = limitRanges(limits.ranges)
-		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}
 		fixture.Must(api.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, create))
 		fixture.Must(api.LimitRanges(name).Create(ctx, &c.LimitRanges[0], create))
-		fixture.Must(api.ServiceAccounts(name).Create(ctx, account, create))
 		for j, r := range resourceCases {
 			before, err := api.Pods(name).Create(ctx, podOf(podWith(r.app)), dryRun)
 			if err != nil && i != j {
@@ -88,7 +96,8 @@ func TestSidecarsAreAdmittedAtARealAPIServer(t *testing.T) {
 			}
 			text := fixture.Must(json.Marshal(fixture.Must(before, err)))
 			after, err := api.Pods(name).Create(ctx, podOf(injected(t, text, c)), dryRun)
-			if err != nil || after.Status.QOSClass != before.Status.QOSClass {
+			class := before.Status.QOSClass
+			if err != nil || after.Status.QOSClass != class && class != corev1.PodQOSBestEffort {
 				t.Errorf("%s under %s: class %s, error %v", r.app, limits.ranges, after.Status.QOSClass, err)
 			}
 		}

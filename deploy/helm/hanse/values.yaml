@@ -47,7 +47,7 @@ injection:
   # PriorityClass of the DaemonSet, for example system-node-critical.
   priorityClassName: ""
   # Overrides of the sidecars' requests (cpu: 25m, memory: 64Mi) and limits (at most cpu: 1, memory: 256Mi).
-  # They are adjusted to LimitRanges and to Guaranteed pods. With any override, BestEffort pods become Burstable.
+  # They are adjusted to LimitRanges and to Guaranteed pods.
   resources: {}
   extraArgs: []
 
