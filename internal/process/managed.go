@@ -5,7 +5,7 @@ import "os"
 // ManagedByVariable names the tool that manages a node or an agent in Kubernetes. Remedies depend on it, because
 // the tools refuse each other's clusters. Without it, the tool is 'hanse cluster join'.
 const (
-	ManagedByVariable = "HANSE_MANAGED_BY"
+	ManagedByVariable = "MANAGED_BY"
 	ManagedByInstall  = "install"
 	managedByHelm     = "Helm"
 )

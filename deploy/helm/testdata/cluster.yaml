@@ -1222,6 +1222,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.uid
+        - name: MANAGED_BY
+          value: Helm
         - name: HANSE_INJECTION
           value: '{"args":["--log-level=info","--log-format=json"],"capture":"init","image":"ghcr.io/hanse-mesh/hanse-proxy:0.5.0-dev","pullPolicy":"IfNotPresent","resources":{},"user":65532}'
         image: ghcr.io/hanse-mesh/hanse:0.5.0-dev

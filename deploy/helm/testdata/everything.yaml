@@ -2558,6 +2558,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.uid
+        - name: MANAGED_BY
+          value: Helm
         - name: HANSE_INJECTION
           value: '{"args":["--log-level=debug","--log-format=json","--access-log=http://otel.monitoring.svc:4317","--traces=http://otel.monitoring.svc:4317","--concurrency=2"],"capture":"auto","image":"ghcr.io/hanse-mesh/hanse-proxy@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef","pullPolicy":"Always","resources":{"limits":{"memory":"512Mi"}}}'
         - name: HANSE_WEBHOOK_LISTEN

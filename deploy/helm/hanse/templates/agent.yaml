@@ -90,7 +90,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.uid}
             {{- if eq .Release.Service "Helm" }}
-            - {name: HANSE_MANAGED_BY, value: Helm}
+            - {name: MANAGED_BY, value: Helm}
             {{- end }}
             {{- if include "hanse.injects" . }}
             # An older image ignores a variable, but would fail with a flag.
