@@ -248,7 +248,7 @@ e2e-calls: #: Compare what the federation says of calls with what their caller s
 	$(LOUD) -run 'TestCallsAreCountedAsTheyHappen$$' ./cmd/hanse
 
 KUBE_DIR := $(CURDIR)/.run/kube
-KUBE_ROUTER := deploy/scripts/compiled.sh kube-router github.com/cloudnativelabs/kube-router/v2/cmd/kube-router
+KUBE_ROUTER := deploy/scripts/kube-router.sh
 # What the process $pid says of the clusters, from a line of its log on, until it has done what it was asked for. It fails if the process has ended.
 kube-says = while IFS= read -r said && [ "$$said" != "\# done" ]; do printf '%s\n' "$$said"; done \
 	< <(touch $(KUBE_DIR)/up.log; exec tail -n +$(1) --pid=$$pid -f $(KUBE_DIR)/up.log); kill -0 $$pid
@@ -261,6 +261,11 @@ e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation i
 	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && registry="$$(deploy/scripts/registry.sh)" && \
 	HANSE_HELM="$$helm" HANSE_REGISTRY="$$registry" HANSE_KUBE_BARE=1 CLUSTERS=3 \
 	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall|TestRenderedInstallation)'
+
+e2e-recovery: #: Run the page on recovery in three real Kubernetes clusters, then in two of two nodes each, as root (INTERRUPT=0 omits Ctrl-C)
+	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained
+	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestPartialUpgrade
+	@HANSE_KUBE_INSTALL=1 NODES=2 $(MAKE) --no-print-directory e2e-kube RUN='TestRecovery/(drained|replaced)'
 
 e2e-kube-controlplane: #: Check that random faults of nodes, agents and API servers fail no request in two real Kubernetes clusters, as root (FAULTS=20, SEED=1)
 	@FAULTS=$(or $(FAULTS),20) $(MAKE) --no-print-directory e2e-kube RUN=TestControlPlaneFaults

@@ -65,9 +65,10 @@ var losses = []loss{
 	},
 }
 
-// An operator who has only kubeconfigs repairs each loss with the page's command. With SHORT, nothing is interrupted.
+// An operator who has only kubeconfigs repairs each loss with the page's command. INTERRUPT=0 saves time.
 func TestRecovery(t *testing.T) {
 	r := newRecovery(t)
+	t.Run("access", r.checkAccess)
 	for _, l := range losses {
 		if !t.Run(l.name, func(t *testing.T) { r.play(t, l) }) {
 			return
@@ -90,7 +91,7 @@ func (r *recovery) play(t *testing.T, l loss) {
 			o.fails("Pass --yes", command...)
 			command = append(command, "--yes")
 		}
-		if os.Getenv("SHORT") == "" {
+		if os.Getenv("INTERRUPT") != "0" {
 			for _, line := range l.interruptions {
 				r.stranger(t).interrupts(line, command...)
 			}
@@ -105,9 +106,9 @@ func (r *recovery) play(t *testing.T, l loss) {
 	})
 }
 
-// The token of an operator who has only a kubeconfig names the Kubernetes user, and the agent's commands work too.
-func TestRecoveryAccess(t *testing.T) {
-	o := newRecovery(t).colleague(t)
+// checkAccess checks that a token from a kubeconfig names the Kubernetes user, and that the agent's commands work.
+func (r *recovery) checkAccess(t *testing.T) {
+	o := r.colleague(t)
 	o.says("kubernetes:", "whoami")
 	o.says("", "apply", "-f", o.file("rule.yaml", exportRule("by-a-colleague")))
 	o.says("kubernetes:", "get", "audit")
@@ -118,7 +119,7 @@ func TestRecoveryAccess(t *testing.T) {
 }
 
 // An upgrade begins with one chosen cluster, and then goes past one that is down without restarting a needed voter.
-func TestRecoveryPartialUpgrade(t *testing.T) {
+func TestPartialUpgrade(t *testing.T) {
 	r := newRecovery(t)
 	o := r.colleague(t)
 	const next = lab.HanseImage + "-next"
