@@ -93,6 +93,8 @@ type site struct {
 	pinned map[string]bundle
 	// replaced is set if the cluster succeeds one of its name, and lostVolume if one of its nodes does.
 	replaced, lostVolume bool
+	// startedEarly is set if nodes that were down got the new settings before the cluster's turn, as a possible repair.
+	startedEarly bool
 	// paused is set while the nodes must not use their volumes.
 	paused bool
 	// finished is set after the cluster's update. postponed then says what it has left out.
@@ -111,8 +113,8 @@ type run struct {
 	nodeAddresses []string
 	// mayRecover is set if the operator is asked to confirm a recovery, and recovered after one.
 	mayRecover, recovered bool
-	// brokenPaths is the error of traffic that has failed before and after the run.
-	brokenPaths error
+	// unproved are the clusters whose traffic has failed before and after their turn. It is checked again at the end.
+	unproved []*site
 	// moving is set while nodes may have outdated addresses of each other. redirecting is held to correct those.
 	moving      bool
 	redirecting sync.Mutex

@@ -41,7 +41,7 @@ func Install(ctx context.Context, c Config, req topology.Request) (Installed, er
 		{"Joining or updating the clusters", r.join},
 		{"Checking the voters", func(ctx context.Context) (err error) {
 			state, err = r.spreadVoters(ctx)
-			return errors.Join(err, r.brokenPaths)
+			return err
 		}},
 	}
 	for n, step := range steps {
@@ -50,12 +50,16 @@ func Install(ctx context.Context, c Config, req topology.Request) (Installed, er
 			return Installed{}, err
 		}
 	}
+	broken := contexts.Each(r.unproved, func(s *site) error { return r.awaitTraffic(ctx, s) })
+	if err := errors.Join(broken, r.checkRevoked()); err != nil {
+		return Installed{}, err
+	}
 	done := Installed{
 		Federation: r.request.Federation, Clusters: state.Members, Nodes: state.Nodes, Quorum: state.Quorum(),
 		Notes: append(r.notes(), r.silentSites(state)...), Skipped: r.skipped(),
 	}
 	if req.Recover && !r.recovered {
-		done.Notes = append(done.Notes, "the nodes had a quorum, so this run recovered, restored and revoked nothing")
+		done.Notes = append(done.Notes, "the nodes had a quorum, so this run recovered and restored nothing")
 	}
 	var err error
 	done.Test, done.Untested, err = r.test(ctx)

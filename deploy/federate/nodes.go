@@ -26,7 +26,7 @@ func (r *run) startNodes(ctx context.Context) error {
 	}
 	r.moving = r.moving || len(state.Moved(r.records())) > 0
 	r.redirectAgents(ctx, state)
-	return contexts.Each(r.sites, func(s *site) error {
+	err = contexts.Each(r.sites, func(s *site) error {
 		ready, err := s.NodesReady(ctx, s.record.Nodes)
 		if err != nil {
 			return err
@@ -34,8 +34,14 @@ func (r *run) startNodes(ctx context.Context) error {
 		if ready && state.CheckSettled([]topology.Record{s.record}) == nil {
 			return s.setTokens(ctx, nil)
 		}
+		s.startedEarly = true
 		return r.bringUp(ctx, s)
 	})
+	if err == nil || r.recovered {
+		return err
+	}
+	early, _ := partition(r.sites, func(s *site) bool { return s.startedEarly })
+	return r.rollBack(ctx, err, early...)
 }
 
 // bringUp starts a cluster's nodes, and has those join that the federation lacks.
@@ -46,7 +52,7 @@ func (r *run) bringUp(ctx context.Context, s *site) error {
 	// An election can fail any of these steps, so a failure counts only if the nodes do not become ready.
 	var last error
 	err := r.applyNodes(ctx, s, func() { last = errors.Join(s.restartOutdated(ctx), r.enroll(ctx, s)) })
-	if errors.Is(err, install.ErrLate) {
+	if errors.Is(err, install.ErrLate) && s.record.Previous == nil {
 		return errors.Join(err, last, errors.New(lostVolumeAdvice))
 	}
 	if err != nil {
@@ -55,8 +61,9 @@ func (r *run) bringUp(ctx context.Context, s *site) error {
 	return s.setTokens(ctx, nil)
 }
 
-const lostVolumeAdvice = "If a pod cannot start because its volume is lost or damaged, delete both, for example with " +
-	"'kubectl --namespace hanse-system delete pvc/data-hanse-server-0 pod/hanse-server-0', and run the command again"
+const lostVolumeAdvice = "If a pod stays Terminating on a dead machine, delete that Kubernetes node, and keep the " +
+	"volume. Only if a volume is lost or damaged, delete it with its pod, for example with 'kubectl --namespace " +
+	"hanse-system delete pvc/data-hanse-server-0 pod/hanse-server-0'. Then run the command again"
 
 // applyNodes applies the nodes' part of the chart, and waits until their pods are ready. It calls tend at each poll.
 func (r *run) applyNodes(ctx context.Context, s *site, tend func()) error {

@@ -117,6 +117,7 @@ func (r *run) partial() bool { return len(r.sites) < len(r.Clusters) }
 
 // check plans a cluster's objects, and verifies the permissions and the storage that they need.
 func (s *site) check(ctx context.Context, withNodes bool) error {
+	s.adoptAppliedUpdate(ctx)
 	if err := s.replan(ctx); err != nil {
 		return err
 	}
@@ -166,6 +167,9 @@ func (r *run) checkFederation(ctx context.Context) (err error) {
 		return fmt.Errorf("read the federation %s: %w", first.Federation, err)
 	case r.request.Recover:
 		r.mayRecover = true
+		if err := r.checkAccounted(r.knownNodes(ctx)); err != nil {
+			return err
+		}
 	case r.request.AfterLoss() || slices.ContainsFunc(r.sites, func(s *site) bool { return !s.before.Started() }):
 		return fmt.Errorf("read the federation %s: %w\n%s", first.Federation, err, recoverAdvice)
 	default:

@@ -67,8 +67,6 @@ func (r *run) setPaused(ctx context.Context, paused bool) error {
 
 // chooseFirstNode recovers the newest state on one volume, and orders the other nodes to set theirs aside.
 func (r *run) chooseFirstNode(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Wait)
-	defer cancel()
 	// An earlier run may have left an order for the node that is chosen now.
 	if err := contexts.Each(r.sites, func(s *site) error { return s.setTokens(ctx, nil) }); err != nil {
 		return err
@@ -77,6 +75,12 @@ func (r *run) chooseFirstNode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Ctrl-C waits for the rest. Without their orders, the other nodes could start again as a second majority.
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Wait)
+	defer cancel()
 	switch snapshot := r.Recovery.Snapshot; {
 	case snapshot != nil && snapshot.backup.Index > first.Index:
 		first, err = r.restore(ctx, snapshot)
@@ -101,8 +105,11 @@ func (r *run) chooseFirstNode(ctx context.Context) error {
 }
 
 // newestVolume returns the volume that Raft would elect; the zero value if none is usable. It fails unless it can
-// look at all of them.
+// look at all of them, and asks before it passes over one whose age is unknown.
 func (r *run) newestVolume(ctx context.Context) (newest source, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Wait)
+	defer cancel()
+	var unusable []string
 	for _, s := range r.sites {
 		for n, name := range s.record.NodeNames() {
 			v, err := s.inspect(ctx, n)
@@ -115,6 +122,7 @@ func (r *run) newestVolume(ctx context.Context) (newest source, _ error) {
 				s.Say("the volume of node %s is empty", name)
 			case v.Problem != "":
 				s.Say("the volume of node %s is unusable: %s", name, v.Problem)
+				unusable = append(unusable, name)
 			default:
 				s.Say("the volume of node %s has term %d, index %d", name, v.Term, v.Index)
 				if isNewer(v, newest.Volume) {
@@ -123,7 +131,11 @@ func (r *run) newestVolume(ctx context.Context) (newest source, _ error) {
 			}
 		}
 	}
-	return newest, nil
+	if len(unusable) == 0 {
+		return newest, nil
+	}
+	warning := "The volumes of " + strings.Join(unusable, ", ") + " may have newer changes, but are set aside."
+	return newest, r.Confirm(warning, r.request.Federation)
 }
 
 func isNewer(a, b node.Volume) bool {
@@ -133,7 +145,7 @@ func isNewer(a, b node.Volume) bool {
 }
 
 func (r *run) recoverFrom(ctx context.Context, first source) error {
-	if err := r.checkAccounted(first.Voters); err != nil {
+	if err := r.checkAccounted(first.Peers); err != nil {
 		return err
 	}
 	r.Say("  recovering the federation from node %s", first.name())
@@ -161,15 +173,48 @@ func (r *run) makeFirstNode(ctx context.Context, first source, input []byte, arg
 	return nil
 }
 
-// checkAccounted rejects a recovery without voters that the operator may have forgotten. They could have a quorum, or
-// a newer state.
-func (r *run) checkAccounted(voters []string) error {
+// checkAccounted rejects a recovery without nodes that the operator may have forgotten. They could have a quorum, and
+// even a replica could have a newer state.
+func (r *run) checkAccounted(nodes []string) error {
 	known := append(topology.Names(r.records()), r.request.Lost...)
-	missing := slices.DeleteFunc(slices.Clone(voters), func(name string) bool { return topology.Covers(known, name) })
+	missing := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return topology.Covers(known, name) })
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: nothing was recovered, because the voters %s are in none of these clusters: add their "+
+	return fmt.Errorf("%w: nothing was recovered, because the nodes %s are in none of these clusters: add their "+
 		"clusters to --contexts or, if they are gone for good, to --lost",
 		topology.ErrConflict, strings.Join(missing, ", "))
+}
+
+// knownNodes returns the federation's nodes according to the first one that responds without a leader, or to the
+// snapshot. It lets checkAccounted run before anything is changed.
+func (r *run) knownNodes(ctx context.Context) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for _, s := range r.sites {
+		for n := range s.record.Nodes {
+			var list struct{ Items []topology.Node }
+			if s.inNode(ctx, n, nil, &list, "node", "list", "--output=json") != nil {
+				continue
+			}
+			for _, item := range list.Items {
+				names = append(names, item.Name)
+			}
+			return names
+		}
+	}
+	if snapshot := r.Recovery.Snapshot; snapshot != nil {
+		return snapshot.nodes()
+	}
+	return nil
+}
+
+// checkRevoked fails a run that was told to revoke grants, but has recovered nothing.
+func (r *run) checkRevoked() error {
+	if len(r.Recovery.Revoke) == 0 || r.recovered {
+		return nil
+	}
+	return fmt.Errorf("%w: the federation is repaired, but this run has not applied --revoke, because the nodes had a "+
+		"quorum: unless an earlier run has, use 'hanse leave', 'hanse token revoke' or 'hanse delete'",
+		topology.ErrConflict)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/helm"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/federation/node"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 var three = []string{"eu", "us", "ap"}
@@ -68,12 +69,43 @@ func TestRecoveryTakesTheNewestVolume(t *testing.T) {
 		!slices.Contains(w.log, "recover us-0") {
 		t.Errorf("nodes %s after %q: %v", roles(done), w.log, err)
 	}
+	if w.asked != 2 {
+		t.Errorf("%d questions, want a second one for the corrupt volume", w.asked)
+	}
+	ctx, c := w.config("eu", "us")
+	c.Recovery.Revoke = []string{"token"}
+	if _, err := Install(ctx, c, topology.Request{Recover: true}); !errors.Is(err, topology.ErrConflict) {
+		t.Errorf("with a revocation that comes too late: %v", err)
+	}
+}
+
+func TestRecoveryWithoutAClusterChangesNothing(t *testing.T) {
+	w := installed(t, three...)
+	for _, name := range three {
+		w.stop(name, 0, node.Volume{Term: 1})
+	}
+	if _, err := w.repair(topology.Request{Recover: true}, "us"); !errors.Is(err, topology.ErrConflict) {
+		t.Error(err)
+	}
+	w.wroteNothing()
+}
+
+func TestAFailedRepairWithdrawsTheUpdate(t *testing.T) {
+	w := installed(t, three...)
+	w.stop("ap", 0, node.Volume{InUse: true})
+	ctx, c := w.config(three...)
+	c.Clusters[2].Clock = controllers(func() { w.clusters["ap"].Deny("get statefulsets") })
+	_, err := Install(ctx, c, topology.Request{Image: "hanse:2"})
+	found := fixture.Must(c.Clusters[0].Look(ctx))
+	if !strings.Contains(fmt.Sprint(err), "rollback has not finished") || strings.Contains(found.Record, "hanse:2") {
+		t.Errorf("%v, with the record %s", err, found.Record)
+	}
 }
 
 func TestRecoveryRefusesToGuess(t *testing.T) {
 	for want, spoil := range map[string]func(*world){
-		"the voters vm are in none": func(w *world) {
-			w.volumes["us-0"] = node.Volume{Term: 1, Voters: []string{"vm"}}
+		"the nodes vm are in none": func(w *world) {
+			w.volumes["us-0"] = node.Volume{Term: 1, Peers: []string{"vm"}}
 		},
 		"kubelet is not responding":  func(w *world) { delete(w.volumes, "eu-0") },
 		"node eu-0 is still running": func(w *world) { w.volumes["eu-0"] = node.Volume{InUse: true} },

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -28,6 +29,8 @@ func NewSnapshot(b backup.Backup, data []byte, rootKeyFile string) (*Snapshot, e
 	return &Snapshot{backup: b, data: data, root: root}, err
 }
 
+func (s *Snapshot) nodes() []string { return slices.Sorted(maps.Keys(s.backup.View.Nodes)) }
+
 // identify checks that the clusters belong to the snapshot's federation, and names it for those that have forgotten.
 func (s *Snapshot) identify(req *topology.Request, held topology.Record) error {
 	var pins []string
@@ -47,13 +50,7 @@ func (s *Snapshot) identify(req *topology.Request, held topology.Record) error {
 // restore sends a snapshot to a node's volume, with a CA that the root has certified here.
 func (r *run) restore(ctx context.Context, s *Snapshot) (source, error) {
 	first := source{site: r.sites[0]}
-	var voters []string
-	for _, n := range s.backup.View.NodeList() {
-		if !n.Replica {
-			voters = append(voters, n.Name)
-		}
-	}
-	if err := r.checkAccounted(voters); err != nil {
+	if err := r.checkAccounted(s.nodes()); err != nil {
 		return first, err
 	}
 	issuing, err := node.NewIssuingCA(first.name(), s.root.Authority, r.Clock.Now())

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/deploy/contexts"
+	"github.com/hanse-mesh/hanse/deploy/topology"
 )
 
 // join updates the members, and then installs agents and gateways in the new clusters. Each member is finished before
@@ -44,21 +46,22 @@ func (r *run) update(ctx context.Context, s *site) error {
 	_, brokenBefore := r.federation.AwaitTraffic(ctx, s.Installer, s.record.Cluster, false, 0)
 	for _, step := range []func(context.Context, *site) error{r.proveProxy, r.updateNodes, r.joinCluster} {
 		if err := step(ctx, s); err != nil {
-			return r.rollBack(ctx, s, err)
+			return r.rollBack(ctx, err, s)
 		}
 	}
 	switch err := r.awaitTraffic(ctx, s); {
 	case err == nil:
 	case brokenBefore == nil:
-		return r.rollBack(ctx, s, err)
-	case s.record.Previous != nil:
-		return err // The update is not the cause, but is not proved either.
+		return r.rollBack(ctx, err, s)
+	case s.record.Previous != nil && r.Checks:
+		return fmt.Errorf("%w\nRequests also failed before, so this cluster keeps the update, but no further one gets "+
+			"it. If it is the repair, and all clusters need it, pass --skip-checks", err)
 	default:
 		// A path that was already broken must not keep other clusters from being repaired.
-		r.brokenPaths = errors.Join(r.brokenPaths, contexts.Blame(s, err))
+		r.unproved = append(r.unproved, s)
 	}
 	if err := r.testSidecars(ctx, s); err != nil {
-		return r.rollBack(ctx, s, err)
+		return r.rollBack(ctx, err, s)
 	}
 	return s.finish(ctx)
 }
@@ -118,6 +121,19 @@ func (r *run) awaitTraffic(ctx context.Context, s *site) error {
 	return err
 }
 
+// adoptAppliedUpdate makes an earlier update the target of this one's rollback, if it was interrupted only after all
+// its objects were applied. The release before it may not even start, once the upgrade is committed.
+func (s *site) adoptAppliedUpdate(ctx context.Context) {
+	stored := s.before.Record
+	if stored == nil || stored.Previous == nil || stored.Revision().Equal(s.record.Revision()) {
+		return
+	}
+	earlier := site{Cluster: s.Cluster, found: s.found, record: *stored}
+	if earlier.replan(ctx) == nil && earlier.plan.Changes() == 0 {
+		s.record.Previous = new(stored.Revision())
+	}
+}
+
 // finish records that a cluster runs its new settings.
 func (s *site) finish(ctx context.Context) error {
 	s.finished = true
@@ -128,43 +144,47 @@ func (s *site) finish(ctx context.Context) error {
 	return s.save(ctx, s.record)
 }
 
-// rollBack returns a cluster to its previous settings after a failure, and withdraws the update from the clusters
-// that have not had it. An interruption is no failure: the next run continues.
-func (r *run) rollBack(ctx context.Context, s *site, cause error) error {
-	if ctx.Err() != nil || s.record.Previous == nil {
+// rollBack returns clusters to their previous settings after a failure, and withdraws the update from those that
+// have not had it. An interruption is no failure: the next run continues.
+func (r *run) rollBack(ctx context.Context, cause error, touched ...*site) error {
+	touched, _ = partition(touched, func(s *site) bool { return s.record.Previous != nil })
+	if ctx.Err() != nil || len(touched) == 0 {
 		return cause
 	}
-	s.Say("rolling back, because the update failed: %v", cause)
+	r.Say("  rolling back, because the update failed: %v", cause)
 	_, unfinished := partition(r.sites, func(s *site) bool { return s.finished })
 	// A failure to write another cluster's record must not keep this one from being repaired.
 	withdrawal := contexts.Each(unfinished, func(s *site) error {
 		s.record.RollBack()
 		return s.save(ctx, s.record)
 	})
-	if err := errors.Join(r.reapply(ctx, s), withdrawal); err != nil {
+	if err := errors.Join(r.reapply(ctx, touched), withdrawal); err != nil {
 		return fmt.Errorf("%w\nThe rollback has not finished; run the command without the new settings to continue "+
 			"it: %w", cause, err)
 	}
-	return fmt.Errorf("%w\nThis cluster was rolled back to image %s and its previous values, and no further cluster "+
-		"was updated. Restart any application pod that got a failing sidecar meanwhile", cause, s.record.Shared.Image)
+	return fmt.Errorf("%w\nThe update was rolled back in %s, and no further cluster got it. Restart any application "+
+		"pod that got a failing sidecar meanwhile", cause, strings.Join(topology.Names(recordsOf(touched)), ", "))
 }
 
-// reapply brings a cluster to its record without the precautions of update, which need working nodes.
-func (r *run) reapply(ctx context.Context, s *site) error {
-	if err := s.replan(ctx); err != nil {
+// reapply brings clusters to their records without the precautions of update, which need working nodes.
+func (r *run) reapply(ctx context.Context, sites []*site) error {
+	err := contexts.InTurn(sites, func(s *site) error {
+		if err := s.replan(ctx); err != nil {
+			return err
+		}
+		return r.readdress(ctx, s, s.plan.Groundwork())
+	})
+	if err != nil {
 		return err
 	}
-	if err := r.readdress(ctx, s, s.plan.Groundwork()); err != nil {
+	if _, err := r.regainQuorum(ctx, sites); err != nil {
 		return err
 	}
-	if _, err := r.regainQuorum(ctx, []*site{s}); err != nil {
-		return err
-	}
-	if err := r.bringUp(ctx, s); err != nil {
+	if err := contexts.Each(sites, func(s *site) error { return r.bringUp(ctx, s) }); err != nil {
 		return err
 	}
 	if _, err := r.settled(ctx); err != nil {
 		return err
 	}
-	return r.joinCluster(ctx, s)
+	return contexts.InTurn(sites, func(s *site) error { return r.joinCluster(ctx, s) })
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -32,6 +34,8 @@ func (p fakePods) InNode(_ context.Context, n int, _ []byte, args ...string) ([]
 			return nil, errors.New("the kubelet is not responding")
 		}
 		return json.Marshal(volume)
+	case "node list":
+		return json.Marshal(map[string]any{"items": slices.Collect(maps.Values(p.nodes))})
 	case "server recover":
 		p.nodes = map[string]topology.Node{name: runningNode(p.cluster, n, true)}
 		p.note("recover " + name)

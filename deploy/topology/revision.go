@@ -11,11 +11,15 @@ type Revision struct {
 	Values map[string]any `json:"values,omitempty"`
 }
 
-func (r Record) revision() Revision { return Revision{Shared: r.Shared, Values: r.Values} }
+// Revision returns the record's settings.
+func (r Record) Revision() Revision { return Revision{Shared: r.Shared, Values: r.Values} }
+
+// Equal reports whether two revisions have the same settings.
+func (v Revision) Equal(other Revision) bool { return sameJSON(v, other) }
 
 // beginUpdate remembers the settings that a cluster runs, unless they stay, or an unfinished update already has.
 func (r *Record) beginUpdate(running Revision) {
-	if r.Previous == nil && !sameJSON(running, r.revision()) {
+	if r.Previous == nil && !running.Equal(r.Revision()) {
 		r.Previous = &running
 	}
 }

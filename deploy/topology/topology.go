@@ -135,7 +135,7 @@ func Plan(req Request, clusters []Cluster) ([]Record, error) {
 			return nil, err
 		}
 		if c.Started() {
-			r.beginUpdate(c.Record.revision())
+			r.beginUpdate(c.Record.Revision())
 		}
 		out = append(out, r)
 	}

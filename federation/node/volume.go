@@ -21,8 +21,8 @@ type Volume struct {
 	Generation int64  `json:"generation,omitempty"`
 	Term       uint64 `json:"term,omitempty"`
 	Index      uint64 `json:"index,omitempty"`
-	// Voters are the other nodes that vote, according to this log.
-	Voters []string `json:"voters,omitempty"`
+	// Peers are the other nodes, according to this log.
+	Peers []string `json:"peers,omitempty"`
 }
 
 // Restore is all that a node needs to restore a snapshot. It has a CA that the root has certified, so that the root's

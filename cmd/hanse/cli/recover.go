@@ -24,7 +24,7 @@ that fails, it stops the nodes, and continues from the newest state on their vol
 newer. The other nodes set their data aside and join again. Then it does all that 'hanse install' does, and so ends
 with the full number of voters. Traffic continues meanwhile.
 
-Every cluster with a voter must be in --contexts, or in --lost if it is gone for good. If a lost majority is in fact
+Every cluster with a node must be in --contexts, or in --lost if it is gone for good. If a lost majority is in fact
 running, the federation splits in two. The root key stays on this machine: it only certifies the restored node's CA.
 
 The command asks first, and is safe to rerun after an interruption. On VMs, use 'hanse server recover'.`,

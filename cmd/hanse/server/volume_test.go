@@ -46,7 +46,7 @@ func TestASnapshotReplacesADamagedVolumeWithoutTheRootKey(t *testing.T) {
 	process.UnlockDataDir()
 	process.UnlockDataDir()
 	defer process.UnlockDataDir()
-	if v := inspect(); v.Index <= b.Index || v.Generation == 0 || len(v.Voters) > 0 {
+	if v := inspect(); v.Index <= b.Index || v.Generation == 0 || len(v.Peers) > 0 {
 		t.Errorf("the restored volume is %+v", v)
 	}
 	if !fixture.Must(node.HasJoined(opts.dataDir + ".removed")) {

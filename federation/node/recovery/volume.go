@@ -30,10 +30,11 @@ func Inspect(dir string, c clock.Clock) (node.Volume, error) {
 	case err != nil:
 		return node.Volume{Problem: err.Error()}, nil
 	}
-	r := s.Report
-	return node.Volume{
-		Generation: s.Others.group.Generation(), Term: r.Term, Index: r.Index, Voters: s.Others.Absent(),
-	}, s.Close()
+	v := node.Volume{Generation: s.Others.group.Generation(), Term: s.Report.Term, Index: s.Report.Index}
+	for _, other := range s.Others.Lost {
+		v.Peers = append(v.Peers, other.Name)
+	}
+	return v, s.Close()
 }
 
 // RestoreInto makes a stopped node the first one of a restored federation, and sets its former data aside. The new
