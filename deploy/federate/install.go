@@ -58,7 +58,9 @@ func Install(ctx context.Context, c Config, req topology.Request) (Installed, er
 		Federation: r.request.Federation, Clusters: state.Members, Nodes: state.Nodes, Quorum: state.Quorum(),
 		Notes: append(r.notes(), r.silentSites(state)...), Skipped: r.skipped(),
 	}
-	if req.Recover && !r.recovered {
+	if r.recovered {
+		done.Notes = append(done.Notes, "save a new snapshot with 'hanse snapshot save'")
+	} else if req.Recover {
 		done.Notes = append(done.Notes, "the nodes had a quorum, so this run recovered and restored nothing")
 	}
 	var err error

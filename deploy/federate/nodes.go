@@ -14,10 +14,7 @@ import (
 // startNodes starts the nodes that are new, down or moved. It works in their clusters at once, because they may need
 // each other for a quorum. Clusters whose nodes all work are left to update.
 func (r *run) startNodes(ctx context.Context) error {
-	state, err := r.regainQuorum(ctx, r.sites)
-	if errors.Is(err, errNoQuorum) && r.mayRecover {
-		state, err = r.recoverQuorum(ctx)
-	}
+	state, err := r.ensureQuorum(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,7 +50,7 @@ func (r *run) bringUp(ctx context.Context, s *site) error {
 	var last error
 	err := r.applyNodes(ctx, s, func() { last = errors.Join(s.restartOutdated(ctx), r.enroll(ctx, s)) })
 	if errors.Is(err, install.ErrLate) && s.record.Previous == nil {
-		return errors.Join(err, last, errors.New(lostVolumeAdvice))
+		return fmt.Errorf("%w\n%s", errors.Join(err, last), lostVolumeAdvice)
 	}
 	if err != nil {
 		return err
@@ -88,11 +85,11 @@ func (s *site) writeNodes(ctx context.Context) error {
 }
 
 // restartOutdated replaces the unready pods of an older template. A StatefulSet replaces one pod at a time, and waits
-// until it is ready, which no node becomes without a majority.
+// until it is ready, which no node becomes without a majority. For a pause, it replaces ready pods too.
 func (s *site) restartOutdated(ctx context.Context) error {
 	all, err := s.NodePods(ctx)
 	for _, pod := range all {
-		if pod.Outdated && !pod.Ready {
+		if pod.Outdated && (!pod.Ready || s.paused) {
 			err = errors.Join(err, s.RestartNode(ctx, pod))
 		}
 	}

@@ -163,6 +163,7 @@ func (r *run) checkFederation(ctx context.Context) (err error) {
 	switch {
 	case err == nil:
 		r.nodeAddresses = state.Responding()
+		r.reportUnknownLost(state)
 	case process.CodeOf(err) != process.ExitUnavailable:
 		return fmt.Errorf("read the federation %s: %w", first.Federation, err)
 	case r.request.Recover:

@@ -14,12 +14,31 @@ import (
 // electionTime is the time after which running nodes that have no leader will not get one.
 const electionTime = 20 * time.Second
 
-const recoverAdvice = "If a majority of the voters has lost its volumes or its clusters for good, " +
-	"run 'hanse recover' with the same flags"
+const recoverAdvice = "If a majority of the voters has lost its volumes or its clusters for good, or nodes have " +
+	"swapped addresses, run 'hanse recover' with the same flags"
 
 var errNoQuorum = process.WithCode(process.ExitDifferences, errors.New("the federation has no quorum, although the "+
 	"pods of all nodes in these clusters have started. Start any other voters, and let the nodes reach each other's "+
 	"load balancers. "+recoverAdvice))
+
+// ensureQuorum returns the state of a federation whose nodes can start, after a recovery if one is needed and allowed.
+func (r *run) ensureQuorum(ctx context.Context) (topology.State, error) {
+	state, err := r.regainQuorum(ctx, r.sites)
+	if errors.Is(err, errNoQuorum) && r.mayRecover {
+		return r.recoverQuorum(ctx)
+	}
+	if err != nil {
+		return state, err
+	}
+	if err := state.CheckSwapped(r.records()); err == nil || !r.request.Recover {
+		return state, err
+	}
+	const warning = "Nodes have received each other's addresses. All are stopped, and join the newest one again."
+	if err := r.Confirm(warning, r.request.Federation); err != nil {
+		return state, err
+	}
+	return r.recoverQuorum(ctx)
+}
 
 // regainQuorum returns the federation's state. If there is no leader, it first does all that loses no data: it starts
 // the nodes of some clusters with their planned settings, and tells them each other's addresses.

@@ -234,3 +234,13 @@ func TestAnUnreachableClusterCostsNoQuorum(t *testing.T) {
 		t.Errorf("while its voter responds: skipped %q after %q", done.Skipped, w.log)
 	}
 }
+
+func TestSwappedAddressesRestartNoNode(t *testing.T) {
+	w := installed(t, three...)
+	eu, us := w.nodes["eu-0"], w.nodes["us-0"]
+	eu.Address, us.Address = us.Address, eu.Address
+	w.nodes["eu-0"], w.nodes["us-0"] = eu, us
+	if _, err := w.install("", three...); !strings.Contains(fmt.Sprint(err), "run 'hanse recover'") || len(w.log) > 0 {
+		t.Errorf("%v after %q", err, w.log)
+	}
+}

@@ -57,6 +57,15 @@ func (s *site) isRejectedBy(peer *site) bool {
 	return theirs.FormerMember && len(own) > 0 && !slices.Contains(theirs.Roots, own[0])
 }
 
+// reportUnknownLost points out a mistyped name. It is no error, because a repeated command has removed it already.
+func (r *run) reportUnknownLost(state topology.State) {
+	for _, name := range r.request.Lost {
+		if !slices.Contains(state.Members, name) && len(state.Obsolete([]string{name}, nil)) == 0 {
+			r.Say("  warning: --lost %s has no effect, because the federation has no such cluster or node", name)
+		}
+	}
+}
+
 // gone returns the clusters and nodes whose membership ends.
 func (r *run) gone() []string {
 	names := slices.Clone(r.request.Lost)

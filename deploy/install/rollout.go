@@ -219,8 +219,9 @@ func whyNotReady(pod corev1.Pod) string {
 		}
 		if t := c.LastTerminationState.Terminated; t != nil && !c.Ready {
 			why := fmt.Sprintf("last exit code %d", t.ExitCode)
-			// The kubelet keeps the end of the log here.
-			if lines := strings.Split(strings.TrimSpace(t.Message), "\n"); lines[len(lines)-1] != "" {
+			// The kubelet keeps the end of the log here. After a usage error, its last line only points to the help.
+			message, _, _ := strings.Cut(t.Message, "\nsee 'hanse ")
+			if lines := strings.Split(strings.TrimSpace(message), "\n"); lines[len(lines)-1] != "" {
 				why += ": " + lines[len(lines)-1]
 			}
 			return fmt.Sprintf("%s: see kubectl --namespace %s logs --previous %s", why, pod.Namespace, pod.Name)

@@ -95,10 +95,15 @@ func (c Cluster) InAgent(ctx context.Context, args ...string) ([]byte, error) {
 }
 
 func (c Cluster) run(ctx context.Context, pod, container string, input []byte, args []string) ([]byte, error) {
-	return c.Exec(ctx, kubeclient.Command{
+	out, err := c.Exec(ctx, kubeclient.Command{
 		Namespace: model.SystemNamespace, Pod: pod, Container: container,
 		Args: args, Input: input, Warnings: c.Warnings,
 	})
+	// client-go keeps only the text of the status with which the API server has denied an exec.
+	if err != nil && strings.Contains(err.Error(), `resource "pods/exec"`) {
+		err = process.WithCode(process.ExitDenied, err)
+	}
+	return out, err
 }
 
 // User returns the name under which the API server knows the operator.

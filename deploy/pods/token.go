@@ -87,7 +87,9 @@ const notLeader = "only the leader can do this"
 // 'hanse uninstall' take as a reason to go on without it.
 func noToken(failures []error) error {
 	all := errors.Join(failures...)
-	denied := func(err error) bool { return apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) }
+	denied := func(err error) bool {
+		return apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) || process.CodeOf(err) == process.ExitDenied
+	}
 	switch {
 	case slices.ContainsFunc(failures, denied):
 		return process.WithCode(process.ExitDenied, fmt.Errorf("without an operator token, you need permission "+

@@ -45,6 +45,20 @@ func (s State) Moved(records []Record) (names []string) {
 	return names
 }
 
+// CheckSwapped returns an error if a node's load balancer has the address that Raft knows another node by. That node
+// would refuse to start, because Raft records votes by address.
+func (s State) CheckSwapped(records []Record) error {
+	addresses := Addresses(records)
+	for _, name := range s.Moved(records) {
+		if at := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Address == addresses[name] }); at >= 0 {
+			return fmt.Errorf("%w: node %s has received the address %s of node %s, so no node was restarted: run "+
+				"'hanse recover', which loses nothing while all volumes exist",
+				ErrConflict, name, addresses[name], s.Nodes[at].Name)
+		}
+	}
+	return nil
+}
+
 // Obsolete returns the nodes of lost or rebuilt clusters that no record runs again.
 func (s State) Obsolete(gone []string, records []Record) (names []string) {
 	for _, n := range s.Nodes {

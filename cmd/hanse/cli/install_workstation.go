@@ -103,7 +103,7 @@ func (w *workstation) Remember(of topology.Record, servers []string) error {
 	}
 	held.Contexts[name] = client.ContextSpec{Servers: servers, TokenFile: tokenFile, Pin: of.Pin, Kube: kube}
 	w.context = name
-	if known {
+	if known || held.Contexts[held.Current].Pin == of.Pin {
 		return held.Save()
 	}
 	held.Current = name

@@ -1,15 +1,12 @@
 package cli
 
 import (
-	"time"
-
 	"github.com/spf13/cobra"
 
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/deploy/federate"
 	"github.com/hanse-mesh/hanse/deploy/topology"
-	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -61,9 +58,6 @@ func (in *installation) readSnapshot(cmd *cobra.Command, snapshot, rootKey strin
 		return err
 	}
 	warnOfAge(cmd, b)
-	if err := backup.Revoke(backup.Grants(b.View, time.Now()), in.recovery.Revoke); err != nil {
-		return process.UsageError("nothing was done: --revoke %w", err)
-	}
 	in.recovery.Snapshot, err = federate.NewSnapshot(b, data, rootKey)
 	return err
 }
