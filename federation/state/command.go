@@ -22,6 +22,9 @@ type Entry struct {
 	Expect []Expectation
 	// Request identifies the entry when it repeats an earlier one.
 	Request Request
+	// Namespaces, if there are any, add the policies that the entry writes to the change history. The proposer works
+	// them out, because builds know different kinds of policy, and must all keep the same history.
+	Namespaces []string
 }
 
 // Expectation is a condition of a write: the object was last changed at Index. Index 0 is an object that does not exist.
@@ -213,3 +216,4 @@ func (GossipRingTaken) isCommand()    {}
 func (RenewNodeKeys) isCommand()      {}
 func (RenewAgentKey) isCommand()      {}
 func (ReplaceAgentKey) isCommand()    {}
+func (UndoChange) isCommand()         {}

@@ -195,6 +195,13 @@ func genLog() *rapid.Generator[[]Entry] {
 				e.Version = KeyedRequests
 				e.Request = Request{Key: hash(genName("r").Draw(t, "request")), Content: hash(fmt.Sprint(c)), Answer: []byte("answer")}
 			}
+			if rapid.IntRange(0, 2).Draw(t, "in the history") == 0 {
+				e.Version = ChangeHistory
+				e.Namespaces = []string{genName("ns").Draw(t, "namespace")}
+				if rapid.IntRange(0, 3).Draw(t, "undo") == 0 {
+					e.Command = UndoChange{Index: rapid.Uint64Range(1, uint64(len(log))).Draw(t, "undone")}
+				}
+			}
 			log = append(log, e)
 		}
 		return log

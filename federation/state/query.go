@@ -73,6 +73,13 @@ func (e Entry) Versioned(common uint32) (Entry, error) {
 	if e.Request.Key != nil {
 		e.Version = max(e.Version, KeyedRequests)
 	}
+	if common < ChangeHistory {
+		// Older nodes keep no history, and all nodes must have the same one.
+		e.Namespaces = nil
+	}
+	if len(e.Namespaces) > 0 {
+		e.Version = max(e.Version, ChangeHistory)
+	}
 	if e.Version > common {
 		return e, refuse(Conflict, "command %T needs version %d and the federation still writes %d: upgrade all nodes first, then run 'hanse upgrade commit'", e.Command, e.Version, common)
 	}
@@ -92,6 +99,8 @@ func versionOf(command Command) uint32 {
 		return keyRotations
 	case PutAgentLease:
 		return agentLeases
+	case UndoChange:
+		return ChangeHistory
 	case ConfirmCA:
 		return model.CACommands
 	case PutBundle:

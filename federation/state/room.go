@@ -11,6 +11,10 @@ const MaxPolicies = 48 << 20
 // Room refuses policies with which there would be more than MaxPolicies: no agent could be told the state any more. It is a rule of who proposes a command, and
 // not the state's, so that a later build may set another bound.
 func (v *View) Room(command Command) error {
+	if undo, ok := command.(UndoChange); ok {
+		// Apply reports why a change cannot be undone.
+		command, _ = v.Reversal(undo.Index)
+	}
 	size := v.policyBytes
 	add := func(c PutPolicy) {
 		if ref := (model.Ref{Kind: c.Kind, Name: c.Name}); toldToAgents(ref) {

@@ -154,6 +154,9 @@ func (v *View) addSecrets(p *hansev1.State) {
 	for _, e := range v.audit {
 		p.Audit = append(p.Audit, codec.AuditToProto(e))
 	}
+	for _, c := range v.History() {
+		p.History = append(p.History, c.proto())
+	}
 	for _, a := range v.answered {
 		p.Answered = append(p.Answered, answeredToProto(a))
 	}
@@ -232,6 +235,9 @@ func (d Decoded) Next(p *hansev1.State) (*View, error) {
 			return nil, fmt.Errorf("read state: %w", err)
 		}
 		s.answer(a)
+	}
+	for _, c := range p.GetHistory() {
+		s.view.history = s.view.history.with(policyChangeFromProto(c))
 	}
 	// What happened before the snapshot is not known.
 	s.view.forgotten = s.view.Index

@@ -130,8 +130,10 @@ func (s *State) carryOut(index uint64, e Entry) Result {
 		r.Err = refuse(Invalid, "the federation is not initialised yet: run 'hanse server init' on its first node")
 	} else if r.Err = s.view.meets(e.Expect); r.Err == nil {
 		clear(s.touched)
+		created := s.view.Created
 		s.run(index, e, &r)
 		if r.Changed {
+			s.addToHistory(index, e, created)
 			s.record(index, e)
 		}
 	}
@@ -204,6 +206,8 @@ func (s *State) run(index uint64, e Entry, r *Result) {
 		r.Changed, r.Err = s.deletePolicy(c, e.Version)
 	case ApplyPolicies:
 		r.Changed, r.Err = s.applyPolicies(c, e.Version)
+	case UndoChange:
+		r.Changed, r.Err = s.undoChange(c, e.Version)
 	case RecordDeed:
 		r.Changed, r.Err = s.recordDeed(index, e, c)
 	case PutBack:

@@ -56,6 +56,7 @@ type View struct {
 	changes   []Change
 	forgotten uint64
 	audit     []model.AuditEntry
+	history   history
 	// policyBytes is the size of all policies that agents are told, as JSON.
 	policyBytes int
 	// answered are the requests by which repetitions are recognised, oldest first.

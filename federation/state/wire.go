@@ -19,6 +19,7 @@ const MaxEntry = 512 << 10
 // be read stops every node.
 func MarshalEntry(e Entry) ([]byte, error) {
 	p := &hansev1.Command{Version: e.Version, At: timestamppb.New(e.At), Actor: codec.ActorToProto(e.Actor), Request: requestToProto(e.Request)}
+	p.Namespaces = e.Namespaces
 	for _, x := range e.Expect {
 		p.Expect = append(p.Expect, &hansev1.Expectation{Kind: x.Kind, Name: x.Name, Index: x.Index})
 	}
@@ -60,6 +61,7 @@ func UnmarshalEntry(data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("decode command: %w", err)
 	}
 	e := Entry{Version: p.GetVersion(), At: p.GetAt().AsTime(), Command: c, Actor: codec.ActorFromProto(p.GetActor()), Request: requestFromProto(p.GetRequest())}
+	e.Namespaces = p.GetNamespaces()
 	for _, x := range p.GetExpect() {
 		e.Expect = append(e.Expect, Expectation{Ref: model.Ref{Kind: x.GetKind(), Name: x.GetName()}, Index: x.GetIndex()})
 	}
@@ -119,6 +121,8 @@ func setCommand(p *hansev1.Command, command Command) error {
 			set.Delete = append(set.Delete, &hansev1.DeletePolicy{Kind: d.Kind, Name: d.Name})
 		}
 		p.Command = &hansev1.Command_ApplyPolicies{ApplyPolicies: set}
+	case UndoChange:
+		p.Command = &hansev1.Command_UndoChange{UndoChange: &hansev1.UndoChange{Index: c.Index}}
 	case RecordDeed:
 		p.Command = &hansev1.Command_RecordDeed{RecordDeed: &hansev1.RecordDeed{Kind: c.Ref.Kind, Name: c.Ref.Name, Before: c.Before, After: c.After}}
 	case PutAgentLease:
@@ -140,6 +144,8 @@ func commandOf(p *hansev1.Command) (Command, error) {
 	case *hansev1.Command_PutNode:
 		n, err := codec.NodeFromProto(c.PutNode.GetNode())
 		return PutNode{Node: n}, err
+	case *hansev1.Command_UndoChange:
+		return UndoChange{Index: c.UndoChange.GetIndex()}, nil
 	case *hansev1.Command_RemoveNode:
 		return RemoveNode{Name: c.RemoveNode.GetName()}, nil
 	case *hansev1.Command_PutAuthority:

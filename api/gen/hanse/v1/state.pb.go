@@ -35,6 +35,8 @@ type Command struct {
 	Expect []*Expectation `protobuf:"bytes,4,rep,name=expect,proto3" json:"expect,omitempty"`
 	// request identifies the caller's request, so that its repetition is recognised (command version 5).
 	Request *Request `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
+	// namespaces, if there are any, add the policies that the command writes to the change history (command version 8).
+	Namespaces []string `protobuf:"bytes,6,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
 	// Types that are valid to be assigned to Command:
 	//
 	//	*Command_InitFederation
@@ -58,6 +60,7 @@ type Command struct {
 	//	*Command_CommitUpgrade
 	//	*Command_ConfirmCa
 	//	*Command_PutAgentLease
+	//	*Command_UndoChange
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -124,6 +127,13 @@ func (x *Command) GetExpect() []*Expectation {
 func (x *Command) GetRequest() *Request {
 	if x != nil {
 		return x.Request
+	}
+	return nil
+}
+
+func (x *Command) GetNamespaces() []string {
+	if x != nil {
+		return x.Namespaces
 	}
 	return nil
 }
@@ -324,6 +334,15 @@ func (x *Command) GetPutAgentLease() *PutAgentLease {
 	return nil
 }
 
+func (x *Command) GetUndoChange() *UndoChange {
+	if x != nil {
+		if x, ok := x.Command.(*Command_UndoChange); ok {
+			return x.UndoChange
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -421,6 +440,11 @@ type Command_PutAgentLease struct {
 	PutAgentLease *PutAgentLease `protobuf:"bytes,30,opt,name=put_agent_lease,json=putAgentLease,proto3,oneof"`
 }
 
+type Command_UndoChange struct {
+	// undo_change needs command version 8.
+	UndoChange *UndoChange `protobuf:"bytes,31,opt,name=undo_change,json=undoChange,proto3,oneof"`
+}
+
 func (*Command_InitFederation) isCommand_Command() {}
 
 func (*Command_PutNode) isCommand_Command() {}
@@ -462,6 +486,8 @@ func (*Command_CommitUpgrade) isCommand_Command() {}
 func (*Command_ConfirmCa) isCommand_Command() {}
 
 func (*Command_PutAgentLease) isCommand_Command() {}
+
+func (*Command_UndoChange) isCommand_Command() {}
 
 // RotateKeys is one step of the rotation of a key.
 type RotateKeys struct {
@@ -3457,6 +3483,216 @@ func (x *ApplyPolicies) GetDelete() []*DeletePolicy {
 	return nil
 }
 
+// UndoChange restores the policies of a PolicyChange to their previous versions, all or none.
+type UndoChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndoChange) Reset() {
+	*x = UndoChange{}
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndoChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndoChange) ProtoMessage() {}
+
+func (x *UndoChange) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndoChange.ProtoReflect.Descriptor instead.
+func (*UndoChange) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *UndoChange) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// PolicyChange is one write of policies in the change history.
+type PolicyChange struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Index      uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	At         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	Actor      *Actor                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	Namespaces []string               `protobuf:"bytes,4,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
+	// undoes is the index of the change that this one has undone, or 0.
+	Undoes        uint64        `protobuf:"varint,5,opt,name=undoes,proto3" json:"undoes,omitempty"`
+	Edits         []*PolicyEdit `protobuf:"bytes,6,rep,name=edits,proto3" json:"edits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PolicyChange) Reset() {
+	*x = PolicyChange{}
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PolicyChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PolicyChange) ProtoMessage() {}
+
+func (x *PolicyChange) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PolicyChange.ProtoReflect.Descriptor instead.
+func (*PolicyChange) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *PolicyChange) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *PolicyChange) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *PolicyChange) GetActor() *Actor {
+	if x != nil {
+		return x.Actor
+	}
+	return nil
+}
+
+func (x *PolicyChange) GetNamespaces() []string {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
+}
+
+func (x *PolicyChange) GetUndoes() uint64 {
+	if x != nil {
+		return x.Undoes
+	}
+	return 0
+}
+
+func (x *PolicyChange) GetEdits() []*PolicyEdit {
+	if x != nil {
+		return x.Edits
+	}
+	return nil
+}
+
+// PolicyEdit is one policy's part of a PolicyChange.
+type PolicyEdit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// before and after are the stored JSON; empty where there is no policy.
+	Before []byte `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	After  []byte `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	// created_index is that of the previous version.
+	CreatedIndex  uint64 `protobuf:"varint,5,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PolicyEdit) Reset() {
+	*x = PolicyEdit{}
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PolicyEdit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PolicyEdit) ProtoMessage() {}
+
+func (x *PolicyEdit) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PolicyEdit.ProtoReflect.Descriptor instead.
+func (*PolicyEdit) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *PolicyEdit) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *PolicyEdit) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PolicyEdit) GetBefore() []byte {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *PolicyEdit) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *PolicyEdit) GetCreatedIndex() uint64 {
+	if x != nil {
+		return x.CreatedIndex
+	}
+	return 0
+}
+
 // Modified is the Raft index of an object's last change.
 type Modified struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3469,7 +3705,7 @@ type Modified struct {
 
 func (x *Modified) Reset() {
 	*x = Modified{}
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3717,7 @@ func (x *Modified) String() string {
 func (*Modified) ProtoMessage() {}
 
 func (x *Modified) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3494,7 +3730,7 @@ func (x *Modified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Modified.ProtoReflect.Descriptor instead.
 func (*Modified) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Modified) GetKind() string {
@@ -3549,13 +3785,15 @@ type State struct {
 	// gossip_ring and node_keys_orders are for Raft snapshots only; the orders are in the order of the nodes' names.
 	GossipRing     *GossipRing      `protobuf:"bytes,20,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
 	NodeKeysOrders []*NodeKeysOrder `protobuf:"bytes,21,rep,name=node_keys_orders,json=nodeKeysOrders,proto3" json:"node_keys_orders,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// history is for snapshots only, oldest first.
+	History       []*PolicyChange `protobuf:"bytes,22,rep,name=history,proto3" json:"history,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3805,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3818,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *State) GetIndex() uint64 {
@@ -3716,6 +3954,13 @@ func (x *State) GetNodeKeysOrders() []*NodeKeysOrder {
 	return nil
 }
 
+func (x *State) GetHistory() []*PolicyChange {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
 // StateChange leads from one state, as agents are told it, to a later one.
 type StateChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3732,7 +3977,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3989,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +4002,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *StateChange) GetFrom() uint64 {
@@ -3792,7 +4037,7 @@ type RemovedObject struct {
 
 func (x *RemovedObject) Reset() {
 	*x = RemovedObject{}
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3804,7 +4049,7 @@ func (x *RemovedObject) String() string {
 func (*RemovedObject) ProtoMessage() {}
 
 func (x *RemovedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3817,7 +4062,7 @@ func (x *RemovedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedObject.ProtoReflect.Descriptor instead.
 func (*RemovedObject) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RemovedObject) GetKind() string {
@@ -3838,13 +4083,16 @@ var File_hanse_v1_state_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe1\v\n" +
+	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\f\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
 	"\x05actor\x18\x03 \x01(\v2\x0f.hanse.v1.ActorR\x05actor\x12-\n" +
 	"\x06expect\x18\x04 \x03(\v2\x15.hanse.v1.ExpectationR\x06expect\x12+\n" +
-	"\arequest\x18\x05 \x01(\v2\x11.hanse.v1.RequestR\arequest\x12C\n" +
+	"\arequest\x18\x05 \x01(\v2\x11.hanse.v1.RequestR\arequest\x12\x1e\n" +
+	"\n" +
+	"namespaces\x18\x06 \x03(\tR\n" +
+	"namespaces\x12C\n" +
 	"\x0finit_federation\x18\n" +
 	" \x01(\v2\x18.hanse.v1.InitFederationH\x00R\x0einitFederation\x12.\n" +
 	"\bput_node\x18\v \x01(\v2\x11.hanse.v1.PutNodeH\x00R\aputNode\x127\n" +
@@ -3872,7 +4120,9 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x0ecommit_upgrade\x18\x1c \x01(\v2\x17.hanse.v1.CommitUpgradeH\x00R\rcommitUpgrade\x124\n" +
 	"\n" +
 	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCa\x12A\n" +
-	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLeaseB\t\n" +
+	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLease\x127\n" +
+	"\vundo_change\x18\x1f \x01(\v2\x14.hanse.v1.UndoChangeH\x00R\n" +
+	"undoChangeB\t\n" +
 	"\acommand\"\xb2\x03\n" +
 	"\n" +
 	"RotateKeys\x12>\n" +
@@ -4100,11 +4350,30 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"c\n" +
 	"\rApplyPolicies\x12\"\n" +
 	"\x03put\x18\x01 \x03(\v2\x10.hanse.v1.PolicyR\x03put\x12.\n" +
-	"\x06delete\x18\x02 \x03(\v2\x16.hanse.v1.DeletePolicyR\x06delete\"H\n" +
+	"\x06delete\x18\x02 \x03(\v2\x16.hanse.v1.DeletePolicyR\x06delete\"\"\n" +
+	"\n" +
+	"UndoChange\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xdb\x01\n" +
+	"\fPolicyChange\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
+	"\x05actor\x18\x03 \x01(\v2\x0f.hanse.v1.ActorR\x05actor\x12\x1e\n" +
+	"\n" +
+	"namespaces\x18\x04 \x03(\tR\n" +
+	"namespaces\x12\x16\n" +
+	"\x06undoes\x18\x05 \x01(\x04R\x06undoes\x12*\n" +
+	"\x05edits\x18\x06 \x03(\v2\x14.hanse.v1.PolicyEditR\x05edits\"\x87\x01\n" +
+	"\n" +
+	"PolicyEdit\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06before\x18\x03 \x01(\fR\x06before\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\fR\x05after\x12#\n" +
+	"\rcreated_index\x18\x05 \x01(\x04R\fcreatedIndex\"H\n" +
 	"\bModified\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"\xde\x06\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\x90\a\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1e\n" +
 	"\n" +
@@ -4128,7 +4397,8 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x13retired_authorities\x18\x11 \x03(\fR\x12retiredAuthorities\x125\n" +
 	"\vgossip_ring\x18\x14 \x01(\v2\x14.hanse.v1.GossipRingR\n" +
 	"gossipRing\x12A\n" +
-	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\"w\n" +
+	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\x120\n" +
+	"\ahistory\x18\x16 \x03(\v2\x16.hanse.v1.PolicyChangeR\ahistory\"w\n" +
 	"\vStateChange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12!\n" +
 	"\x03now\x18\x02 \x01(\v2\x0f.hanse.v1.StateR\x03now\x121\n" +
@@ -4149,7 +4419,7 @@ func file_hanse_v1_state_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_state_proto_rawDescData
 }
 
-var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_hanse_v1_state_proto_goTypes = []any{
 	(*Command)(nil),               // 0: hanse.v1.Command
 	(*RotateKeys)(nil),            // 1: hanse.v1.RotateKeys
@@ -4197,14 +4467,17 @@ var file_hanse_v1_state_proto_goTypes = []any{
 	(*PutPolicy)(nil),             // 43: hanse.v1.PutPolicy
 	(*DeletePolicy)(nil),          // 44: hanse.v1.DeletePolicy
 	(*ApplyPolicies)(nil),         // 45: hanse.v1.ApplyPolicies
-	(*Modified)(nil),              // 46: hanse.v1.Modified
-	(*State)(nil),                 // 47: hanse.v1.State
-	(*StateChange)(nil),           // 48: hanse.v1.StateChange
-	(*RemovedObject)(nil),         // 49: hanse.v1.RemovedObject
-	(*timestamppb.Timestamp)(nil), // 50: google.protobuf.Timestamp
+	(*UndoChange)(nil),            // 46: hanse.v1.UndoChange
+	(*PolicyChange)(nil),          // 47: hanse.v1.PolicyChange
+	(*PolicyEdit)(nil),            // 48: hanse.v1.PolicyEdit
+	(*Modified)(nil),              // 49: hanse.v1.Modified
+	(*State)(nil),                 // 50: hanse.v1.State
+	(*StateChange)(nil),           // 51: hanse.v1.StateChange
+	(*RemovedObject)(nil),         // 52: hanse.v1.RemovedObject
+	(*timestamppb.Timestamp)(nil), // 53: google.protobuf.Timestamp
 }
 var file_hanse_v1_state_proto_depIdxs = []int32{
-	50, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
+	53, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
 	15, // 1: hanse.v1.Command.actor:type_name -> hanse.v1.Actor
 	16, // 2: hanse.v1.Command.expect:type_name -> hanse.v1.Expectation
 	10, // 3: hanse.v1.Command.request:type_name -> hanse.v1.Request
@@ -4229,56 +4502,61 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	22, // 22: hanse.v1.Command.commit_upgrade:type_name -> hanse.v1.CommitUpgrade
 	41, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
 	36, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
-	2,  // 25: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
-	3,  // 26: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
-	4,  // 27: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	5,  // 28: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
-	6,  // 29: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
-	7,  // 30: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
-	10, // 31: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
-	50, // 32: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
-	13, // 33: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
-	34, // 34: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
-	37, // 35: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
-	50, // 36: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	15, // 37: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
-	23, // 38: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
-	29, // 39: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
-	23, // 40: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
-	24, // 41: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
-	29, // 42: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
-	50, // 43: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	50, // 44: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	23, // 45: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
-	50, // 46: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
-	35, // 47: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
-	35, // 48: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
-	38, // 49: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
-	40, // 50: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
-	37, // 51: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
-	42, // 52: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
-	42, // 53: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
-	44, // 54: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
-	23, // 55: hanse.v1.State.nodes:type_name -> hanse.v1.Node
-	34, // 56: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
-	29, // 57: hanse.v1.State.tokens:type_name -> hanse.v1.Token
-	37, // 58: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
-	42, // 59: hanse.v1.State.policies:type_name -> hanse.v1.Policy
-	46, // 60: hanse.v1.State.modified:type_name -> hanse.v1.Modified
-	17, // 61: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
-	11, // 62: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
-	33, // 63: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
-	24, // 64: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
-	50, // 65: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
-	8,  // 66: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
-	9,  // 67: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
-	47, // 68: hanse.v1.StateChange.now:type_name -> hanse.v1.State
-	49, // 69: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	46, // 25: hanse.v1.Command.undo_change:type_name -> hanse.v1.UndoChange
+	2,  // 26: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
+	3,  // 27: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
+	4,  // 28: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	5,  // 29: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
+	6,  // 30: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
+	7,  // 31: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
+	10, // 32: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
+	53, // 33: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
+	13, // 34: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
+	34, // 35: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
+	37, // 36: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
+	53, // 37: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	15, // 38: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
+	23, // 39: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
+	29, // 40: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
+	23, // 41: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
+	24, // 42: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
+	29, // 43: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
+	53, // 44: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	53, // 45: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	23, // 46: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
+	53, // 47: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
+	35, // 48: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
+	35, // 49: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
+	38, // 50: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
+	40, // 51: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
+	37, // 52: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
+	42, // 53: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
+	42, // 54: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
+	44, // 55: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
+	53, // 56: hanse.v1.PolicyChange.at:type_name -> google.protobuf.Timestamp
+	15, // 57: hanse.v1.PolicyChange.actor:type_name -> hanse.v1.Actor
+	48, // 58: hanse.v1.PolicyChange.edits:type_name -> hanse.v1.PolicyEdit
+	23, // 59: hanse.v1.State.nodes:type_name -> hanse.v1.Node
+	34, // 60: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
+	29, // 61: hanse.v1.State.tokens:type_name -> hanse.v1.Token
+	37, // 62: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
+	42, // 63: hanse.v1.State.policies:type_name -> hanse.v1.Policy
+	49, // 64: hanse.v1.State.modified:type_name -> hanse.v1.Modified
+	17, // 65: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
+	11, // 66: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
+	33, // 67: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
+	24, // 68: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
+	53, // 69: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
+	8,  // 70: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
+	9,  // 71: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
+	47, // 72: hanse.v1.State.history:type_name -> hanse.v1.PolicyChange
+	50, // 73: hanse.v1.StateChange.now:type_name -> hanse.v1.State
+	52, // 74: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
+	75, // [75:75] is the sub-list for method output_type
+	75, // [75:75] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_state_proto_init() }
@@ -4308,6 +4586,7 @@ func file_hanse_v1_state_proto_init() {
 		(*Command_CommitUpgrade)(nil),
 		(*Command_ConfirmCa)(nil),
 		(*Command_PutAgentLease)(nil),
+		(*Command_UndoChange)(nil),
 	}
 	file_hanse_v1_state_proto_msgTypes[1].OneofWrappers = []any{
 		(*RotateKeys_NewGossipKey)(nil),
@@ -4323,7 +4602,7 @@ func file_hanse_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_state_proto_rawDesc), len(file_hanse_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   50,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,65 @@
+package state
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/hanse-mesh/hanse/api/model"
+)
+
+// UndoChange restores the policies of a change in the history to their previous versions, all or none.
+//
+// An ApplyPolicies could not replace it: what a prune has deleted may not fit into an entry, and a route that is
+// created again would lose its precedence over younger ones.
+type UndoChange struct{ Index uint64 }
+
+// InEffect reports whether the policy is as the edit left it.
+func (e PolicyEdit) InEffect(v *View) bool { return bytes.Equal(v.Object(e.Ref), e.After) }
+
+// Reverted reports whether the policy is as it was before the edit.
+func (e PolicyEdit) Reverted(v *View) bool { return bytes.Equal(v.Object(e.Ref), e.Before) }
+
+// Reversal returns the writes that undo a change. It fails if they would overwrite a later edit. Contents are compared,
+// not indexes, so that several changes of one policy can be undone in reverse order.
+func (v *View) Reversal(index uint64) (ApplyPolicies, error) {
+	var out ApplyPolicies
+	c := v.PolicyChange(index)
+	if c == nil {
+		return out, refuse(NotFound, "the history has no change %d", index)
+	}
+	for _, e := range c.Edits {
+		switch {
+		case e.Reverted(v):
+		case !e.InEffect(v):
+			return ApplyPolicies{}, v.editedSince(e.Ref, index)
+		case e.Before == nil:
+			out.Delete = append(out.Delete, DeletePolicy(e.Ref))
+		default:
+			out.Put = append(out.Put, PutPolicy{Kind: e.Kind, Name: e.Name, JSON: e.Before})
+		}
+	}
+	return out, nil
+}
+
+func (v *View) editedSince(ref model.Ref, index uint64) error {
+	what := "deleted"
+	if at := v.ModifiedAt(ref); at > 0 {
+		what = fmt.Sprintf("changed again at index %d", at)
+	}
+	return refuse(Conflict, "change %d was not undone, because %s was %s: undo the later changes first, "+
+		"or apply the version that 'hanse changes %[1]d' shows", index, ref, what)
+}
+
+func (s *State) undoChange(c UndoChange, version uint32) (bool, error) {
+	writes, err := s.view.Reversal(c.Index)
+	if err != nil {
+		return false, err
+	}
+	changed, err := s.applyPolicies(writes, version)
+	for _, e := range s.view.PolicyChange(c.Index).Edits {
+		if _, restored := s.touched[e.Ref]; restored && e.created != 0 {
+			s.view.Created = s.view.Created.With(e.Ref, e.created)
+		}
+	}
+	return changed, err
+}
