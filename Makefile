@@ -235,6 +235,9 @@ e2e-ui: ui/node_modules build #: Test the operators' page in Chromium, against m
 	@$(GO) build -o bin/page ./e2e/page
 	@envoy="$$(deploy/scripts/envoy.sh)" && cd ui && HANSE_ENVOY="$$envoy" npm run --silent test -- $(if $(TEST),-g '$(TEST)')
 
+e2e-changes: build #: Hold previews, undo and apply --verify against real requests (CHANGES=300 generated ones, from SEED=1)
+	@$(call E2E,) ./e2e/changes -changes $(or $(CHANGES),300) -seed $(or $(SEED),1)
+
 TRUTH = $(call E2E,) ./e2e/truth -seed $(or $(SEED),1) -prometheus "$(PROMETHEUS)"
 
 e2e-truth: build $(if $(UI),ui/node_modules) #: Plant incidents in a random graph of services, and check that status names each origin and that the counts are the applications' (SEED=2 for another graph, PROMETHEUS=/usr/bin/prometheus for the alerts, UI=1 for the web UI in Chromium)

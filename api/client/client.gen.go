@@ -1289,6 +1289,27 @@ func (e ParentReferenceKind) Valid() bool {
 	}
 }
 
+// Defines values for PolicyChangeState.
+const (
+	PolicyChangeStateCurrent    PolicyChangeState = "current"
+	PolicyChangeStateReverted   PolicyChangeState = "reverted"
+	PolicyChangeStateSuperseded PolicyChangeState = "superseded"
+)
+
+// Valid indicates whether the value is a known member of the PolicyChangeState enum.
+func (e PolicyChangeState) Valid() bool {
+	switch e {
+	case PolicyChangeStateCurrent:
+		return true
+	case PolicyChangeStateReverted:
+		return true
+	case PolicyChangeStateSuperseded:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for RateLimitKind.
 const (
 	RateLimitKindRateLimit RateLimitKind = "RateLimit"
@@ -2075,7 +2096,8 @@ type AllowedRoutes struct {
 // Applied defines model for Applied.
 type Applied struct {
 	// DryRun Whether this was a dry run that changed nothing
-	DryRun bool `json:"dryRun,omitempty"`
+	DryRun bool   `json:"dryRun,omitempty"`
+	Impact Impact `json:"impact,omitempty"`
 
 	// Index The Raft index at which the requested state is in effect
 	Index int64 `json:"index"`
@@ -2105,6 +2127,9 @@ type AppliedResultAction string
 
 // Apply defines model for Apply.
 type Apply struct {
+	// Delete Policies to delete in the same transaction. Those that do not exist, or are among the documents, are skipped
+	Delete []Ref `json:"delete,omitempty"`
+
 	// Documents Complete policies, each with kind and name. A policy without the hanse.dev/set label stays in its current set
 	Documents []json.RawMessage `json:"documents"`
 
@@ -4458,6 +4483,73 @@ type IdentityProviderSpec struct {
 	UserClaim string `json:"userClaim,omitempty"`
 }
 
+// Impact defines model for Impact.
+type Impact struct {
+	// Affected The services with traffic to which the change applies
+	Affected []ImpactAffected `json:"affected,omitempty"`
+
+	// Complete False if the preview ran out of time, or the node has no traffic data yet
+	Complete bool `json:"complete"`
+
+	// Harms What the change would break, the worst first. Repeated in warnings
+	Harms []ImpactEffect `json:"harms,omitempty"`
+
+	// NotJudged What it might break, depending on facts that the node does not have
+	NotJudged []ImpactEffect `json:"notJudged,omitempty"`
+
+	// Pairs Number of observed pairs of client and service to which the change applies
+	Pairs int64 `json:"pairs"`
+
+	// Since Start of the traffic data, at most 24 hours ago
+	Since time.Time `json:"since,omitempty"`
+}
+
+// ImpactAffected defines model for ImpactAffected.
+type ImpactAffected struct {
+	// Backends Other services to which routes send its requests, before or after the change
+	Backends []string `json:"backends,omitempty"`
+
+	// Rerouted Whether the change can alter where the requests go
+	Rerouted bool `json:"rerouted,omitempty"`
+
+	// Service NAMESPACE/NAME
+	Service string `json:"service"`
+}
+
+// ImpactEffect defines model for ImpactEffect.
+type ImpactEffect struct {
+	// AllClients Number of all observed clients of the service
+	AllClients int64 `json:"allClients,omitempty"`
+
+	// Clients The clients that it affects
+	Clients []ImpactSource `json:"clients,omitempty"`
+
+	// Code denied, unreachable, route, timeout, rate-limited, fault, settings, capacity, writer, access or unobserved. Later releases may add values
+	Code    string `json:"code"`
+	Message string `json:"message"`
+
+	// Percent Share of the service's requests that would fail, at least 1
+	Percent int64 `json:"percent,omitempty"`
+	Policy  Ref   `json:"policy,omitempty"`
+
+	// Rate Requests and new connections per second that would fail
+	Rate float64 `json:"rate,omitempty"`
+
+	// Service The requested service as NAMESPACE/NAME
+	Service string `json:"service,omitempty"`
+}
+
+// ImpactSource defines model for ImpactSource.
+type ImpactSource struct {
+	Cluster string `json:"cluster"`
+
+	// Identity The client's SPIFFE ID
+	Identity string `json:"identity,omitempty"`
+
+	// Name Absent for pods without a sidecar
+	Name string `json:"name,omitempty"`
+}
+
 // ImportRule defines model for ImportRule.
 type ImportRule struct {
 	// Kind Optional if the path determines the kind
@@ -4886,6 +4978,16 @@ type ListNodeView struct {
 	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
 	Etags map[string]string `json:"etags,omitempty"`
 	Items []NodeView        `json:"items"`
+}
+
+// ListPolicyChange defines model for ListPolicyChange.
+type ListPolicyChange struct {
+	// Continue Pass as the continue parameter to get the next page. Absent on the last page
+	Continue string `json:"continue,omitempty"`
+
+	// Etags The items' ETags by name, for use with If-Match. Absent for unversioned items
+	Etags map[string]string `json:"etags,omitempty"`
+	Items []PolicyChange    `json:"items"`
 }
 
 // ListRateLimit defines model for ListRateLimit.
@@ -5564,6 +5666,27 @@ type Permission struct {
 	Rules         []string      `json:"rules,omitempty"`
 	Uncovered     []string      `json:"uncovered,omitempty"`
 }
+
+// PolicyChange defines model for PolicyChange.
+type PolicyChange struct {
+	At     time.Time `json:"at"`
+	Author Actor     `json:"author"`
+
+	// Index The Raft index of the write, which identifies the change
+	Index int64 `json:"index"`
+
+	// Policies The policies that the caller may write. In a list, they lack before and after
+	Policies []AppliedResult `json:"policies"`
+
+	// State current: it can be undone; reverted: its policies are as they were before it; superseded: one was edited again
+	State PolicyChangeState `json:"state"`
+
+	// Undoes The index of the change that this one has undone
+	Undoes int64 `json:"undoes,omitempty"`
+}
+
+// PolicyChangeState current: it can be undone; reverted: its policies are as they were before it; superseded: one was edited again
+type PolicyChangeState string
 
 // PolicyChoice defines model for PolicyChoice.
 type PolicyChoice struct {
@@ -7256,7 +7379,8 @@ type Written struct {
 	Created bool `json:"created,omitempty"`
 
 	// DryRun Whether this was a dry run that changed nothing
-	DryRun bool `json:"dryRun,omitempty"`
+	DryRun bool   `json:"dryRun,omitempty"`
+	Impact Impact `json:"impact,omitempty"`
 
 	// Index The Raft index at which the object has the requested state
 	Index int64 `json:"index"`
@@ -7414,6 +7538,39 @@ type GetCallsParams struct {
 
 // GetCallsParamsWindow defines parameters for GetCalls.
 type GetCallsParamsWindow string
+
+// ListChangesParams defines parameters for ListChanges.
+type ListChangesParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+
+	// Limit Maximum number of items to return
+	Limit int64 `form:"limit,omitempty" json:"limit,omitempty"`
+
+	// Continue The continue value from the previous page. Valid only with the same filters
+	Continue string `form:"continue,omitempty" json:"continue,omitempty"`
+
+	// Namespace Only changes that affect this namespace, or all
+	Namespace string `form:"namespace,omitempty" json:"namespace,omitempty"`
+
+	// Mine Only the caller's own changes, without those that undo another
+	Mine bool `form:"mine,omitempty" json:"mine,omitempty"`
+}
+
+// GetChangeParams defines parameters for GetChange.
+type GetChangeParams struct {
+	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
+	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+}
+
+// UndoChangeParams defines parameters for UndoChange.
+type UndoChangeParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
+}
 
 // GetCheckParams defines parameters for GetCheck.
 type GetCheckParams struct {
@@ -9366,6 +9523,25 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/calls (the `GetCalls` operationId).
 	GetCalls(ctx context.Context, params *GetCallsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListChanges List recent changes of policies, newest first
+	//
+	// Shows the changes of policies that the caller may write. The history keeps up to 1000 changes for each namespace.
+	//
+	// Corresponds with GET /v1/changes (the `ListChanges` operationId).
+	ListChanges(ctx context.Context, params *ListChangesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetChange Get a change, with its policies before and after
+	//
+	// Corresponds with GET /v1/changes/{index} (the `GetChange` operationId).
+	GetChange(ctx context.Context, index int64, params *GetChangeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UndoChange Undo a change atomically
+	//
+	// Restores the previous versions with the caller's rights, as a new change. The response is 409 if a policy was edited again or is a Kubernetes object, or if a single writer would move.
+	//
+	// Corresponds with POST /v1/changes/{index}/undo (the `UndoChange` operationId).
+	UndoChange(ctx context.Context, index int64, params *UndoChangeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// GetCheck Check the whole federation for problems
 	//
 	// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
@@ -10760,6 +10936,55 @@ func (c *Client) PutAuthorizationPolicy(ctx context.Context, name string, params
 // Corresponds with GET /v1/calls (the `GetCalls` operationId).
 func (c *Client) GetCalls(ctx context.Context, params *GetCallsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetCallsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListChanges List recent changes of policies, newest first
+//
+// Shows the changes of policies that the caller may write. The history keeps up to 1000 changes for each namespace.
+//
+// Corresponds with GET /v1/changes (the `ListChanges` operationId).
+func (c *Client) ListChanges(ctx context.Context, params *ListChangesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListChangesRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetChange Get a change, with its policies before and after
+//
+// Corresponds with GET /v1/changes/{index} (the `GetChange` operationId).
+func (c *Client) GetChange(ctx context.Context, index int64, params *GetChangeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetChangeRequest(c.Server, index, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UndoChange Undo a change atomically
+//
+// Restores the previous versions with the caller's rights, as a new change. The response is 409 if a policy was edited again or is a Kubernetes object, or if a single writer would move.
+//
+// Corresponds with POST /v1/changes/{index}/undo (the `UndoChange` operationId).
+func (c *Client) UndoChange(ctx context.Context, index int64, params *UndoChangeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUndoChangeRequest(c.Server, index, params)
 	if err != nil {
 		return nil, err
 	}
@@ -14416,6 +14641,215 @@ func NewGetCallsRequest(server string, params *GetCallsParams) (*http.Request, e
 	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
 	if err != nil {
 		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewListChangesRequest constructs an http.Request for the ListChanges method
+func NewListChangesRequest(server string, params *ListChangesParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/changes")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "limit", params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "continue", params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "namespace", params.Namespace, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "mine", params.Mine, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetChangeRequest constructs an http.Request for the GetChange method
+func NewGetChangeRequest(server string, index int64, params *GetChangeParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "index", index, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: "int64"})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/changes/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "consistent", params.Consistent, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewUndoChangeRequest constructs an http.Request for the UndoChange method
+func NewUndoChangeRequest(server string, index int64, params *UndoChangeParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "index", index, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: "int64"})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/changes/%s/undo", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam0)
+
 	}
 
 	return req, nil
@@ -24986,6 +25420,31 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/calls (the `GetCalls` operationId).
 	GetCallsWithResponse(ctx context.Context, params *GetCallsParams, reqEditors ...RequestEditorFn) (*GetCallsResponse, error)
 
+	// ListChangesWithResponse List recent changes of policies, newest first
+	//
+	// Shows the changes of policies that the caller may write. The history keeps up to 1000 changes for each namespace.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/changes (the `ListChanges` operationId).
+	ListChangesWithResponse(ctx context.Context, params *ListChangesParams, reqEditors ...RequestEditorFn) (*ListChangesResponse, error)
+
+	// GetChangeWithResponse Get a change, with its policies before and after
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/changes/{index} (the `GetChange` operationId).
+	GetChangeWithResponse(ctx context.Context, index int64, params *GetChangeParams, reqEditors ...RequestEditorFn) (*GetChangeResponse, error)
+
+	// UndoChangeWithResponse Undo a change atomically
+	//
+	// Restores the previous versions with the caller's rights, as a new change. The response is 409 if a policy was edited again or is a Kubernetes object, or if a single writer would move.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/changes/{index}/undo (the `UndoChange` operationId).
+	UndoChangeWithResponse(ctx context.Context, index int64, params *UndoChangeParams, reqEditors ...RequestEditorFn) (*UndoChangeResponse, error)
+
 	// GetCheckWithResponse Check the whole federation for problems
 	//
 	// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
@@ -26911,6 +27370,150 @@ func (r GetCallsResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r GetCallsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListChangesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ListPolicyChange
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListChangesResponse) GetJSON200() *ListPolicyChange {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListChangesResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListChangesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListChangesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListChangesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListChangesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetChangeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *PolicyChange
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetChangeResponse) GetJSON200() *PolicyChange {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetChangeResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetChangeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetChangeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetChangeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetChangeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type UndoChangeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Applied
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r UndoChangeResponse) GetJSON200() *Applied {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r UndoChangeResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r UndoChangeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UndoChangeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UndoChangeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UndoChangeResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -33509,6 +34112,49 @@ func (c *ClientWithResponses) GetCallsWithResponse(ctx context.Context, params *
 	return ParseGetCallsResponse(rsp)
 }
 
+// ListChangesWithResponse List recent changes of policies, newest first
+//
+// Shows the changes of policies that the caller may write. The history keeps up to 1000 changes for each namespace.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/changes (the `ListChanges` operationId).
+func (c *ClientWithResponses) ListChangesWithResponse(ctx context.Context, params *ListChangesParams, reqEditors ...RequestEditorFn) (*ListChangesResponse, error) {
+	rsp, err := c.ListChanges(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListChangesResponse(rsp)
+}
+
+// GetChangeWithResponse Get a change, with its policies before and after
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/changes/{index} (the `GetChange` operationId).
+func (c *ClientWithResponses) GetChangeWithResponse(ctx context.Context, index int64, params *GetChangeParams, reqEditors ...RequestEditorFn) (*GetChangeResponse, error) {
+	rsp, err := c.GetChange(ctx, index, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetChangeResponse(rsp)
+}
+
+// UndoChangeWithResponse Undo a change atomically
+//
+// Restores the previous versions with the caller's rights, as a new change. The response is 409 if a policy was edited again or is a Kubernetes object, or if a single writer would move.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/changes/{index}/undo (the `UndoChange` operationId).
+func (c *ClientWithResponses) UndoChangeWithResponse(ctx context.Context, index int64, params *UndoChangeParams, reqEditors ...RequestEditorFn) (*UndoChangeResponse, error) {
+	rsp, err := c.UndoChange(ctx, index, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUndoChangeResponse(rsp)
+}
+
 // GetCheckWithResponse Check the whole federation for problems
 //
 // The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
@@ -36208,6 +36854,105 @@ func ParseGetCallsResponse(rsp *http.Response) (*GetCallsResponse, error) {
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest Calls
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListChangesResponse parses an HTTP response from a ListChangesWithResponse call
+func ParseListChangesResponse(rsp *http.Response) (*ListChangesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListChangesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ListPolicyChange
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetChangeResponse parses an HTTP response from a GetChangeWithResponse call
+func ParseGetChangeResponse(rsp *http.Response) (*GetChangeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetChangeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PolicyChange
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseUndoChangeResponse parses an HTTP response from a UndoChangeWithResponse call
+func ParseUndoChangeResponse(rsp *http.Response) (*UndoChangeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UndoChangeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Applied
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

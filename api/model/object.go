@@ -46,6 +46,9 @@ type PolicyObjects struct {
 	Deleted []PolicyObject `json:"deleted,omitempty"`
 	// Local asks that AuthorizationPolicies and RateLimits that only the cluster itself enforces need no RoleBinding.
 	Local bool `json:"local,omitempty"`
+	// Preview asks what an object would do to observed traffic, or its deletion if it has no spec. Nothing is written.
+	// It is not among Objects, which a node of an older release would write.
+	Preview *PolicyObject `json:"preview,omitempty"`
 }
 
 // PolicyObjectsApplied answers PolicyObjects.
@@ -58,6 +61,9 @@ type PolicyObjectsApplied struct {
 	Left []string `json:"left,omitempty"`
 	// Scope is nil from nodes of older releases.
 	Scope *ObjectScope `json:"scope,omitempty"`
+	// Previewed is set if the node has evaluated PolicyObjects.Preview, and Impact has the warnings about it.
+	Previewed bool     `json:"previewed,omitempty"`
+	Impact    []string `json:"impact,omitempty"`
 }
 
 // ObjectScope describes the policy objects that a cluster may write.

@@ -44,6 +44,8 @@ func (k *kubeSite) control(ctx context.Context) error {
 	if k.webhook != nil {
 		k.webhook.SetScope(new(k.federation.scope()))
 		defer k.webhook.SetScope(nil)
+		k.webhook.SetPreview(new(k.federation.preview()))
+		defer k.webhook.SetPreview(nil)
 	}
 	k.kube.SetSidecarCheck(k.sidecarServes)
 	return k.kube.Control(ctx, kube.Site{

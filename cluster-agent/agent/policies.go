@@ -3,7 +3,10 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
+
+	"golang.org/x/time/rate"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
@@ -55,6 +58,24 @@ func (f policyFederation) scope() webhook.Scope {
 			last, err = f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.membership.member.Cluster})
 		}
 		return last.Scope, err
+	}
+}
+
+// previewRate and previewBurst keep previews within half of the requests that a node accepts from a cluster, so that
+// they do not delay its writes and its catalog.
+const previewRate, previewBurst = 5, 10
+
+func (f policyFederation) preview() webhook.Preview {
+	limit := rate.NewLimiter(previewRate, previewBurst)
+	return func(ctx context.Context, o model.PolicyObject) ([]string, error) {
+		if err := limit.Wait(ctx); err != nil {
+			return nil, err
+		}
+		out, err := f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.membership.member.Cluster, Preview: &o})
+		if err == nil && !out.Previewed {
+			err = errors.New("the leader runs a release without previews")
+		}
+		return out.Impact, err
 	}
 }
 

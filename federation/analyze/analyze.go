@@ -50,7 +50,7 @@ func Documents(given []policy.Document, f Federation) []Finding {
 			a.rollout(p)
 		}
 	}
-	a.callers()
+	a.previews()
 	a.external()
 	a.routes()
 	a.traffic()
@@ -69,9 +69,9 @@ type analysis struct {
 	order map[model.Ref]int
 	// before are the policies in force, after those that will be.
 	before, after policy.Set
-	// enforced are those of after that proxies enforce; imports are the import rules before and after.
+	// enforced are those of after that proxies enforce; imports are its import rules.
 	enforced policy.Enforced
-	imports  [2][]policy.ImportRule
+	imports  []policy.ImportRule
 	members  map[model.ClusterName]model.Cluster
 	// services are those that are known and those that only the documents name, by key and sorted.
 	services map[model.ServiceKey]*service

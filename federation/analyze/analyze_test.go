@@ -146,7 +146,7 @@ var faults = map[string]struct {
 		given:   []string{`AuthorizationPolicy/a {` + cart + `, action: Deny, rules: [{tokens: [{provider: crop}]}]}`},
 		want: []string{
 			`warning unknown-name AuthorizationPolicy/a: spec.rules[0].tokens[0].provider: there is no JWTProvider "crop", so the rule denies requests regardless of their token: did you mean "corp"?`,
-			"info may-refuse-callers AuthorizationPolicy/a: may deny all 3 clients of shop/cart seen in the last minute",
+			"error refuses-callers AuthorizationPolicy/a: denies all 3 clients of shop/cart",
 		},
 	},
 	"a new version without the policies of the old one": {
@@ -159,6 +159,7 @@ var faults = map[string]struct {
 			`ExternalAuthorizer/opa {service: {namespace: shop, name: next, port: http}, protocol: HTTP}`,
 			`AuthorizationPolicy/a {` + cart + `, action: Custom, authorizer: opa, rules: [{}]}`,
 		},
+		want: []string{"info may-refuse-callers AuthorizationPolicy/a: may deny all 3 clients of shop/cart"},
 	},
 	"authorizers that are not there": {
 		inForce: []string{`ExternalAuthorizer/opa {service: {namespace: shop, name: next, port: http}, protocol: HTTP}`},
@@ -168,6 +169,7 @@ var faults = map[string]struct {
 			`AuthorizationPolicy/a {` + cart + `, action: Custom, authorizer: oqa, rules: [{}]}`,
 		},
 		want: []string{
+			"error refuses-callers AuthorizationPolicy/a: denies all 3 clients of shop/cart",
 			"info unknown-name ExternalAuthorizer/away: spec.service.name: service \"away\" is not known",
 			"warning unknown-port ExternalAuthorizer/port: spec.service.port: no cluster exports a port \"grpc\" of service shop/next that supports GRPC",
 			`warning unknown-name AuthorizationPolicy/a: spec.authorizer: there is no ExternalAuthorizer "oqa", so all requests that match the rules are denied: did you mean "opa"?`,
@@ -190,11 +192,11 @@ var faults = map[string]struct {
 	},
 	"an export rule closes": {
 		given: []string{`ExportRule/shop {from: ["*"], namespaces: [shop], services: [cart], to: ["*"]}`},
-		want:  []string{"warning refuses-callers ExportRule/shop: makes shop/db of cluster eu unavailable to cluster us"},
+		want:  []string{"warning refuses-callers ExportRule/shop: would fail 100% of requests to shop/db"},
 	},
 	"an import rule closes": {
 		given: []string{`ImportRule/us {from: ["*"], namespaces: [shop], services: [cart], to: [us]}`},
-		want:  []string{"warning refuses-callers ImportRule/us: makes shop/db of cluster eu unavailable to cluster us"},
+		want:  []string{"warning refuses-callers ImportRule/us: would fail 100% of requests to shop/db"},
 	},
 	"unknown names": {
 		given: []string{
@@ -354,7 +356,7 @@ var faults = map[string]struct {
 		inForce: []string{`RateLimit/all {target: {namespaces: [shop], ports: [http]}, limits: [{per: Caller, requests: 500, every: 1s}]}`},
 		given:   []string{`RateLimit/r {target: {namespaces: [shop], services: [cart], ports: [http]}, limits: [{per: Caller, requests: 1000, every: 1s}, {per: Cluster, requests: 5, every: 1s}]}`},
 		want: []string{
-			"warning over-limit RateLimit/r: spec.limits[1]: rejects requests at the current rate: cluster eu served 606 requests for shop/cart in the last minute, and the limit allows 300",
+			"warning over-limit RateLimit/r: would fail 46% of requests to shop/cart (2 of 3 clients, 5.1/s)",
 			"info never-counts RateLimit/r: spec.limits[0]: 1000 in 1s per Caller is never reached: RateLimit/all allows only 500 in 1s per Caller",
 		},
 	},

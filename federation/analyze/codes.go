@@ -64,3 +64,8 @@ var (
 	opensNothing   = kind{"rule-opens-nothing", diagnose.Warning, "fix the namespace name, or rejoin the cluster with a token that allows the namespace: 'hanse token create cluster NAME --export …'"}
 	overLimit      = kind{"over-limit", diagnose.Warning, "set a higher limit, or apply it with 'mode: DryRun' first"}
 )
+
+// harmful is failsCalls for what a preview finds in any kind of policy.
+var harmful = kind{
+	code: failsCalls.code, severity: diagnose.Warning, remedy: "change the policy, unless this is intended",
+}

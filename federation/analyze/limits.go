@@ -2,14 +2,13 @@ package analyze
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 )
 
-// limits looks for rate limits of calls that cannot be counted, and for those that today's calls exceed.
+// limits looks for rate limits of calls that cannot be counted.
 func (a *analysis) limits() {
 	for _, d := range a.given {
 		p, ok := d.Policy.(*policy.RateLimit)
@@ -47,36 +46,12 @@ func (a *analysis) looser(p *policy.RateLimit) {
 	}
 }
 
-// limited judges a rate limit of a service in one cluster.
+// limited notes the ports of a service in one cluster that a rate limit selects in vain.
 func (a *analysis) limited(document model.Ref, spec policy.RateLimitSpec, s *service, cluster model.ClusterName) {
-	all := true
+	const text = "spec.target: rate limits apply only to HTTP and gRPC, and some selected ports use other protocols"
 	for _, port := range s.ports {
-		switch selected := spec.Target.Selects(cluster, s.key, port); {
-		case !selected:
-			all = false
-		case !port.Protocol.IsHTTP():
-			a.add(noEffect, document, "spec.target: rate limits apply only to HTTP and gRPC, and some selected ports use other protocols", s.at(port)+": "+string(port.Protocol))
-		}
-	}
-	if !all {
-		// Nobody knows to which port calls go.
-		return
-	}
-	var calls uint64
-	for _, c := range s.calls {
-		if c.ServingCluster == cluster {
-			calls += c.Requests
-		}
-	}
-	for i, l := range spec.Limits {
-		allowed := float64(l.Requests) * time.Minute.Seconds() / l.Interval().Seconds()
-		if l.Per == policy.PerCluster && !l.Scoped() && l.Interval() <= time.Minute && float64(calls) > allowed {
-			does := "rejects"
-			if !spec.Enforced() {
-				does = "would reject"
-			}
-			a.add(overLimit, document, fmt.Sprintf("spec.limits[%d]: %s requests at the current rate: cluster %s served %d requests for %s in the last minute, and the limit allows %.0f",
-				i, does, cluster, calls, s.text(), allowed))
+		if spec.Target.Selects(cluster, s.key, port) && !port.Protocol.IsHTTP() {
+			a.add(noEffect, document, text, s.at(port)+": "+string(port.Protocol))
 		}
 	}
 }

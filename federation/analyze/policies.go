@@ -9,7 +9,7 @@ import (
 func (a *analysis) takePolicies() {
 	a.before = a.Report.Policies.Value()
 	a.after = a.before.With(a.given...)
-	a.imports = [2][]policy.ImportRule{policy.Of[policy.ImportRule](a.before), policy.Of[policy.ImportRule](a.after)}
+	a.imports = policy.Of[policy.ImportRule](a.after)
 	a.enforced = a.after.Enforced()
 	a.enforced.Since = map[model.Ref]uint64{}
 	for _, d := range a.given {

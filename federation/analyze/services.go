@@ -240,7 +240,8 @@ func (a *analysis) importers(s *service) map[model.ClusterName]bool {
 		out[o.Cluster] = true
 		opening := slices.DeleteFunc(about[policy.ExportRule](a.after, policy.TargetOf(s.key)), func(r policy.ExportRule) bool { return !r.Spec.Opens(o.Cluster, s.key) })
 		for name := range a.members {
-			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) && policy.Admits(a.imports[1], name, o.Cluster, s.key) {
+			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) &&
+				policy.Admits(a.imports, name, o.Cluster, s.key) {
 				out[name] = true
 			}
 		}

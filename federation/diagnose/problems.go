@@ -117,6 +117,7 @@ func (d *diagnosis) unknownUpstream(c Cluster, proxy string, service model.Servi
 			if o.Cluster != c.Name && !slices.Contains(o.ImportedBy, c.Name) {
 				d.add(callerDenied, proxy, model.Text("depends on %s, but no export rule allows cluster %s to import it", service, c.Name), about(c),
 					fmt.Sprintf("cluster %s exports it to: %s", o.Cluster, names(o.ImportedBy)))
+				d.fails(callerDenied, proxy, service, c.Name)
 			}
 		}
 	}

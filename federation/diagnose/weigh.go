@@ -3,6 +3,7 @@ package diagnose
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -19,6 +20,22 @@ type calling struct {
 func (d *diagnosis) fails(k kind, subject string, service model.ServiceKey, from model.ClusterName) {
 	f := d.found[[2]string{string(k.code), subject}]
 	f.fails = append(f.fails, calling{service.Namespace + "/" + service.Name, from})
+}
+
+// FailingServices returns the services whose requests a finding says to fail or to be slow.
+func (f Finding) FailingServices() (out []model.ServiceKey) {
+	var paths []string
+	for _, c := range f.fails {
+		paths = append(paths, c.service)
+	}
+	if path, ok := strings.CutPrefix(f.Subject, "service/"); ok && (f.Group == Traffic || f.Code == TrafficShifted) {
+		paths = append(paths, path)
+	}
+	for _, path := range paths {
+		namespace, name, _ := strings.Cut(path, "/")
+		out = append(out, model.ServiceKey{Namespace: namespace, Name: name})
+	}
+	return out
 }
 
 // Weighed returns findings sorted anew, in which those are errors because of which recent calls fail. Callers who give up have got no answer either.

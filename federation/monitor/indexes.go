@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,8 +15,7 @@ import (
 
 // indexes make a write's warnings independent of the numbers of policies and services.
 type indexes struct {
-	// unguarded lacks the guards, the most numerous policies. A write of one seldom needs the others, and then neither decodes nor indexes any.
-	all, unguarded policyIndex
+	all policyIndex
 
 	catalogMu sync.Mutex
 	catalog   lint.Catalog
@@ -54,10 +52,7 @@ func (m *Monitor) Federation(at *state.View, given ...policy.Document) lint.Fede
 	v := m.At(at)
 	published := v.Published()
 	indexed, statuses := m.catalog(v, published)
-	out := lint.Federation{Catalog: indexed, Policies: m.indexes.unguarded.at(at), Clusters: []lint.Cluster{}}
-	if len(given) == 0 || slices.ContainsFunc(given, func(d policy.Document) bool { return !out.Policies.Standalone(d) }) {
-		out.Policies = m.Policies(at).With(given...)
-	}
+	out := lint.Federation{Catalog: indexed, Policies: m.Policies(at).With(given...), Clusters: []lint.Cluster{}}
 	for _, c := range at.ClusterList() {
 		// The agent may have its session at any node, but all of them know the age of its feed.
 		feed, heard := published[c.Name]

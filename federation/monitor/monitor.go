@@ -66,6 +66,7 @@ type Monitor struct {
 	file    *eventFile
 	stored  checkpoint
 	History *history.Store
+	flows   *flows
 	// Looks has the last diagnosis. Minute has the traffic of the last minute, which is queried while the diagnosis depends on it.
 	Looks  *Kept[Look]
 	Minute *Kept[view.Calls]
@@ -114,7 +115,7 @@ func New(cfg Config) *Monitor {
 	file, stored := openEventFile(cfg.EventsFile, cfg.Problems.Part("events"), cfg.Clock.Now())
 	cfg.Problems.Part("lost-events").DeriveText(func() []string { return file.recentLoss(cfg.Clock.Now()) })
 	m := &Monitor{Config: cfg, startedAt: cfg.Clock.Now(), journal: startJournal(cfg.Clock.Now(), stored.Events), file: file, stored: stored, History: history.New(cfg.HistoryDir, cfg.Problems.Part("history"))}
-	m.indexes.unguarded.policies.Unguarded = true
+	m.flows = openFlows(cfg.HistoryDir, cfg.Problems.Part("flows"), m.startedAt)
 	m.Looks = newKept(m.Clock, func() time.Duration { return lookIdle }, func(took time.Duration) time.Duration { return min(max(lookEvery, lookShare*took), lookIdle) }, m.looker())
 	m.surveys = newKept(m.Clock, m.surveyInterval, m.surveyPause, func(ctx context.Context) survey { return m.survey(ctx, m.Looks.Refresh(ctx), "", routineCalm) })
 	m.usual.Store(&diagnose.Usual{})
@@ -162,6 +163,9 @@ func (m *Monitor) looker() func(context.Context) Look {
 	}
 }
 
+// Began returns when a finding was first seen; the zero time if that is not known.
+func (m *Monitor) Began(f diagnose.Finding) time.Time { return m.Looks.Last().Value.since.Of(f) }
+
 // Recent returns a look of the last few seconds, and waits briefly for one if there is none.
 func (m *Monitor) Recent(ctx context.Context) Held[Look] {
 	return m.Looks.get(ctx, 3*lookEvery, m.Clock.Now().Add(firstAnswer))
@@ -196,7 +200,7 @@ func (m *Monitor) Overview(ctx context.Context, admin bool) (overview.Overview, 
 		}
 		o.of, o.last = of, overview.Of(overview.Facts{
 			Report: found.Value.Report, Findings: known, Since: found.Value.since.Seen(calls.At, known), Calls: calls.Value.Calls,
-			Refusals: calls.Value.Refusals, Seconds: calls.Value.Seconds, Audit: m.Consensus.View().Audit(),
+			Refusals: calls.Value.Refusals, Seconds: calls.Value.Seconds,
 		})
 	}
 	return o.last, found, calls

@@ -23,8 +23,6 @@ type Facts struct {
 	Calls    []model.PairCalls
 	Refusals []model.RuleRefusals
 	Seconds  int
-	// Audit is the audit log, oldest first.
-	Audit []model.AuditEntry
 }
 
 // Overview shows the federation at a glance.
@@ -171,7 +169,6 @@ func problems(f Facts, costs costs) []Trouble {
 		}
 		out = append(out, p)
 	}
-	addChanges(out, f.Audit)
 	return out
 }
 

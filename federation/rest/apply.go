@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/impact"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -19,7 +20,8 @@ type Apply struct {
 	// Documents are whole documents, with kind and name.
 	Documents []json.RawMessage `json:"documents" maxItems:"10000" doc:"Complete policies, each with kind and name. A policy without the hanse.dev/set label stays in its current set"`
 	// Prune, when not empty, is the name of the set that the documents make up: other documents with its label are deleted.
-	Prune string `json:"prune,omitempty" maxLength:"63" pattern:"^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$" doc:"Name of the policy set. The policies get it as their hanse.dev/set label, and all other policies with that label value are deleted" example:"shop"`
+	Prune  string      `json:"prune,omitempty" maxLength:"63" pattern:"^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$" doc:"Name of the policy set. The policies get it as their hanse.dev/set label, and all other policies with that label value are deleted" example:"shop"`
+	Delete []model.Ref `json:"delete,omitempty" maxItems:"10000" doc:"Policies to delete in the same transaction. Those that do not exist, or are among the documents, are skipped"`
 	// UnchangedSince, when not 0, is the index of the state that the caller has read: later changes by others are a conflict.
 	UnchangedSince uint64 `json:"unchangedSince,omitempty" maximum:"9007199254740991" doc:"The Raft index that the set is based on (Hanse-Index of a read, or index of a dry run). If an affected policy has changed since then, nothing is written and the response is 409" example:"42"`
 }
@@ -29,6 +31,7 @@ type Applied struct {
 	Index   uint64          `json:"index" doc:"The Raft index at which the requested state is in effect"`
 	DryRun  bool            `json:"dryRun,omitempty" doc:"Whether this was a dry run that changed nothing"`
 	Results []AppliedResult `json:"results" doc:"One result per policy in request order, followed by the deleted policies"`
+	Impact  *impact.Impact  `json:"impact,omitempty" doc:"What the write does to observed traffic. Absent if nothing changes"`
 }
 
 // AppliedResult is the outcome for one document.
@@ -143,6 +146,9 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 		return out, err
 	}
 	plan, err := s.plan(v, docs, in.Prune)
+	if err == nil {
+		err = s.deleteNamed(&plan, in.Delete)
+	}
 	if err != nil {
 		return Applied{}, err
 	}
@@ -158,7 +164,7 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 	if len(plan.command.Put)+len(plan.command.Delete) == 0 {
 		return out, nil
 	}
-	entry := state.Entry{Command: plan.command, Expect: plan.expect}
+	entry := plan.entry()
 	if _, err := state.MarshalEntry(entry); err != nil {
 		return Applied{}, unprocessable(&Fault{
 			Location: "body.documents",
@@ -166,6 +172,7 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 			Remedy:   "apply them in several batches, for example half at a time",
 		})
 	}
+	out.addImpact(s.preview(ctx, v, plan.command, dryRun))
 	r, err := s.propose(ctx, v, entry, dryRun, &out, withoutTexts(out))
 	out.Index = r.Index
 	return out, err

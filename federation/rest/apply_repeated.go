@@ -46,8 +46,9 @@ func appliedBefore(ctx context.Context, v *state.View) (out Applied, done bool, 
 	return out, done, err
 }
 
-// withoutTexts returns an answer without the documents in it.
+// withoutTexts returns an answer without its large parts: the documents and the preview.
 func withoutTexts(a Applied) Applied {
+	a.Impact = nil
 	a.Results = slices.Clone(a.Results)
 	for i := range a.Results {
 		a.Results[i].Before, a.Results[i].After = nil, nil

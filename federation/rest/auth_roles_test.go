@@ -35,6 +35,9 @@ const (
 
 // decisions are made here for every route: one that is added without is a failure of TestEveryRouteHasItsRole.
 var decisions = map[string]decision{
+	"GET /v1/changes":                           {least: access.WritePolicy},
+	"GET /v1/changes/{index}":                   {least: access.WritePolicy},
+	"POST /v1/changes/{index}/undo":             {least: access.WritePolicy},
 	"GET /v1/status":                            {least: access.Read},
 	"GET /v1/services":                          {least: access.Read},
 	"GET /v1/services/{namespace}/{name}":       {least: access.Read},
@@ -259,6 +262,7 @@ func (d decision) check(g *group, route string, who caller) {
 	g.t.Helper()
 	method, target, _ := strings.Cut(route, " ")
 	target = strings.NewReplacer("{cluster}", "x1", "{workload}", "x1", "{name}", "x1", "{id}", "x1", "{namespace}", "shop", "{domain}", "x1", "{action}", "pause").Replace(target)
+	target = strings.ReplaceAll(target, "{index}", "1")
 	bodies := []string{d.body}
 	if d.elsewhere != "" {
 		bodies = append(bodies, d.elsewhere)

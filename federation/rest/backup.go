@@ -166,7 +166,7 @@ func (s *service) restoreBackup(ctx context.Context, in *struct {
 	}
 	if now := s.Clock.Now(); access.Administered(v.TokenList(), v.BindingList(), v.ProviderList(), now) &&
 		!access.Administered(after.TokenList(), after.BindingList(), after.ProviderList(), now) {
-		out.Warnings = append(out.Warnings, nobodyIsAdmin)
+		out.Warnings = append(out.Warnings, NobodyIsAdmin)
 	}
 	if !in.DryRun {
 		err = s.writeAll(ctx, v, plan.Commands, &out)

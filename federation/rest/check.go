@@ -29,6 +29,10 @@ func (s *service) registerCheck(api huma.API) {
 		if !supported {
 			return nil, huma.Error404NotFound("a node runs a release that cannot be checked through another node: upgrade it, or use 'hanse check'")
 		}
+		recent := s.suspects(ctx)
+		for i, f := range out.Findings {
+			out.Findings[i] = recent.name(f, s.monitor.Began(f))
+		}
 		return &struct{ Body diagnose.Check }{out}, nil
 	})
 }

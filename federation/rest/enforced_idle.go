@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/rollout"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -64,18 +65,22 @@ func leavesShare(v *state.View, held policy.Document) []string {
 }
 
 // stillNamed warns of the authorization policies that name a document which is deleted: what they say of it is in doubt then, and calls are refused.
-func (s *service) stillNamed(v *state.View, held policy.Document) []string {
+func (s *service) stillNamed(v *state.View, held policy.Document, also ...state.DeletePolicy) []string {
 	if held.Kind != policy.KindJWTProvider && held.Kind != policy.KindExternalAuthorizer {
 		return nil
 	}
+	left := s.monitor.Policies(v)
+	for _, gone := range also {
+		left = left.Store(model.Ref(gone), nil)
+	}
 	var out []string
-	for _, d := range policy.Of[policy.AuthorizationPolicy](s.monitor.Policies(v)) {
+	for _, d := range policy.Of[policy.AuthorizationPolicy](left) {
 		if slices.Contains(d.Spec.Named(held.Kind), held.Name()) {
 			out = append(out, fmt.Sprintf("AuthorizationPolicy/%s refers to it and denies all matching requests without it: delete that policy first", d.Name))
 		}
 	}
 	names := func(l policy.CallLimit) bool { return slices.Contains(l.Providers(), held.Name()) }
-	for _, d := range policy.Of[policy.RateLimit](s.monitor.Policies(v)) {
+	for _, d := range policy.Of[policy.RateLimit](left) {
 		if held.Kind == policy.KindJWTProvider && slices.ContainsFunc(d.Spec.Limits, names) {
 			out = append(out, fmt.Sprintf("RateLimit/%s refers to it and counts requests regardless of their token without it: change that policy first", d.Name))
 		}

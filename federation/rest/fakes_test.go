@@ -130,7 +130,7 @@ func (g *group) api(node string) *rest.API {
 }
 
 // serve makes the nodes' handlers anew.
-func (g *group) serve(limits rest.Limits) {
+func (g *group) serve(limits rest.Limits, changes ...func(*rest.Config)) {
 	for _, name := range []string{"lead", "follow"} {
 		cfg := rest.Config{
 			Node: name, Version: "v0", Consensus: member{g, name}, Catalog: g.catalog, Live: g.live, Agents: g.agents[name], Forward: g.forward, Mint: g.mint, CatchUp: g.catchUp,
@@ -150,6 +150,9 @@ func (g *group) serve(limits rest.Limits) {
 				g.traced = append(g.traced, tracedChange{c, parent})
 			},
 			Page: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "the page at "+r.URL.Path) }),
+		}
+		for _, change := range changes {
+			change(&cfg)
 		}
 		if name == "lead" {
 			cfg.EventsFile, cfg.HistoryDir = g.eventsFile, g.historyDir

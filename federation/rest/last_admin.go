@@ -7,16 +7,15 @@ import (
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
-// nobodyIsAdmin is the warning for a change that ends the last admin's credential. It is not refused: scripts may do so on purpose.
-const nobodyIsAdmin = "this leaves the federation without an admin: to create a new admin token, run 'hanse --socket DATA_DIR/admin.sock token create operator " +
-	"--role admin' on the leader's machine"
+// NobodyIsAdmin is the warning for a change that ends the last admin's credential. It is not refused: scripts may do so
+// on purpose.
+const NobodyIsAdmin = "this leaves the federation without an admin: to create a new admin token, run " +
+	"'hanse --socket DATA_DIR/admin.sock token create operator --role admin' on the leader's machine"
 
 // administeredAfter reports whether there is an admin left after the command is applied to v. Where it is applied already, it changes nothing more.
 func (s *service) administeredAfter(v *state.View, c state.Command) bool {
 	now := s.Clock.Now()
-	after := state.Restore(v, s.BundleRule)
-	after.Apply(v.Index+1, state.Entry{At: now, Command: c})
-	v = after.View()
+	v = s.after(v, c)
 	return access.Administered(v.TokenList(), v.BindingList(), v.ProviderList(), now)
 }
 
@@ -29,7 +28,7 @@ func (s *service) warnOfLastAdmin(p *planned) {
 		}
 	}
 	if last >= 0 && !s.administeredAfter(p.view, p.command) {
-		p.results[last].Warnings = append(p.results[last].Warnings, nobodyIsAdmin)
+		p.results[last].Warnings = append(p.results[last].Warnings, NobodyIsAdmin)
 	}
 }
 

@@ -148,28 +148,13 @@ func TestTheWorkOfAWriteDoesNotGrowWithPoliciesAndServices(t *testing.T) {
 	}
 }
 
-func TestAGuardIsComparedWithOtherGuardsOnlyBehindARoute(t *testing.T) {
+func TestAGuardIsComparedWithOtherGuardsBehindARoute(t *testing.T) {
 	g := newGroup(t)
 	const limit = `{"name":%q,"spec":{"target":{"namespaces":["shop"],"services":[%q]},"limits":[{"per":"Caller","requests":1,"every":"1s"}]}}`
 	put := func() (warnings string) {
 		var w rest.Written
 		g.do("lead", http.MethodPut, "/v1/rate-limits/cart", fmt.Sprintf(limit, "cart", "cart")).ok(http.StatusOK, &w)
 		return strings.Join(w.Warnings, "\n")
-	}
-	const others = 200
-	rounds := 0
-	storeOthers := func() {
-		rounds++
-		for i := range others {
-			name := fmt.Sprintf("s%d-%d", rounds, i)
-			g.store(policy.KindRateLimit, name, fmt.Sprintf(limit, name, name))
-		}
-	}
-	apart := testing.AllocsPerRun(2, func() { put() }) + testing.AllocsPerRun(2, storeOthers)
-	// The monitor decodes all policies now and then. That only adds allocations, so the lowest of three counts is the write's own.
-	count := func() float64 { return testing.AllocsPerRun(1, func() { storeOthers(); put() }) }
-	if together := min(count(), count(), count()); together > apart+15*others {
-		t.Errorf("%.0f allocations, not about %.0f: the write decodes the other guards", together, apart)
 	}
 	g.store(policy.KindHTTPRoute, "r", `{"name":"r","spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"cart"}],"rules":[{"backendRefs":[{"name":"next"}]}]}}`)
 	const bypassed = "HTTPRoute/r lets requests bypass it"

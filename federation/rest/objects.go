@@ -21,6 +21,9 @@ import (
 // It is POST /v1/apply for clusters, with one difference: an object with a fault keeps no other one out, and its document stays as it was. Only the
 // leader can. Who calls has checked that the objects are the cluster's.
 func (a *API) ApplyObjects(ctx context.Context, in model.PolicyObjects) (model.PolicyObjectsApplied, error) {
+	if in.Preview != nil {
+		return a.service.previewObject(ctx, in), nil
+	}
 	for tries := 0; tries < applyTries; {
 		out, more, err := a.service.applyObjects(ctx, in)
 		switch {
@@ -45,7 +48,7 @@ func (s *service) applyObjects(ctx context.Context, in model.PolicyObjects) (out
 	if len(w.command.Put)+len(w.command.Delete) == 0 {
 		return out, false, nil
 	}
-	r, err := s.propose(withCaller(ctx, admitted{Caller: w.caller}), w.view, state.Entry{Command: w.command, Expect: w.expect}, false)
+	r, err := s.propose(withCaller(ctx, admitted{Caller: w.caller}), w.view, w.entry(), false)
 	out.Index = r.Index
 	for _, i := range w.changed {
 		out.Results[i].Index = r.Index
@@ -80,7 +83,10 @@ func (s *service) objectWriter(cluster model.ClusterName) *objectWriter {
 	v := s.Consensus.View()
 	return &objectWriter{
 		planned: planned{view: v, ofObjects: true}, service: s, cluster: cluster, policy: s.enforcement(v),
-		caller: access.Caller{Actor: model.Actor{Name: string(cluster), Credential: "cluster"}, Grants: access.OfCluster(cluster, v.BindingList())},
+		caller: access.Caller{
+			Actor:  model.Actor{Name: string(cluster), Credential: ClusterCredential},
+			Grants: access.OfCluster(cluster, v.BindingList()),
+		},
 		global: globalByDefault(cluster, v.BindingList()),
 		given:  map[model.Ref]bool{}, answers: []model.PolicyObjectResult{},
 	}

@@ -49,6 +49,11 @@ func (s *service) registerOverview(api huma.API) {
 
 func (s *service) overview(ctx context.Context) Overview {
 	joined, found, calls := s.monitor.Overview(ctx, isAdmin(ctx))
+	recent := s.suspects(ctx)
+	joined.Problems = mapped(joined.Problems, func(p overview.Trouble) overview.Trouble {
+		p.Finding = recent.name(p.Finding, p.Since)
+		return p
+	})
 	v, now := s.Consensus.View(), s.Clock.Now()
 	leader, _, _ := s.Consensus.Leader()
 	out := Overview{

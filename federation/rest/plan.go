@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -107,6 +108,43 @@ func (p *planned) put(d policy.Document, ref model.Ref) error {
 		p.needs = append(p.needs, need{verbOn(d.Kind), slices.Concat(d.Affects(), held.Affects()), ref, len(p.results)})
 	}
 	p.results = append(p.results, result)
+	return nil
+}
+
+// deleteNamed plans to delete those of some policies that exist and are not in the plan yet.
+func (s *service) deleteNamed(p *planned, refs []model.Ref) error {
+	seen, deleted := map[model.Ref]bool{}, map[int]policy.Document{}
+	for _, x := range p.expect {
+		seen[x.Ref] = true
+	}
+	for i, ref := range refs {
+		if !policy.Kind(ref.Kind).Known() {
+			return unprocessable(&Fault{
+				Location: fmt.Sprintf("body.delete[%d].kind", i),
+				Message:  "is unknown",
+				Remedy:   "specify one of " + policy.Names(policy.Kinds()),
+			})
+		}
+		held, _, err := heldDocument(p.view, ref)
+		if err != nil {
+			return err
+		}
+		if held.Policy == nil || seen[ref] {
+			continue
+		}
+		seen[ref] = true
+		if err := p.delete(held, ref); err != nil {
+			return err
+		}
+		r := &p.results[len(p.results)-1]
+		r.Warnings = slices.Concat(r.Warnings, ofObject(p.view, held))
+		deleted[len(p.results)-1] = held
+	}
+	for i, held := range deleted {
+		// A policy that is deleted too no longer refers to anything.
+		named := s.stillNamed(p.view, held, p.command.Delete...)
+		p.results[i].Warnings = append(p.results[i].Warnings, named...)
+	}
 	return nil
 }
 

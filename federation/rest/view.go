@@ -3,6 +3,7 @@ package rest
 import (
 	"reflect"
 	"regexp"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -39,6 +40,9 @@ var graphType = regexp.MustCompile(`\bgraph\.(Cluster|Node|Edge|Traffic|Reason|R
 func nameOfSchema(t reflect.Type, hint string) string {
 	if viewType.MatchString(t.String()) {
 		return huma.DefaultSchemaNamer(t, hint) + "View"
+	}
+	if name, ok := strings.CutPrefix(strings.TrimLeft(t.String(), "*"), "impact."); ok && name != "Impact" {
+		return "Impact" + name
 	}
 	if graphType.MatchString(t.String()) {
 		return "Graph" + huma.DefaultSchemaNamer(t, hint)

@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/access"
+	"github.com/hanse-mesh/hanse/federation/impact"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -28,6 +29,7 @@ type Written struct {
 	// Warnings are about content that looks wrong but was written all the same.
 	Warnings []string        `json:"warnings,omitempty" doc:"Possible problems that did not prevent the write"`
 	Object   json.RawMessage `json:"object,omitempty" doc:"The complete policy as stored"`
+	Impact   *impact.Impact  `json:"impact,omitempty" doc:"What the write does to observed traffic. Only for policies and clusters"`
 }
 
 // writtenAnswer is Written with the object's new ETag; an object that is gone has none.
@@ -54,6 +56,8 @@ type write struct {
 	options WriteOptions
 	// answer, when not nil, is sent to the caller beside the result; for a repeated request it is replaced by the first one's answer.
 	answer any
+	// impact is the write's preview, if it has one. It is stored for repetitions too.
+	impact *impact.Impact
 }
 
 // triesDocument reports whether this is a dry run of a change to a document, which takes no right to make the change, as with a set of documents.
@@ -63,17 +67,19 @@ func (w write) triesDocument() bool {
 
 // write carries out a change and returns the answer.
 func (s *service) write(ctx context.Context, w write, warnings ...string) (*writtenAnswer, error) {
+	w.impact = s.previewWrite(ctx, w)
 	r, err := s.do(ctx, w)
 	if err != nil {
 		return nil, err
 	}
 	out := &writtenAnswer{Body: Written{Index: r.Index, Changed: r.Changed, DryRun: w.options.DryRun, Warnings: warnings}}
+	out.Body.addImpact(w.impact)
 	if lacks := callerOf(ctx).May(w.verb, w.namespaces); lacks != nil && w.triesDocument() {
 		out.Body.Warnings = append(out.Body.Warnings, onlyTried(lacks))
 	}
 	v := s.Consensus.View()
 	if w.verb == access.Administer && !s.administeredAfter(v, w.command) {
-		out.Body.Warnings = append(out.Body.Warnings, nobodyIsAdmin)
+		out.Body.Warnings = append(out.Body.Warnings, NobodyIsAdmin)
 	}
 	switch exists := v.ModifiedAt(w.on) > 0; {
 	case exists && r.Changed && !w.options.DryRun:
@@ -99,10 +105,18 @@ func (s *service) do(ctx context.Context, w write) (state.Result, error) {
 	if err != nil {
 		return state.Result{}, err
 	}
-	if w.answer == nil {
-		return s.propose(ctx, v, state.Entry{Command: w.command, Expect: expect}, w.options.DryRun)
+	entry := state.Entry{Command: w.command, Expect: expect}
+	if policy.Kind(w.on.Kind).Known() {
+		entry.Namespaces = historyScope(w.namespaces)
 	}
-	return s.propose(ctx, v, state.Entry{Command: w.command, Expect: expect}, w.options.DryRun, w.answer)
+	if w.impact != nil {
+		tooLarge := impact.Incomplete("the preview was in the first response to this request")
+		return s.propose(ctx, v, entry, w.options.DryRun, w.impact, tooLarge)
+	}
+	if w.answer == nil {
+		return s.propose(ctx, v, entry, w.options.DryRun)
+	}
+	return s.propose(ctx, v, entry, w.options.DryRun, w.answer)
 }
 
 // propose has an entry applied in the caller's name, or tries it on a copy of v. A request proposes at most one entry that is no dry run. The

@@ -40,12 +40,13 @@ type Server struct {
 	Load    float64           `json:"load" doc:"Load per workload, as a multiple of the current load per workload in the busiest cluster. 0 if there is no traffic"`
 }
 
-// bearable is the load that a workload is taken to bear: gateway/route expects as much of a ready endpoint before it calls others.
-const bearable = 1.4
+// Bearable is the load that a workload is taken to bear: gateway/route expects as much of a ready endpoint
+// before it calls others.
+const Bearable = 1.4
 
 // Overloaded reports whether a cluster would lack capacity, whatever the result.
 func (o Outcome) Overloaded() bool {
-	return slices.ContainsFunc(o.Servers, func(s Server) bool { return s.Load > bearable })
+	return slices.ContainsFunc(o.Servers, func(s Server) bool { return s.Load > Bearable })
 }
 
 // services judges each service of which something fails.

@@ -4,9 +4,27 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
+
+// Shares returns the part of a cluster's requests that each of some offers serves, if the cluster may use and can reach
+// all of them. It is empty if the failover policies leave no ready workload.
+func Shares(
+	service model.ServiceKey, offers []view.Offer, from model.ClusterName,
+	failover []policy.FailoverPolicy, members map[model.ClusterName]model.Cluster,
+) map[model.ClusterName]float64 {
+	f := failure{gateways: map[model.ClusterName][]view.Gateway{}}
+	s := view.Service{ServiceKey: service, Offers: slices.Clone(offers)}
+	for i, o := range offers {
+		s.Offers[i].ImportedBy = []model.ClusterName{from}
+		at := model.Locality{Region: members[o.Cluster].Region}
+		f.gateways[o.Cluster] = []view.Gateway{{Gateway: model.Gateway{Address: string(o.Cluster), Locality: at}}}
+	}
+	follow := func(r *route.Request) { r.Follow(failover, members) }
+	return f.shares(s, from, model.Locality{Region: members[from].Region}, false, follow)
+}
 
 // shares returns which part of a cluster's calls from a locality each cluster serves, before the failure or after it. It is empty when no healthy endpoint is
 // left.

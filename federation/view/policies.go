@@ -15,15 +15,13 @@ import (
 type Policies struct {
 	Set   policy.Set
 	State *state.View
-	// Unguarded leaves out the kinds that guard a target.
-	Unguarded bool
 }
 
 // At returns the policies of another version, newer or older. It decodes only those that differ.
 func (p Policies) At(now *state.View) Policies {
 	before := cmp.Or(p.State, &state.View{})
 	for ref := range now.Documents.Changed(before.Documents) {
-		if kind := policy.Kind(ref.Kind); kind.Known() && (!p.Unguarded || !kind.Guards()) {
+		if policy.Kind(ref.Kind).Known() {
 			p.Set = p.Set.Store(ref, now.Object(ref))
 		}
 	}
@@ -31,7 +29,7 @@ func (p Policies) At(now *state.View) Policies {
 	p.Set = follow(p.Set, now.Exports, before.Exports)
 	p.Set = follow(p.Set, now.Imports, before.Imports)
 	p.Set = follow(p.Set, now.Bindings, before.Bindings)
-	return Policies{follow(p.Set, now.Providers, before.Providers), now, p.Unguarded}
+	return Policies{Set: follow(p.Set, now.Providers, before.Providers), State: now}
 }
 
 // follow applies the changes of one of the original kinds, which the state holds decoded.

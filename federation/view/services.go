@@ -1,10 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/federation/catalog"
 )
 
 // Services merges the members' offers by service. wanted selects services; nil is all.
@@ -40,6 +42,33 @@ func (v *View) services(wanted func(model.ServiceKey) bool, callers *importers) 
 		}
 	}
 	return sortServices(found)
+}
+
+// Offers returns a function that looks up the offers of one service, without their importers. It decodes no record
+// that it is not asked for.
+func (v *View) Offers() func(model.ServiceKey) []Offer {
+	type published struct {
+		origin catalog.Origin
+		record model.SignedRecord
+	}
+	byKey := map[string][]published{}
+	for _, origin := range v.Published() {
+		records, _ := v.Catalog.Records(origin.Name)
+		for key, record := range records {
+			byKey[key] = append(byKey[key], published{origin: origin, record: record})
+		}
+	}
+	return func(service model.ServiceKey) (out []Offer) {
+		for _, p := range byKey[model.RecordKey(service)] {
+			if rec, err := v.decode(p.record); err == nil && rec.Service != nil {
+				one := offer(v.State.Clusters[p.origin.Name], *rec.Service, v.feed(p.origin))
+				one.Lost = v.isLost(one.Cluster)
+				out = append(out, one)
+			}
+		}
+		slices.SortFunc(out, func(a, b Offer) int { return cmp.Compare(a.Cluster, b.Cluster) })
+		return out
+	}
 }
 
 // WithUnexported adds the services that agents have described to those of the catalog.

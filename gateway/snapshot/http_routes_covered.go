@@ -38,6 +38,23 @@ func CoveredRules(policies *policy.Enforced, ports func(model.ServiceKey) []mode
 	return out
 }
 
+// PortRules returns the rules of routes for a service port, in the order in which they are tried. Like CoveredRules it
+// needs no site, so their backends are not resolved.
+func PortRules(policies *policy.Enforced, service model.ServiceKey, port model.Port) (out []CallRule) {
+	only := &ServicePort{Service: service, Port: port, SNI: sniOf(service, port)}
+	r := router{rules: map[audience][]rankedRule{}, callable: func(k model.ServiceKey) []*ServicePort {
+		if k != service {
+			return nil
+		}
+		return []*ServicePort{only}
+	}}
+	r.routes(policies)
+	for _, ranked := range r.rules[audience{sni: only.SNI}] {
+		out = append(out, ranked.CallRule)
+	}
+	return out
+}
+
 // covered yields the rules of a sorted list that never count, each with the one that comes first.
 func covered(ranked []rankedRule) iter.Seq2[rankedRule, rankedRule] {
 	return func(yield func(rule, by rankedRule) bool) {

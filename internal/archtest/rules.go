@@ -47,9 +47,23 @@ var rules = []rule{
 	{path: "federation/auditlog/export", ours: []string{"api/model", "federation/auditlog", "federation/state", "internal/..."}},
 	{path: "federation/catalog", pure: true, ours: []string{"api/...", "trust/bundle", "trust/authz", "trust/records"}},
 	{path: "federation/view", pure: true, ours: []string{"api/...", "federation/catalog", "federation/state"}},
-	{path: "federation/monitor", ours: []string{"api/...", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/state", "federation/view", "internal/..."}},
+	{path: "federation/monitor", ours: []string{
+		"api/...", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history",
+		"federation/overview", "federation/rollout", "federation/state", "federation/view", "internal/...",
+		"federation/impact",
+	}},
 	{path: "federation/diagnose", pure: true, ours: []string{"api/model", "api/policy/...", "federation/view", "gateway/route"}},
-	{path: "federation/analyze", pure: true, ours: []string{"api/model", "federation/view", "api/policy/...", "trust/authz", "gateway/route", "gateway/snapshot", "federation/diagnose"}},
+	{path: "federation/analyze", pure: true, ours: []string{
+		"api/model", "federation/view", "api/policy/...", "trust/authz", "gateway/route", "gateway/snapshot",
+		"federation/diagnose", "federation/impact",
+	}},
+	{path: "federation/impact", pure: true, ours: []string{
+		"api/model", "api/policy", "federation/access", "federation/simulate", "federation/view", "gateway/route",
+		"gateway/snapshot", "trust/authz",
+	}},
+	{path: "federation/verify", pure: true, ours: []string{
+		"api/model", "federation/impact", "federation/rollout", "federation/view", "internal/chance",
+	}},
 	{path: "federation/overview", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph/render", pure: true, ours: []string{"api/model", "federation/graph"}},
@@ -77,7 +91,13 @@ var rules = []rule{
 	{path: "federation/gossip", ours: []string{"api/...", "federation/catalog", "federation/overlay", "federation/spread", "internal/..."}},
 	{path: "federation/consensus", ours: []string{"api/...", "federation/state", "internal/..."}},
 	{path: "federation/server", ours: []string{"api/...", "federation/catalog", "federation/feed", "federation/node", "federation/state", "trust/bundle", "trust/authz", "trust/records", "trust/token", "internal/..."}},
-	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
+	{path: "federation/rest", ours: []string{
+		"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup",
+		"federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview",
+		"federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing",
+		"trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap",
+		"internal/...", "federation/impact",
+	}},
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},

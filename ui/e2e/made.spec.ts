@@ -334,6 +334,7 @@ for (const look of [
       '/v1/overview': struck, '/v1/whoami': admin,
       '/v1/events': { items: [{ sequence: 1, at: now, type: 'FeedSilent', phase: 'began', subject: { kind: 'Cluster', name: 'ap-2' }, message: 'cluster ap-2 is silent' }] },
       '/v1/audit': { items: [{ index: 7, at: now, kind: 'ExportRule', name: 'open', actor: { name: 'ana', credential: 'token x' }, after: { kind: 'ExportRule', name: 'open' } }] },
+      '/v1/changes': { items: [] },
       '/v1/trust-domains': { items: [{ name: 'ap-2.example.org', cluster: 'ap-2' }] },
       '/v1/keys': keys,
     })

@@ -113,7 +113,7 @@ test('the matrix says why calls cannot go to a cluster', () => {
 
 test('the timeline calls well again only what the node knows to be so', () => {
   const event = { sequence: 1, at: now, type: 'GatewayUnreachable', subject: { kind: 'Cluster', name: 'ap-2' }, message: '' } as const
-  const sort = (more: Partial<Event>): string => merge([{ ...event, ...more }], [])[0]!.sort
+  const sort = (more: Partial<Event>): string => merge([{ ...event, ...more }], [], [])[0]!.sort
   expect([sort({ phase: 'began' }), sort({ phase: 'ended', recovered: true }), sort({ phase: 'ended' }), sort({})]).toEqual(['began', 'recovered', 'ended', 'event'])
   expect(sort({ type: 'AgentConnected', phase: 'ended' })).toBe('event')
 })

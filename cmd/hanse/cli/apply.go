@@ -14,6 +14,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/federation/impact"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -22,6 +23,10 @@ type applied struct {
 	Index   uint64          `json:"index"`
 	DryRun  bool            `json:"dryRun"`
 	Results []appliedResult `json:"results"`
+	// Impact is absent if nothing changes, and from nodes of older releases.
+	Impact *impact.Impact `json:"impact,omitempty"`
+	// Verification is added by --verify.
+	Verification *verification `json:"verification,omitempty"`
 }
 
 type appliedResult struct {
@@ -44,7 +49,8 @@ type applyOptions struct {
 	diff   bool
 	prune  bool
 	set    string
-	yes    bool
+	previewGate
+	verify verifyOptions
 	// since is the state index of --unchanged-since: documents that were changed later are not overwritten. 0 is no condition.
 	since uint64
 }
@@ -61,6 +67,10 @@ separated by ---. This command validates their syntax, and the federation valida
 from the input are deleted in the same transaction. A policy applied without --set stays in its current set. A policy
 applied with a different set moves to it, which the output reports. To remove a policy from its set, give it the label
 ` + policy.SetLabel + `: "".
+
+Each write is previewed against the last 24 hours of traffic. If it would fail observed requests, a terminal asks for
+confirmation, and a script gets a warning; with --check, nothing is written and the exit code is 7. --verify watches the
+affected requests after the write, and undoes a change that harms them (exit code 7). See also 'hanse undo'.
 
 To delete all policies in a set, apply an empty directory, or a file containing only [], with --set and --prune.
 
@@ -91,6 +101,7 @@ Sample file:
   name: eu-takes-shop
   spec: {to: [eu], from: ["*"], namespaces: [shop]}`,
 		Example: `  hanse apply -f policies.yaml
+  hanse apply -f policies.yaml --check --verify
   cat policies.yaml | hanse apply -f -
   hanse apply -f policies/ --set shop --prune --dry-run --diff`,
 		Args: daemon.NoArgs,
@@ -101,7 +112,9 @@ Sample file:
 	f := cmd.Flags()
 	f.BoolVar(&a.dryRun, "dry-run", false, "validate only; do not write anything")
 	f.BoolVar(&a.diff, "diff", false, "show the changes to each policy")
-	f.BoolVarP(&a.yes, "yes", "y", false, "skip the confirmation prompt when deleting all policies of a large set")
+	f.BoolVarP(&a.yes, "yes", "y", false, "do not ask before failing observed requests, or emptying a large set")
+	a.bindCheck(cmd)
+	a.verify.bind(cmd)
 	a.bindSet(cmd)
 	f.Uint64Var(&a.since, "unchanged-since", 0, "write only if these policies are unchanged since this state index, shown by 'apply --dry-run -o json'")
 	_ = cmd.RegisterFlagCompletionFunc("unchanged-since", cobra.NoFileCompletions)
@@ -115,61 +128,104 @@ func (a *applyOptions) bindSet(cmd *cobra.Command) {
 }
 
 func (a *applyOptions) run(cmd *cobra.Command, opts *client.Options) error {
-	answer, err := a.send(cmd, opts, a.dryRun)
+	if err := a.verify.validate(); err != nil {
+		return err
+	}
+	s, err := a.prepare(cmd, opts)
 	if err != nil {
 		return err
 	}
-	answer.warn(cmd.ErrOrStderr())
-	return cmp.Or(a.out.PrintNamed(cmd, answer, answer.names(), func(w io.Writer) { answer.tell(w, a.diff) }), answer.denied())
+	if a.dryRun {
+		would, err := s.try(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return cmp.Or(a.print(cmd, would), would.denied(), a.verdict(would))
+	}
+	would, err := a.clear(cmd, &s)
+	if err != nil {
+		return err
+	}
+	if a.verify.on && len(would.changes().Results) > 0 {
+		return a.writeAndVerify(cmd, s, would)
+	}
+	answer, err := s.send(cmd.Context(), false)
+	if err != nil {
+		return err
+	}
+	return a.print(cmd, answer)
 }
 
-// send makes the federation check the documents and, without dryRun, write them.
-func (a *applyOptions) send(cmd *cobra.Command, opts *client.Options, dryRun bool) (applied, error) {
+func (a *applyOptions) print(cmd *cobra.Command, answer applied) error {
+	a.warn(cmd, answer)
+	return a.out.PrintNamed(cmd, answer, answer.names(), func(w io.Writer) { answer.tell(w, a.diff) })
+}
+
+// submission is a set of documents that is ready to be sent.
+type submission struct {
+	client *client.Client
+	given  given
+	texts  []json.RawMessage
+	// prune and since are those of rest.Apply.
+	prune string
+	since uint64
+}
+
+// prepare reads the documents and connects to the federation.
+func (a *applyOptions) prepare(cmd *cobra.Command, opts *client.Options) (submission, error) {
+	s := submission{since: a.since}
 	if a.prune && a.set == "" {
-		return applied{}, process.UsageError("--prune requires --set NAME: only policies in a set can be pruned")
+		return s, process.UsageError("--prune requires --set NAME: only policies in a set can be pruned")
 	}
-	given, err := a.files.gather(cmd)
-	if err != nil {
-		return applied{}, err
+	var err error
+	if s.given, err = a.files.gather(cmd); err != nil {
+		return s, err
 	}
-	if !a.prune {
-		if err := given.requireDocuments(cmd); err != nil {
-			return applied{}, err
-		}
-	}
-	texts, err := asSet(given.docs, a.set)
-	if err != nil {
-		return applied{}, err
-	}
-	c, err := opts.Client()
-	if err != nil {
-		return applied{}, err
-	}
-	prune := ""
 	if a.prune {
-		prune = a.set
+		s.prune = a.set
+	} else if err := s.given.requireDocuments(cmd); err != nil {
+		return s, err
 	}
-	if a.prune && given.needsDryRun() {
-		would, err := applyAll(cmd.Context(), c, texts, prune, a.since, true)
-		if err == nil {
-			err = given.checkPruned(would)
-		}
-		if err == nil && !dryRun {
-			err = would.denied()
-		}
-		if err != nil || dryRun {
-			return would.withEmptyFields(given.docs), err
-		}
-		if err := a.confirmEmptying(cmd, given, would); err != nil {
-			return applied{}, err
-		}
-		if a.since == 0 && c.Known.KeepsKeys() {
-			// Delete only what the operator was shown. A federation that supports idempotency keys supports this condition, too.
-			a.since = would.Index
-		}
+	if s.texts, err = asSet(s.given.docs, a.set); err != nil {
+		return s, err
 	}
-	answer, err := applyAll(cmd.Context(), c, texts, prune, a.since, dryRun)
-	return answer.withEmptyFields(given.docs), err
+	s.client, err = opts.Client()
+	return s, err
+}
+
+func (s submission) send(ctx context.Context, dryRun bool) (applied, error) {
+	answer, err := applyAll(ctx, s.client, s.texts, s.prune, s.since, dryRun)
+	return answer.withEmptyFields(s.given.docs), err
+}
+
+func (s submission) mayPruneByMistake() bool { return s.prune != "" && s.given.needsDryRun() }
+
+// try makes a dry run.
+func (s submission) try(ctx context.Context) (applied, error) {
+	would, err := s.send(ctx, true)
+	if err == nil && s.mayPruneByMistake() {
+		err = s.given.checkPruned(would)
+	}
+	return would, err
+}
+
+// clear makes a dry run if anything depends on one, and returns an error unless the write may go ahead.
+func (a *applyOptions) clear(cmd *cobra.Command, s *submission) (applied, error) {
+	if !s.mayPruneByMistake() && !a.needsPreview(cmd) && !a.verify.on {
+		return applied{}, nil
+	}
+	would, err := s.try(cmd.Context())
+	if err = cmp.Or(err, would.denied()); err != nil {
+		return would, err
+	}
+	if s.since == 0 && s.client.Known.KeepsKeys() {
+		// Write only what was previewed. A federation that supports idempotency keys supports this condition, too.
+		s.since = would.Index
+	}
+	if err := a.pass(cmd, would); err != nil {
+		return would, err
+	}
+	return would, a.confirmEmptying(cmd, s.given, would)
 }
 
 // withEmptyFields adds the warnings that the federation cannot give, because it receives the canonical form.
@@ -208,14 +264,6 @@ func (a applied) names() []string {
 
 // ref returns the document's name as "get -o name" shows it.
 func (r appliedResult) ref() string { return kindWord(r.Kind) + "/" + r.Name }
-
-func (a applied) warn(to io.Writer) {
-	for _, r := range a.Results {
-		for _, w := range r.Warnings {
-			fmt.Fprintf(to, "warning: %s: %s\n", r.ref(), w)
-		}
-	}
-}
 
 // tell prints what became of each document.
 func (a applied) tell(w io.Writer, diff bool) {

@@ -195,8 +195,9 @@ func removeMember(ctx context.Context, opts *client.Options, cluster, caEnd stri
 	if err != nil {
 		return err
 	}
-	d := deleteOptions{yes: true, caEnd: caEnd}
-	if _, err := d.delete(ctx, c, target{found.kinds[0], cluster}); err != nil && process.CodeOf(err) != process.ExitNotFound {
+	d := deleteOptions{caEnd: caEnd}
+	_, err = d.delete(ctx, c, target{kind: found.kinds[0], object: cluster}, false)
+	if err != nil && process.CodeOf(err) != process.ExitNotFound {
 		return fmt.Errorf("everything is removed from the Kubernetes cluster, but it is still a member of the federation: %w", err)
 	}
 	return nil

@@ -21,6 +21,7 @@ func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Comman
 	}
 	write := []*cobra.Command{
 		newApplyCommand(opts), newDiffCommand(opts), newDeleteCommand(opts), newLeaveCommand(opts), newFailbackCommand(opts), newSwitchoverCommand(opts),
+		newChangesCommand(opts), newUndoCommand(opts),
 	}
 	families := []*cobra.Command{
 		newClusterCommand(opts), newNodeCommand(opts), newServiceCommand(opts), newWorkloadCommand(opts), newTokenCommand(opts), newPolicyCommand(opts),

@@ -2,19 +2,20 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/federation/impact"
+	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -24,7 +25,7 @@ type deleteOptions struct {
 	out           output.Output
 	dryRun        bool
 	ignoreMissing bool
-	yes           bool
+	previewGate
 	// caEnd is the signature with which the CA of a cluster that leaves has ended itself; empty if it has not.
 	caEnd string
 }
@@ -47,8 +48,10 @@ deleted. Deleting a cluster removes it from the federation, as 'hanse leave' doe
 pass --yes. Deleting the last admin token or role binding asks for confirmation on a terminal, and prints a warning in a
 script.
 
-Objects are deleted one at a time, and the command stops at the first failure. To delete or replace several policies
-atomically, use 'hanse apply --prune'.`,
+Deletions of policies and clusters are previewed against observed traffic, as with 'hanse apply'.
+
+Several policies are deleted atomically, as one change for 'hanse undo'. If one of them is missing or may not be
+deleted, or among other objects, they are deleted one at a time, and the command stops at the first failure.`,
 		Example: `  hanse delete exportrule/shop-everywhere
   hanse delete failoverpolicies far near --ignore-not-found
   hanse delete -f policies.yaml --dry-run`,
@@ -66,7 +69,9 @@ atomically, use 'hanse apply --prune'.`,
 	f := cmd.Flags()
 	f.BoolVar(&d.dryRun, "dry-run", false, "validate only; do not delete anything")
 	f.BoolVar(&d.ignoreMissing, "ignore-not-found", false, "succeed if the object does not exist")
-	f.BoolVarP(&d.yes, "yes", "y", false, "skip the confirmation prompt when removing a cluster or the last admin credential")
+	f.BoolVarP(&d.yes, "yes", "y", false,
+		"do not ask before failing observed requests, or removing a cluster or the last admin credential")
+	d.bindCheck(cmd)
 	return cmd
 }
 
@@ -143,6 +148,8 @@ type deleted struct {
 	// Action is "absent" where there was nothing to delete.
 	Action string `json:"action"`
 	DryRun bool   `json:"dryRun"`
+	// Impact is that of all policies that were deleted together, and stands at the first of them.
+	Impact *impact.Impact `json:"impact,omitempty"`
 }
 
 func (d *deleteOptions) run(cmd *cobra.Command, opts *client.Options, targets []target) error {
@@ -150,39 +157,53 @@ func (d *deleteOptions) run(cmd *cobra.Command, opts *client.Options, targets []
 	if err != nil {
 		return err
 	}
-	done := []deleted{}
-	var names []string
 	held := &administrators{client: c}
-	for _, t := range targets {
-		if !d.yes && !d.dryRun {
-			if err := askFirst(cmd, held, t); err != nil {
-				return err
-			}
-		}
-		one := deleted{t.name, t.object, t.ending, d.dryRun}
-		warnings, err := d.delete(cmd.Context(), c, t)
-		for _, w := range warnings {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", t, w)
-		}
-		if err := deniedBy(t.String(), warnings); err != nil {
-			return err
-		}
-		if err != nil {
-			var coded process.CodedError
-			if !d.ignoreMissing || !errors.As(err, &coded) || coded.Code != process.ExitNotFound {
-				return fmt.Errorf("%s: %w", t, err)
-			}
-			one.Action = "absent"
-		}
-		done, names = append(done, one), append(names, t.String())
-		if d.out.ForPeople() {
-			fmt.Fprintln(cmd.OutOrStdout(), t.String(), one.text())
-		}
+	done, err := d.deleteTogether(cmd, held, targets)
+	if err == nil && done == nil {
+		done, err = d.deleteEach(cmd, held, targets)
 	}
-	if d.out.ForPeople() {
-		return nil
+	if err != nil || d.out.ForPeople() {
+		return err
+	}
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.String())
 	}
 	return d.out.PrintNamed(cmd, map[string]any{"items": done}, names, func(io.Writer) {})
+}
+
+// deleteEach deletes objects one at a time, up to the first failure.
+func (d *deleteOptions) deleteEach(cmd *cobra.Command, held *administrators, targets []target) ([]deleted, error) {
+	done := []deleted{}
+	for _, t := range targets {
+		if err := d.clear(cmd, held, t); err != nil {
+			return nil, err
+		}
+		answer, err := d.delete(cmd.Context(), held.client, t, d.dryRun)
+		if err != nil && (!d.ignoreMissing || process.CodeOf(err) != process.ExitNotFound) {
+			return nil, fmt.Errorf("%s: %w", t, err)
+		}
+		d.warn(cmd, answer)
+		if err := answer.denied(); err != nil {
+			return nil, err
+		}
+		one := d.finished(cmd, t, err == nil)
+		one.Impact = answer.Impact
+		done = append(done, one)
+	}
+	return done, nil
+}
+
+// finished returns the result of one deletion, and prints it for people.
+func (d *deleteOptions) finished(cmd *cobra.Command, t target, existed bool) deleted {
+	one := deleted{Kind: t.name, Name: t.object, Action: t.ending, DryRun: d.dryRun}
+	if !existed {
+		one.Action = "absent"
+	}
+	if d.out.ForPeople() {
+		fmt.Fprintln(cmd.OutOrStdout(), t.String(), one.text())
+	}
+	return one
 }
 
 func (d deleted) text() string {
@@ -192,25 +213,21 @@ func (d deleted) text() string {
 	return d.Action
 }
 
-// delete deletes one object, and returns what the federation warns of, except for what was asked before: whether the last admin may go.
-func (d *deleteOptions) delete(ctx context.Context, c *client.Client, t target) (warnings []string, err error) {
+// delete deletes one object, and returns what the federation warns of, except for what was asked before: whether the
+// last admin may go.
+func (d *deleteOptions) delete(ctx context.Context, c *client.Client, t target, dryRun bool) (applied, error) {
 	query := url.Values{}
-	if d.dryRun {
+	if dryRun {
 		query.Set("dryRun", "true")
 	}
 	if d.caEnd != "" {
 		query.Set("caEnd", d.caEnd)
 	}
-	resp, err := t.remove(ctx, c.API(), t.object, withQuery(query))
-	if err != nil {
-		return nil, err
+	var answer rest.Written
+	if err := client.Into(&answer)(t.remove(ctx, c.API(), t.object, withQuery(query))); err != nil {
+		return applied{}, err
 	}
-	var answer struct {
-		Warnings []string `json:"warnings"`
-	}
-	err = client.DecodeAnswer(resp, &answer)
-	if _, ok := policy.ObjectKindNamed(t.name); !ok {
-		return nil, err
-	}
-	return answer.Warnings, err
+	result := appliedResult{Kind: t.name, Name: t.object, Action: rest.ActionDeleted}
+	result.Warnings = slices.DeleteFunc(answer.Warnings, func(w string) bool { return w == rest.NobodyIsAdmin })
+	return applied{Results: []appliedResult{result}, Impact: answer.Impact}, nil
 }

@@ -27,11 +27,15 @@ The exit code is 0 if there are no differences, 7 if there are, and 6 if you are
   hanse diff -f policies/ --set shop --prune`,
 		Args: daemon.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.send(cmd, opts, true)
+			s, err := a.prepare(cmd, opts)
 			if err != nil {
 				return err
 			}
-			answer.warn(cmd.ErrOrStderr())
+			answer, err := s.try(cmd.Context())
+			if err != nil {
+				return err
+			}
+			a.warn(cmd, answer)
 			denied := answer.denied()
 			answer = answer.changes()
 			if err := cmp.Or(a.out.PrintNamed(cmd, answer, answer.names(), answer.diffs), denied); err != nil {
@@ -68,9 +72,12 @@ func (a applied) diffs(w io.Writer) {
 }
 
 // diff writes the difference between a document's old and new form.
-func (r appliedResult) diff(w io.Writer) {
+func (r appliedResult) diff(w io.Writer) { r.diffFrom(w, "current") }
+
+// diffFrom is diff with another word for the old form.
+func (r appliedResult) diffFrom(w io.Writer, old string) {
 	paint := output.PaletteOf(w)
-	fmt.Fprintln(w, paint.Bold(fmt.Sprintf("--- %s (current)", r.ref())))
+	fmt.Fprintln(w, paint.Bold(fmt.Sprintf("--- %s (%s)", r.ref(), old)))
 	fmt.Fprintln(w, paint.Bold(fmt.Sprintf("+++ %s %s%s", r.ref(), r.Action, r.moved())))
 	for _, line := range output.DiffLines(yamlLines(r.Before), yamlLines(r.After)) {
 		switch {

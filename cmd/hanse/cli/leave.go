@@ -22,7 +22,7 @@ The command asks you to confirm with the cluster's name unless you pass --yes.`
 
 // newClusterRemoveCommand returns "cluster remove", the same as "leave" but without a question, for programs.
 func newClusterRemoveCommand(opts *client.Options) *cobra.Command {
-	d := deleteOptions{yes: true}
+	d := deleteOptions{previewGate: previewGate{yes: true}}
 	cmd := leaveCommand(opts, &d)
 	cmd.Use, cmd.Example = "remove NAME", "  hanse cluster remove eu-west\n  hanse cluster remove eu-west --dry-run"
 	return cmd
@@ -30,6 +30,7 @@ func newClusterRemoveCommand(opts *client.Options) *cobra.Command {
 
 func leaveCommand(opts *client.Options, d *deleteOptions) *cobra.Command {
 	cmd := deleteOne(opts, d, model.KindCluster)
+	d.bindCheck(cmd)
 	cmd.Short = "Remove a cluster from the federation, with its services, trust bundle and agent"
 	cmd.Long = `Takes effect immediately: the other clusters stop sending traffic to the cluster's services and reject its certificates,
 and its agent is denied access. Rejoining requires a new token. Traffic within the cluster is not affected.

@@ -70,10 +70,18 @@ const NoEnv = "no-env"
 
 // lookupEnv returns the environment variable of a flag.
 func lookupEnv(flags *pflag.FlagSet, name string) (string, bool) {
-	if off, _ := flags.GetBool(NoEnv); off {
+	if off, _ := flags.GetBool(NoEnv); off || flags.Lookup(name).Annotations[noVariable] != nil {
 		return "", false
 	}
 	return os.LookupEnv(EnvName(name))
+}
+
+// noVariable is the annotation of a flag without an environment variable.
+const noVariable = "hanse.dev/no-variable"
+
+// WithoutVariable makes a flag ignore its environment variable, which has another meaning for another command.
+func WithoutVariable(cmd *cobra.Command, flag string) {
+	_ = cmd.Flags().SetAnnotation(flag, noVariable, []string{"true"})
 }
 
 // EnvName is the environment variable of a flag: HANSE_ and the flag's name in capitals with underscores.

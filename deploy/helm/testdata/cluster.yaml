@@ -1104,6 +1104,7 @@ webhooks:
     operations:
     - CREATE
     - UPDATE
+    - DELETE
     resources:
     - '*'
     scope: Namespaced

@@ -2341,6 +2341,7 @@ webhooks:
     operations:
     - CREATE
     - UPDATE
+    - DELETE
     resources:
     - '*'
     scope: Namespaced

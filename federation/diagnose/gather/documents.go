@@ -19,6 +19,7 @@ func (g *Gatherer) ForDocuments(ctx context.Context) (f analyze.Federation, miss
 		return f, nil, err
 	}
 	f.Report.Clusters = Known(ReportClusters([]NodeView{{Clusters: clusters}}))
+	f.Report.At = g.Clock.Now()
 	g.AskPolicies(ctx, &f.Report)
 	if why := f.Report.Services.Missing(); why != "" {
 		missing = append(missing, "services: "+why)

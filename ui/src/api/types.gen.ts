@@ -37,6 +37,7 @@ export interface AllowedRoutes {
 
 export interface Applied {
   "dryRun"?: boolean
+  "impact"?: Impact
   "index": number
   "results": Array<AppliedResult>
 }
@@ -51,6 +52,7 @@ export interface AppliedResult {
 }
 
 export interface Apply {
+  "delete"?: Array<Ref>
   "documents": Array<unknown>
   "prune"?: string
   "unchangedSince"?: number
@@ -1124,6 +1126,38 @@ export interface IdentityProviderSpec {
   "userClaim"?: string
 }
 
+export interface Impact {
+  "affected"?: Array<ImpactAffected>
+  "complete": boolean
+  "harms"?: Array<ImpactEffect>
+  "notJudged"?: Array<ImpactEffect>
+  "pairs": number
+  "since"?: string
+}
+
+export interface ImpactAffected {
+  "backends"?: Array<string>
+  "rerouted"?: boolean
+  "service": string
+}
+
+export interface ImpactEffect {
+  "allClients"?: number
+  "clients"?: Array<ImpactSource>
+  "code": string
+  "message": string
+  "percent"?: number
+  "policy"?: Ref
+  "rate"?: number
+  "service"?: string
+}
+
+export interface ImpactSource {
+  "cluster": string
+  "identity"?: string
+  "name"?: string
+}
+
 export interface ImportRule {
   "kind"?: "ImportRule"
   "labels"?: Record<string, string>
@@ -1348,6 +1382,12 @@ export interface ListNodeView {
   "continue"?: string
   "etags"?: Record<string, string>
   "items": Array<NodeView>
+}
+
+export interface ListPolicyChange {
+  "continue"?: string
+  "etags"?: Record<string, string>
+  "items": Array<PolicyChange>
 }
 
 export interface ListRateLimit {
@@ -1663,6 +1703,15 @@ export interface Permission {
   "reason"?: string
   "rules"?: Array<string>
   "uncovered"?: Array<string>
+}
+
+export interface PolicyChange {
+  "at": string
+  "author": Actor
+  "index": number
+  "policies": Array<AppliedResult>
+  "state": "current" | "reverted" | "superseded"
+  "undoes"?: number
 }
 
 export interface PolicyChoice {
@@ -2469,6 +2518,7 @@ export interface Written {
   "changed": boolean
   "created"?: boolean
   "dryRun"?: boolean
+  "impact"?: Impact
   "index": number
   "object"?: unknown
   "warnings"?: Array<string>

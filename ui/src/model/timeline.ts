@@ -1,6 +1,6 @@
 // What happened, and changes by users, on one axis.
 
-import type { AuditEntry, Event } from '../api/types.gen'
+import type { AuditEntry, Event, PolicyChange } from '../api/types.gen'
 
 export interface Moment {
   key: string
@@ -9,7 +9,8 @@ export interface Moment {
   text: string
   /** subject is what it is about, as TYPE/NAME. */
   subject: string
-  /** entry is there for changes. */
+  /** change is there for a write of policies in the change history, and entry for other changes. */
+  change?: PolicyChange
   entry?: AuditEntry
 }
 
@@ -23,8 +24,11 @@ export const sorts: Record<Moment['sort'], [word: string, all: string]> = {
 }
 
 /** merge returns all moments, the newest first. */
-export function merge(events: Event[], entries: AuditEntry[]): Moment[] {
-  return [...events.map(ofEvent), ...entries.map(ofEntry)].sort((a, b) => Date.parse(b.at) - Date.parse(a.at) || (a.key < b.key ? 1 : -1))
+export function merge(events: Event[], entries: AuditEntry[], changes: PolicyChange[]): Moment[] {
+  const recorded = new Set(changes.flatMap(c => c.policies.map(p => `${c.index} ${p.kind}`)))
+  const others = entries.filter(e => !recorded.has(`${e.index} ${e.kind}`))
+  const all = [...events.map(ofEvent), ...others.map(ofEntry), ...changes.map(ofChange)]
+  return all.sort((a, b) => Date.parse(b.at) - Date.parse(a.at) || (a.key < b.key ? 1 : -1))
 }
 
 function ofEvent(e: Event): Moment {
@@ -42,4 +46,13 @@ function ofEntry(e: AuditEntry): Moment {
   const done = e.before === undefined ? 'created' : e.after === undefined ? 'deleted' : 'changed'
   const text = `${e.actor.name} ${done} ${e.kind} ${e.name}`
   return { key: `entry ${e.index} ${e.kind} ${e.name}`, at: e.at, sort: 'change', text, subject: `${e.kind}/${e.name}`, entry: e }
+}
+
+function ofChange(c: PolicyChange): Moment {
+  const most = 3
+  const named = c.policies.slice(0, most).map(p => `${p.action} ${p.kind} ${p.name}`)
+  const more = c.policies.length > most ? ` and ${c.policies.length - most} more` : ''
+  const text = `${c.author.name} ${named.join(', ')}${more}${c.undoes ? ` (undo of change ${c.undoes})` : ''}`
+  const subject = c.policies.map(p => `${p.kind}/${p.name}`).join(' ')
+  return { key: `change ${c.index}`, at: c.at, sort: 'change', text, subject, change: c }
 }

@@ -1,5 +1,8 @@
 <script lang="ts">
   // Asks for the name of what a dangerous action strikes, and carries it out.
+  import { ask } from '../api/client'
+  import type { Impact } from '../api/types.gen'
+  import Effects from './Effects.svelte'
   import Said from './Said.svelte'
 
   interface Props {
@@ -8,13 +11,16 @@
     brief?: boolean
     name: string
     effect: string
+    /** dryRun is the action's request, if the API can preview its effect on traffic. */
+    dryRun?: { method: 'POST' | 'DELETE'; path: string }
     act: () => Promise<void>
   }
-  let { label, brief = false, name, effect, act }: Props = $props()
+  let { label, brief = false, name, effect, dryRun, act }: Props = $props()
   let dialog: HTMLDialogElement
   let typed = $state('')
   let failure = $state('')
   let acting = $state(false)
+  let preview = $state.raw<Promise<{ impact?: Impact }>>()
 
   async function strike(event: SubmitEvent): Promise<void> {
     event.preventDefault()
@@ -36,6 +42,7 @@
   aria-label={label}
   onclick={() => {
     typed = failure = ''
+    preview = dryRun && ask(`${dryRun.path}?dryRun=true`, { method: dryRun.method })
     dialog.showModal()
   }}>{brief ? label.split(' ')[0] : label}</button
 >
@@ -43,6 +50,14 @@
   <form onsubmit={strike}>
     <h2>{label}?</h2>
     <p><Said text={effect} /></p>
+    {#await preview}
+      <p class="quiet">Previewing the effect on traffic …</p>
+    {:then found}
+      <Effects label="Warning" effects={found?.impact?.harms} />
+      <Effects label="Not judged" effects={found?.impact?.notJudged} />
+    {:catch error}
+      <p><strong>Not judged:</strong> {error.message}</p>
+    {/await}
     <label class="field">Type “{name}” to confirm <input bind:value={typed} autocomplete="off" autocapitalize="off" spellcheck="false" /></label>
     {#if failure}<p class="bad" role="alert">{failure}</p>{/if}
     <p class="row">

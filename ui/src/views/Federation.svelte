@@ -112,6 +112,7 @@
             brief
             label="Remove cluster {c.name}"
             name={c.name}
+            dryRun={{ method: 'DELETE', path: `/v1/clusters/${c.name}` }}
             act={() => remove('clusters', c.name)}
             effect="The cluster is removed immediately: it can neither receive requests from other clusters nor send any to them. To rejoin, it needs a new token."
           />

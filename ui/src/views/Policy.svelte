@@ -8,6 +8,7 @@
   import { many } from '../model/words'
   import Confirm from '../parts/Confirm.svelte'
   import Diff from '../parts/Diff.svelte'
+  import Effects from '../parts/Effects.svelte'
   import Mark from '../parts/Mark.svelte'
   import { at, go } from '../router.svelte'
   import { draft } from './draft'
@@ -93,6 +94,7 @@
 {#if current}
   <section class="card" aria-label="What would change">
     <h2>{changes.length === 0 ? 'Nothing would change' : `${many(changes.length, 'policy', 'policies')} would change`}</h2>
+    <Effects label="Not judged" effects={current.impact?.notJudged} />
     {#each current.results as r}
       <h3>{r.kind} {r.name} {actions[r.action]}</h3>
       {#each r.warnings ?? [] as warning}<p class="warning"><Mark of="warning" /> <span>{warning}</span></p>{/each}
@@ -105,7 +107,13 @@
 
 {#if path && session.may('operator')}
   <p>
-    <Confirm label="Delete {kind} {name}" {name} act={remove} effect="The policy stops applying immediately in all clusters. An admin can restore it from the timeline." />
+    <Confirm
+      label="Delete {kind} {name}"
+      {name}
+      act={remove}
+      dryRun={{ method: 'DELETE', path }}
+      effect="The policy stops applying immediately in all clusters. You can undo this on the timeline."
+    />
   </p>
 {/if}
 

@@ -3,25 +3,29 @@
   import { live } from '../api/live.svelte'
   import { Resource } from '../api/resource.svelte'
   import { session } from '../api/session.svelte'
-  import type { ListAuditEntry, ListEvent } from '../api/types.gen'
+  import type { ListAuditEntry, ListEvent, ListPolicyChange } from '../api/types.gen'
   import { subjectAddress } from '../model/addresses'
   import { merge, sorts } from '../model/timeline'
   import { count, moment, span } from '../model/words'
   import Fresh from '../parts/Fresh.svelte'
   import { choose, place } from '../router.svelte'
   import Change from './Change.svelte'
+  import PolicyChange from './PolicyChange.svelte'
 
   const events = new Resource<ListEvent>(signal => ask('/v1/events?limit=1000', { signal }), 5000)
   const changes = new Resource<ListAuditEntry>(signal => ask('/v1/audit?limit=500', { signal }), 5000)
+  const history = new Resource<ListPolicyChange>(signal => ask('/v1/changes?limit=500', { signal }), 5000)
+  const operator = session.may('operator')
   const admin = session.may('admin')
   $effect(() => events.start())
   $effect(() => (admin ? changes.start() : undefined))
+  $effect(() => (operator ? history.start() : undefined))
 
   const page = 100
   let shown = $state(page)
   const sort = $derived(place.chosen('only'))
   const text = $derived(place.chosen('find').toLowerCase())
-  const all = $derived(merge(events.value?.items ?? [], changes.value?.items ?? []))
+  const all = $derived(merge(events.value?.items ?? [], changes.value?.items ?? [], history.value?.items ?? []))
   const found = $derived(all.filter(m => (!sort || m.sort === sort) && (m.text + ' ' + m.subject).toLowerCase().includes(text)))
   const signs = { change: '✎', began: '▼', recovered: '▲', ended: '■', event: '•' }
 </script>
@@ -32,6 +36,7 @@
 </div>
 <p class="quiet">
   The last 1,000 events that node {live.overview?.node ?? ''} has seen{admin ? ', and the last 500 audit log entries.' : '. Only admins can see the audit log.'}
+  {#if operator}Changes of policies that you may write can be undone here.{/if}
 </p>
 
 <section class="card">
@@ -41,11 +46,12 @@
       Show
       <select value={sort} onchange={event => choose('only', event.currentTarget.value)}>
         <option value="">everything</option>
-        {#each Object.entries(sorts) as [value, [, all]]}{#if admin || value !== 'change'}<option {value}>{all}</option>{/if}{/each}
+        {#each Object.entries(sorts) as [value, [, all]]}{#if operator || value !== 'change'}<option {value}>{all}</option>{/if}{/each}
       </select>
     </label>
   </div>
   {#if changes.failure}<Fresh of={changes} />{/if}
+  {#if history.failure}<Fresh of={history} />{/if}
   {#if events.value && found.length === 0}<p class="quiet">No {all.length > 0 ? 'matching events' : 'events since the node started'}.</p>{/if}
   <ol>
     {#each found.slice(0, shown) as m (m.key)}
@@ -55,7 +61,9 @@
         <div>
           <span class="sort">{sorts[m.sort][0]}</span>
           {m.text}
-          {#if m.entry}
+          {#if m.change}
+            <PolicyChange change={m.change} />
+          {:else if m.entry}
             <Change entry={m.entry} />
           {:else if subjectAddress(m.subject)}
             <a href={subjectAddress(m.subject)} aria-label="show {m.subject}">show</a>

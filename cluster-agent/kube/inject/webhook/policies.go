@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -42,6 +44,10 @@ func (s *Server) warn(ctx context.Context, request *admissionv1.AdmissionRequest
 	ctx, cancel := context.WithTimeout(ctx, scopeTimeout)
 	defer cancel()
 	o := model.PolicyObject{Namespace: request.Namespace, Name: request.Name}
+	if request.Operation == admissionv1.Delete {
+		o.Kind = request.Kind.Kind
+		return &admissionv1.AdmissionResponse{Allowed: true, Warnings: s.impactOf(ctx, o)}, nil
+	}
 	_ = json.Unmarshal(request.Object.Raw, &o) // CheckObject reports what is missing.
 	ask := s.scopeFromActive
 	if own := s.scope.Load(); own != nil {
@@ -54,6 +60,8 @@ func (s *Server) warn(ctx context.Context, request *admissionv1.AdmissionRequest
 		response.Warnings = []string{fmt.Sprintf("%s %s is not in force as written: %s", o.Kind, o.Name, strings.Join(strings.Fields(err.Error()), " "))}
 	} else if unknown != nil {
 		response.Warnings = []string{fmt.Sprintf("%s %s may not be in force, because the federation cannot be asked: see its status", o.Kind, o.Name)}
+	} else if changesSpec(request, o) {
+		response.Warnings = s.impactOf(ctx, o)
 	}
 	for _, text := range policy.ObjectWarnings(s.cfg.Cluster, o) {
 		response.Warnings = append(response.Warnings, fmt.Sprintf("%s %s: %s", o.Kind, o.Name, text))
@@ -71,24 +79,29 @@ func (s *Server) serveScope(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusServiceUnavailable)
 }
 
-// scopeFromActive asks the active agent, whose webhook has the same port and certificate.
 func (s *Server) scopeFromActive(ctx context.Context) (scope *model.ObjectScope, err error) {
+	err = s.askActive(ctx, http.MethodGet, scopePath, nil, &scope)
+	return scope, err
+}
+
+// askActive sends a request to the active agent, whose webhook has the same port and certificate.
+func (s *Server) askActive(ctx context.Context, method, path string, body []byte, into any) error {
 	list, err := s.cfg.Client.DiscoveryV1().EndpointSlices(s.cfg.Namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + standby.AgentService})
 	own, served := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	if err != nil || !served || len(list.Items) == 0 || len(list.Items[0].Endpoints) == 0 {
-		return nil, errors.New("no agent is active")
+		return errors.New("no agent is active")
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+net.JoinHostPort(list.Items[0].Endpoints[0].Addresses[0], fmt.Sprint(own.Port))+scopePath, nil)
+	address := net.JoinHostPort(list.Items[0].Endpoints[0].Addresses[0], strconv.Itoa(own.Port))
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+address+path, bytes.NewReader(body))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS13, ServerName: s.host(), RootCAs: x509.NewCertPool()}
 	config.RootCAs.AddCert(s.cluster.Load().certificate.Leaf)
 	response, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = response.Body.Close() }()
-	err = json.NewDecoder(io.LimitReader(response.Body, maxReview)).Decode(&scope)
-	return scope, err
+	return json.NewDecoder(io.LimitReader(response.Body, maxReview)).Decode(into)
 }

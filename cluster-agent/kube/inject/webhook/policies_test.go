@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -21,6 +22,7 @@ func TestPoliciesWithoutEffectGetAWarning(t *testing.T) {
 	c := fakeCluster()
 	c.Cluster = "eu"
 	s := refreshed(t, c)
+	s.SetPreview(new(Preview(func(context.Context, model.PolicyObject) ([]string, error) { return nil, nil })))
 	for _, one := range []struct {
 		scope        *model.ObjectScope
 		action, want string
@@ -56,6 +58,11 @@ func TestTheStandbyAsksTheActiveAgent(t *testing.T) {
 	if scope, err := standby.scopeFromActive(ctx); err == nil {
 		t.Errorf("an agent without a session responds %+v", scope)
 	}
+	active.SetPreview(new(Preview(previewSpec)))
+	found, err := standby.previewFromActive(ctx, model.PolicyObject{Spec: []byte("1")})
+	if fmt.Sprint(found) != "[[1]]" {
+		t.Errorf("the preview is %q, %v", found, err)
+	}
 	active.SetScope(new(Scope(func(context.Context) (*model.ObjectScope, error) { return &model.ObjectScope{Local: true}, nil })))
 	if scope, err := standby.scopeFromActive(ctx); err != nil || !scope.Local {
 		t.Errorf("%+v, %v", scope, err)
@@ -69,4 +76,33 @@ func TestAnEmptyListGetsAWarning(t *testing.T) {
 	if !r.Allowed || !strings.Contains(strings.Join(r.Warnings, ""), "spec.services is empty") {
 		t.Errorf("%+v", r)
 	}
+}
+
+func TestChangesAndDeletionsGetTheirPreview(t *testing.T) {
+	c := fakeCluster()
+	c.Cluster = "eu"
+	s := refreshed(t, c)
+	s.SetScope(new(Scope(func(context.Context) (*model.ObjectScope, error) {
+		return &model.ObjectScope{Local: true}, nil
+	})))
+	object := runtime.RawExtension{Raw: []byte(`{"kind":"AuthorizationPolicy","spec":{"action":"Allow"}}`)}
+	expect := func(request admissionv1.AdmissionRequest, want string) {
+		t.Helper()
+		request.Namespace = "shop"
+		request.Name = "a"
+		request.Kind.Kind = "AuthorizationPolicy"
+		r := fixture.Must(s.warn(t.Context(), &request))
+		if got := strings.Join(r.Warnings, ""); !r.Allowed || !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("got %+v, want %q", r, want)
+		}
+	}
+	expect(admissionv1.AdmissionRequest{Object: object}, "AuthorizationPolicy a: not judged")
+	s.SetPreview(new(Preview(previewSpec)))
+	expect(admissionv1.AdmissionRequest{Object: object}, `AuthorizationPolicy a: [{"action":"Allow"}]`)
+	expect(admissionv1.AdmissionRequest{Operation: admissionv1.Delete, OldObject: object}, "AuthorizationPolicy a: []")
+	expect(admissionv1.AdmissionRequest{Object: object, OldObject: object}, "")
+}
+
+func previewSpec(_ context.Context, o model.PolicyObject) ([]string, error) {
+	return []string{"[" + string(o.Spec) + "]"}, nil
 }

@@ -71,6 +71,7 @@ type Server struct {
 	// cluster is nil until it has been read once.
 	cluster atomic.Pointer[cluster]
 	scope   atomic.Pointer[Scope]
+	preview atomic.Pointer[Preview]
 }
 
 // New returns a Server that does nothing until Run.
@@ -107,6 +108,10 @@ func (s *Server) Run(ctx context.Context, to *problems.Source, l net.Listener) e
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == scopePath && r.Method == http.MethodGet {
 		s.serveScope(w, r)
+		return
+	}
+	if r.URL.Path == previewPath {
+		s.servePreview(w, r)
 		return
 	}
 	var review admissionv1.AdmissionReview

@@ -45,10 +45,10 @@ webhooks:
     admissionReviewVersions: [v1]
     timeoutSeconds: 10
   {{- end }}
-  # It only warns of policies that will not be in force.
+  # It only warns: of policies that will not be in force, and of changes that would fail observed requests.
   - name: warnings.policy.hanse.dev
     rules:
-      - {apiGroups: [policy.hanse.dev], apiVersions: [v1], resources: ["*"], operations: [CREATE, UPDATE], scope: Namespaced}
+      - {apiGroups: [policy.hanse.dev], apiVersions: [v1], resources: ["*"], operations: [CREATE, UPDATE, DELETE], scope: Namespaced}
     clientConfig:
       service: {namespace: {{ $.Release.Namespace }}, name: hanse-webhook, port: 443, path: /policies}
     failurePolicy: Ignore

@@ -1,0 +1,77 @@
+package monitor
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hanse-mesh/hanse/federation/impact"
+	"github.com/hanse-mesh/hanse/federation/view"
+	"github.com/hanse-mesh/hanse/internal/atomicfile"
+	"github.com/hanse-mesh/hanse/internal/problems"
+)
+
+const (
+	// flowsFile keeps the traffic summary across restarts, in the directory of the service graph's history.
+	flowsFile = "flows.json"
+	// saveFlowsEvery bounds what a crash loses of it. The running flows are known again within seconds.
+	saveFlowsEvery = 5 * time.Minute
+)
+
+// flows is the summary of recent traffic against which writes are previewed. One goroutine adds to it.
+type flows struct {
+	// dir is empty if the summary is not stored.
+	dir      string
+	problems *problems.Source
+	traffic  atomic.Pointer[impact.Traffic]
+	saved    time.Time
+}
+
+// openFlows reads the stored summary. It is a cache: without it, previews state the shorter time that they cover.
+func openFlows(dir string, to *problems.Source, now time.Time) *flows {
+	f := &flows{dir: dir, problems: to, saved: now}
+	var stored impact.Traffic
+	if dir != "" {
+		data, err := os.ReadFile(filepath.Join(dir, flowsFile))
+		if err != nil || json.Unmarshal(data, &stored) != nil || slices.Contains(stored.Flows, nil) {
+			stored = impact.Traffic{}
+		}
+	}
+	f.traffic.Store(&stored)
+	return f
+}
+
+func (f *flows) add(calls Held[view.Calls]) {
+	responded := func(c view.CallsOfCluster) bool { return c.Problem == "" }
+	if f.traffic.Load().Since.IsZero() && !slices.ContainsFunc(calls.Value.Clusters, responded) {
+		// An empty summary would pass for a federation without traffic.
+		return
+	}
+	// Agents return the last whole window.
+	end := calls.Began.Truncate(time.Duration(calls.Value.Seconds) * time.Second)
+	f.traffic.Store(new(f.traffic.Load().With(end, calls.Value)))
+	if end.Sub(f.saved).Abs() >= saveFlowsEvery {
+		f.saved = end
+		f.save()
+	}
+}
+
+func (f *flows) save() {
+	traffic := f.traffic.Load()
+	if f.dir == "" || len(traffic.Flows) == 0 {
+		return
+	}
+	data, err := json.Marshal(traffic)
+	if err == nil {
+		err = atomicfile.Write(filepath.Join(f.dir, flowsFile), data, 0o600)
+	}
+	if err != nil {
+		err = fmt.Errorf("a restart would lose the traffic data for previews: cannot write to %s: %w",
+			f.dir, atomicfile.Cause(err))
+	}
+	f.problems.Record(err)
+}

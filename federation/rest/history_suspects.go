@@ -1,0 +1,101 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/access"
+	"github.com/hanse-mesh/hanse/federation/diagnose"
+	"github.com/hanse-mesh/hanse/federation/impact"
+	"github.com/hanse-mesh/hanse/federation/state"
+)
+
+const (
+	// suspectFor is the time after a change in which a new finding is linked to it.
+	suspectFor = 2 * time.Minute
+	// mostSuspects is the number of changes that a finding names.
+	mostSuspects = 3
+)
+
+// suspects links findings to the changes that preceded them. That happens for each response, because a change's author
+// is shown only to those who may write its policies.
+type suspects struct {
+	caller  access.Caller
+	view    *state.View
+	now     time.Time
+	history func() []*state.PolicyChange
+	// versions caches versionsOf.
+	versions map[*state.PolicyEdit][]policy.Document
+}
+
+func (s *service) suspects(ctx context.Context) suspects {
+	v := s.Consensus.View()
+	return suspects{
+		caller:   callerOf(ctx),
+		view:     v,
+		now:      s.Clock.Now(),
+		history:  sync.OnceValue(v.History),
+		versions: map[*state.PolicyEdit][]policy.Document{},
+	}
+}
+
+// name returns a finding with the changes just before it that are still in effect, and the way back from the last.
+// began is the zero time if the finding's age is not known.
+func (s suspects) name(f diagnose.Finding, began time.Time) diagnose.Finding {
+	if f.Cause != "" || f.Severity == diagnose.Info {
+		return f
+	}
+	began = cmp.Or(began, s.now)
+	named := 0
+	for _, c := range slices.Backward(s.history()) {
+		if named == mostSuspects || began.Sub(c.At) > suspectFor {
+			break
+		}
+		if c.At.After(began) {
+			continue
+		}
+		e := s.editBehind(f, c)
+		if e == nil {
+			continue
+		}
+		what := fmt.Sprintf("change %d %s %s", c.Index, resultOf(e.Ref, e.Before, e.After).Action, e.Ref)
+		undo := fmt.Sprintf("an admin can run 'hanse undo %d'", c.Index)
+		if mayWrite(s.caller, c, *e) == nil {
+			what += " (by " + c.Actor.Name + ")"
+			undo = fmt.Sprintf("run 'hanse undo %d'", c.Index)
+		}
+		f.Evidence = append(slices.Clip(f.Evidence), what+" just before, at "+c.At.UTC().Format("15:04:05 UTC"))
+		if named == 0 {
+			f.Remedy = fmt.Sprintf("this began after %s: if that is the cause, %s. Otherwise, %s", what, undo, f.Remedy)
+		}
+		named++
+	}
+	return f
+}
+
+// editBehind returns an edit of a change that is in effect and applies to a finding's services; nil if there is none.
+func (s suspects) editBehind(f diagnose.Finding, c *state.PolicyChange) *state.PolicyEdit {
+	for _, service := range f.FailingServices() {
+		for i := range c.Edits {
+			e := &c.Edits[i]
+			// A new ExportRule only allows requests, and usually selects all services.
+			if e.Kind == string(policy.KindExportRule) && e.Before == nil {
+				continue
+			}
+			if s.versions[e] == nil {
+				before, after := versionsOf(*e)
+				s.versions[e] = []policy.Document{before, after}
+			}
+			applies := func(d policy.Document) bool { return impact.Applies(d, service) }
+			if slices.ContainsFunc(s.versions[e], applies) && e.InEffect(s.view) {
+				return e
+			}
+		}
+	}
+	return nil
+}

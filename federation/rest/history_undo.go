@@ -1,0 +1,94 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/access"
+	"github.com/hanse-mesh/hanse/federation/state"
+)
+
+func (s *service) undoChange(ctx context.Context, in *struct {
+	IndexInPath
+	DryRunOption
+}) (*struct{ Body Applied }, error) {
+	out, err := s.undo(ctx, in.Index, in.DryRun)
+	return &struct{ Body Applied }{Body: out}, err
+}
+
+func (s *service) undo(ctx context.Context, index uint64, dryRun bool) (Applied, error) {
+	v := s.Consensus.View()
+	if out, done, err := appliedBefore(ctx, v); done {
+		return out, err
+	}
+	c, err := findChange(callerOf(ctx), v, index)
+	if err != nil {
+		return Applied{}, err
+	}
+	if err := mayUndo(callerOf(ctx), v, c); err != nil {
+		return Applied{}, err
+	}
+	writes, err := v.Reversal(index)
+	if err != nil {
+		return Applied{}, asProblem(err)
+	}
+	out := Applied{Index: v.Index, DryRun: dryRun}
+	for _, e := range c.Edits {
+		result := resultOf(e.Ref, v.Object(e.Ref), e.Before).applicable()
+		if held, _ := heldOrAll(v, e.Ref); result.Action == ActionDeleted {
+			result.Warnings = leavesShare(v, held)
+		}
+		out.Results = append(out.Results, result)
+	}
+	if len(writes.Put)+len(writes.Delete) == 0 {
+		return out, nil
+	}
+	command := state.UndoChange{Index: index}
+	last := slices.IndexFunc(c.Edits, func(e state.PolicyEdit) bool { return makesAdmins(v, e.Ref) })
+	if last >= 0 && !s.administeredAfter(v, command) {
+		out.Results[last].Warnings = []string{NobodyIsAdmin}
+	}
+	out.addImpact(s.preview(ctx, v, command, dryRun))
+	r, err := s.propose(ctx, v, state.Entry{Command: command, Namespaces: c.Namespaces}, dryRun, &out,
+		withoutTexts(out))
+	out.Index = r.Index
+	return out, err
+}
+
+// mayUndo returns why the caller may not undo a change, apart from later edits.
+func mayUndo(caller access.Caller, v *state.View, c *state.PolicyChange) error {
+	for _, e := range c.Edits {
+		if mayWrite(caller, c, e) != nil {
+			return huma.Error403Forbidden(fmt.Sprintf("change %d also has policies that %s (%s) may not write: "+
+				"ask its author, or apply the versions that 'hanse changes %[1]d' shows", c.Index, caller.Actor.Name,
+				caller.Roles()))
+		}
+	}
+	if _, member := v.Clusters[model.ClusterName(c.Actor.Name)]; member && c.Actor.Credential == ClusterCredential {
+		return huma.Error409Conflict(fmt.Sprintf("change %d was made by Kubernetes objects, and cluster %s would "+
+			"repeat it: restore the objects there", c.Index, c.Actor.Name))
+	}
+	for _, e := range c.Edits {
+		before, after := versionsOf(e)
+		was, now := fenceOf(before), fenceOf(after)
+		// The former writer may lack what the present one has written, and both would serve for a moment.
+		if e.InEffect(v) && was.Active != "" && now.Active != "" &&
+			(was.Active != now.Active || was.Paused != now.Paused) {
+			return huma.Error409Conflict(fmt.Sprintf("change %d moved or paused a single writer, which an undo "+
+				"cannot reverse safely: run 'hanse switchover %s --to %s'", c.Index, e.Name, was.Active))
+		}
+	}
+	return nil
+}
+
+// fenceOf returns the entry of a FailoverPolicy that names a single writer; the zero value if there is none.
+func fenceOf(d policy.Document) policy.RegionOrder {
+	spec, _ := d.Spec().(policy.FailoverPolicySpec)
+	fence, _ := spec.Fence()
+	return fence
+}

@@ -1,0 +1,110 @@
+package rest
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/federation/access"
+	"github.com/hanse-mesh/hanse/federation/impact"
+	"github.com/hanse-mesh/hanse/federation/monitor"
+	"github.com/hanse-mesh/hanse/federation/state"
+)
+
+const (
+	// writePreview is the longest time by which a preview delays a write.
+	writePreview = 190 * time.Millisecond
+	// dryRunPreview is the limit for a dry run, whose purpose the preview is.
+	dryRunPreview = 5 * time.Second
+	// objectPreview is below the timeout of an agent's webhook.
+	objectPreview = time.Second
+)
+
+// preview returns what a command would do to the traffic that the caller may see.
+func (s *service) preview(ctx context.Context, v *state.View, c state.Command, dryRun bool) *impact.Impact {
+	p := s.previewOf(v, c, writePreview)
+	if dryRun {
+		p.Limit = dryRunPreview
+	}
+	caller := callerOf(ctx)
+	p.Visible = func(namespace string) bool { return caller.May(access.Read, []string{namespace}) == nil }
+	if isAdmin(ctx) {
+		p.Authors = sync.OnceValue(func() []model.Actor {
+			return mapped(v.History(), func(c *state.PolicyChange) model.Actor { return c.Actor })
+		})
+	}
+	return new(s.monitor.Preview(ctx, p))
+}
+
+func (s *service) previewOf(v *state.View, c state.Command, limit time.Duration) monitor.Preview {
+	return monitor.Preview{Before: v, After: func() *state.View { return s.after(v, c) }, Limit: limit}
+}
+
+// after returns the state that a command leads to. A command that is refused changes nothing.
+func (s *service) after(v *state.View, c state.Command) *state.View {
+	next := state.Restore(v, s.BundleRule)
+	next.Apply(v.Index+1, state.Entry{Version: v.CommandVersion(), At: s.Clock.Now(), Command: c})
+	return next.View()
+}
+
+// previewWrite is preview for a write of a policy or a cluster; nil for any other, and for one that will be denied.
+func (s *service) previewWrite(ctx context.Context, w write) *impact.Impact {
+	if w.on.Kind != model.KindCluster && !policy.Kind(w.on.Kind).Known() {
+		return nil
+	}
+	v := s.Consensus.View()
+	var first *impact.Impact
+	// The write reports what is wrong with a repetition.
+	if _, repeats, _ := answeredBefore(ctx, v, &first); repeats {
+		return first
+	}
+	if !w.triesDocument() && callerOf(ctx).May(w.verb, w.namespaces) != nil {
+		return nil
+	}
+	return s.preview(ctx, v, w.command, w.options.DryRun)
+}
+
+// addImpact adds a preview, and repeats its harms as warnings, which clients of older releases show too.
+func (w *Written) addImpact(found *impact.Impact) {
+	w.Impact = found
+	if found != nil {
+		w.Warnings = append(w.Warnings, mapped(impact.Brief(found.Harms), impact.Effect.String)...)
+	}
+}
+
+// addImpact adds a preview, and repeats each harm as a warning of the policy that causes it.
+func (a *Applied) addImpact(found *impact.Impact) {
+	a.Impact = found
+	for _, harm := range impact.Brief(found.Harms) {
+		r := &a.Results[max(0, slices.IndexFunc(a.Results, func(r AppliedResult) bool {
+			return string(r.Kind) == harm.Policy.Kind && r.Name == harm.Policy.Name
+		}))]
+		r.Warnings = append(r.Warnings, harm.String())
+	}
+}
+
+// previewObject returns the warnings about a Kubernetes object, or about its deletion. They name no clients, and no
+// service of another namespace, because Kubernetes decides who gets them.
+func (s *service) previewObject(ctx context.Context, in model.PolicyObjects) model.PolicyObjectsApplied {
+	o, w := *in.Preview, s.objectWriter(in.Cluster)
+	w.local = in.Local
+	if len(o.Spec) == 0 || string(o.Spec) == "null" {
+		w.prune(model.PolicyObjects{Deleted: []model.PolicyObject{o}})
+	} else {
+		w.put(o)
+	}
+	p := s.previewOf(w.view, w.command, objectPreview)
+	p.Visible = func(namespace string) bool { return o.Namespace == namespace || o.Namespace == model.SystemNamespace }
+	found := s.monitor.Preview(ctx, p)
+	out := model.PolicyObjectsApplied{Index: w.view.Index, Previewed: true}
+	for _, e := range impact.Brief(found.Harms) {
+		out.Impact = append(out.Impact, e.Message)
+	}
+	for _, e := range impact.Brief(found.NotJudged) {
+		out.Impact = append(out.Impact, "not judged: "+e.Message)
+	}
+	return out
+}
