@@ -1,14 +1,57 @@
 package enroll
 
 import (
+	"context"
 	"crypto/x509"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
+	"github.com/hanse-mesh/hanse/internal/backoff"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
+
+// RunUnattached keeps the certificate and roots of a role without RunAttach current. With RunRenewal alone, it would
+// learn of a new CA hours after its peers, and reject them meanwhile. It returns nil when ctx ends.
+func (c *Client) RunUnattached(ctx context.Context) error {
+	return run.Group(ctx, c.RunRenewal, c.followIssuers)
+}
+
+func (c *Client) followIssuers(ctx context.Context) error {
+	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	for ctx.Err() == nil {
+		err := c.watchIssuers(ctx, pauses.Reset)
+		c.cfg.Logger.Debug("not watching the site's CA", "workload", c.cfg.Workload, "error", plain{err})
+		if c.mayEnrolAnew(err) {
+			c.enrolAnew(ctx)
+		}
+		c.pause(ctx, pauses.Next(), nil)
+	}
+	return nil
+}
+
+// watchIssuers runs one stream to its end, and calls received for each message.
+func (c *Client) watchIssuers(ctx context.Context, received func()) error {
+	conn, err := c.cfg.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	stream, err := hansev1.NewSiteServiceClient(conn).WatchIssuers(ctx, &hansev1.WatchIssuersRequest{})
+	if err != nil {
+		return err
+	}
+	for {
+		message, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		received()
+		c.hearIssuers(message.GetFormerIssuers())
+	}
+}
 
 // hearIssuers takes the former keys of the site's CA.
 func (c *Client) hearIssuers(former *hansev1.FormerIssuers) {

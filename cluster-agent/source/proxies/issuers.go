@@ -29,6 +29,8 @@ func (s *Site) FollowCA(formerKeyIDs [][]byte, upstreamExpiry time.Time) error {
 		s.formerIssuers = &hansev1.FormerIssuers{
 			KeyIds: formerKeyIDs, UpstreamExpiry: timestamppb.New(upstreamExpiry), Within: durationpb.New(time.Duration(len(s.entries)) * renewalSpacing),
 		}
+		close(s.issuersChanged)
+		s.issuersChanged = make(chan struct{})
 		for _, e := range s.entries {
 			if e.stream != nil {
 				run.Signal(e.stream.wake)
@@ -54,6 +56,27 @@ func (s *Site) tellIssuers(stream hansev1.SiteService_AttachServer, a *attachmen
 	}
 	a.formerIssuers = former
 	return stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_FormerIssuers{FormerIssuers: former}})
+}
+
+// WatchIssuers sends the former issuers, and each change of them, to a workload that does not attach. They are public,
+// so any certificate of the site suffices; Renew decides who gets a new one.
+func (s *Site) WatchIssuers(_ *hansev1.WatchIssuersRequest, stream hansev1.SiteService_WatchIssuersServer) error {
+	if _, err := s.peer(stream.Context()); err != nil {
+		return err
+	}
+	for {
+		s.mu.Lock()
+		former, changed := s.formerIssuers, s.issuersChanged
+		s.mu.Unlock()
+		if err := stream.Send(&hansev1.WatchIssuersResponse{FormerIssuers: former}); err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-stream.Context().Done():
+			return stream.Context().Err()
+		}
+	}
 }
 
 // Issued is a summary of the site's certificates, for a rotation of its CA.

@@ -133,6 +133,8 @@ type Site struct {
 	callersConfirmed time.Time
 	// formerIssuers is replaced at each rotation of the CA; nil before the first.
 	formerIssuers *hansev1.FormerIssuers
+	// issuersChanged is closed and replaced with formerIssuers.
+	issuersChanged chan struct{}
 	// agents is replaced when it changes; nil at a site that has never had a standby agent.
 	agents *hansev1.Agents
 	// versions count changes of what the files hold.
@@ -155,6 +157,7 @@ func New(cfg Config) (*Site, error) {
 		rules:   ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
 		counted: map[string]countedReport{}, copied: map[string]refusal{}, unenrolled: map[subject]enrolment{},
 		dirty: map[string]struct{}{}, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
+		issuersChanged: make(chan struct{}),
 	}
 	if err := s.load(); err != nil {
 		return nil, fmt.Errorf("vm site: %w", err)

@@ -141,7 +141,7 @@ func serveKeys(ctx context.Context, self *proxy.Core, keys *keypair.Server, l ne
 	if _, _, err := self.Enroll(ctx); err != nil {
 		return fmt.Errorf("get a certificate from the agent: %w", err)
 	}
-	return run.Group(ctx, self.Client.RunRenewal, func(ctx context.Context) error { return keys.Serve(ctx, l) })
+	return run.Group(ctx, self.Client.RunUnattached, func(ctx context.Context) error { return keys.Serve(ctx, l) })
 }
 
 // lead writes while this replica holds the Lease. During an upgrade, two writers would roll the pods back and forth.

@@ -2781,6 +2781,87 @@ func (x *FormerIssuers) GetUpstreamExpiry() *timestamppb.Timestamp {
 	return nil
 }
 
+type WatchIssuersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchIssuersRequest) Reset() {
+	*x = WatchIssuersRequest{}
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchIssuersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchIssuersRequest) ProtoMessage() {}
+
+func (x *WatchIssuersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchIssuersRequest.ProtoReflect.Descriptor instead.
+func (*WatchIssuersRequest) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{34}
+}
+
+type WatchIssuersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// former_issuers is absent until the first rotation.
+	FormerIssuers *FormerIssuers `protobuf:"bytes,50,opt,name=former_issuers,json=formerIssuers,proto3" json:"former_issuers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchIssuersResponse) Reset() {
+	*x = WatchIssuersResponse{}
+	mi := &file_hanse_v1_site_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchIssuersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchIssuersResponse) ProtoMessage() {}
+
+func (x *WatchIssuersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_site_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchIssuersResponse.ProtoReflect.Descriptor instead.
+func (*WatchIssuersResponse) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *WatchIssuersResponse) GetFormerIssuers() *FormerIssuers {
+	if x != nil {
+		return x.FormerIssuers
+	}
+	return nil
+}
+
 type CallsCounted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -2790,7 +2871,7 @@ type CallsCounted struct {
 
 func (x *CallsCounted) Reset() {
 	*x = CallsCounted{}
-	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	mi := &file_hanse_v1_site_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +2883,7 @@ func (x *CallsCounted) String() string {
 func (*CallsCounted) ProtoMessage() {}
 
 func (x *CallsCounted) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[34]
+	mi := &file_hanse_v1_site_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +2896,7 @@ func (x *CallsCounted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallsCounted.ProtoReflect.Descriptor instead.
 func (*CallsCounted) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{34}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CallsCounted) GetSequence() uint64 {
@@ -2838,7 +2919,7 @@ type AttachWelcome struct {
 
 func (x *AttachWelcome) Reset() {
 	*x = AttachWelcome{}
-	mi := &file_hanse_v1_site_proto_msgTypes[35]
+	mi := &file_hanse_v1_site_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2850,7 +2931,7 @@ func (x *AttachWelcome) String() string {
 func (*AttachWelcome) ProtoMessage() {}
 
 func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[35]
+	mi := &file_hanse_v1_site_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2863,7 +2944,7 @@ func (x *AttachWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachWelcome.ProtoReflect.Descriptor instead.
 func (*AttachWelcome) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{35}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AttachWelcome) GetProtocol() uint32 {
@@ -2905,7 +2986,7 @@ type CallersConfirmed struct {
 
 func (x *CallersConfirmed) Reset() {
 	*x = CallersConfirmed{}
-	mi := &file_hanse_v1_site_proto_msgTypes[36]
+	mi := &file_hanse_v1_site_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +2998,7 @@ func (x *CallersConfirmed) String() string {
 func (*CallersConfirmed) ProtoMessage() {}
 
 func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[36]
+	mi := &file_hanse_v1_site_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3011,7 @@ func (x *CallersConfirmed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallersConfirmed.ProtoReflect.Descriptor instead.
 func (*CallersConfirmed) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{36}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CallersConfirmed) GetAge() *durationpb.Duration {
@@ -2949,7 +3030,7 @@ type Problems struct {
 
 func (x *Problems) Reset() {
 	*x = Problems{}
-	mi := &file_hanse_v1_site_proto_msgTypes[37]
+	mi := &file_hanse_v1_site_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2961,7 +3042,7 @@ func (x *Problems) String() string {
 func (*Problems) ProtoMessage() {}
 
 func (x *Problems) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_site_proto_msgTypes[37]
+	mi := &file_hanse_v1_site_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2974,7 +3055,7 @@ func (x *Problems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problems.ProtoReflect.Descriptor instead.
 func (*Problems) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_site_proto_rawDescGZIP(), []int{37}
+	return file_hanse_v1_site_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Problems) GetProblems() []string {
@@ -3201,7 +3282,10 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\rFormerIssuers\x12\x17\n" +
 	"\akey_ids\x18\x01 \x03(\fR\x06keyIds\x121\n" +
 	"\x06within\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06within\x12C\n" +
-	"\x0fupstream_expiry\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x0eupstreamExpiry\"*\n" +
+	"\x0fupstream_expiry\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x0eupstreamExpiry\"\x15\n" +
+	"\x13WatchIssuersRequest\"V\n" +
+	"\x14WatchIssuersResponse\x12>\n" +
+	"\x0eformer_issuers\x182 \x01(\v2\x17.hanse.v1.FormerIssuersR\rformerIssuers\"*\n" +
 	"\fCallsCounted\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x93\x01\n" +
 	"\rAttachWelcome\x12\x1a\n" +
@@ -3212,11 +3296,12 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x10CallersConfirmed\x12+\n" +
 	"\x03age\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03age\"&\n" +
 	"\bProblems\x12\x1a\n" +
-	"\bproblems\x18\x01 \x03(\tR\bproblems2\xc5\x01\n" +
+	"\bproblems\x18\x01 \x03(\tR\bproblems2\x96\x02\n" +
 	"\vSiteService\x12;\n" +
 	"\x06Enroll\x12\x17.hanse.v1.EnrollRequest\x1a\x18.hanse.v1.EnrollResponse\x128\n" +
 	"\x05Renew\x12\x16.hanse.v1.RenewRequest\x1a\x17.hanse.v1.RenewResponse\x12?\n" +
-	"\x06Attach\x12\x17.hanse.v1.AttachRequest\x1a\x18.hanse.v1.AttachResponse(\x010\x01B6Z4github.com/hanse-mesh/hanse/api/gen/hanse/v1;hansev1b\x06proto3"
+	"\x06Attach\x12\x17.hanse.v1.AttachRequest\x1a\x18.hanse.v1.AttachResponse(\x010\x01\x12O\n" +
+	"\fWatchIssuers\x12\x1d.hanse.v1.WatchIssuersRequest\x1a\x1e.hanse.v1.WatchIssuersResponse0\x01B6Z4github.com/hanse-mesh/hanse/api/gen/hanse/v1;hansev1b\x06proto3"
 
 var (
 	file_hanse_v1_site_proto_rawDescOnce sync.Once
@@ -3230,7 +3315,7 @@ func file_hanse_v1_site_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_site_proto_rawDescData
 }
 
-var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_hanse_v1_site_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_hanse_v1_site_proto_goTypes = []any{
 	(*EnrollRequest)(nil),         // 0: hanse.v1.EnrollRequest
 	(*MachineProof)(nil),          // 1: hanse.v1.MachineProof
@@ -3266,16 +3351,18 @@ var file_hanse_v1_site_proto_goTypes = []any{
 	(*PeerResults)(nil),           // 31: hanse.v1.PeerResults
 	(*Agents)(nil),                // 32: hanse.v1.Agents
 	(*FormerIssuers)(nil),         // 33: hanse.v1.FormerIssuers
-	(*CallsCounted)(nil),          // 34: hanse.v1.CallsCounted
-	(*AttachWelcome)(nil),         // 35: hanse.v1.AttachWelcome
-	(*CallersConfirmed)(nil),      // 36: hanse.v1.CallersConfirmed
-	(*Problems)(nil),              // 37: hanse.v1.Problems
-	nil,                           // 38: hanse.v1.ProxyReport.ProtocolsEntry
-	(*Locality)(nil),              // 39: hanse.v1.Locality
-	(*Port)(nil),                  // 40: hanse.v1.Port
-	(*Nack)(nil),                  // 41: hanse.v1.Nack
-	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 43: google.protobuf.Duration
+	(*WatchIssuersRequest)(nil),   // 34: hanse.v1.WatchIssuersRequest
+	(*WatchIssuersResponse)(nil),  // 35: hanse.v1.WatchIssuersResponse
+	(*CallsCounted)(nil),          // 36: hanse.v1.CallsCounted
+	(*AttachWelcome)(nil),         // 37: hanse.v1.AttachWelcome
+	(*CallersConfirmed)(nil),      // 38: hanse.v1.CallersConfirmed
+	(*Problems)(nil),              // 39: hanse.v1.Problems
+	nil,                           // 40: hanse.v1.ProxyReport.ProtocolsEntry
+	(*Locality)(nil),              // 41: hanse.v1.Locality
+	(*Port)(nil),                  // 42: hanse.v1.Port
+	(*Nack)(nil),                  // 43: hanse.v1.Nack
+	(*timestamppb.Timestamp)(nil), // 44: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 45: google.protobuf.Duration
 }
 var file_hanse_v1_site_proto_depIdxs = []int32{
 	2,  // 0: hanse.v1.EnrollRequest.intent:type_name -> hanse.v1.EnrollIntent
@@ -3287,7 +3374,7 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	20, // 6: hanse.v1.AttachRequest.calls:type_name -> hanse.v1.CallReport
 	31, // 7: hanse.v1.AttachRequest.probed:type_name -> hanse.v1.PeerResults
 	11, // 8: hanse.v1.Registration.ports:type_name -> hanse.v1.WorkloadPort
-	39, // 9: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
+	41, // 9: hanse.v1.Registration.locality:type_name -> hanse.v1.Locality
 	12, // 10: hanse.v1.Registration.upstreams:type_name -> hanse.v1.Upstream
 	13, // 11: hanse.v1.Registration.open:type_name -> hanse.v1.OpenUpstreams
 	14, // 12: hanse.v1.Registration.gateway:type_name -> hanse.v1.GatewayRegistration
@@ -3295,12 +3382,12 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	15, // 14: hanse.v1.Registration.egress:type_name -> hanse.v1.EgressRegistration
 	10, // 15: hanse.v1.Registration.capture:type_name -> hanse.v1.CaptureRegistration
 	9,  // 16: hanse.v1.Registration.ingress:type_name -> hanse.v1.IngressRegistration
-	40, // 17: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
-	41, // 18: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
-	42, // 19: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
+	42, // 17: hanse.v1.WorkloadPort.port:type_name -> hanse.v1.Port
+	43, // 18: hanse.v1.ProxyReport.nacks:type_name -> hanse.v1.Nack
+	44, // 19: hanse.v1.ProxyReport.certificate_expiry:type_name -> google.protobuf.Timestamp
 	19, // 20: hanse.v1.ProxyReport.acknowledged:type_name -> hanse.v1.Acknowledgement
 	18, // 21: hanse.v1.ProxyReport.rejections:type_name -> hanse.v1.RejectedConnections
-	38, // 22: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
+	40, // 22: hanse.v1.ProxyReport.protocols:type_name -> hanse.v1.ProxyReport.ProtocolsEntry
 	26, // 23: hanse.v1.CallReport.calls:type_name -> hanse.v1.ServiceCalls
 	27, // 24: hanse.v1.CallReport.refusals:type_name -> hanse.v1.ServiceRefusals
 	25, // 25: hanse.v1.CallReport.answers:type_name -> hanse.v1.PortAnswers
@@ -3308,28 +3395,31 @@ var file_hanse_v1_site_proto_depIdxs = []int32{
 	22, // 27: hanse.v1.CallReport.outcomes:type_name -> hanse.v1.ServiceOutcome
 	21, // 28: hanse.v1.CallReport.results:type_name -> hanse.v1.PortResults
 	24, // 29: hanse.v1.OpenCalls.services:type_name -> hanse.v1.ServiceOpen
-	35, // 30: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
-	37, // 31: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
-	34, // 32: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
-	36, // 33: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
+	37, // 30: hanse.v1.AttachResponse.welcome:type_name -> hanse.v1.AttachWelcome
+	39, // 31: hanse.v1.AttachResponse.problems:type_name -> hanse.v1.Problems
+	36, // 32: hanse.v1.AttachResponse.counted:type_name -> hanse.v1.CallsCounted
+	38, // 33: hanse.v1.AttachResponse.callers:type_name -> hanse.v1.CallersConfirmed
 	33, // 34: hanse.v1.AttachResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
 	32, // 35: hanse.v1.AttachResponse.agents:type_name -> hanse.v1.Agents
 	29, // 36: hanse.v1.AttachResponse.probes:type_name -> hanse.v1.PeerProbes
 	30, // 37: hanse.v1.PeerProbes.targets:type_name -> hanse.v1.PeerTarget
-	43, // 38: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
-	42, // 39: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
-	43, // 40: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
-	0,  // 41: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
-	4,  // 42: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
-	6,  // 43: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
-	3,  // 44: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
-	5,  // 45: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
-	28, // 46: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
-	44, // [44:47] is the sub-list for method output_type
-	41, // [41:44] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	45, // 38: hanse.v1.FormerIssuers.within:type_name -> google.protobuf.Duration
+	44, // 39: hanse.v1.FormerIssuers.upstream_expiry:type_name -> google.protobuf.Timestamp
+	33, // 40: hanse.v1.WatchIssuersResponse.former_issuers:type_name -> hanse.v1.FormerIssuers
+	45, // 41: hanse.v1.CallersConfirmed.age:type_name -> google.protobuf.Duration
+	0,  // 42: hanse.v1.SiteService.Enroll:input_type -> hanse.v1.EnrollRequest
+	4,  // 43: hanse.v1.SiteService.Renew:input_type -> hanse.v1.RenewRequest
+	6,  // 44: hanse.v1.SiteService.Attach:input_type -> hanse.v1.AttachRequest
+	34, // 45: hanse.v1.SiteService.WatchIssuers:input_type -> hanse.v1.WatchIssuersRequest
+	3,  // 46: hanse.v1.SiteService.Enroll:output_type -> hanse.v1.EnrollResponse
+	5,  // 47: hanse.v1.SiteService.Renew:output_type -> hanse.v1.RenewResponse
+	28, // 48: hanse.v1.SiteService.Attach:output_type -> hanse.v1.AttachResponse
+	35, // 49: hanse.v1.SiteService.WatchIssuers:output_type -> hanse.v1.WatchIssuersResponse
+	46, // [46:50] is the sub-list for method output_type
+	42, // [42:46] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_site_proto_init() }
@@ -3363,7 +3453,7 @@ func file_hanse_v1_site_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_site_proto_rawDesc), len(file_hanse_v1_site_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

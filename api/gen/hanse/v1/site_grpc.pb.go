@@ -19,9 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SiteService_Enroll_FullMethodName = "/hanse.v1.SiteService/Enroll"
-	SiteService_Renew_FullMethodName  = "/hanse.v1.SiteService/Renew"
-	SiteService_Attach_FullMethodName = "/hanse.v1.SiteService/Attach"
+	SiteService_Enroll_FullMethodName       = "/hanse.v1.SiteService/Enroll"
+	SiteService_Renew_FullMethodName        = "/hanse.v1.SiteService/Renew"
+	SiteService_Attach_FullMethodName       = "/hanse.v1.SiteService/Attach"
+	SiteService_WatchIssuers_FullMethodName = "/hanse.v1.SiteService/WatchIssuers"
 )
 
 // SiteServiceClient is the client API for SiteService service.
@@ -36,6 +37,8 @@ type SiteServiceClient interface {
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
 	// Attach registers the caller's workload for as long as the stream lives, and a TTL longer.
 	Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AttachRequest, AttachResponse], error)
+	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach (protocol 8).
+	WatchIssuers(ctx context.Context, in *WatchIssuersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchIssuersResponse], error)
 }
 
 type siteServiceClient struct {
@@ -79,6 +82,25 @@ func (c *siteServiceClient) Attach(ctx context.Context, opts ...grpc.CallOption)
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type SiteService_AttachClient = grpc.BidiStreamingClient[AttachRequest, AttachResponse]
 
+func (c *siteServiceClient) WatchIssuers(ctx context.Context, in *WatchIssuersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchIssuersResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &SiteService_ServiceDesc.Streams[1], SiteService_WatchIssuers_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WatchIssuersRequest, WatchIssuersResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type SiteService_WatchIssuersClient = grpc.ServerStreamingClient[WatchIssuersResponse]
+
 // SiteServiceServer is the server API for SiteService service.
 // All implementations must embed UnimplementedSiteServiceServer
 // for forward compatibility.
@@ -91,6 +113,8 @@ type SiteServiceServer interface {
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
 	// Attach registers the caller's workload for as long as the stream lives, and a TTL longer.
 	Attach(grpc.BidiStreamingServer[AttachRequest, AttachResponse]) error
+	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach (protocol 8).
+	WatchIssuers(*WatchIssuersRequest, grpc.ServerStreamingServer[WatchIssuersResponse]) error
 	mustEmbedUnimplementedSiteServiceServer()
 }
 
@@ -109,6 +133,9 @@ func (UnimplementedSiteServiceServer) Renew(context.Context, *RenewRequest) (*Re
 }
 func (UnimplementedSiteServiceServer) Attach(grpc.BidiStreamingServer[AttachRequest, AttachResponse]) error {
 	return status.Error(codes.Unimplemented, "method Attach not implemented")
+}
+func (UnimplementedSiteServiceServer) WatchIssuers(*WatchIssuersRequest, grpc.ServerStreamingServer[WatchIssuersResponse]) error {
+	return status.Error(codes.Unimplemented, "method WatchIssuers not implemented")
 }
 func (UnimplementedSiteServiceServer) mustEmbedUnimplementedSiteServiceServer() {}
 func (UnimplementedSiteServiceServer) testEmbeddedByValue()                     {}
@@ -174,6 +201,17 @@ func _SiteService_Attach_Handler(srv interface{}, stream grpc.ServerStream) erro
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type SiteService_AttachServer = grpc.BidiStreamingServer[AttachRequest, AttachResponse]
 
+func _SiteService_WatchIssuers_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchIssuersRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(SiteServiceServer).WatchIssuers(m, &grpc.GenericServerStream[WatchIssuersRequest, WatchIssuersResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type SiteService_WatchIssuersServer = grpc.ServerStreamingServer[WatchIssuersResponse]
+
 // SiteService_ServiceDesc is the grpc.ServiceDesc for SiteService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -196,6 +234,11 @@ var SiteService_ServiceDesc = grpc.ServiceDesc{
 			Handler:       _SiteService_Attach_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
+		},
+		{
+			StreamName:    "WatchIssuers",
+			Handler:       _SiteService_WatchIssuers_Handler,
+			ServerStreams: true,
 		},
 	},
 	Metadata: "hanse/v1/site.proto",
