@@ -233,7 +233,10 @@ ui: ui/node_modules #: Check the sources of the operators' page and build ui/dis
 
 e2e-ui: ui/node_modules build #: Test the operators' page in Chromium, against made answers and a real federation (TEST=part_of_a_name)
 	@$(GO) build -o bin/page ./e2e/page
-	@envoy="$$(deploy/scripts/envoy.sh)" && cd ui && HANSE_ENVOY="$$envoy" npm run --silent test -- $(if $(TEST),-g '$(TEST)')
+	@envoy="$$(deploy/scripts/envoy.sh)" && cd ui && HANSE_ENVOY="$$envoy" npm run --silent test -- --grep-invert login.spec $(if $(TEST),-g '$(TEST)')
+
+e2e-login: ui/node_modules build #: Test hanse login and --rest-cert with a real OpenID Connect provider in Chromium (TEST=part_of_a_name)
+	@cd ui && npm run --silent test -- login.spec $(if $(TEST),-g '$(TEST)')
 
 TRUTH = $(call E2E,) ./e2e/truth -seed $(or $(SEED),1) -prometheus "$(PROMETHEUS)"
 

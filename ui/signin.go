@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// ProvidersPath is where the page learns by whom people can sign in. It belongs to the page, whose release is the node's own, and not to the API.
+// ProvidersPath lists the identity providers, for the page and for 'hanse login' of any release.
 const ProvidersPath = Path + "providers.json"
 
 // Provider is an identity provider by which people can sign in on the page, with OpenID Connect. Everybody may read it.
@@ -22,6 +22,11 @@ type Provider struct {
 	Name     string `json:"name"`
 	Issuer   string `json:"issuer"`
 	ClientID string `json:"clientId"`
+	// Roots are the PEM certificates of a provider's private CA, for 'hanse login'.
+	Roots string `json:"roots,omitempty"`
+	// Pin is that of the federation to which the provider signs people in. 'hanse login' takes it from a node whose
+	// certificate the system's roots verify.
+	Pin string `json:"pin,omitempty"`
 }
 
 // plainHost is a host, with or without a port, that means nothing else in a Content-Security-Policy: there, "*" is every host, and ";" ends a rule.

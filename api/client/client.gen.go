@@ -2799,8 +2799,14 @@ type CreatedToken struct {
 	Kind             string    `json:"kind"`
 	Label            string    `json:"label,omitempty"`
 	Namespaces       []string  `json:"namespaces,omitempty"`
-	Revoked          bool      `json:"revoked,omitempty"`
-	Role             string    `json:"role,omitempty"`
+
+	// Owner Who created the token, directly or through other tokens: user:PROVIDER/NAME, certificate:NAME, kubernetes:USER, socket:USER@NODE, or token:ID for a token without an owner
+	Owner string `json:"owner,omitempty"`
+
+	// OwnerGroups The owner's groups that had a role when the owner created the first of these tokens
+	OwnerGroups []string `json:"ownerGroups,omitempty"`
+	Revoked     bool     `json:"revoked,omitempty"`
+	Role        string   `json:"role,omitempty"`
 
 	// Text The secret token. It is shown only once. Absent in a dry run
 	Text string `json:"text,omitempty"`
@@ -5095,7 +5101,7 @@ type NewToken struct {
 	// Kind The kind of token
 	Kind NewTokenKind `json:"kind"`
 
-	// Label The owner of an operator token, as shown in the audit log
+	// Label Who or what an operator token is for, as shown in the audit log
 	//
 	// Example: ana
 	Label string `json:"label,omitempty"`
@@ -6714,8 +6720,14 @@ type Token struct {
 	Kind             string    `json:"kind"`
 	Label            string    `json:"label,omitempty"`
 	Namespaces       []string  `json:"namespaces,omitempty"`
-	Revoked          bool      `json:"revoked,omitempty"`
-	Role             string    `json:"role,omitempty"`
+
+	// Owner Who created the token, directly or through other tokens: user:PROVIDER/NAME, certificate:NAME, kubernetes:USER, socket:USER@NODE, or token:ID for a token without an owner
+	Owner string `json:"owner,omitempty"`
+
+	// OwnerGroups The owner's groups that had a role when the owner created the first of these tokens
+	OwnerGroups []string `json:"ownerGroups,omitempty"`
+	Revoked     bool     `json:"revoked,omitempty"`
+	Role        string   `json:"role,omitempty"`
 }
 
 // TokenMatch defines model for TokenMatch.

@@ -99,6 +99,8 @@ func TokenToProto(t model.Token) *hansev1.Token {
 		Role:             string(t.Role),
 		Namespaces:       t.Namespaces,
 		Label:            t.Label,
+		Owner:            t.Owner,
+		OwnerGroups:      t.OwnerGroups,
 	}
 }
 
@@ -117,6 +119,8 @@ func TokenFromProto(p *hansev1.Token) (model.Token, error) {
 		Role:             model.Role(p.GetRole()),
 		Namespaces:       p.GetNamespaces(),
 		Label:            p.GetLabel(),
+		Owner:            p.GetOwner(),
+		OwnerGroups:      p.GetOwnerGroups(),
 	}
 	if t.ID == "" || len(t.ID) > MaxTokenID {
 		return model.Token{}, fmt.Errorf("token id has %d characters: it must have 1 to %d", len(t.ID), MaxTokenID)

@@ -103,6 +103,9 @@ type Token struct {
 	Role       Role     `json:"role,omitempty"`
 	Namespaces []string `json:"namespaces,omitempty"`
 	Label      string   `json:"label,omitempty"`
+	// Owner and OwnerGroups are those of access.Owner. The first tokens and those of older releases have none.
+	Owner       string   `json:"owner,omitempty" doc:"Who created the token, directly or through other tokens: user:PROVIDER/NAME, certificate:NAME, kubernetes:USER, socket:USER@NODE, or token:ID for a token without an owner"`
+	OwnerGroups []string `json:"ownerGroups,omitempty" doc:"The owner's groups that had a role when the owner created the first of these tokens"`
 }
 
 // Role is a level of operators' permissions.

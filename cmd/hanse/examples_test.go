@@ -175,6 +175,8 @@ func lasts(args []string) bool {
 		return true
 	case "hanse capture pod", "hanse capture node", "hanse capture vm":
 		return true // They would change this machine's network.
+	case "hanse login":
+		return true // It would contact the example's host, and wait for a person.
 	case "hanse join":
 		return strings.Contains(strings.Join(rest, " "), "--run")
 	}

@@ -41,6 +41,8 @@ type Grant struct {
 type Caller struct {
 	Actor  model.Actor
 	Grants []Grant
+	// Owner becomes the owner of the tokens that the caller creates.
+	Owner Owner
 }
 
 // May returns nil when the caller has the right for a request that affects these namespaces; none means that it affects all of them, or none

@@ -12,7 +12,7 @@ import (
 // whose subjects can authenticate. The owner of a node always may; that is not counted here.
 func Administered(tokens []model.Token, bindings []policy.RoleBinding, providers []policy.IdentityProvider, now time.Time) bool {
 	counts := func(t model.Token) bool {
-		return t.Kind == model.TokenOperator && !t.Revoked && (t.ExpiresAt.IsZero() || now.Before(t.ExpiresAt)) && OfToken(t).Role == model.RoleAdmin
+		return t.Kind == model.TokenOperator && Usable(t, now) && OfToken(t).Role == model.RoleAdmin
 	}
 	provable := func(s policy.Subject) bool {
 		return s.Kind == policy.SubjectCertificate ||

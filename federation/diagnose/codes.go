@@ -61,6 +61,7 @@ var kinds = []kind{
 	requestsFailing, requestsRejected, requestsCancelled, failuresRetried, serviceSlow,
 	noLeader, leaderDisputed, nodeDead, nodeCutOff, gossipBlocked, nodeBehind, nodeTrouble, quorumAtRisk, clockSkew, ownClockSkew, versionDiffers, upgradeOpen, protocolGap,
 	certificateExpired, certificateExpiring, tokenExpired, tokenExpiring, credentialRefused, bundleRefused, foreignMissing, foreignOld, caInvalid, caRotation, revocationNotEnforced,
+	tokenOrphaned,
 	regionLost, clusterLost, neverJoined, neverPublished, feedSilent, feedStale, feedStuck, twoPublishers, slowedDown, massRemovalHeld, recordRefused, identityDenied,
 	removalUndone, stateOlder, diskFailing, memoryLow, backupUnusable, backupOutdated, standbyStale, filesDamaged, agentIsolated, revocationKept,
 	standbyUnfit, snapshotOld, failoverDenied,
@@ -263,3 +264,8 @@ var (
 // standbyUnfit is the finding of model.ProblemStandbyUnfit.
 var standbyUnfit = kind{"standby-unfit", Warning, Certificates,
 	"give both agents the same settings, synchronized clocks, and access to the nodes and the upstream CA"}
+
+var tokenOrphaned = kind{
+	code: "token-orphaned", severity: Warning, group: Certificates,
+	remedy: "replace the token where it is still needed, then run 'hanse token revoke --owner OWNER'",
+}

@@ -98,6 +98,7 @@ func (d *diagnosis) ofTrustDomain(name string) []model.ClusterName {
 
 // tokens looks at operators' tokens only: those for joining are meant to end soon.
 func (d *diagnosis) tokens() {
+	d.orphanedTokens()
 	for _, n := range d.report.Nodes.Value() {
 		if refused := n.Self.Value().Refused; len(refused) > 0 {
 			d.add(credentialRefused, "node/"+n.Name, "rejected credentials in the last hour", nil, refused...)

@@ -188,6 +188,10 @@ var faults = map[string]fault{
 		with(cluster("eu", unasked, status(func(s *model.SiteStatus) { s.EarliestExpiry, s.CertificateSeconds = now.Add(10*time.Minute), 3600 }))),
 		Warning, "certificate-expiring", "cluster/eu", nil, 1,
 	},
+	"a former admin's token": {
+		report:   with(token(model.Token{ID: "x", Kind: model.TokenOperator, Owner: "certificate:ann"})),
+		severity: Warning, code: "token-orphaned", subject: "token/x", says: []string{"certificate:ann"},
+	},
 	"an operator's token": {with(token(model.Token{ID: "x", Kind: model.TokenOperator, Label: "ann", ExpiresAt: now.Add(day)})), Warning, "token-expiring", "token/x", []string{"ann"}, 0},
 	"an ended token":      {with(token(model.Token{ID: "x", Kind: model.TokenOperator, ExpiresAt: now.Add(-day)})), Info, "token-expired", "token/x", nil, 0},
 

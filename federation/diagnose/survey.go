@@ -101,7 +101,9 @@ func (f Finding) MayHideErrors() bool { return f.Group == Unseen && f.Subject !=
 
 // Confidential reports whether only admins may see a finding.
 func (f Finding) Confidential() bool {
-	return slices.Contains([]Code{tokenExpired.code, tokenExpiring.code, neverJoined.code, credentialRefused.code}, f.Code)
+	return slices.Contains([]Code{
+		tokenExpired.code, tokenExpiring.code, tokenOrphaned.code, neverJoined.code, credentialRefused.code,
+	}, f.Code)
 }
 
 // ClockOf compares a clock with this machine's. It was read between a request and its response, and is cut to a resolution.

@@ -153,6 +153,7 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 		return Applied{}, err
 	}
 	s.warnOfLastAdmin(&plan)
+	s.warnOfOrphans(ctx, &plan)
 	s.warnOfUnenforced(&plan, docs)
 	out := Applied{Index: v.Index, DryRun: dryRun, Results: orEmpty(plan.results)}
 	if len(plan.command.Put)+len(plan.command.Delete) == 0 {

@@ -155,6 +155,7 @@ func (s *service) byToken(t parsedToken) credential {
 			return access.Caller{
 				Actor:  model.Actor{Name: cmp.Or(held.Label, named), Credential: named},
 				Grants: []access.Grant{access.OfToken(held)},
+				Owner:  access.OwnerThrough(held),
 			}, nil
 		},
 	}
@@ -170,8 +171,14 @@ func (s *service) byProvider(text string) credential {
 				return access.Caller{}, err
 			}
 			c := access.Caller{Actor: model.Actor{Name: ids[0].User, Credential: "oidc " + ids[0].Issuer}}
+			bindings := v.BindingList()
 			for _, id := range ids {
-				c.Grants = append(c.Grants, access.Of(access.Person{Provider: id.Provider, Name: id.User, Groups: id.Groups}, v.BindingList())...)
+				person := access.Person{Provider: id.Provider, Name: id.User, Groups: id.Groups}
+				grants := access.Of(person, bindings)
+				c.Grants = append(c.Grants, grants...)
+				if access.Administers(grants) {
+					c.Owner = person.Owner(bindings)
+				}
 			}
 			return c, nil
 		},
@@ -193,6 +200,7 @@ func (s *service) byCertificate(connection tls.ConnectionState) credential {
 			return access.Caller{
 				Actor:  model.Actor{Name: name, Credential: "certificate"},
 				Grants: access.Of(access.Person{Name: name}, v.BindingList()),
+				Owner:  access.Person{Name: name}.Owner(nil),
 			}, nil
 		},
 	}

@@ -17,7 +17,8 @@ func introduction(l Limits) string {
 		"Authentication: send an operator token or an identity provider's JWT as 'Authorization: Bearer TOKEN', or present an operator certificate. 'hanse token " +
 			"create operator --role viewer --label NAME' creates a read-only token, and 'hanse whoami' or GET /v1/whoami shows your permissions. Node " +
 			"certificates are signed by the federation's own root, which 'hanse context ca' prints: use it as the client's CA file. Clients that authenticate " +
-			"with a certificate must follow 307 redirects to the leader.",
+			"with a certificate must follow 307 redirects to the leader. " +
+			"A node with --rest-cert presents that certificate instead, for the names in it.",
 
 		fmt.Sprintf("Limits: each client may send %g requests per second, with bursts of %d. A request body may have at most %d bytes and must arrive within %s. A "+
 			"page of a list has at most 1000 items; use continue to get the next page. A node serves %d concurrent requests and %d watches, at most %d per "+

@@ -13,24 +13,34 @@ const nobodyIsAdmin = "this leaves the federation without an admin: to create a 
 
 // administeredAfter reports whether there is an admin left after the command is applied to v. Where it is applied already, it changes nothing more.
 func (s *service) administeredAfter(v *state.View, c state.Command) bool {
-	now := s.Clock.Now()
+	v = s.stateAfter(v, c)
+	return access.Administered(v.TokenList(), v.BindingList(), v.ProviderList(), s.Clock.Now())
+}
+
+// stateAfter applies a command to a copy of v.
+func (s *service) stateAfter(v *state.View, c state.Command) *state.View {
 	after := state.Restore(v, s.BundleRule)
-	after.Apply(v.Index+1, state.Entry{At: now, Command: c})
-	v = after.View()
-	return access.Administered(v.TokenList(), v.BindingList(), v.ProviderList(), now)
+	after.Apply(v.Index+1, state.Entry{At: s.Clock.Now(), Command: c})
+	return after.View()
 }
 
 // warnOfLastAdmin warns if there is no admin left after the plan. The warning stands at the last changed document that could make somebody an admin.
 func (s *service) warnOfLastAdmin(p *planned) {
+	last := p.lastAdminResult()
+	if last >= 0 && !s.administeredAfter(p.view, p.command) {
+		p.results[last].Warnings = append(p.results[last].Warnings, nobodyIsAdmin)
+	}
+}
+
+// lastAdminResult returns the index of the last result whose stored policy could make somebody an admin, or -1.
+func (p *planned) lastAdminResult() int {
 	last := -1
 	for _, n := range p.needs {
 		if makesAdmins(p.view, n.on) {
 			last = n.result
 		}
 	}
-	if last >= 0 && !s.administeredAfter(p.view, p.command) {
-		p.results[last].Warnings = append(p.results[last].Warnings, nobodyIsAdmin)
-	}
+	return last
 }
 
 // makesAdmins reports whether the stored document may make somebody an admin.

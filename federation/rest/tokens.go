@@ -33,7 +33,7 @@ type NewToken struct {
 	TTL              string          `json:"ttl,omitempty" maxLength:"32" pattern:"^(([0-9]+([.][0-9]+)?(ns|us|ms|s|m|h))+)?$" patternDescription:"a duration such as 1h30m" doc:"Token lifetime, at most 720h. Default 1h" example:"1h"`
 	Role             model.Role      `json:"role,omitempty" enum:"viewer,operator,admin" doc:"The role granted by an operator token. Use the least privileged role that is sufficient. Default admin"`
 	Namespaces       []string        `json:"namespaces,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the operator role to writing policies for these namespaces. Default: all namespaces"`
-	Label            string          `json:"label,omitempty" maxLength:"128" pattern:"^[^\\x00-\\x1f\\x7f-\\x9f]*$" doc:"The owner of an operator token, as shown in the audit log" example:"ana"`
+	Label            string          `json:"label,omitempty" maxLength:"128" pattern:"^[^\\x00-\\x1f\\x7f-\\x9f]*$" doc:"Who or what an operator token is for, as shown in the audit log" example:"ana"`
 }
 
 // CreatedToken is a new token; its text is shown this once.
@@ -97,7 +97,7 @@ func (s *service) createToken(ctx context.Context, in *struct {
 	kept.Cluster, kept.ClusterPrefix = in.Body.Cluster, in.Body.ClusterPrefix
 	kept.ExportNamespaces = slices.Clone(in.Body.ExportNamespaces)
 	kept.Role, kept.Namespaces, kept.Label = in.Body.Role, slices.Clone(in.Body.Namespaces), in.Body.Label
-	kept = stated(kept)
+	kept = withTokenOwner(ctx, s.Consensus.View(), stated(kept))
 	options, made := WriteOptions{DryRun: in.DryRun}, CreatedToken{Token: kept, Text: text}
 	made.Warnings = tokenWarnings(in.Body)
 	r, err := s.do(ctx, write{command: state.CreateToken{Token: kept}, verb: access.Administer, options: options, answer: &made})

@@ -63,6 +63,9 @@ func (w write) triesDocument() bool {
 
 // write carries out a change and returns the answer.
 func (s *service) write(ctx context.Context, w write, warnings ...string) (*writtenAnswer, error) {
+	if before := s.Consensus.View(); makesAdmins(before, w.on) {
+		warnings = append(warnings, s.orphanedBy(ctx, before, w.command)...)
+	}
 	r, err := s.do(ctx, w)
 	if err != nil {
 		return nil, err

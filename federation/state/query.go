@@ -132,6 +132,9 @@ func versionOf(command Command) uint32 {
 			return 3
 		}
 	case CreateToken:
+		if c.Token.Owner != "" {
+			return TokenOwners
+		}
 		if c.Token.Role != "" || len(c.Token.Namespaces) > 0 || c.Token.Label != "" {
 			return 3
 		}

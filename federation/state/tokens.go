@@ -14,6 +14,9 @@ import (
 // tokenRetention is the time for which an ended token is kept, so that its user is told "expired" and not "unknown".
 const tokenRetention = 30 * 24 * time.Hour
 
+// TokenOwners is the first command version in which tokens have an owner.
+const TokenOwners = 8
+
 func (s *State) createToken(t model.Token, at time.Time) (bool, error) {
 	if err := checkNewToken(t); err != nil {
 		return false, err
@@ -152,6 +155,7 @@ func scopeOf(t model.Token) string {
 func equalTokens(a, b model.Token) bool {
 	return a.ID == b.ID && a.Kind == b.Kind && bytes.Equal(a.SecretHash, b.SecretHash) && a.CreatedAt.Equal(b.CreatedAt) &&
 		a.ExpiresAt.Equal(b.ExpiresAt) && a.Cluster == b.Cluster && a.ClusterPrefix == b.ClusterPrefix &&
+		a.Owner == b.Owner && slices.Equal(a.OwnerGroups, b.OwnerGroups) &&
 		slices.Equal(a.ExportNamespaces, b.ExportNamespaces) && a.Role == b.Role && slices.Equal(a.Namespaces, b.Namespaces) && a.Label == b.Label && bytes.Equal(a.BoundKey, b.BoundKey) && a.Revoked == b.Revoked
 }
 

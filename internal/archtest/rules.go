@@ -33,6 +33,8 @@ var rules = []rule{
 	{path: "trust/upstream", ours: []string{"api/model", "internal/connect", "internal/pki", "internal/textfile", "internal/userfile", "internal/pemtext"}},
 	{path: "trust/proof/...", ours: []string{"api/...", "trust/jwt", "trust/proof/...", "internal/fixture", "internal/userfile", "internal/pemtext"}},
 	{path: "trust/oidc", ours: []string{"api/model", "api/policy", "trust/jwt", "internal/..."}},
+	{path: "trust/login", ours: []string{"trust/jwt", "internal/..."}},
+	{path: "trust/login/logintest", ours: []string{"trust/jwt/jwttest", "internal/..."}},
 	{path: "trust/foreign", ours: []string{"api/model", "api/policy", "internal/..."}},
 	{path: "trust/foreign/foreigntest"},
 	{path: "trust/authz", pure: true, ours: []string{"api/model", "api/policy"}},
@@ -48,7 +50,9 @@ var rules = []rule{
 	{path: "federation/catalog", pure: true, ours: []string{"api/...", "trust/bundle", "trust/authz", "trust/records"}},
 	{path: "federation/view", pure: true, ours: []string{"api/...", "federation/catalog", "federation/state"}},
 	{path: "federation/monitor", ours: []string{"api/...", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/state", "federation/view", "internal/..."}},
-	{path: "federation/diagnose", pure: true, ours: []string{"api/model", "api/policy/...", "federation/view", "gateway/route"}},
+	{path: "federation/diagnose", pure: true, ours: []string{
+		"api/model", "api/policy/...", "federation/access", "federation/view", "gateway/route",
+	}},
 	{path: "federation/analyze", pure: true, ours: []string{"api/model", "federation/view", "api/policy/...", "trust/authz", "gateway/route", "gateway/snapshot", "federation/diagnose"}},
 	{path: "federation/overview", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
@@ -244,7 +248,7 @@ var rules = []rule{
 	{path: "cmd/hanse/cli/convert", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "internal/textfile"}},
 	{path: "cmd/hanse/cli/output", ours: []string{"internal/..."}},
 	{path: "cmd/hanse/cli/client", ours: []string{
-		"api/...", "trust/...", "federation/rest", "federation/tracing", "deploy/pods", "cmd/hanse/daemon",
+		"api/...", "trust/...", "federation/rest", "federation/tracing", "deploy/pods", "ui", "cmd/hanse/daemon",
 		"internal/...",
 	}},
 	{path: "cmd/hanse/cli", ours: []string{

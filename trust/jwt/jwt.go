@@ -34,6 +34,15 @@ var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
+// Algorithms returns the names of the accepted signature algorithms.
+func Algorithms() []string {
+	var names []string
+	for _, a := range algorithms {
+		names = append(names, string(a))
+	}
+	return names
+}
+
 var (
 	// ErrUnknownKey means that no held key is the one that the token names: the issuer may have a newer one.
 	ErrUnknownKey = errors.New("it is signed with a key that the provider does not publish")

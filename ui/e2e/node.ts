@@ -20,7 +20,7 @@ export interface Node {
   stop: () => Promise<void>
 }
 
-export async function raise(): Promise<Node> {
+export async function raise(...more: string[]): Promise<Node> {
   const folder = await mkdtemp(join(tmpdir(), 'hanse-ui-'))
   const data = join(folder, 'data')
   const [grpc, rest, raft, gossip, health] = (await freePorts(5)).map(port => `127.0.0.1:${port}`) as [string, string, string, string, string]
@@ -30,7 +30,7 @@ export async function raise(): Promise<Node> {
   ]
   const keys = ['--operator-token-file', join(folder, 'operator.token'), '--root-key-file', join(folder, 'root.key')]
   await run(hanse, ['server', 'init', '--federation', 'certificate.test', ...keys, ...flags])
-  const server = spawn(hanse, ['server', '--log-level', 'error', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] })
+  const server = spawn(hanse, ['server', '--log-level', 'error', ...flags, ...more], { stdio: ['ignore', 'ignore', 'inherit'] })
   const ended = new Promise<void>(resolve => server.once('exit', () => resolve()))
   return {
     origin: `https://${rest}`,

@@ -26,7 +26,10 @@ func NewOperatorCommands(opts *client.Options, first Refounding) []*cobra.Comman
 		newClusterCommand(opts), newNodeCommand(opts), newServiceCommand(opts), newWorkloadCommand(opts), newTokenCommand(opts), newPolicyCommand(opts),
 		newRolloutCommand(opts), newCACommand(opts), newKeysCommand(opts), newSnapshotCommand(opts, first), newUpgradeCommand(opts),
 	}
-	own := []*cobra.Command{newContextCommand(opts), newWhoamiCommand(opts), newVersionCommand(opts)}
+	own := []*cobra.Command{
+		newLoginCommand(opts), newLogoutCommand(opts), newContextCommand(opts), newWhoamiCommand(opts),
+		newVersionCommand(opts),
+	}
 	var all []*cobra.Command
 	for _, g := range []struct {
 		group    string

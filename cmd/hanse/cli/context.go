@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
+	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/internal/kubeclient"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -79,11 +80,7 @@ func printContexts(w io.Writer, list []contextView, wide bool) {
 		}
 		cells := []any{current, c.Name, c.As(), strings.Join(c.Servers, ",")}
 		if wide {
-			var kube []string
-			for _, k := range c.Kube {
-				kube = append(kube, k.Name)
-			}
-			cells = append(cells, c.Pin, strings.Join(kube, ","))
+			cells = append(cells, c.Pin, strings.Join(c.KubeTargets(), ","))
 		}
 		output.Row(w, cells...)
 	}
@@ -121,10 +118,11 @@ The context refers to the credential files by path, so do not move them. The fir
 			if err := model.ValidateLabel("the context's name", args[0]); err != nil {
 				return process.UsageError("%w", err)
 			}
-			var err error
-			if opts.Kube, err = checkKubeContexts(kubeconfig, kube); err != nil {
+			targets, err := checkKubeContexts(kubeconfig, kube)
+			if err != nil {
 				return err
 			}
+			opts.Kube = contextsOf(kubeconfig, targets)
 			spec, err := opts.AsContext(cmd.Context())
 			if err != nil {
 				return err
@@ -133,6 +131,7 @@ The context refers to the credential files by path, so do not move them. The fir
 			if err != nil {
 				return err
 			}
+			spec.ClusterNames = clusterNames(spec.Kube, targets, nil)
 			held.Contexts[args[0]] = spec
 			held.Current = cmp.Or(held.Current, args[0])
 			if err := held.Save(); err != nil {
@@ -142,23 +141,35 @@ The context refers to the credential files by path, so do not move them. The fir
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&kube, "kube-contexts", nil, "kubeconfig contexts of the clusters that run federation nodes, for port forwarding")
+	cmd.Flags().StringSliceVar(&kube, "kube-contexts", nil,
+		"kubeconfig contexts (CONTEXT or NAME=CONTEXT) of the clusters that run federation nodes, for port forwarding")
 	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig with those contexts (default: $KUBECONFIG or ~/.kube/config, at each command)")
 	return cmd
 }
 
-// checkKubeContexts returns the named contexts if the kubeconfig has them. It contacts no cluster.
-func checkKubeContexts(kubeconfig string, names []string) ([]kubeclient.Context, error) {
-	contexts := kubeContexts(kubeconfig, names...)
-	for _, c := range contexts {
-		if c.Name == "" {
-			return nil, process.UsageError("--kube-contexts: a context's name is empty")
-		}
-		if _, err := c.Config(); err != nil {
-			return nil, process.WithCode(process.ExitNotFound, fmt.Errorf("--kube-contexts %s: %w", c.Name, err))
-		}
+// checkKubeContexts parses a list of CONTEXT and NAME=CONTEXT that the kubeconfig must have. It contacts no cluster.
+func checkKubeContexts(kubeconfig string, items []string) ([]topology.Target, error) {
+	find := func(name string) error {
+		_, err := kubeclient.Context{Name: name, Kubeconfig: kubeconfig}.Config()
+		return err
 	}
-	return contexts, nil
+	var targets []topology.Target
+	for _, item := range items {
+		// A context's own name may contain "=".
+		if item != "" && find(item) == nil {
+			targets = append(targets, topology.Target{Context: item})
+			continue
+		}
+		parsed, err := topology.ParseTargets([]string{item})
+		if err != nil {
+			return nil, process.UsageError("--kube-contexts: %w", err)
+		}
+		if err := find(parsed[0].Context); err != nil {
+			return nil, process.WithCode(process.ExitNotFound, fmt.Errorf("--kube-contexts %s: %w", item, err))
+		}
+		targets = append(targets, parsed[0])
+	}
+	return targets, nil
 }
 
 func newContextDeleteCommand() *cobra.Command {

@@ -210,7 +210,7 @@ func (d *deleteOptions) delete(ctx context.Context, c *client.Client, t target) 
 	}
 	err = client.DecodeAnswer(resp, &answer)
 	if _, ok := policy.ObjectKindNamed(t.name); !ok {
-		return nil, err
+		return orphanWarnings(answer.Warnings), err
 	}
 	return answer.Warnings, err
 }

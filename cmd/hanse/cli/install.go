@@ -64,7 +64,7 @@ func (t *kubeTargets) config(cmd *cobra.Command, opts *client.Options) (federate
 		defer printing.Unlock()
 		fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...)
 	}
-	w := &workstation{opts: opts, wait: t.wait, say: say, kube: contextsOf(t.kubeconfig, targets)}
+	w := &workstation{opts: opts, wait: t.wait, say: say, kube: contextsOf(t.kubeconfig, targets), targets: targets}
 	c := federate.Config{Workstation: w, Wait: t.wait, Clock: clock.Real{}, Say: say}
 	c.Confirm = func(warning, word string) error {
 		if !t.yes {
@@ -233,7 +233,10 @@ func (in *installation) defaultContexts(cmd *cobra.Command, opts *client.Options
 		return
 	}
 	_ = in.defaultToSaved(opts) // Without a usable context, the missing flag is reported.
-	in.contexts = slices.DeleteFunc(in.contexts, func(c string) bool { return slices.Contains(in.request.Lost, c) })
+	in.contexts = slices.DeleteFunc(in.contexts, func(c string) bool {
+		name, _, _ := strings.Cut(c, "=")
+		return slices.Contains(in.request.Lost, name)
+	})
 }
 
 func (in *installation) install(cmd *cobra.Command, config federate.Config, w *workstation) error {

@@ -35,7 +35,7 @@ func (in *installation) render(cmd *cobra.Command) error {
 	if err != nil {
 		return installError(cmd, err)
 	}
-	w := &workstation{say: func(string, ...any) {}, kube: contextsOf(in.kubeconfig, targets)}
+	w := &workstation{say: func(string, ...any) {}, kube: contextsOf(in.kubeconfig, targets), targets: targets}
 	done, err := federate.Render(w, in.renderDir, records, time.Now())
 	if err != nil {
 		return installError(cmd, err)

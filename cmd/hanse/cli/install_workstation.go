@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,6 +28,8 @@ type workstation struct {
 	// kube has the command's clusters. leaving is set if it removes them.
 	kube    []kubeclient.Context
 	leaving bool
+	// targets has the names that the command gives the clusters.
+	targets []topology.Target
 	// context and rootKey are set once the saved context and the root key's file are known to exist.
 	context, rootKey string
 }
@@ -37,6 +40,22 @@ func contextsOf(kubeconfig string, targets []topology.Target) (out []kubeclient.
 		out = append(out, kubeContexts(kubeconfig, t.Context)...)
 	}
 	return out
+}
+
+// clusterNames returns the names of the clusters in kube: from targets, or else the saved ones, because an installed
+// cluster's NAME= need not be repeated.
+func clusterNames(kube []kubeclient.Context, targets []topology.Target, saved map[string]string) map[string]string {
+	given := map[string]string{}
+	for _, t := range targets {
+		given[t.Context] = t.Name
+	}
+	names := map[string]string{}
+	for _, k := range kube {
+		if name := cmp.Or(given[k.Name], saved[k.Name]); name != "" {
+			names[k.Name] = name
+		}
+	}
+	return names
 }
 
 // credentialDir returns the directory of a federation's secrets. Its name has a part of the pin, so that no other federation's are overwritten.
@@ -101,7 +120,10 @@ func (w *workstation) Remember(of topology.Record, servers []string) error {
 	if w.leaving {
 		kube = slices.DeleteFunc(spec.Kube, func(c kubeclient.Context) bool { return slices.Contains(w.kube, c) })
 	}
-	held.Contexts[name] = client.ContextSpec{Servers: servers, TokenFile: tokenFile, Pin: of.Pin, Kube: kube}
+	held.Contexts[name] = client.ContextSpec{
+		Servers: servers, TokenFile: tokenFile, Pin: of.Pin,
+		Kube: kube, ClusterNames: clusterNames(kube, w.targets, spec.ClusterNames),
+	}
 	w.context = name
 	if known || held.Contexts[held.Current].Pin == of.Pin {
 		return held.Save()

@@ -76,10 +76,13 @@ func nodeLayout() typedLayout[rest.NodeView] {
 
 func tokenLayout() typedLayout[model.Token] {
 	return layoutOf(
-		[]string{"ID", "KIND", "FOR", "MAY", "EXPIRES", "USED BY", "REVOKED"}, []string{"CREATED"},
+		[]string{"ID", "KIND", "FOR", "MAY", "EXPIRES", "USED BY", "REVOKED", "OWNER"}, []string{"CREATED"},
 		func(t model.Token) string { return t.ID },
 		oneRow(func(t model.Token) []any {
-			return []any{t.ID, t.Kind, tokenScope(t), tokenMay(t), timeText(t.ExpiresAt), t.BoundName, output.YesNo(t.Revoked), timeText(t.CreatedAt)}
+			return []any{
+				t.ID, t.Kind, tokenScope(t), tokenMay(t), timeText(t.ExpiresAt), t.BoundName, output.YesNo(t.Revoked),
+				t.Owner, timeText(t.CreatedAt),
+			}
 		}))
 }
 

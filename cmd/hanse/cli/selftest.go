@@ -72,9 +72,10 @@ func (t *kubeTargets) defaultToSaved(opts *client.Options) error {
 	if len(t.contexts) > 0 {
 		return nil
 	}
-	saved, err := opts.SavedKube()
-	for _, c := range saved {
-		t.contexts, t.kubeconfig = append(t.contexts, c.Name), cmp.Or(t.kubeconfig, c.Kubeconfig)
+	saved, err := opts.Federation()
+	t.contexts = saved.KubeTargets()
+	for _, c := range saved.Kube {
+		t.kubeconfig = cmp.Or(t.kubeconfig, c.Kubeconfig)
 	}
 	return err
 }

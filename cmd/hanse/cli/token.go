@@ -174,8 +174,12 @@ func newTokenRevokeCommand(opts *client.Options) *cobra.Command {
 	var d deleteOptions
 	cmd := deleteOne(opts, &d, model.KindToken)
 	cmd.Use, cmd.Short, cmd.Example = "revoke ID", "Revoke a token", "  hanse token revoke 7c9e…"
+	cmd.Example += "\n  hanse token revoke --owner user:corp/ann --dry-run"
 	cmd.Long = `The token is rejected from now on. Revoking the last admin token asks for confirmation on a terminal, unless you pass
 --yes, and prints a warning in a script.
+
+A token's owner is whoever created it, directly or through other tokens. When somebody leaves, --owner revokes their
+operator tokens and unused join tokens.
 
 A revoked workload token cannot enroll more workloads. Workloads that it already enrolled keep their certificates; to
 revoke them too, use 'hanse workload revoke --token'. With --data-dir, the command uses the agent's admin socket, which
@@ -191,6 +195,7 @@ works without the federation.`
 		r.out, r.dryRun, r.yes = d.out, d.dryRun, true
 		return r.run(cmd, opts, rest.NewRevocation{Token: args[0]})
 	}
+	bindOwner(cmd, opts, &d)
 	return cmd
 }
 

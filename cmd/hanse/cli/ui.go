@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/trust/login"
 	"github.com/hanse-mesh/hanse/ui"
 )
 
@@ -34,10 +36,13 @@ func newUICommand(opts *client.Options) *cobra.Command {
 		Short: "Print a short-lived sign-in link for the web UI",
 		Long: `Every federation node serves a web UI that shows problems and their remedies, traffic and events. This command prints
 its URL with a new token that signs you in. By default, the token is read-only (see --role) and expires after an hour.
-Anyone with the URL can sign in, so do not share it. Creating the token requires the admin role; other users open the
-web UI and paste their own token.
+Anyone with the URL can sign in, so do not share it. Creating the token requires the admin role.
 
-Your browser warns about the node's certificate unless it trusts the federation's root, which 'hanse context ca' prints.`,
+After 'hanse login', the URL has your own identity and roles instead, unless you pass --role or --ttl. That works with
+any role, and lasts as long as the provider's ID token.
+
+Your browser warns about the certificate unless the nodes have your own (--rest-cert) for the URL's host; choose the
+host with --server. Do not add the federation's root to a browser: every node could then impersonate any web site.`,
 		Example:    "  hanse ui\n  hanse ui --role operator --ttl 8h",
 		SuggestFor: []string{"dashboard", "web", "console", "page"},
 		Args:       daemon.NoArgs,
@@ -59,7 +64,10 @@ Your browser warns about the node's certificate unless it trusts the federation'
 			if err := havePage(cmd.Context(), c, st); err != nil {
 				return err
 			}
-			page := "https://" + pageServer(c, st) + ui.Path
+			page := "https://" + cmp.Or(c.LastAddress(), pageServer(c, st)) + ui.Path
+			if store, ok := c.Login(); ok && !cmd.Flags().Changed("role") && !cmd.Flags().Changed("ttl") {
+				return printOwnLink(cmd, out, page, store)
+			}
 			var made rest.CreatedToken
 			contentType, body, err := client.AsJSON(rest.NewToken{Kind: model.TokenOperator, Role: model.Role(role), TTL: ttl.String(), Label: "page"})
 			if err != nil {
@@ -80,6 +88,22 @@ Your browser warns about the node's certificate unless it trusts the federation'
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]cobra.Completion{"viewer", "operator", "admin"}, cobra.ShellCompDirectiveNoFileComp))
 	out.Bind(cmd)
 	return cmd
+}
+
+// printOwnLink prints a link with the person's ID token. That is refreshed first, because the web UI cannot do so.
+func printOwnLink(cmd *cobra.Command, out output.Output, page string, store login.Store) error {
+	session, err := store.Load()
+	if err == nil {
+		session, err = store.Current(cmd.Context(), session.IDToken)
+	}
+	if err != nil {
+		return err
+	}
+	if out.ForPeople() {
+		fmt.Fprintf(cmd.ErrOrStderr(), "opens the web UI with your roles, valid until %s:\n", timeText(session.Expiry))
+	}
+	link := signIn{URL: page + "#token=" + url.QueryEscape(session.IDToken), ExpiresAt: session.Expiry.UTC()}
+	return out.Print(cmd, link, func(w io.Writer) { fmt.Fprintln(w, link.URL) })
 }
 
 // havePage returns an error if the nodes are of a release without the page. The browser would only show that there is nothing at its address.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/hex"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/federation/server"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/reconcile"
 	"github.com/hanse-mesh/hanse/trust/bundle"
@@ -47,8 +49,13 @@ func (p *serverParts) restAPI() *rest.API {
 // first audience is taken for the page's own.
 func (p *serverParts) signIns() []ui.Provider {
 	var out []ui.Provider
-	for _, i := range p.consensus.View().ProviderList() {
-		out = append(out, ui.Provider{Name: i.Name, Issuer: i.Spec.Issuer, ClientID: i.Spec.Audiences[0]})
+	v := p.consensus.View()
+	for _, i := range v.ProviderList() {
+		out = append(out, ui.Provider{
+			Name: i.Name, Issuer: i.Spec.Issuer, ClientID: i.Spec.Audiences[0],
+			Roots: string(pemtext.Encode(pemtext.OfType(i.Spec.JWKSRoots, "CERTIFICATE")...)),
+			Pin:   hex.EncodeToString(token.PinOf(v.Root)),
+		})
 	}
 	return out
 }

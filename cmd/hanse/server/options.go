@@ -34,6 +34,7 @@ type serverOptions struct {
 	auditLog                 string
 	backups                  backupOptions
 	bundles                  bundleOptions
+	web                      webFiles
 }
 
 func (o *serverOptions) bind(cmd *cobra.Command) {
@@ -52,6 +53,7 @@ func (o *serverOptions) bind(cmd *cobra.Command) {
 	o.bindLimits(f)
 	o.backups.bind(f)
 	o.bundles.bind(f)
+	o.web.bind(f)
 	f.StringVar(&o.grpc.Listen, "listen", "0.0.0.0:7700", "address to listen on for agents, nodes and the REST API (TLS)")
 	f.StringVar(&o.grpc.Advertise, "advertise", "", "host:port at which agents, nodes and operators reach --listen; may change at a restart (default: the listen address, or this host's name)")
 	for _, e := range o.separatePorts() {
@@ -96,7 +98,7 @@ func (o *serverOptions) validate() error {
 	if err := checkLimits(o.limits); err != nil {
 		return err
 	}
-	if err := errors.Join(o.checkAuditLog(), o.backups.check(), o.bundles.check()); err != nil {
+	if err := errors.Join(o.checkAuditLog(), o.backups.check(), o.bundles.check(), o.web.check()); err != nil {
 		return err
 	}
 	for _, e := range []daemon.Endpoint{o.grpc, o.rest, o.raft, o.gossip} {

@@ -34,7 +34,7 @@ func (p *serverParts) openRoutes() {
 	p.routes = routes{
 		raft:   rpc.NewRoute(at, node.RaftProtocol, p.group.Restrict(p.identity.ServerTLS(nodesOnly))),
 		gossip: rpc.NewRoute(at, node.GossipProtocol, forGossip(p.identity.ServerTLS(nodesOnly))),
-		rest:   rpc.NewRoute(at, "http/1.1", restTLS(p.identity)),
+		rest:   rpc.NewRoute(at, "http/1.1", p.web.addTo(restTLS(p.identity))),
 	}
 }
 

@@ -109,6 +109,7 @@ type serverParts struct {
 
 	shared, raft, restListener, health, socket net.Listener
 	routes                                     routes
+	web                                        webCertificate
 
 	consensus *consensus.Node
 	store     *gossip.Store
@@ -159,6 +160,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		return err
 	}
 	p.openBackups()
+	p.openWebCertificate()
 	p.problems.Part("disk").DeriveText(p.diskProblems)
 	p.problems.Part("memory").DeriveText(daemon.GuardMemory("this node"))
 	p.problems.Part("root").DeriveText(p.rootProblems)
@@ -184,7 +186,7 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		serveCalls,
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, p.routes.rest, p.api) },
 		func(ctx context.Context) error {
-			l := tls.NewListener(p.restListener, restTLS(p.identity))
+			l := tls.NewListener(p.restListener, p.web.addTo(restTLS(p.identity)))
 			return process.ServeHTTP(ctx, l, p.api)
 		},
 		func(ctx context.Context) error {

@@ -308,6 +308,8 @@ server:
   service:
     type: ClusterIP
     annotations: {}
+  # A TLS Secret with your own certificate for the web UI and the REST API. Nodes reload it when it changes.
+  tlsSecret: ""
   # SPIFFE bundle endpoints, at the Service hanse-federation.
   bundles:
     # Serve the https_spiffe profile on port 7705.

@@ -369,6 +369,8 @@ export interface CreatedToken {
   "kind": string
   "label"?: string
   "namespaces"?: Array<string>
+  "owner"?: string
+  "ownerGroups"?: Array<string>
   "revoked"?: boolean
   "role"?: string
   "text"?: string
@@ -2175,6 +2177,8 @@ export interface Token {
   "kind": string
   "label"?: string
   "namespaces"?: Array<string>
+  "owner"?: string
+  "ownerGroups"?: Array<string>
   "revoked"?: boolean
   "role"?: string
 }

@@ -2269,7 +2269,10 @@ type Token struct {
 	Role       string   `protobuf:"bytes,12,opt,name=role,proto3" json:"role,omitempty"`
 	Namespaces []string `protobuf:"bytes,13,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
 	// label says for whom or what the token is.
-	Label         string `protobuf:"bytes,14,opt,name=label,proto3" json:"label,omitempty"`
+	Label string `protobuf:"bytes,14,opt,name=label,proto3" json:"label,omitempty"`
+	// owner created the token, directly or through other tokens. owner_groups gave the owner a role then (command version 8).
+	Owner         string   `protobuf:"bytes,50,opt,name=owner,proto3" json:"owner,omitempty"`
+	OwnerGroups   []string `protobuf:"bytes,51,rep,name=owner_groups,json=ownerGroups,proto3" json:"owner_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2400,6 +2403,20 @@ func (x *Token) GetLabel() string {
 		return x.Label
 	}
 	return ""
+}
+
+func (x *Token) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Token) GetOwnerGroups() []string {
+	if x != nil {
+		return x.OwnerGroups
+	}
+	return nil
 }
 
 type JoinCluster struct {
@@ -3996,7 +4013,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\vCreateToken\x12%\n" +
 	"\x05token\x18\x01 \x01(\v2\x0f.hanse.v1.TokenR\x05token\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xd0\x03\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x89\x04\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1f\n" +
@@ -4018,7 +4035,9 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
 	"namespaces\x18\r \x03(\tR\n" +
 	"namespaces\x12\x14\n" +
-	"\x05label\x18\x0e \x01(\tR\x05label\"\xbb\x01\n" +
+	"\x05label\x18\x0e \x01(\tR\x05label\x12\x14\n" +
+	"\x05owner\x182 \x01(\tR\x05owner\x12!\n" +
+	"\fowner_groups\x183 \x03(\tR\vownerGroups\"\xbb\x01\n" +
 	"\vJoinCluster\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x1f\n" +
 	"\vsecret_hash\x18\x02 \x01(\fR\n" +

@@ -50,12 +50,20 @@ type Client struct {
 	Clock   clock.Clock
 	// Progress receives messages on what the client waits for.
 	Progress io.Writer
-	// podToken, unless nil, takes the place of Bearer.
-	podToken *podToken
+	// source, unless nil, takes the place of Bearer.
+	source tokenSource
 	// forwards is set if nodes are also dialed through Kubernetes API servers.
 	forwards bool
 	// last is the node that has answered last; nil before any has.
 	last atomic.Pointer[string]
+}
+
+// tokenSource is a credential whose token is replaced from time to time.
+type tokenSource interface {
+	// get returns the token to send.
+	get(ctx context.Context) (string, error)
+	// discard has the next get replace a token that a node has rejected.
+	discard(rejected string)
 }
 
 // Client returns a client for the federation and credential in the options.
@@ -64,6 +72,10 @@ func (o *Options) Client() (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return o.clientOf(w), nil
+}
+
+func (o *Options) clientOf(w destination) *Client {
 	c := &Client{Bearer: w.Bearer, Known: w.known, timeout: o.Timeout, Clock: clock.Real{}, Progress: o.stderr()}
 	transport := &http.Transport{ResponseHeaderTimeout: o.Timeout}
 	dialer := &connect.Dialer{Timeout: dialTimeout}
@@ -77,10 +89,11 @@ func (o *Options) Client() (*Client, error) {
 			}
 			return conn, nil
 		}
-		return c, nil
+		return c
 	}
 	transport.DialContext = dialer.DialContext
 	transport.TLSClientConfig = identity.PinnedClientTLS(w.Pin)
+	// Nodes with --rest-cert recognize a client that pins their root by this single protocol and TLS version.
 	transport.TLSClientConfig.NextProtos = []string{"http/1.1"}
 	if len(w.servers) > 1 {
 		// A load balancer accepts connections also for a node that is gone. Nothing is sent before the handshake, so a write can go to the next node.
@@ -92,13 +105,15 @@ func (o *Options) Client() (*Client, error) {
 	if c.forwards = len(w.kube) > 0; c.forwards {
 		transport.DialTLSContext = (&kubeDialer{clusters: w.kube, tls: transport.TLSClientConfig, direct: dialer}).dial
 	}
-	if w.fromPods {
-		c.podToken = newPodToken(w)
+	if w.login != "" {
+		c.source = &loginToken{store: w.login}
+	} else if w.fromPods {
+		c.source = newPodToken(w)
 	}
 	for _, s := range w.servers {
 		c.Nodes = append(c.Nodes, "https://"+s)
 	}
-	return c, nil
+	return c
 }
 
 // API returns the generated client of the REST API, which sends its requests through this one.
@@ -146,7 +161,7 @@ func (c *Client) answer(ctx context.Context, o outgoing) (*http.Response, error)
 			return nil, err
 		}
 		if rejectsCredential(resp) {
-			if c.podToken != nil && try == 1 {
+			if c.source != nil && try == 1 {
 				continue
 			}
 			// No retry can succeed, also if the response asks for one.
@@ -246,8 +261,8 @@ func (c *Client) ask(ctx context.Context, by *http.Client, node string, o outgoi
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", req.URL.Host, innermost(err))
 	}
-	if c.podToken != nil && rejectsCredential(resp) {
-		c.podToken.discard(bearer)
+	if c.source != nil && rejectsCredential(resp) {
+		c.source.discard(bearer)
 	}
 	c.Known.save(resp.Header.Get(rest.ServersHeader))
 	c.Known.saveKeys(resp.Header.Get(rest.KeysHeader) == rest.KeysKept)

@@ -40,6 +40,8 @@ type ContextSpec struct {
 	Pin string `json:"pin,omitempty"`
 	// Kube has the clusters that run the federation's nodes. Without a credential, their pods provide a token.
 	Kube []kubeclient.Context `json:"kubeContexts,omitempty"`
+	// ClusterNames has the NAME of each context in Kube that was given as NAME=CONTEXT.
+	ClusterNames map[string]string `json:"clusterNames,omitempty"`
 }
 
 // kubeEntry is a context's Kube. It is stored in kubeFile, because older releases reject unknown fields in ContextsFile. They may also reuse the
@@ -51,6 +53,27 @@ type kubeEntry struct {
 
 func kubeFile() string { return filepath.Join(daemon.ConfigDir(), "kube-contexts.yaml") }
 
+// namesEntry is a context's ClusterNames. It is stored in namesFile, because older releases are as strict in kubeFile.
+type namesEntry struct {
+	Pin   string            `json:"pin"`
+	Names map[string]string `json:"clusterNames"`
+}
+
+func namesFile() string { return filepath.Join(daemon.ConfigDir(), "cluster-names.yaml") }
+
+// KubeTargets returns Kube as flags take it: CONTEXT or NAME=CONTEXT.
+func (c ContextSpec) KubeTargets() []string {
+	var targets []string
+	for _, k := range c.Kube {
+		target := k.Name
+		if name := c.ClusterNames[k.Name]; name != "" {
+			target = name + "=" + k.Name
+		}
+		targets = append(targets, target)
+	}
+	return targets
+}
+
 // ContextsFile returns the path of the file of contexts.
 func ContextsFile() string { return filepath.Join(daemon.ConfigDir(), "config.yaml") }
 
@@ -58,7 +81,8 @@ func ContextsFile() string { return filepath.Join(daemon.ConfigDir(), "config.ya
 func LoadContexts() (Contexts, error) {
 	var held Contexts
 	var kube map[string]kubeEntry
-	for path, into := range map[string]any{ContextsFile(): &held, kubeFile(): &kube} {
+	var names map[string]namesEntry
+	for path, into := range map[string]any{ContextsFile(): &held, kubeFile(): &kube, namesFile(): &names} {
 		if err := userfile.Decode(path, into); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Contexts{Contexts: map[string]ContextSpec{}}, process.UsageError("read contexts: %w", err)
 		}
@@ -69,6 +93,9 @@ func LoadContexts() (Contexts, error) {
 	for name, entry := range kube {
 		if spec, ok := held.Contexts[name]; ok && spec.Pin == entry.Pin {
 			spec.Kube = entry.Kube
+			if names[name].Pin == spec.Pin {
+				spec.ClusterNames = names[name].Names
+			}
 			held.Contexts[name] = spec
 		}
 	}
@@ -81,20 +108,33 @@ func (c Contexts) Save() error {
 		return fmt.Errorf("write contexts: %w", err)
 	}
 	plain, kube := Contexts{c.Current, map[string]ContextSpec{}}, map[string]kubeEntry{}
+	names := map[string]namesEntry{}
 	for name, spec := range c.Contexts {
 		if len(spec.Kube) > 0 {
 			kube[name] = kubeEntry{spec.Pin, spec.Kube}
 		}
+		if len(spec.ClusterNames) > 0 {
+			names[name] = namesEntry{Pin: spec.Pin, Names: spec.ClusterNames}
+		}
 		spec.Kube = nil
+		spec.ClusterNames = nil
 		plain.Contexts[name] = spec
 	}
-	if len(kube) > 0 {
-		return errors.Join(writeYAML(kubeFile(), kube), writeYAML(ContextsFile(), plain))
-	}
-	if err := os.Remove(kubeFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := errors.Join(writeEntries(kubeFile(), kube), writeEntries(namesFile(), names)); err != nil {
 		return err
 	}
 	return writeYAML(ContextsFile(), plain)
+}
+
+// writeEntries replaces a file that extends ContextsFile, or removes it if there are no entries.
+func writeEntries[T any](path string, entries map[string]T) error {
+	if len(entries) > 0 {
+		return writeYAML(path, entries)
+	}
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 func writeYAML(path string, content any) error {
@@ -133,6 +173,9 @@ func (c ContextSpec) As() string {
 	case c.Certificate != "":
 		return "certificate " + c.Certificate
 	case c.BearerFile != "":
+		if _, ok := c.Login(); ok {
+			return "login"
+		}
 		return "token in " + c.BearerFile
 	case c.UsesKubeconfig():
 		return "kubeconfig"

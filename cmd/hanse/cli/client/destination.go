@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 	"github.com/hanse-mesh/hanse/internal/process"
 	"github.com/hanse-mesh/hanse/internal/userfile"
+	"github.com/hanse-mesh/hanse/trust/login"
 	"github.com/hanse-mesh/hanse/trust/token"
 )
 
@@ -25,7 +26,8 @@ type destination struct {
 	// servers are the REST addresses to try, in this order.
 	servers []string
 	// kube has the clusters through whose API servers a node is dialed if its address does not respond.
-	kube []kubeclient.Context
+	kube         []kubeclient.Context
+	clusterNames map[string]string
 	// Pin is the SHA-256 of the federation's root certificate.
 	Pin []byte
 	// Bearer or Certificate is the operator's credential.
@@ -34,6 +36,8 @@ type destination struct {
 	known       KnownServers
 	// fromPods is set if the pods in kube provide a token when Bearer is empty or rejected.
 	fromPods bool
+	// login, unless empty, has the session that provides the token.
+	login login.Store
 }
 
 // Resolve returns addresses and credential. The command's flags win over the context, and the context over the files of "server init". An operator
@@ -52,10 +56,12 @@ func (o *Options) Resolve() (destination, error) {
 	return o.find(spec)
 }
 
-// SavedKube returns the clusters of the context that Resolve uses, if any.
-func (o *Options) SavedKube() ([]kubeclient.Context, error) {
+// Federation returns the addresses, pin and clusters that Resolve uses, as a context without a credential.
+func (o *Options) Federation() (ContextSpec, error) {
 	w, err := o.Resolve()
-	return w.kube, err
+	return ContextSpec{
+		Servers: w.servers, Pin: hex.EncodeToString(w.Pin), Kube: w.kube, ClusterNames: w.clusterNames,
+	}, err
 }
 
 // HasCredential reports whether flags are given, or the default credential is for the federation with a pin and is
@@ -104,6 +110,9 @@ func (o *Options) Identify(spec ContextSpec) (destination, error) {
 	case told.Certificate != "":
 		return WithCertificate(told)
 	case told.BearerFile != "":
+		if store, ok := told.Login(); ok {
+			return destination{login: store}, nil
+		}
 		text, err := readSecret("--token-file", told.BearerFile)
 		return destination{Bearer: text}, err
 	case o.token != "":
@@ -112,6 +121,7 @@ func (o *Options) Identify(spec ContextSpec) (destination, error) {
 	text, err := readSecret("--operator-token-file", told.TokenFile)
 	if err != nil {
 		return destination{}, process.UsageError("no operator token: without a federation, run 'hanse install' or 'hanse init' first; otherwise "+
+			"sign in ('hanse login --server HOST:PORT'), "+
 			"use your kubeconfig ('hanse context set NAME --kube-contexts eu,us'), "+
 			"set HANSE_OPERATOR_TOKEN, point --operator-token-file at the file that 'hanse server init' wrote, or "+
 			"create a context ('hanse context set --help'); on a node's host, --socket DATA_DIR/admin.sock needs no token: %w", err)
@@ -146,6 +156,7 @@ func (o *Options) locate(w destination, spec ContextSpec) (destination, error) {
 	if len(o.servers) > 0 {
 		w.servers = Unique(o.servers)
 	}
+	w.clusterNames = spec.ClusterNames
 	if w.kube = Unique(slices.Concat(o.Kube, spec.Kube)); len(w.servers) == 0 && len(w.kube) > 0 {
 		w.servers = []string{anyNode}
 	}

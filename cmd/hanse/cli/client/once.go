@@ -24,6 +24,10 @@ const oncePause = 300 * time.Millisecond
 // once sends a request that changes something, and returns its whole answer. The request is repeated only if it was certainly not sent, or if it has
 // an idempotency key, by which the federation recognises it: then until --timeout is over, as a new leader may have to be elected first.
 func (c *Client) once(ctx context.Context, request outgoing) (*http.Response, error) {
+	// A missing token is not the failure of each node.
+	if _, err := c.bearer(ctx); err != nil {
+		return nil, err
+	}
 	if kept, err := c.keepsKeys(ctx); err != nil {
 		return nil, err
 	} else if kept {

@@ -76,8 +76,8 @@ func (t *podToken) discard(rejected string) {
 
 // bearer returns the token for a request; empty with another kind of credential.
 func (c *Client) bearer(ctx context.Context) (string, error) {
-	if c.podToken == nil {
+	if c.source == nil {
 		return c.Bearer, nil
 	}
-	return c.podToken.get(ctx)
+	return c.source.get(ctx)
 }

@@ -29,7 +29,7 @@ func TestAPodsTokenIsReusedUntilItIsOldOrRejected(t *testing.T) {
 		token := newPodToken(destination{Pin: []byte("pin")})
 		token.create = func(context.Context) (string, error) { return fmt.Sprint(created.Add(1)), nil }
 		c := Client{
-			Nodes: []string{node.URL}, HTTP: node.Client(), Clock: clock.Real{}, Progress: io.Discard, podToken: token,
+			Nodes: []string{node.URL}, HTTP: node.Client(), Clock: clock.Real{}, Progress: io.Discard, source: token,
 		}
 		err := c.Call(t.Context(), http.MethodGet, "/v1/status", nil, nil)
 		if (err == nil) != wantSuccess || created.Load() != wantCreated {

@@ -73,9 +73,17 @@ func Unique[T comparable](list []T) []T {
 func (c *Client) Only(address string) *Client {
 	return &Client{
 		Nodes: []string{"https://" + address}, Bearer: c.Bearer, Known: c.Known, HTTP: c.HTTP, streams: c.streams, timeout: c.timeout, Clock: c.Clock, Progress: c.Progress,
-		podToken: c.podToken,
+		source: c.source,
 	}
 }
 
 // BySocket reports whether the client uses the socket of one node, and so cannot reach others.
 func (c *Client) BySocket() bool { return len(c.Nodes) == 1 && c.Nodes[0] == SocketNode }
+
+// LastAddress returns the host:port that has responded last. It is empty if the connection may not have been direct.
+func (c *Client) LastAddress() string {
+	if c.forwards || c.BySocket() {
+		return ""
+	}
+	return strings.TrimPrefix(c.answered(), "https://")
+}

@@ -62,6 +62,10 @@ spec:
             - {name: HANSE_BUNDLE_WEB_CERT, value: /var/run/hanse/web/tls.crt}
             - {name: HANSE_BUNDLE_WEB_KEY, value: /var/run/hanse/web/tls.key}
             {{- end }}
+            {{- if .Values.server.tlsSecret }}
+            - {name: HANSE_REST_CERT, value: /var/run/hanse/rest/tls.crt}
+            - {name: HANSE_REST_KEY, value: /var/run/hanse/rest/tls.key}
+            {{- end }}
             {{- if $snapshots.enabled }}
             - {name: HANSE_BACKUP_DIR, value: /var/lib/hanse/snapshots}
             - {name: HANSE_BACKUP_EVERY, value: {{ $snapshots.every | default "1h" | quote }}}
@@ -91,7 +95,15 @@ spec:
             {{- with (.Values.server.bundles).webSecret }}
             - {name: web, mountPath: /var/run/hanse/web, readOnly: true}
             {{- end }}
+            {{- if .Values.server.tlsSecret }}
+            - {name: rest, mountPath: /var/run/hanse/rest, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with .Values.server.tlsSecret }}
+        # Optional, so that a missing Secret does not cost the quorum. The node reports it.
+        - name: rest
+          secret: {secretName: {{ . | quote }}, optional: true, defaultMode: 0440}
+        {{- end }}
         {{- with $snapshots.claimName }}
         - name: snapshots
           persistentVolumeClaim: {claimName: {{ . | quote }}}
