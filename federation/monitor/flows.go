@@ -22,7 +22,8 @@ const (
 	saveFlowsEvery = 5 * time.Minute
 )
 
-// flows is the summary of recent traffic against which writes are previewed. One goroutine adds to it.
+// flows is the summary of recent traffic against which writes are previewed. One goroutine adds to it, and another
+// saves it, so that a slow disk does not make it stale.
 type flows struct {
 	// dir is empty if the summary is not stored.
 	dir      string
@@ -45,17 +46,21 @@ func openFlows(dir string, to *problems.Source, now time.Time) *flows {
 	return f
 }
 
-func (f *flows) add(calls Held[view.Calls]) {
+// add takes the response to a query that began at some time.
+func (f *flows) add(began time.Time, calls view.Calls) {
 	responded := func(c view.CallsOfCluster) bool { return c.Problem == "" }
-	if f.traffic.Load().Since.IsZero() && !slices.ContainsFunc(calls.Value.Clusters, responded) {
+	if f.traffic.Load().Since.IsZero() && !slices.ContainsFunc(calls.Clusters, responded) {
 		// An empty summary would pass for a federation without traffic.
 		return
 	}
 	// Agents return the last whole window.
-	end := calls.Began.Truncate(time.Duration(calls.Value.Seconds) * time.Second)
-	f.traffic.Store(new(f.traffic.Load().With(end, calls.Value)))
-	if end.Sub(f.saved).Abs() >= saveFlowsEvery {
-		f.saved = end
+	end := began.Truncate(time.Duration(calls.Seconds) * time.Second)
+	f.traffic.Store(new(f.traffic.Load().With(end, calls)))
+}
+
+func (f *flows) saveIfDue(now time.Time) {
+	if now.Sub(f.saved).Abs() >= saveFlowsEvery {
+		f.saved = now
 		f.save()
 	}
 }

@@ -46,7 +46,7 @@ func (m *Monitor) record(ctx context.Context) error {
 		case <-newer:
 		}
 		newer = m.calls.changed()
-		m.flows.add(m.calls.Last())
+		m.flows.saveIfDue(m.Clock.Now())
 		// A node that has not read its state yet knows no clusters, which would look like a federation without traffic.
 		if calls, look := m.calls.Last(), m.Looks.Last().Value; m.HistoryDir != "" && len(calls.Value.Clusters) > 0 {
 			findings := overview.Faults(m.findings(look, m.surveys.Last().Value, calls.Value, false))

@@ -32,7 +32,9 @@ func (m *Monitor) count(ctx context.Context) view.Calls {
 	if m.Clock.Now().Sub(m.calls.Last().At) > 3*countEvery && m.calls.lately() {
 		patience = firstCount
 	}
+	began := m.Clock.Now()
 	calls := m.Calls(ctx, model.LastTenSeconds, patience)
+	m.flows.add(began, calls)
 	next := m.usual.Load().Next(m.Clock.Now(), calls.Calls)
 	m.usual.Store(&next)
 	return calls

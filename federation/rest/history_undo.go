@@ -49,9 +49,12 @@ func (s *service) undo(ctx context.Context, index uint64, dryRun bool) (Applied,
 		return out, nil
 	}
 	command := state.UndoChange{Index: index}
-	last := slices.IndexFunc(c.Edits, func(e state.PolicyEdit) bool { return makesAdmins(v, e.Ref) })
-	if last >= 0 && !s.administeredAfter(v, command) {
-		out.Results[last].Warnings = []string{NobodyIsAdmin}
+	if i := slices.IndexFunc(c.Edits, func(e state.PolicyEdit) bool { return makesAdmins(v, e.Ref) }); i >= 0 {
+		r := &out.Results[i]
+		r.Warnings = s.orphanedBy(ctx, v, command)
+		if !s.administeredAfter(v, command) {
+			r.Warnings = append(r.Warnings, NobodyIsAdmin)
+		}
 	}
 	out.addImpact(s.preview(ctx, v, command, dryRun))
 	r, err := s.propose(ctx, v, state.Entry{Command: command, Namespaces: c.Namespaces}, dryRun, &out,

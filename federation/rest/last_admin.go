@@ -21,15 +21,21 @@ func (s *service) administeredAfter(v *state.View, c state.Command) bool {
 
 // warnOfLastAdmin warns if there is no admin left after the plan. The warning stands at the last changed document that could make somebody an admin.
 func (s *service) warnOfLastAdmin(p *planned) {
+	last := p.lastAdminResult()
+	if last >= 0 && !s.administeredAfter(p.view, p.command) {
+		p.results[last].Warnings = append(p.results[last].Warnings, NobodyIsAdmin)
+	}
+}
+
+// lastAdminResult returns the index of the last result whose stored policy could make somebody an admin, or -1.
+func (p *planned) lastAdminResult() int {
 	last := -1
 	for _, n := range p.needs {
 		if makesAdmins(p.view, n.on) {
 			last = n.result
 		}
 	}
-	if last >= 0 && !s.administeredAfter(p.view, p.command) {
-		p.results[last].Warnings = append(p.results[last].Warnings, NobodyIsAdmin)
-	}
+	return last
 }
 
 // makesAdmins reports whether the stored document may make somebody an admin.

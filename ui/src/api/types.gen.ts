@@ -371,6 +371,8 @@ export interface CreatedToken {
   "kind": string
   "label"?: string
   "namespaces"?: Array<string>
+  "owner"?: string
+  "ownerGroups"?: Array<string>
   "revoked"?: boolean
   "role"?: string
   "text"?: string
@@ -2224,6 +2226,8 @@ export interface Token {
   "kind": string
   "label"?: string
   "namespaces"?: Array<string>
+  "owner"?: string
+  "ownerGroups"?: Array<string>
   "revoked"?: boolean
   "role"?: string
 }
