@@ -272,6 +272,7 @@ e2e-recovery: #: Run the page on recovery in three real Kubernetes clusters, the
 	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained
 	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestPartialUpgrade
 	@HANSE_KUBE_INSTALL=1 NODES=2 $(MAKE) --no-print-directory e2e-kube RUN='TestRecovery/(drained|replaced)'
+	@HANSE_KUBE_INSTALL=1 $(MAKE) --no-print-directory e2e-kube RUN='TestObjectsArePreviewed|TestUninstallWithSidecars'
 
 e2e-kube-controlplane: #: Check that random faults of nodes, agents and API servers fail no request in two real Kubernetes clusters, as root (FAULTS=20, SEED=1)
 	@FAULTS=$(or $(FAULTS),20) $(MAKE) --no-print-directory e2e-kube RUN=TestControlPlaneFaults

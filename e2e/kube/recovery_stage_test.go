@@ -91,13 +91,22 @@ func (r *recovery) pageCommand(t *testing.T, heading string) []string {
 
 func (r *recovery) snapshot() string { return filepath.Join(r.files, "federation.snapshot") }
 
+func (r *recovery) urlOf(m *member) string {
+	return fmt.Sprintf("http://%s.%s.svc.clusterset.local/", serviceOf(m), r.namespace)
+}
+
+// get sends a request from a pod.
+func (r *recovery) get(from *member, pod, url string) error {
+	_, err := from.Exec(r.ctx, r.namespace, pod, "curl", "-sf", "-m", "5", url)
+	return err
+}
+
 // awaitRequests waits until a pod in each cluster gets a response from each other cluster.
 func (r *recovery) awaitRequests(t *testing.T) {
 	must(t, r.each(func(from *member) error {
-		return suite.Wait(r.ctx, func(ctx context.Context) error {
+		return suite.Wait(r.ctx, func(context.Context) error {
 			for _, to := range r.members {
-				url := fmt.Sprintf("http://%s.%s.svc.clusterset.local/", serviceOf(to), r.namespace)
-				if _, err := from.Exec(ctx, r.namespace, "request", "curl", "-sf", "-m", "5", url); err != nil {
+				if err := r.get(from, "request", r.urlOf(to)); err != nil {
 					return fmt.Errorf("from %s to %s: %w", from.Name, to.Name, err)
 				}
 			}

@@ -3,6 +3,7 @@
 package kube
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
+	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // loss is a situation of docs/operations/recovery-kubernetes.md.
@@ -151,4 +154,23 @@ func TestPartialUpgrade(t *testing.T) {
 	runs(second, "server", next)
 	runs(r.first, "agent", next)
 	r.isWhole(t, o)
+}
+
+// What 'hanse uninstall' says of the remaining sidecars is what their clients see.
+func TestUninstallWithSidecars(t *testing.T) {
+	r := newRecovery(t)
+	o, m := r.colleague(t), r.members[0]
+	pods := m.Kube.CoreV1().Pods(r.namespace)
+	pod := fixture.Must(pods.Get(r.ctx, "request", metav1.GetOptions{}))
+	pod.ObjectMeta = metav1.ObjectMeta{Name: "meshed", Labels: map[string]string{"hanse.dev/mesh": "enabled"}}
+	fixture.Must(pods.Create(r.ctx, pod, metav1.CreateOptions{}))
+	near := func() error { return r.get(m, "meshed", "http://"+serviceOf(m)+"/") }
+	far := func() error { return r.get(m, "meshed", r.urlOf(r.members[1])) }
+	suite.Until(t, func() error { return errors.Join(near(), far()) })
+
+	o.fails("pods with sidecars still run in", "uninstall", "--contexts", r.contexts)
+	o.says("other clusters fail at once", "uninstall", "--contexts", r.contexts, "--yes")
+	must(t, near(), suite.Expect(far() != nil, "a request to the other cluster succeeds"))
+	must(t, m.restart(r.ctx, r.namespace, serviceOf(m)))
+	suite.Becomes(t, "requests fail once the server's pods are replaced", func() bool { return near() != nil })
 }

@@ -3,6 +3,7 @@ package analyze
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -19,11 +20,21 @@ func (a *analysis) previews() {
 	of := func(before, after policy.Set) impact.Impact {
 		return impact.Of(a.state(before), a.state(after), world, func() bool { return false })
 	}
-	found := of(a.before, a.after)
-	for _, e := range found.Harms {
+	// Authorization is judged by itself too, so that a faulty route among the documents does not hide a faulty rule.
+	guarded := of(a.before, a.before.With(slices.DeleteFunc(slices.Clone(a.given), func(d policy.Document) bool {
+		return d.Kind != policy.KindAuthorizationPolicy && !d.Kind.Descriptor().Shared
+	})...))
+	harms := guarded.Harms
+	for _, e := range of(a.before, a.after).Harms {
+		known := func(o impact.Effect) bool { return o.Code == e.Code && o.Service == e.Service }
+		if !slices.ContainsFunc(guarded.Harms, known) {
+			harms = append(harms, e)
+		}
+	}
+	for _, e := range harms {
 		a.harm(e)
 	}
-	for _, e := range found.NotJudged {
+	for _, e := range guarded.NotJudged {
 		if e.Code == impact.Denied {
 			a.add(mayRefuse, e.Policy, "may deny "+clientsOf(e)+", depending on the port, method, path, headers or "+
 				"JWTs of their requests, which are not recorded", a.evidenceOf(e)...)
