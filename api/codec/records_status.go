@@ -75,7 +75,7 @@ func statusWithin(s model.SiteStatus, list, text int) *hansev1.SiteStatus {
 		proxy := &hansev1.ProxyStatus{
 			Workload: atMostText(p.Workload, text), Connected: p.Connected, Ready: p.Ready, Draining: p.Draining, EnvoyVersion: atMostText(p.EnvoyVersion, text),
 			Declared: p.Declared, RestartPending: p.RestartPending, Reason: atMostText(p.Reason, text), Passing: p.Passing, Owner: atMostText(p.Owner, text),
-			Ingress: atMostText(p.Ingress, text),
+			Ingress: atMostText(p.Ingress, text), Namespace: atMostText(p.Namespace, maxStatusText),
 		}
 		for _, n := range atMost(p.Nacks, maxNacks) {
 			proxy.Nacks = append(proxy.Nacks, nackToProto(n, text))
@@ -109,6 +109,7 @@ func statusFromProto(p *hansev1.SiteStatus) model.SiteStatus {
 			EnvoyVersion: atMostText(proxy.GetEnvoyVersion(), maxStatusText), Declared: proxy.GetDeclared(),
 			RestartPending: proxy.GetRestartPending(), Reason: atMostText(proxy.GetReason(), maxStatusText), Passing: proxy.GetPassing(),
 			Owner: atMostText(proxy.GetOwner(), maxStatusText), Ingress: atMostText(proxy.GetIngress(), maxStatusText),
+			Namespace: atMostText(proxy.GetNamespace(), maxStatusText),
 		}
 		for _, n := range atMost(proxy.GetNacks(), maxNacks) {
 			out.Nacks = append(out.Nacks, NackFromProto(n))

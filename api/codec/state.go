@@ -25,6 +25,8 @@ const (
 	MaxPublicKey = 2048
 	// MaxNamespaces is the largest number of namespaces of a token or a cluster.
 	MaxNamespaces = 256
+	// MaxLocalNamespaces is the largest number of namespaces that an agent lists. Beyond it, the agent asks for all.
+	MaxLocalNamespaces = 4096
 	// MaxBundleSignatures is the largest number of signatures of one bundle.
 	MaxBundleSignatures = 16
 	// MaxSignature is the largest signature, in bytes.
@@ -93,6 +95,8 @@ func TokenToProto(t model.Token) *hansev1.Token {
 		Cluster:          t.Cluster,
 		ClusterPrefix:    t.ClusterPrefix,
 		ExportNamespaces: t.ExportNamespaces,
+		ClusterLabels:    t.ClusterLabels,
+		LimitReads:       t.LimitReads,
 		BoundKey:         t.BoundKey,
 		BoundName:        t.BoundName,
 		Revoked:          t.Revoked,
@@ -110,6 +114,8 @@ func TokenFromProto(p *hansev1.Token) (model.Token, error) {
 		SecretHash:       p.GetSecretHash(),
 		Cluster:          p.GetCluster(),
 		ClusterPrefix:    p.GetClusterPrefix(),
+		ClusterLabels:    p.GetClusterLabels(),
+		LimitReads:       p.GetLimitReads(),
 		ExportNamespaces: p.GetExportNamespaces(),
 		BoundKey:         p.GetBoundKey(),
 		BoundName:        p.GetBoundName(),
@@ -150,6 +156,9 @@ func TokenFromProto(p *hansev1.Token) (model.Token, error) {
 			return model.Token{}, fmt.Errorf("token %s: %w", t.ID, err)
 		}
 	}
+	if err := model.ValidateClusterLabels(t.ClusterLabels); err != nil {
+		return model.Token{}, fmt.Errorf("token %s: %w", t.ID, err)
+	}
 	if t.Role != "" && !slices.Contains(model.Roles(), t.Role) {
 		return model.Token{}, fmt.Errorf("token %s: role %.20q is not one of viewer, operator, admin", t.ID, t.Role)
 	}
@@ -173,6 +182,7 @@ func ClusterToProto(c model.Cluster) *hansev1.Cluster {
 		KeyOrdered:       c.KeyOrdered,
 		ConfirmedCa:      c.ConfirmedCA,
 		AgentLease:       AgentLeaseToProto(c.AgentLease),
+		Labels:           c.Labels,
 	}
 }
 
@@ -188,6 +198,7 @@ func ClusterFromProto(p *hansev1.Cluster) (model.Cluster, error) {
 		KeyOrdered:       p.GetKeyOrdered(),
 		ConfirmedCA:      p.GetConfirmedCa(),
 		AgentLease:       AgentLeaseFromProto(p.GetAgentLease()),
+		Labels:           p.GetLabels(),
 	}
 	var err error
 	if c.Name, err = model.ParseClusterName(p.GetName()); err != nil {
@@ -202,6 +213,9 @@ func ClusterFromProto(p *hansev1.Cluster) (model.Cluster, error) {
 		return model.Cluster{}, fmt.Errorf("cluster %s: region is longer than 63 characters", c.Name)
 	}
 	if c.JoinedAt, err = timeFromProto("joined_at", p.GetJoinedAt()); err != nil {
+		return model.Cluster{}, fmt.Errorf("cluster %s: %w", c.Name, err)
+	}
+	if err := model.ValidateClusterLabels(c.Labels); err != nil {
 		return model.Cluster{}, fmt.Errorf("cluster %s: %w", c.Name, err)
 	}
 	if err := checkNamespaces(c.ExportNamespaces); err != nil {

@@ -27,6 +27,7 @@ func ApplyStateChange(from *hansev1.State, c *hansev1.StateChange) *hansev1.Stat
 		return model.Ref{Kind: model.KindTrustDomain, Name: content.TrustDomain}
 	})
 	out.Policies = replaced(from.GetPolicies(), now.GetPolicies(), gone, func(p *hansev1.Policy) model.Ref { return model.Ref{Kind: p.GetKind(), Name: p.GetName()} })
+	out.SelectedFor = from.GetSelectedFor()
 	trusted := from
 	if len(now.GetNodes()) > 0 || slices.ContainsFunc(c.GetRemoved(), func(r *hansev1.RemovedObject) bool { return r.GetKind() == model.KindNode }) {
 		trusted = now

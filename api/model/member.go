@@ -27,6 +27,8 @@ type Cluster struct {
 	JoinedAt         time.Time `json:"joinedAt"`
 	// AgentLease is zero unless the site has had a standby agent.
 	AgentLease AgentLease `json:"-"`
+	// Labels are set by admins, never by the cluster's agent.
+	Labels map[string]string `json:"labels,omitempty" doc:"Labels by which export and import rules select the cluster. Only admins set them"`
 }
 
 // TryKeys calls check with each key that counts for the cluster's agent until one passes, and returns the last error.
@@ -95,6 +97,10 @@ type Token struct {
 	ClusterPrefix string `json:"clusterPrefix,omitempty"`
 	// ExportNamespaces are the namespaces that the joining cluster may export.
 	ExportNamespaces []string `json:"exportNamespaces,omitempty"`
+	// ClusterLabels become the labels of the joining cluster.
+	ClusterLabels map[string]string `json:"clusterLabels,omitempty"`
+	// LimitReads extends the limit of Namespaces to reads.
+	LimitReads bool `json:"limitReads,omitempty"`
 	// BoundKey is the SHA-256 of the public key that used the token first: the same key may repeat it, another may not.
 	BoundKey  []byte `json:"-"`
 	BoundName string `json:"boundName,omitempty"`

@@ -53,6 +53,8 @@ const (
 	ConfirmationsProtocol = 7
 	// ShiftSlowProtocol is the first one in which agents know shiftSlow in failover policies.
 	ShiftSlowProtocol = 8
+	// ClusterLabelsProtocol is the first one in which agents resolve cluster labels in export and import rules.
+	ClusterLabelsProtocol = 8
 )
 
 // Protocol returns the first protocol version in which agents understand the question.

@@ -154,6 +154,8 @@ type Nack struct {
 // ProxyStatus is the state of one proxy of a site.
 type ProxyStatus struct {
 	Workload string `json:"workload"`
+	// Namespace decides who may read the workload.
+	Namespace string `json:"namespace,omitempty" doc:"The workload's namespace. Agents of older releases do not report it"`
 	// Owner is Workload.Owner.
 	Owner string `json:"owner,omitempty" doc:"For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME"`
 	// Ingress is the path of Workload.IngressGateway.

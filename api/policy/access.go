@@ -22,6 +22,8 @@ type RoleBindingSpec struct {
 	// Namespaces limits the role to policies about these namespaces; empty is all. An admin has no such limit.
 	Namespaces []string  `json:"namespaces,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" unset:"every namespace" doc:"Limits the role to policies for these namespaces. Default: all namespaces"`
 	Subjects   []Subject `json:"subjects" minItems:"1" maxItems:"1000" size:": specify {min} to {max} subjects, each with kind and name" doc:"The subjects that are granted the role"`
+	// LimitReads is off by default, because released bindings with namespaces read everything.
+	LimitReads bool `json:"limitReads,omitempty" doc:"Limits reads to the namespaces too. Requires namespaces. Default false: the role reads all namespaces"`
 }
 
 // Subject is one operator, a group of them, or a member cluster.
@@ -76,8 +78,13 @@ func (b RoleBinding) Validate(known []string) (warnings []string, err error) {
 
 func (s RoleBindingSpec) check(c *checker) {
 	c.failIf(s.Role == model.RoleAdmin && len(s.Namespaces) > 0, ".namespaces: the admin role cannot be limited to namespaces: use the operator role, or remove namespaces")
-	c.warnIf(s.Role == model.RoleViewer && len(s.Namespaces) > 0, ".namespaces: the viewer role can read everything: namespaces restrict only writes")
+	c.warnIf(s.Role == model.RoleViewer && len(s.Namespaces) > 0 && !s.LimitReads,
+		".namespaces: the viewer role can read everything: namespaces restrict only writes, unless limitReads is set")
+	c.failIf(s.LimitReads && (len(s.Namespaces) == 0 || slices.Contains(s.Namespaces, Any)),
+		".limitReads: requires namespaces without *: list those that the subjects may read")
 	for i, subject := range s.Subjects {
+		c.failIf(subject.Kind == SubjectCluster && s.LimitReads,
+			".subjects[%d].kind: limitReads does not apply to a cluster: put it in a separate RoleBinding", i)
 		c.failIf(subject.Kind == SubjectCluster && s.Role != model.RoleOperator, ".subjects[%d].kind: a cluster can only have the operator role: put it in a separate RoleBinding", i)
 	}
 }

@@ -191,6 +191,9 @@ func (c *checker) value(v reflect.Value, r *rules) {
 			if what == RefCluster && strings.HasPrefix(v.String(), spiffeScheme) {
 				what = RefForeign
 			}
+			if what == RefCluster && isClusterLabel(v.String()) {
+				what = RefClusterLabel
+			}
 			c.References = append(c.References, Reference{What: what, Field: c.at(), Name: v.String()})
 		}
 	case v.CanInt():

@@ -13,9 +13,9 @@ type ImportRule struct {
 // ImportRuleSpec admits the services that match all of From, Namespaces and Services to the clusters in To.
 type ImportRuleSpec struct {
 	// To are the importing clusters; "*" is every member.
-	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters. Once selected, a cluster imports only what an import rule allows. * matches all clusters"`
+	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, a label such as env=prod, or *" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters, by name or by a label such as env=prod. Once selected, a cluster imports only what an import rule allows. * matches all clusters"`
 	// From are the exporting clusters; "*" is every cluster.
-	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters. * matches all clusters"`
+	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, a label such as env=prod, or *" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters, by name or by a label such as env=prod. * matches all clusters"`
 	// Namespaces are the namespaces that the rule admits; "*" is every namespace.
 	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" empty:" is empty: list the namespaces to import, or \"*\" for all" doc:"The namespaces that may be imported. * matches all namespaces"`
 	// Services limits the rule to these services; empty is every service of the namespaces.

@@ -17,6 +17,8 @@ const (
 	RefRegion           Referent = "region"
 	RefTrustDomain      Referent = "trust domain"
 	RefIdentityProvider Referent = "identity provider"
+	// RefClusterLabel is KEY=VALUE in place of a cluster's name.
+	RefClusterLabel Referent = "cluster label"
 	// RefClient is a workload's SPIFFE ID, RefNamespace the namespace of clients.
 	RefClient    Referent = "client"
 	RefNamespace Referent = "namespace"
@@ -100,6 +102,12 @@ func (r *resolver) reference(ref Reference) {
 		return
 	}
 	known := r.Names(ref.What)
+	if ref.What == RefClusterLabel {
+		if len(r.Names(RefCluster)) > 0 && !slices.Contains(known, ref.Name) {
+			r.add(ref.What, false, "%s: no cluster has the label %s%s", ref.Field, ref.Name, suggest(ref.Name, known))
+		}
+		return
+	}
 	if ref.What == RefForeign {
 		if domain := TrustDomainOf(ref.Name); r.Unread[KindForeignTrustDomain] == "" && !slices.Contains(known, domain) {
 			r.add(ref.What, false, "%s: no ForeignTrustDomain has trust domain %q, so it matches no workload%s", ref.Field, domain, suggest(domain, known))

@@ -246,6 +246,10 @@ func (r *resolver) routed(field string, k model.ServiceKey, plausible bool, cons
 
 // shared resolves the services of a rule about exports, imports or failover, which concerns only what some clusters export.
 func (r *resolver) shared(from, namespaces, services []string) {
+	if HasClusterLabels(from) {
+		// The index knows clusters only by name.
+		from = []string{Any}
+	}
 	exports := func(k model.ServiceKey) bool {
 		e := r.Services.byKey[k]
 		return e != nil && slices.ContainsFunc(e.clusters, func(c string) bool { return c == Any || c != "" && matches(from, c) })

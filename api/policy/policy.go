@@ -65,13 +65,13 @@ type ExportRule struct {
 // ExportRuleSpec opens the services that match all of From, Namespaces and Services to the clusters in To.
 type ExportRuleSpec struct {
 	// From are the exporting clusters; "*" is every cluster.
-	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters. * matches all clusters"`
+	From []string `json:"from" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, a label such as env=prod, or *" refers:"cluster" empty:" is empty: list the exporting clusters, or \"*\" for all" doc:"The exporting clusters, by name or by a label such as env=prod. * matches all clusters"`
 	// Namespaces are the namespaces that the rule opens; "*" is every namespace that the cluster may export.
 	Namespaces []string `json:"namespaces" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" empty:" is empty: list the namespaces to export, or \"*\" for all" doc:"The namespaces to export. * matches all namespaces that the cluster may export"`
 	// Services limits the rule to these services; empty is every exported service of the namespaces.
 	Services []string `json:"services,omitempty" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" unset:"every service" doc:"Limits the rule to these services. Default: all exported services in the namespaces"`
 	// To are the importing clusters; "*" is every member. See also ForeignDomains.
-	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, *, or spiffe://DOMAIN for a foreign trust domain" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain"`
+	To []string `json:"to" minItems:"1" maxItems:"10000" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$" invalid:": {value} is not a valid name: use a cluster's name in lower case, a label such as env=prod, *, or spiffe://DOMAIN for a foreign trust domain" refers:"cluster" empty:" is empty: list the importing clusters, or \"*\" for all" doc:"The importing clusters, by name or by a label such as env=prod, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain"`
 }
 
 // Exports reports whether rules and membership let importer call service of origin.

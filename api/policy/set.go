@@ -142,6 +142,9 @@ func (e *Entry) serviceKeys() []string {
 	return distinct(out)
 }
 
+// IndexKeys returns the number of keys under which a Set lists the document by service.
+func (d Document) IndexKeys() int { return len((&Entry{Document: d}).serviceKeys()) }
+
 // About returns the entries of a kind that may select a service of the target or send requests to one, by name. It can return more than those.
 func (s Set) About(kind Kind, t Target) []*Entry {
 	if !s.has(kind) {

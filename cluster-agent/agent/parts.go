@@ -210,7 +210,7 @@ func (a *agentParts) connectCore() {
 	a.core.Connect(site.Outside{
 		Uplink: a.uplink, Prober: a.prober, IngressProber: a.ingressProber, Publisher: a.serving.publisher,
 		Witness: a.witness, Status: a.siteStatus, Report: a.report,
-		Authorities: a.membership.followAuthorities, Member: a.followMember,
+		Authorities: a.membership.followAuthorities, Member: a.followMember, Namespaces: a.uplink.SetNamespaces,
 	})
 }
 

@@ -68,6 +68,9 @@ type Core struct {
 	// rules are view's export rules.
 	rules []policy.ExportRule
 	takes []policy.ImportRule
+	// namespaces are the last that were reported. configured is set once a view has been among the inputs.
+	namespaces []string
+	configured bool
 	// policies are those that Envoys enforce, replaced when one changes.
 	policies *policy.Enforced
 	// keys are the fetched keys of JWT providers by URL; keysWanted is a signal that other URLs are wanted.
@@ -160,7 +163,12 @@ func New(cfg Config) *Core {
 }
 
 // Connect says where the core's decisions go. It comes before the first step, and before anything is taken.
-func (c *Core) Connect(out Outside) { c.out = out }
+func (c *Core) Connect(out Outside) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.out = out
+	c.reportNamespaces()
+}
 
 // verify checks a record of another cluster against the key that the federation holds for that member, and what it claims of gateways:
 // only the node that the cluster publishes at leaves out what does not count. What depends on rules, which change, is judged when it is
@@ -215,7 +223,11 @@ func (c *Core) Take(from Source, u source.Update) {
 	if u.Routes != nil && !maps.Equal(routedImports(c.facts.routes), routedImports(u.Routes)) {
 		c.news()
 	}
+	added := c.facts.noteNamespaces(u)
 	c.facts.take(from, u)
+	if added || u.Full {
+		c.reportNamespaces()
+	}
 	if u.Revocations != nil {
 		c.revocations[c.cfg.Member.Cluster] = &heldRevocations{TrustDomain: c.cfg.Member.TrustDomain, revocationList: revocationList{Incarnation: c.own().Incarnation, List: *u.Revocations}}
 		c.newestList = max(c.newestList, u.Revocations.Number)

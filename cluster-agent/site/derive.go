@@ -42,7 +42,7 @@ func (c *Core) Build() *snapshot.Snapshot {
 func (c *Core) Inputs() (snapshot.Inputs, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.facts.complete() {
+	if !c.facts.complete() || c.awaitsPolicies() {
 		return snapshot.Inputs{}, false
 	}
 	in := snapshot.Inputs{
@@ -57,7 +57,8 @@ func (c *Core) Inputs() (snapshot.Inputs, bool) {
 	in.Isolation = c.facts.isolation
 	if c.view != nil {
 		in.Index, in.Members, in.Failover = c.view.Index, c.view.Clusters, c.view.FailoverList()
-		in.Exports, in.Takes, in.Policies = c.view.ExportList(), c.view.ImportList(), c.policies
+		in.Exports, in.Takes, in.Policies = c.rules, c.takes, c.policies
+		c.configured = true
 	}
 	var offers []offered
 	for origin := range c.imports.Each {

@@ -22,6 +22,8 @@ type Outside struct {
 	Authorities func(identity.Authorities)
 	// Member, when it is set, is told this cluster as the federation holds it, likewise. It must not block.
 	Member func(model.Cluster)
+	// Namespaces, when it is set, is told the site's namespaces whenever they change. It must not block.
+	Namespaces func([]string)
 }
 
 // Uplink is the session with the federation; uplink.Uplink is one. Its methods do not wait for the network.

@@ -74,6 +74,11 @@ func (c *Core) State(p *hansev1.State) {
 		c.mu.Unlock()
 		return
 	}
+	if c.view != nil && c.lacksPolicies(p) && !c.lacksPolicies(c.viewProto) {
+		// It would remove routes that the next state brings back.
+		c.mu.Unlock()
+		return
+	}
 	c.session.past, c.keptOut = nil, keptOut
 	c.adopt(told)
 	c.mu.Unlock()

@@ -54,6 +54,8 @@ type siteFacts struct {
 	isolation capture.Isolation
 	// revocations are the site's own, in the parts in which they are published.
 	revocations []model.RevocationPart
+	// namespaces are those in which the site has had workloads or services.
+	namespaces map[string]bool
 	// serving counts the changes of which services there are.
 	serving uint64
 	// registered are what current makes of workloads, and alone what it makes of pods; nil when they have to be made anew.
@@ -67,6 +69,7 @@ func newSiteFacts(sources ...Source) siteFacts {
 	f := siteFacts{
 		kubernetes: slices.Contains(sources, FromKubernetes), awaited: map[Source]bool{}, workloads: map[string]model.Workload{},
 		exports: map[model.ServiceKey]model.ServiceExport{}, injected: map[model.ServiceKey][]model.Workload{},
+		namespaces: map[string]bool{},
 	}
 	for _, from := range sources {
 		f.awaited[from] = true

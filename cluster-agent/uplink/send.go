@@ -28,6 +28,8 @@ type sender struct {
 	// sent are the keys that the node holds of this cluster.
 	sent    map[string]struct{}
 	bundles int
+	// namespaces are the last that were sent after the hello.
+	namespaces *hansev1.LocalNamespaces
 	// beat is the time at which a batch is due even without changes; epochAt is the earliest time of the next epoch.
 	beat, epochAt time.Time
 	// publisherDeadline is the time until which nothing is published before the node's first message about the publisher; zero once it has come.
@@ -59,6 +61,13 @@ func (s *sender) run(ctx context.Context) error {
 
 // Step sends what is due and returns the time of the next step if nothing changes.
 func (s *sender) Step() (next time.Time, err error) {
+	if local := s.up.namespaces.Load(); local != s.namespaces {
+		s.namespaces = local
+		m := &hansev1.SessionRequest_Namespaces{Namespaces: local}
+		if err := s.link.Send(&hansev1.SessionRequest{Message: m}); err != nil {
+			return next, err
+		}
+	}
 	withheld := s.up.cfg.Outdated != nil && (!s.up.informed.Load() || s.up.cfg.Outdated() != nil)
 	if bundle, bundles := s.up.want.bundleSince(s.bundles); bundle != nil && !withheld {
 		s.bundles = bundles

@@ -210,3 +210,17 @@ func TestAnOriginIsAskedForOnRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestNamespacesAreReportedAtOnceAndInLaterHellos(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		r := start(t, []*node{n})
+		s := n.accept(t, welcome())
+		r.handler.expect(t, "connected n1 true")
+		r.SetNamespaces([]string{"shop"})
+		sent, hello := s.read().GetNamespaces(), r.Hello().GetHello().GetNamespaces()
+		if len(sent.GetNames()) != 1 || len(hello.GetNames()) != 1 {
+			t.Errorf("sent %v, and the next hello has %v", sent, hello)
+		}
+	})
+}

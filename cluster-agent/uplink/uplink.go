@@ -116,6 +116,8 @@ type Uplink struct {
 
 	// informed is set once Handler has had a state from a node.
 	informed atomic.Bool
+	// namespaces is nil until SetNamespaces is called.
+	namespaces atomic.Pointer[hansev1.LocalNamespaces]
 
 	mu    sync.Mutex
 	stats Stats
@@ -183,6 +185,13 @@ func (u *Uplink) overflowProblems() []model.SiteProblem {
 // SetComplete is called once Publish has been given every record. Until then no record is sent, so that an agent which has not yet loaded its
 // registry withdraws nothing.
 func (u *Uplink) SetComplete() { u.want.setComplete() }
+
+// SetNamespaces reports the cluster's local namespaces, now and at the start of every session, so that the node sends
+// only the policies that can apply. It never blocks.
+func (u *Uplink) SetNamespaces(names []string) {
+	u.namespaces.Store(&hansev1.LocalNamespaces{Names: names})
+	u.want.poke()
+}
 
 // SetBundle publishes the trust bundle of the cluster, now and at the start of every session. It never blocks.
 func (u *Uplink) SetBundle(b model.SignedBundle) { u.want.setBundle(b) }

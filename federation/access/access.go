@@ -35,6 +35,7 @@ func (v Verb) least() model.Role { return model.Roles()[v] }
 type Grant struct {
 	Role       model.Role `json:"role" enum:"viewer,operator,admin"`
 	Namespaces []string   `json:"namespaces,omitempty"`
+	LimitReads bool       `json:"limitReads,omitempty" doc:"Whether the namespaces limit reads too"`
 }
 
 // Caller is an operator whose credential was verified.
@@ -44,23 +45,59 @@ type Caller struct {
 }
 
 // May returns nil when the caller has the right for a request that affects these namespaces; none means that it affects all of them, or none
-// in particular. To read is never limited to namespaces.
+// in particular.
 func (c Caller) May(v Verb, namespaces []string) error {
+	if v == Read && c.MayRead(namespaces...) {
+		return nil
+	}
 	limited := false
 	for _, g := range c.Grants {
 		if slices.Index(model.Roles(), g.Role) < int(v) {
 			continue
 		}
-		if v == Read || g.covers(namespaces) {
+		if v != Read && g.covers(namespaces) {
 			return nil
 		}
 		limited = true
 	}
 	if limited {
-		return fmt.Errorf("%s is allowed to do this only in some namespaces (%s), but it affects %s", c.Actor.Name, c.Roles(), about(namespaces))
+		return fmt.Errorf("%s is allowed to do this only in some namespaces (%s), but it affects %s",
+			c.Actor.Name, c.Roles(), c.about(namespaces))
 	}
 	return fmt.Errorf("%s is not allowed to do this: it needs the role %s, and has %s", c.Actor.Name, v.least(), c.Roles())
 }
+
+// MayRead reports whether the caller may read something that belongs to all of these namespaces. None, or policy.Any,
+// stands for the whole federation. Grants add up, so one without LimitReads allows every read.
+func (c Caller) MayRead(namespaces ...string) bool {
+	if slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.reads() && !g.LimitReads }) {
+		return true
+	}
+	for _, namespace := range namespaces {
+		lists := func(g Grant) bool { return g.reads() && slices.Contains(g.Namespaces, namespace) }
+		if !slices.ContainsFunc(c.Grants, lists) {
+			return false
+		}
+	}
+	return len(namespaces) > 0
+}
+
+// ReadsAreLimited reports whether there are namespaces that the caller may not read.
+func (c Caller) ReadsAreLimited() bool { return !c.MayRead() }
+
+// ReadsLike reports whether two callers may read the same namespaces.
+func (c Caller) ReadsLike(other Caller) bool {
+	differs := func(namespace string) bool { return c.MayRead(namespace) != other.MayRead(namespace) }
+	for _, g := range slices.Concat(c.Grants, other.Grants) {
+		if slices.ContainsFunc(g.Namespaces, differs) {
+			return false
+		}
+	}
+	return c.ReadsAreLimited() == other.ReadsAreLimited()
+}
+
+// reads is false for a role that this release does not know.
+func (g Grant) reads() bool { return slices.Contains(model.Roles(), g.Role) }
 
 // Somewhere returns nil when the caller has the right at all, if only in some namespaces.
 func (c Caller) Somewhere(v Verb) error {
@@ -84,9 +121,13 @@ func (g Grant) covers(namespaces []string) bool {
 	return len(namespaces) > 0
 }
 
-func about(namespaces []string) string {
+// about describes namespaces in an error, without naming those that the caller may not read.
+func (c Caller) about(namespaces []string) string {
 	if len(namespaces) == 0 || slices.Contains(namespaces, policy.Any) {
 		return "all namespaces"
+	}
+	if !c.MayRead(namespaces...) {
+		return "another namespace"
 	}
 	return strings.Join(namespaces, ", ")
 }
@@ -110,7 +151,7 @@ func OfToken(t model.Token) Grant {
 	if t.Role == "" {
 		return Grant{Role: model.RoleAdmin}
 	}
-	return Grant{Role: t.Role, Namespaces: t.Namespaces}
+	return Grant{Role: t.Role, Namespaces: t.Namespaces, LimitReads: t.LimitReads}
 }
 
 // Person is an operator's identity, from a certificate or an identity provider.
@@ -126,7 +167,7 @@ func Of(p Person, bindings []policy.RoleBinding) []Grant {
 	var out []Grant
 	for _, b := range bindings {
 		if slices.ContainsFunc(b.Spec.Subjects, p.is) {
-			out = append(out, Grant{Role: b.Spec.Role, Namespaces: b.Spec.Namespaces})
+			out = append(out, Grant{Role: b.Spec.Role, Namespaces: b.Spec.Namespaces, LimitReads: b.Spec.LimitReads})
 		}
 	}
 	return out

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // Node is a member of the Raft group. Its methods are safe for concurrent use. Open starts it, and Run must follow, as Run ends it.
@@ -31,6 +33,10 @@ type Node struct {
 
 	// gate is read-locked by each command under way, and write-locked for good when the node stops.
 	gate sync.RWMutex
+
+	// pending has the writes in flight, for the quotas.
+	pendingMu sync.Mutex
+	pending   state.Pending
 
 	// leftAt is the time of the last entry that was in the log when the node was opened; zero when there was none.
 	leftAt time.Time

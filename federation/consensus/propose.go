@@ -49,14 +49,15 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Result, erro
 
 // Write is Propose for a command with an actor, a request's key or conditions. It sets the entry's version and time.
 func (n *Node) Write(ctx context.Context, e state.Entry) (state.Result, error) {
-	view := n.View()
-	e, err := e.Versioned(view.CommandVersion())
-	if err == nil {
-		err = view.Room(e.Command)
-	}
+	e, err := e.Versioned(n.View().CommandVersion())
 	if err != nil {
 		return state.Result{}, err
 	}
+	release, err := n.reserve(e)
+	if err != nil {
+		return state.Result{}, err
+	}
+	defer release()
 	e.At = n.cfg.Clock.Now()
 	data, err := state.MarshalEntry(e)
 	if err != nil {
@@ -81,6 +82,23 @@ func (n *Node) Write(ctx context.Context, e state.Entry) (state.Result, error) {
 	default:
 		return state.Result{}, fmt.Errorf("%w: the state machine returned %T", ErrUnknownOutcome, r)
 	}
+}
+
+// reserve counts an entry against the quotas until it is released, so that concurrent writes cannot share the same
+// free room.
+func (n *Node) reserve(e state.Entry) (release func(), err error) {
+	growth := n.View().Growth(e.Command)
+	n.pendingMu.Lock()
+	defer n.pendingMu.Unlock()
+	// The view is read again under the lock, so that it has every write that has been released.
+	if err := n.pending.Admit(n.View(), growth, e.Allowance); err != nil {
+		return nil, err
+	}
+	return func() {
+		n.pendingMu.Lock()
+		defer n.pendingMu.Unlock()
+		n.pending.Release(growth)
+	}, nil
 }
 
 // Barrier returns when everything that was committed before the call is applied here, and this node was the leader meanwhile: a View

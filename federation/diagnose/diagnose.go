@@ -48,7 +48,10 @@ type Finding struct {
 // Diagnose returns what is wrong, worst first; equally bad findings by group, code and subject. Of one code and subject there is one.
 func Diagnose(r Report) []Finding {
 	d := &diagnosis{report: r, lost: LossesOf(r), lessened: lessened(r.Clusters.Value()), found: map[[2]string]*Finding{}}
-	d.imports = policy.Of[policy.ImportRule](r.Policies.Value())
+	for _, c := range r.Clusters.Value() {
+		d.members = append(d.members, c.Cluster.Cluster)
+	}
+	d.imports = policy.ResolveImports(policy.Of[policy.ImportRule](r.Policies.Value()), d.members)
 	d.losses()
 	d.nodes()
 	d.clocks()
@@ -81,6 +84,7 @@ type diagnosis struct {
 	lessened map[string]bool
 	// isolated are the clusters that reach no other one.
 	isolated map[model.ClusterName]bool
+	members  []model.Cluster
 	imports  []policy.ImportRule
 	found    map[[2]string]*Finding
 }

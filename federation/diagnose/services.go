@@ -48,6 +48,7 @@ func (d *diagnosis) unready(subject string, s view.Service) {
 func (d *diagnosis) closed(service model.ServiceKey, origin model.ClusterName) {
 	subject, clusters := serviceSubject(service)+"/"+string(origin), []model.ClusterName{origin}
 	exports := policy.Values[policy.ExportRule](d.report.Policies.Value().About(policy.KindExportRule, policy.TargetOf(service)))
+	exports = policy.ResolveExports(exports, d.members)
 	if refusing := d.refusing(exports, service, origin); len(refusing) > 0 {
 		d.add(nobodyImports, subject, "is exported, but the import rules of the allowed clusters exclude it", append(clusters, refusing...))
 		return
@@ -57,7 +58,8 @@ func (d *diagnosis) closed(service model.ServiceKey, origin model.ClusterName) {
 		if !r.Spec.Opens(origin, service) {
 			continue
 		}
-		if slices.Contains(r.Spec.To, policy.Any) || len(r.Spec.ForeignDomains()) > 0 {
+		waits := slices.Contains(r.Spec.To, policy.Any) || policy.HasClusterLabels(r.Spec.To)
+		if waits || len(r.Spec.ForeignDomains()) > 0 {
 			return
 		}
 		opened = true

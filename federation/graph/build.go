@@ -16,17 +16,38 @@ type Query struct {
 	By                 Grouping
 	// Limit is the largest number of nodes, and MaxEdges that of edges.
 	Limit, MaxEdges int
+	// Reader is nil for somebody who may read all namespaces.
+	Reader Reader
+}
+
+// Reader is somebody who may read only some namespaces.
+type Reader interface {
+	// Has reports whether a service or client is in one of them.
+	Has(name string) bool
+	// Graph returns the part of the facts that the reader may see.
+	Graph(Facts) Facts
+}
+
+// Visible returns the part of the facts that the query's reader may see.
+func (q Query) Visible(f Facts) Facts {
+	if q.Reader == nil {
+		return f
+	}
+	return q.Reader.Graph(f)
 }
 
 // Selects reports whether the query selects a service or client.
 func (q Query) Selects(name string) bool {
+	if q.Reader != nil && !q.Reader.Has(name) {
+		return false
+	}
 	namespace, _, _ := strings.Cut(name, "/")
 	return (q.Service == "" || q.Service == name) && (q.Namespace == "" || q.Namespace == namespace)
 }
 
 // Of returns the graph that a query asks for.
 func Of(f Facts, q Query) Graph {
-	x := indexOf(f)
+	x := indexOf(q.Visible(f))
 	var b *builder
 	if q.By == Auto {
 		b = finest(x, q)

@@ -52,7 +52,7 @@ const (
 
 // Series returns the traffic that a query selects in the minutes before now: the requests to its services, or if they receive none, those from them.
 func (s *Store) Series(ctx context.Context, now time.Time, minutes int, q graph.Query) (Series, error) {
-	focused, parts := q.Service != "" || q.Namespace != "", []part{summaryPart}
+	focused, parts := q.Service != "" || q.Namespace != "" || q.Reader != nil, []part{summaryPart}
 	if focused {
 		parts = append(parts, servicesPart)
 	}
@@ -135,12 +135,13 @@ func (c counts) rates(seconds int) *Rates {
 // origins returns the origins of the findings about the selected services, the worst first.
 func (m *minute) origins(q graph.Query) (out []graph.Finding) {
 	wanted := map[string]bool{}
-	for _, f := range m.facts.Findings {
+	findings := q.Visible(m.facts).Findings
+	for _, f := range findings {
 		if f.Traffic && q.Selects(f.Service()) {
 			wanted[f.Subject], wanted[f.Cause] = true, true
 		}
 	}
-	for _, f := range m.facts.Findings {
+	for _, f := range findings {
 		// A cause that is no service, such as a lost cluster, has no finding here. The service that it fails first stands for it.
 		victim := strings.HasPrefix(f.Cause, "service/") && f.Cause != f.Subject
 		if f.Traffic && wanted[f.Subject] && !victim && len(out) < maxOrigins {

@@ -69,6 +69,16 @@ func (e Event) TellsOfRefusal() bool {
 	return e.Type == EventCredentialRefused || e.Type == EventRightsLacking
 }
 
+// VisibleTo reports whether somebody who may read only some services may see the event. The messages of the other
+// types can name services and workloads of any namespace.
+func (e Event) VisibleTo(hasService func(path string) bool) bool {
+	shared := []EventType{
+		EventClusterJoined, EventClusterLeft, EventClusterLost, EventNodeJoined, EventNodeLeft, EventNodeDead,
+		EventLeaderChanged, EventNoLeader, EventFeedSilent, EventFeedStale, EventGatewayUnreachable,
+	}
+	return slices.Contains(shared, e.Type) || e.Type == EventServiceDown && hasService(e.Subject.Name)
+}
+
 // maxEvents is the number of events that a node remembers; at most maxRefusals of them are refusals, so that strangers cannot drive out the others.
 const maxEvents, maxRefusals = 1000, 200
 

@@ -169,9 +169,10 @@ func (m *Monitor) Recent(ctx context.Context) Held[Look] {
 
 // joined is the last overview, and the serial numbers of the look, survey and traffic data that it was made of.
 type joined struct {
-	mu   sync.Mutex
-	last overview.Overview
-	of   [3]uint64
+	mu    sync.Mutex
+	last  overview.Overview
+	facts overview.Facts
+	of    [3]uint64
 }
 
 // Overview returns the overview and what it is made of. It is made once for all admins, and once for all others.
@@ -194,10 +195,18 @@ func (m *Monitor) Overview(ctx context.Context, admin bool) (overview.Overview, 
 		if surveyed.At.IsZero() {
 			known = append(known, diagnose.Unobserved("federation", "not all nodes and agents have responded yet", "their clocks, certificates and connections"))
 		}
-		o.of, o.last = of, overview.Of(overview.Facts{
+		o.of, o.facts = of, overview.Facts{
 			Report: found.Value.Report, Findings: known, Since: found.Value.since.Seen(calls.At, known), Calls: calls.Value.Calls,
 			Refusals: calls.Value.Refusals, Seconds: calls.Value.Seconds, Audit: m.Consensus.View().Audit(),
-		})
+		}
+		o.last = overview.Of(o.facts)
 	}
 	return o.last, found, calls
+}
+
+// OverviewFacts returns the inputs of the last overview that was not for an admin.
+func (m *Monitor) OverviewFacts() overview.Facts {
+	m.overview.mu.Lock()
+	defer m.overview.mu.Unlock()
+	return m.overview.facts
 }

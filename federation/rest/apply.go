@@ -146,6 +146,9 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 	if err != nil {
 		return Applied{}, err
 	}
+	if err := plan.requireRead(callerOf(ctx)); err != nil {
+		return Applied{}, err
+	}
 	if err := unchangedSince(v, in.UnchangedSince, plan.results); err != nil {
 		return Applied{}, err
 	}
@@ -153,7 +156,7 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 		return Applied{}, err
 	}
 	s.warnOfLastAdmin(&plan)
-	s.warnOfUnenforced(&plan, docs)
+	s.warnOfUnenforced(ctx, &plan, docs)
 	out := Applied{Index: v.Index, DryRun: dryRun, Results: orEmpty(plan.results)}
 	if len(plan.command.Put)+len(plan.command.Delete) == 0 {
 		return out, nil

@@ -10,7 +10,7 @@ import (
 const viewersMayTry = "With dryRun=true, the viewer role is sufficient; a warning lists what the client is not allowed to write."
 
 // permit refuses a plan that the caller may not carry out whole. A dry run changes nothing and shows nothing but documents, which every
-// caller may read: there each document that the caller could not write carries a warning.
+// caller that gets here may read: there each document that the caller could not write carries a warning.
 func (p *planned) permit(c access.Caller, dryRun bool) error {
 	for _, n := range p.needs {
 		err := c.May(n.verb, n.namespaces)

@@ -51,6 +51,7 @@ var decisions = map[string]decision{
 	"GET /v1/clusters":                          {least: access.Read},
 	"GET /v1/clusters/{name}":                   {least: access.Read},
 	"DELETE /v1/clusters/{name}":                {least: access.Administer},
+	"POST /v1/clusters/{name}/labels":           {least: access.Administer, body: `{}`},
 	"GET /v1/authorities":                       {least: access.Read},
 	"POST /v1/authorities":                      {least: access.Administer, body: `{"roots":"x","nodes":[]}`},
 	"GET /v1/upgrade":                           {least: access.Read},

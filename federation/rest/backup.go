@@ -196,9 +196,9 @@ func warningsOf(h backup.Header) []string {
 func (s *service) tryAll(v *state.View, commands []state.Command) (*state.View, error) {
 	after, at := state.Restore(v, s.BundleRule), s.Clock.Now()
 	for i, c := range commands {
-		e, err := state.Entry{Command: c, At: at}.Versioned(v.CommandVersion())
+		e, err := state.Entry{Command: c, At: at, Allowance: state.Exempt}.Versioned(v.CommandVersion())
 		if err == nil {
-			err = after.View().Room(c)
+			err = after.View().Room(e)
 		}
 		if err == nil {
 			r := after.Apply(v.Index+uint64(i)+1, e)
@@ -224,7 +224,7 @@ func (s *service) writeAll(ctx context.Context, v *state.View, commands []state.
 		if i == len(commands)-1 {
 			by, answers = ctx, []any{out, short}
 		}
-		r, err := s.propose(by, v, state.Entry{Command: c}, false, answers...)
+		r, err := s.propose(by, v, state.Entry{Command: c, Allowance: state.Exempt}, false, answers...)
 		if err != nil {
 			return partly(err, i, len(commands))
 		}

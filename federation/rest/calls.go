@@ -27,7 +27,7 @@ func (s *service) registerCalls(api huma.API) {
 	op.Errors = []int{http.StatusNotFound}
 	huma.Register(api, op, func(ctx context.Context, in *callsInput) (*struct{ Body Calls }, error) {
 		out, err := s.calls(ctx, in, callsPatience)
-		return &struct{ Body Calls }{out}, err
+		return &struct{ Body Calls }{Body: s.scope(ctx).Calls(out)}, err
 	})
 }
 

@@ -59,6 +59,9 @@ func (s *service) registerEvents(api huma.API) {
 	}) (*struct{ Body List[monitor.Event] }, error) {
 		admin := callerOf(ctx).May(access.Administer, nil) == nil
 		shown := keep(s.monitor.Events(), func(e monitor.Event) bool { return in.admits(e) && (admin || !e.TellsOfRefusal()) })
+		if own := s.scope(ctx); !own.All() {
+			shown = keep(shown, func(e monitor.Event) bool { return e.VisibleTo(own.Has) })
+		}
 		found, err := page(shown, eventKey, in.PageOptions, path, in.texts()...)
 		return &struct{ Body List[monitor.Event] }{found}, err
 	})

@@ -61,7 +61,7 @@ func (s *service) acknowledged(ctx context.Context, in *acknowledgedInput) (Ackn
 	request := model.AcknowledgedRequest{Index: out.Index}
 	answers, failures := askAll[model.SiteAcknowledgement](ctx, s, names, passOnTimeout, model.QueryAcknowledged, request)
 	for i := range out.Clusters {
-		out.Clusters[i].take(out.Index, answers[i], failures[i])
+		out.Clusters[i].take(out.Index, s.scope(ctx).Acknowledgement(answers[i]), failures[i])
 		out.Acknowledged = out.Acknowledged && out.Clusters[i].Acknowledged
 	}
 	return out, ctx.Err()

@@ -13,3 +13,6 @@ func (a *API) Look() []diagnose.Finding {
 
 // AskForCalls has the node ask for the calls of the last minute, as it does after a look that needs them.
 func (a *API) AskForCalls() { a.service.monitor.Minute.Refresh(context.Background()) }
+
+// LimitedRoutes are open to callers with limited reads.
+var LimitedRoutes = limitedRoutes

@@ -34,6 +34,9 @@ func (s *service) failback(ctx context.Context, name string, options WriteOption
 	if !found {
 		return nil, missing(ref.Kind, name)
 	}
+	if err := requireRead(ctx, v.NamespacesOf(ref)...); err != nil {
+		return nil, err
+	}
 	next, waits := held.Release(s.Clock.Now())
 	if !waits {
 		return nil, newProblem(http.StatusConflict, fmt.Sprintf("FailoverPolicy %s fails back automatically: none of its entries sets failback.manual", name))

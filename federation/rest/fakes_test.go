@@ -257,6 +257,9 @@ func (m member) Write(_ context.Context, e state.Entry) (state.Result, error) {
 		return state.Result{}, errors.New("not the leader")
 	}
 	e, err := e.Versioned(m.View().CommandVersion())
+	if err == nil {
+		err = m.View().Room(e)
+	}
 	if err != nil {
 		return state.Result{}, err
 	}

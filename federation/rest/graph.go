@@ -50,7 +50,7 @@ func (s *service) registerGraph(api huma.API) {
 }
 
 func (s *service) graph(ctx context.Context, in *graphInput) (graph.Graph, error) {
-	q, err := graphQuery(in.Service, in.Namespace)
+	q, err := s.graphQuery(ctx, in.Service, in.Namespace)
 	if err != nil {
 		return graph.Graph{}, err
 	}
@@ -74,22 +74,26 @@ func (s *service) graph(ctx context.Context, in *graphInput) (graph.Graph, error
 }
 
 func (s *service) series(ctx context.Context, in *graphHistoryInput) (history.Series, error) {
-	q, err := graphQuery(in.Service, in.Namespace)
+	q, err := s.graphQuery(ctx, in.Service, in.Namespace)
 	if err != nil {
 		return history.Series{}, err
 	}
 	series, err := s.monitor.History.Series(ctx, s.Clock.Now(), in.Minutes, q)
 	if err == nil {
-		series.Changes = s.monitor.Changes(series.Points[0].At)
+		series.Changes = s.scope(ctx).Changes(s.monitor.Changes(series.Points[0].At))
 	}
 	return series, err
 }
 
-func graphQuery(service, namespace string) (graph.Query, error) {
+func (s *service) graphQuery(ctx context.Context, service, namespace string) (graph.Query, error) {
 	if service != "" && !strings.Contains(service, "/") {
 		return graph.Query{}, unprocessable(&Fault{Location: "query.service", Message: "has no namespace", Remedy: "specify NAMESPACE/NAME"})
 	}
-	return graph.Query{Service: service, Namespace: namespace}, nil
+	q := graph.Query{Service: service, Namespace: namespace}
+	if own := s.scope(ctx); !own.All() {
+		q.Reader = own
+	}
+	return q, nil
 }
 
 // pastTime parses a time or a duration before now.

@@ -21,6 +21,7 @@ func (s *service) registerMembers(api huma.API) {
 	huma.Register(api, operation(tag, "get-cluster", http.MethodGet, clustersPath+"/{name}", "Get a member cluster"), s.getCluster)
 	remove := operation(tag, "remove-cluster", http.MethodDelete, clustersPath+"/{name}", "Remove a cluster from the federation")
 	huma.Register(api, described(remove, "Its services, trust bundle and agent are no longer accepted, effective immediately. The tokens that it joined with are revoked."), s.removeCluster)
+	s.registerClusterLabels(api)
 	huma.Register(api, operation(tag, "list-nodes", http.MethodGet, nodesPath, "List the federation nodes by name"), s.listNodes)
 	huma.Register(api, operation(tag, "get-node", http.MethodGet, nodesPath+"/{name}", "Get a federation node"), s.getNode)
 	forget := operation(tag, "remove-node", http.MethodDelete, nodesPath+"/{name}", "Remove a stopped federation node")
@@ -33,23 +34,24 @@ type RegionOption struct {
 	Region string `query:"region" maxLength:"63" doc:"Filter by region" example:"eu"`
 }
 
-func (s *service) listClusters(_ context.Context, in *struct {
+func (s *service) listClusters(ctx context.Context, in *struct {
 	ReadOptions
 	PageOptions
 	RegionOption
 }) (*struct{ Body List[ClusterView] }, error) {
 	v, name := s.Consensus.View(), func(c ClusterView) string { return string(c.Name) }
 	items := keep(s.view().Clusters(), func(c ClusterView) bool { return in.Region == "" || c.Region == in.Region })
-	out, err := page(items, name, in.PageOptions, clustersPath, in.Region)
+	out, err := page(mapped(items, s.scope(ctx).Cluster), name, in.PageOptions, clustersPath, in.Region)
 	return &struct{ Body List[ClusterView] }{versioned(out, v, model.KindCluster, name)}, err
 }
 
-func (s *service) getCluster(_ context.Context, in *struct {
+func (s *service) getCluster(ctx context.Context, in *struct {
 	NameInPath
 	ReadOptions
 }) (*tagged[ClusterView], error) {
 	for _, c := range s.view().Clusters() {
 		if string(c.Name) == in.Name {
+			c = s.scope(ctx).Cluster(c)
 			return &tagged[ClusterView]{etag(s.Consensus.View(), model.Ref{Kind: model.KindCluster, Name: in.Name}), c}, nil
 		}
 	}

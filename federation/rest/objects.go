@@ -69,6 +69,8 @@ type objectWriter struct {
 	// size is that of the planned documents in bytes; full is true once another one did not fit into the entry.
 	size int
 	full bool
+	// pending has the planned documents, for the quotas.
+	pending state.Pending
 
 	answers []model.PolicyObjectResult
 	// changed are the indexes of the answers about documents that change.
@@ -107,6 +109,9 @@ func (w *objectWriter) put(o model.PolicyObject) {
 	before := w.planned
 	d, local, err := w.scopedDocument(o, ref)
 	written := w.command.Put[len(before.command.Put):]
+	if err == nil && len(written) > 0 {
+		err = w.admit(written[0])
+	}
 	switch {
 	case err != nil:
 		w.planned = before
@@ -129,6 +134,15 @@ func (w *objectWriter) put(o model.PolicyObject) {
 		answer.Requires = d.Requires()
 	}
 	w.answers = append(w.answers, answer)
+}
+
+// admit counts a document against the quotas, so that one which exceeds them does not fail the whole entry. Agents
+// send a conflicted object again when the state changes.
+func (w *objectWriter) admit(put state.PutPolicy) error {
+	if err := w.pending.Admit(w.view, w.view.Growth(put), state.TeamAllowance); err != nil {
+		return &objectFault{code: model.ObjectConflicted, text: err.Error()}
+	}
+	return nil
 }
 
 // refusal returns the reason why an object is refused, and what to say about it.

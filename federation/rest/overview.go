@@ -49,6 +49,9 @@ func (s *service) registerOverview(api huma.API) {
 
 func (s *service) overview(ctx context.Context) Overview {
 	joined, found, calls := s.monitor.Overview(ctx, isAdmin(ctx))
+	if own := s.scope(ctx); !own.All() {
+		joined = overview.Of(own.Overview(s.monitor.OverviewFacts()))
+	}
 	v, now := s.Consensus.View(), s.Clock.Now()
 	leader, _, _ := s.Consensus.Leader()
 	out := Overview{

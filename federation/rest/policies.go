@@ -59,20 +59,20 @@ func (s *service) registerKind(api huma.API, k policy.Descriptor) {
 	const tag = "Policies"
 	list, object := "/v1/"+k.Path(), "/v1/"+k.Path()+"/{name}"
 	huma.Register(api, operation(tag, "list-"+k.Path(), http.MethodGet, list, "List "+k.Path()+" by name"),
-		func(_ context.Context, in *struct {
+		func(ctx context.Context, in *struct {
 			ReadOptions
 			PageOptions
 			SelectorOption
 		}) (*struct{ Body any }, error) {
-			found, err := s.listDocuments(k, in.Selector, in.PageOptions)
+			found, err := s.listDocuments(ctx, k, in.Selector, in.PageOptions)
 			return &struct{ Body any }{found}, err
 		})
 	huma.Register(api, operation(tag, "get-"+k.ID(), http.MethodGet, object, "Get "+k.Noun),
-		func(_ context.Context, in *struct {
+		func(ctx context.Context, in *struct {
 			NameInPath
 			ReadOptions
 		}) (*tagged[any], error) {
-			return getDocument(s.Consensus.View(), model.Ref{Kind: string(k.Kind), Name: in.Name})
+			return getDocument(ctx, s.Consensus.View(), model.Ref{Kind: string(k.Kind), Name: in.Name})
 		})
 	put := described(operation(tag, "put-"+k.ID(), http.MethodPut, object, "Create or replace "+k.Noun),
 		"The body is the complete policy, as in a file; omitted fields are not preserved. Writing the same policy again changes nothing. The status is 200 even for a "+
@@ -99,13 +99,17 @@ func (s *service) registerKind(api huma.API, k policy.Descriptor) {
 	paths[object].Get.Responses["200"].Content[media].Schema, paths[object].Put.RequestBody.Content[media].Schema = one, one
 }
 
-func (s *service) listDocuments(k policy.Descriptor, selectorText string, options PageOptions) (List[Document[any]], error) {
+func (s *service) listDocuments(
+	ctx context.Context, k policy.Descriptor, selectorText string, options PageOptions,
+) (List[Document[any]], error) {
 	selector, err := parseSelector(selectorText)
 	if err != nil {
 		return List[Document[any]]{}, err
 	}
 	v, name := s.Consensus.View(), func(e *policy.Entry) string { return e.Ref.Name }
 	entries := keep(slices.Collect(s.monitor.Policies(v).OfKind(k.Kind)), func(e *policy.Entry) bool { return selector.Matches(e.Labels()) })
+	caller := callerOf(ctx)
+	entries = keep(entries, func(e *policy.Entry) bool { return caller.MayRead(v.NamespacesOf(e.Ref)...) })
 	found, err := page(entries, name, options, k.Path(), selectorText)
 	found = versioned(found, v, string(k.Kind), name)
 	return List[Document[any]]{Items: mapped(found.Items, func(e *policy.Entry) Document[any] { return documentOf(e.Document) }), Continue: found.Continue, ETags: found.ETags}, err
@@ -119,10 +123,13 @@ func parseSelector(text string) (policy.Selector, error) {
 	return selector, nil
 }
 
-func getDocument(v *state.View, ref model.Ref) (*tagged[any], error) {
+func getDocument(ctx context.Context, v *state.View, ref model.Ref) (*tagged[any], error) {
 	text := v.Object(ref)
 	if text == nil {
 		return nil, missing(ref.Kind, ref.Name)
+	}
+	if err := requireRead(ctx, v.NamespacesOf(ref)...); err != nil {
+		return nil, err
 	}
 	d, err := policy.Decode(policy.Kind(ref.Kind), text)
 	if err != nil {
@@ -143,7 +150,7 @@ func (s *service) putDocument(ctx context.Context, kind policy.Kind, name string
 	}
 	ref := model.Ref{Kind: string(kind), Name: name}
 	held, affected := heldOrAll(v, ref)
-	warnings, _ := s.enforcement(v, d).warnings(d, func(lint.Code) bool { return true })
+	warnings, _ := s.limitWarnings(ctx, s.enforcement(v, d)).warnings(d, func(lint.Code) bool { return true })
 	warnings = slices.Concat(leavesSet(held, d), ofObject(v, held, d), warnings)
 	out, err := s.write(ctx, write{
 		command: put, verb: verbOn(kind), namespaces: slices.Concat(d.Affects(), affected), on: ref, options: options,

@@ -79,6 +79,9 @@ func (s *service) rolloutProgress(ctx context.Context, name string) (RolloutProg
 	if err != nil {
 		return RolloutProgress{}, err
 	}
+	if err := requireRead(ctx, now.Rollout.Spec.Affects()...); err != nil {
+		return RolloutProgress{}, err
+	}
 	out := RolloutProgress{Name: name, Steps: len(now.Rollout.Spec.Steps), Status: rollout.Status{Phase: rollout.Pending}}
 	if now.Status != nil {
 		out.Status = *now.Status

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/access"
 	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
@@ -164,7 +163,7 @@ func (s *service) takeBody(next http.Handler) http.Handler {
 // admit refuses callers who may not even read. Every authenticated caller may use /v1/whoami.
 func (s *service) admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := callerOf(r.Context()).May(access.Read, nil); err != nil && r.URL.Path != whoamiPath {
+		if err := s.mayUse(r); err != nil && r.URL.Path != whoamiPath {
 			writeProblem(w, http.StatusForbidden, err.Error())
 			return
 		}

@@ -46,6 +46,7 @@ func (s *service) registerServices(api huma.API) {
 			Namespace string `query:"namespace" maxLength:"63" doc:"Filter by namespace" example:"shop"`
 		}) (*partial[List[ServiceView]], error) {
 			items, silent := s.services(ctx, model.UnexportedRequest{Namespace: in.Namespace}, in.UnexportedOption)
+			items = s.scope(ctx).Services(items)
 			items = keep(items, func(v ServiceView) bool { return in.Cluster == "" || offeredBy(v, in.Cluster) })
 			out, err := page(items, serviceKey, in.PageOptions, servicesPath, in.Namespace, in.Cluster)
 			return &partial[List[ServiceView]]{silent, out}, err
@@ -56,6 +57,9 @@ func (s *service) registerServices(api huma.API) {
 		ReadOptions
 		UnexportedOption
 	}) (*partial[ServiceDetail], error) {
+		if err := requireRead(ctx, in.Namespace); err != nil {
+			return nil, err
+		}
 		found, silent := s.services(ctx, model.UnexportedRequest{Namespace: in.Namespace, Name: in.Name}, in.UnexportedOption)
 		if len(found) == 0 && silent != "" {
 			return nil, huma.Error404NotFound("no cluster exports service " + in.Namespace + "/" + in.Name + "; it may exist where the agent does not respond: " + silent)

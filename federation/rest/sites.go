@@ -89,8 +89,11 @@ func (s *service) listWorkloads(ctx context.Context, cluster string, p PageOptio
 
 // workloadsOf returns all workloads of a cluster after a name, or more than limit of them. With an error, it returns those in the cluster's status.
 func (s *service) workloadsOf(ctx context.Context, c ClusterView, after string, limit int) (out []model.ProxyStatus, _ error) {
-	known := c.Status.Proxies
-	if len(known) == c.Status.CountProxies().All && (c.Status.Totals != nil || len(known) != model.MaxListed) {
+	caller := callerOf(ctx)
+	readable := func(w model.ProxyStatus) bool { return caller.MayRead(w.Namespace) }
+	known := keep(c.Status.Proxies, readable)
+	listed := len(c.Status.Proxies)
+	if listed == c.Status.CountProxies().All && (c.Status.Totals != nil || listed != model.MaxListed) {
 		return known, nil
 	}
 	for len(out) <= limit {
@@ -98,10 +101,10 @@ func (s *service) workloadsOf(ctx context.Context, c ClusterView, after string, 
 		if err := s.question(ctx, c.Name, model.QueryWorkloads, model.WorkloadRequest{Workload: after}, &next); err != nil {
 			return known, err
 		}
-		if len(next) == 0 {
+		if len(next) == 0 || next[len(next)-1].Workload <= after {
 			break
 		}
-		out, after = append(out, next...), next[len(next)-1].Workload
+		out, after = append(out, keep(next, readable)...), next[len(next)-1].Workload
 	}
 	return out, nil
 }

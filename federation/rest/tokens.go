@@ -34,6 +34,9 @@ type NewToken struct {
 	Role             model.Role      `json:"role,omitempty" enum:"viewer,operator,admin" doc:"The role granted by an operator token. Use the least privileged role that is sufficient. Default admin"`
 	Namespaces       []string        `json:"namespaces,omitempty" maxItems:"100" maxLength:"63" pattern:"^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$" doc:"Limits the operator role to writing policies for these namespaces. Default: all namespaces"`
 	Label            string          `json:"label,omitempty" maxLength:"128" pattern:"^[^\\x00-\\x1f\\x7f-\\x9f]*$" doc:"The owner of an operator token, as shown in the audit log" example:"ana"`
+
+	LimitReads    bool              `json:"limitReads,omitempty" doc:"Limits the reads of a viewer or operator to the namespaces too"`
+	ClusterLabels map[string]string `json:"clusterLabels,omitempty" doc:"Labels of the cluster that joins with the token"`
 }
 
 // CreatedToken is a new token; its text is shown this once.
@@ -42,7 +45,7 @@ type CreatedToken struct {
 	Text   string `json:"text,omitempty" doc:"The secret token. It is shown only once. Absent in a dry run"`
 	DryRun bool   `json:"dryRun,omitempty" doc:"Whether this was a dry run that changed nothing"`
 
-	Warnings []string `json:"warnings,omitempty" doc:"Fields of the request that may grant more than intended"`
+	Warnings []string `json:"warnings,omitempty" doc:"Fields of the request that may grant more than intended, and the existing services that a joining cluster would serve or call"`
 }
 
 const tokensPath = "/v1/tokens"
@@ -97,9 +100,10 @@ func (s *service) createToken(ctx context.Context, in *struct {
 	kept.Cluster, kept.ClusterPrefix = in.Body.Cluster, in.Body.ClusterPrefix
 	kept.ExportNamespaces = slices.Clone(in.Body.ExportNamespaces)
 	kept.Role, kept.Namespaces, kept.Label = in.Body.Role, slices.Clone(in.Body.Namespaces), in.Body.Label
+	kept.LimitReads, kept.ClusterLabels = in.Body.LimitReads, in.Body.ClusterLabels
 	kept = stated(kept)
 	options, made := WriteOptions{DryRun: in.DryRun}, CreatedToken{Token: kept, Text: text}
-	made.Warnings = tokenWarnings(in.Body)
+	made.Warnings = append(tokenWarnings(in.Body), s.joinWarnings(ctx, kept)...)
 	r, err := s.do(ctx, write{command: state.CreateToken{Token: kept}, verb: access.Administer, options: options, answer: &made})
 	if err != nil {
 		return nil, err
@@ -141,6 +145,12 @@ func checkScope(in NewToken) error {
 	case in.Kind != model.TokenCluster && (scoped || len(in.ExportNamespaces) > 0):
 		return refuseField("kind", "cluster, clusterPrefix and exportNamespaces are valid only for cluster tokens", "omit them")
 	}
+	if in.Kind != model.TokenCluster && len(in.ClusterLabels) > 0 {
+		return refuseField("clusterLabels", "is valid only for cluster tokens", "omit it")
+	}
+	if err := model.ValidateClusterLabels(in.ClusterLabels); err != nil {
+		return refuseField("clusterLabels", err.Error(), "")
+	}
 	if in.Cluster != "" {
 		if err := model.ValidateLabel("cluster", in.Cluster); err != nil {
 			return unprocessable(documentFault("body", err))
@@ -160,9 +170,12 @@ func checkGrant(in NewToken) error {
 	switch {
 	case in.Kind != model.TokenOperator && (in.Role != "" || len(in.Namespaces) > 0 || in.Label != ""):
 		return refuseField("kind", "role, namespaces and label are valid only for operator tokens", "omit them")
-	case len(in.Namespaces) > 0 && in.Role == model.RoleViewer:
-		return refuseField("namespaces", "the viewer role can read everything: namespaces restrict only writes", "omit them, or use the operator role")
-	case len(in.Namespaces) > 0 && in.Role != model.RoleOperator:
+	case in.LimitReads && (len(in.Namespaces) == 0 || slices.Contains(in.Namespaces, policy.Any)):
+		return refuseField("limitReads", "requires namespaces without *", "list those that the token may read")
+	case len(in.Namespaces) > 0 && in.Role == model.RoleViewer && !in.LimitReads:
+		return refuseField("namespaces", "the viewer role can read everything: namespaces restrict only writes",
+			"omit them, use the operator role, or limit reads too (--limit-reads)")
+	case len(in.Namespaces) > 0 && in.Role != model.RoleOperator && in.Role != model.RoleViewer:
 		return refuseField("namespaces", "the admin role, which is the default, cannot be limited to namespaces", "use the operator role, or omit them")
 	case strings.ContainsFunc(in.Label, unicode.IsControl) || len(in.Label) > codec.MaxTokenLabel:
 		return refuseField("label", "is not a short line of text", "specify a name")

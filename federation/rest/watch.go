@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/access"
 )
 
@@ -90,7 +91,7 @@ func (s *service) watch(ctx context.Context, in *watchInput) (*huma.StreamRespon
 	if err != nil {
 		return nil, huma.Error403Forbidden(err.Error())
 	}
-	w := &watcher{service: s, filter: watchFilter{kinds: kinds, name: in.Name}, input: in}
+	w := &watcher{service: s, filter: watchFilter{kinds: kinds, name: in.Name, caller: caller}, input: in}
 	if w.at, w.resumes, err = in.after(); err != nil {
 		return nil, unprocessable(&Fault{Location: "query.after", Message: err.Error(), Remedy: "specify the ID of the last event received"})
 	}
@@ -128,21 +129,32 @@ func (in *watchInput) after() (at position, resumes bool, err error) {
 
 // kinds returns the kinds that the caller watches: sorted as watchKinds, each once.
 func (in *watchInput) kinds(caller access.Caller) ([]string, error) {
-	if err := caller.May(access.Read, nil); err != nil {
+	if err := caller.Somewhere(access.Read); err != nil {
 		return nil, err
 	}
-	admin := caller.May(access.Administer, nil)
 	var out []string
 	for _, kind := range watchKinds() {
 		named := slices.Contains(in.Kinds, kind)
+		denied := mayWatch(caller, kind)
 		switch {
-		case named && admin != nil && secret(kind):
-			return nil, admin
-		case named, len(in.Kinds) == 0 && kind != kindService && (admin == nil || !secret(kind)):
+		case named && denied != nil:
+			return nil, denied
+		case named, len(in.Kinds) == 0 && kind != kindService && denied == nil:
 			out = append(out, kind)
 		}
 	}
 	return out, nil
+}
+
+// mayWatch returns an error if the caller may see no object of a kind. Policies and services are filtered one by one.
+func mayWatch(caller access.Caller, kind string) error {
+	switch {
+	case secret(kind):
+		return caller.May(access.Administer, nil)
+	case kind == kindService, policy.Kind(kind).Known():
+		return nil
+	}
+	return caller.May(access.Read, nil)
 }
 
 // secret reports whether only administrators may see a kind, as in lists: tokens, because they tell which credentials there are.
@@ -152,9 +164,24 @@ func secret(kind string) bool { return kind == model.KindToken }
 type watchFilter struct {
 	kinds []string
 	// name is empty for all.
-	name string
+	name   string
+	caller access.Caller
 }
 
-func (f watchFilter) admits(ref model.Ref) bool {
-	return slices.Contains(f.kinds, ref.Kind) && (f.name == "" || f.name == ref.Name)
+// admits reports whether the watch shows an object that belongs to some namespaces.
+func (f watchFilter) admits(ref model.Ref, namespaces ...string) bool {
+	return slices.Contains(f.kinds, ref.Kind) && (f.name == "" || f.name == ref.Name) && f.caller.MayRead(namespaces...)
+}
+
+// textOf returns a change as the watch sends it; nil if it does not. A policy that leaves the caller's namespaces
+// appears as deleted.
+func (f watchFilter) textOf(e event) []byte {
+	c := e.change
+	switch {
+	case f.admits(c.Ref, c.NamespacesAfter...):
+		return e.text
+	case f.admits(c.Ref, c.NamespacesBefore...):
+		return encodeEvent(eventDelete, e.at.String(), WatchEvent{Index: c.Index, At: c.At, Kind: c.Kind, Name: c.Name})
+	}
+	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
@@ -61,10 +61,15 @@ func parsePosition(text string) (position, error) {
 // event is a change in the form that watches send.
 type event struct {
 	// at is the position after the change.
-	at  position
-	ref model.Ref
+	at     position
+	change state.Change
 	// text is its form in the stream. It is shared and never changed.
 	text []byte
+}
+
+// changesRights reports whether the change can alter what a caller may read.
+func (e event) changesRights() bool {
+	return secret(e.change.Kind) || policy.Kind(e.change.Kind).Descriptor().Reader == policy.API
 }
 
 // changeLog holds the changes that a node remembers, each encoded once for all watches. It has the bound of the state's own log, of which it
@@ -135,7 +140,7 @@ func encodeChange(list []state.Change, i int) event {
 	if c.Object != nil {
 		kind, data.Object = eventPut, c.Object
 	}
-	return event{at: at, ref: c.Ref, text: encodeEvent(kind, at.String(), data)}
+	return event{at: at, change: c, text: encodeEvent(kind, at.String(), data)}
 }
 
 // encodeEvent encodes an event of the stream; without an id, the client keeps that of the event before. JSON holds no line break, so that the

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -108,7 +109,8 @@ func (w *watcher) sendServices() bool {
 		return true
 	}
 	for _, name := range w.sampled.changedSince(before) {
-		if !w.filter.admits(model.Ref{Kind: kindService, Name: name}) {
+		namespace, _, _ := strings.Cut(name, "/")
+		if !w.filter.admits(model.Ref{Kind: kindService, Name: name}, namespace) {
 			continue
 		}
 		kind := eventDelete

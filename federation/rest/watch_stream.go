@@ -106,13 +106,13 @@ func (w *watcher) catchUp(v *state.View, r *http.Request) bool {
 			return false
 		}
 		// These very events may have changed the caller's rights.
-		suspicious = suspicious || slices.ContainsFunc(events, func(e event) bool { return secret(e.ref.Kind) })
+		suspicious = suspicious || slices.ContainsFunc(events, event.changesRights)
 		if suspicious && !w.still(r) {
 			return false
 		}
 		suspicious = false
 		for _, e := range events {
-			if w.filter.admits(e.ref) && !w.write(e.text) {
+			if text := w.filter.textOf(e); text != nil && !w.write(text) {
 				return false
 			}
 		}
@@ -130,7 +130,7 @@ func (w *watcher) still(r *http.Request) bool {
 	kinds, err := w.input.kinds(caller)
 	w.checked = w.Clock.Now()
 	// More kinds than before end the watch, too: their objects have not been listed.
-	return err == nil && slices.Equal(kinds, w.filter.kinds)
+	return err == nil && slices.Equal(kinds, w.filter.kinds) && caller.ReadsLike(w.filter.caller)
 }
 
 // recogniseAgain authenticates the caller of a running request by the present state. That does not count as an attempt to guess a credential.
@@ -153,7 +153,7 @@ func (w *watcher) list(v *state.View) bool {
 	for _, kind := range w.filter.kinds {
 		for _, name := range v.Names(kind) {
 			ref := model.Ref{Kind: kind, Name: name}
-			if !w.filter.admits(ref) {
+			if !w.filter.admits(ref, v.NamespacesOf(ref)...) {
 				continue
 			}
 			data := WatchEvent{Index: v.ModifiedAt(ref), Kind: kind, Name: name, Object: v.Object(ref)}

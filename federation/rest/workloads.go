@@ -48,6 +48,9 @@ func (s *service) registerWorkloads(api huma.API) {
 			if err := s.ask(ctx, model.ClusterName(in.Cluster), model.QueryWorkload, model.WorkloadRequest{Workload: in.Workload}, &out); err != nil {
 				return nil, err
 			}
+			if err := requireRead(ctx, out.Namespace); err != nil {
+				return nil, err
+			}
 			return &tagged[WorkloadDetail]{ETag: etagAt(out.Version), Body: WorkloadDetail{
 				WorkloadView: WorkloadView{Cluster: model.ClusterName(in.Cluster), ProxyStatus: out.ProxyStatus}, Reason: out.Reason, Registration: out.Registration,
 			}}, nil
@@ -100,7 +103,7 @@ func (s *service) writeWorkload(ctx context.Context, on WorkloadInPath, r *model
 		return workloadWritten(r.Index, tried, o), nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, limitRefusal(ctx, err)
 	}
 	if err := callerOf(ctx).May(access.WritePolicy, namespacesOfWorkload(tried)); err != nil {
 		return nil, huma.Error403Forbidden(err.Error())

@@ -95,6 +95,9 @@ func (s *service) do(ctx context.Context, w write) (state.Result, error) {
 	if err := callerOf(ctx).May(w.verb, w.namespaces); err != nil && !w.triesDocument() {
 		return state.Result{}, huma.Error403Forbidden(err.Error())
 	}
+	if err := requireRead(ctx, w.namespaces...); err != nil {
+		return state.Result{}, err
+	}
 	expect, err := w.options.expectations(v, w.on)
 	if err != nil {
 		return state.Result{}, err
@@ -110,6 +113,9 @@ func (s *service) do(ctx context.Context, w write) (state.Result, error) {
 func (s *service) propose(ctx context.Context, v *state.View, e state.Entry, dryRun bool, answers ...any) (state.Result, error) {
 	e.Actor = callerOf(ctx).Actor
 	e.Actor.RequestID = requestIDOf(ctx)
+	if isAdmin(ctx) {
+		e.Allowance = max(e.Allowance, state.AdminAllowance)
+	}
 	if dryRun {
 		return s.try(v, e)
 	}
@@ -135,6 +141,9 @@ func (s *service) propose(ctx context.Context, v *state.View, e state.Entry, dry
 // try applies an entry to a copy of the state.
 func (s *service) try(v *state.View, e state.Entry) (state.Result, error) {
 	e, err := e.Versioned(v.CommandVersion())
+	if err == nil {
+		err = v.Room(e)
+	}
 	if err != nil {
 		return state.Result{}, asProblem(err)
 	}

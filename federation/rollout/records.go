@@ -56,7 +56,7 @@ func (s Situation) Entry(v *state.View, d Decision) (state.Entry, error) {
 		}
 		set.Put = append(set.Put, state.PutPolicy{Kind: string(d.Route.Kind), Name: d.Route.Name(), JSON: text})
 	}
-	e := state.Entry{Command: set}
+	e := state.Entry{Command: set, Allowance: state.Exempt}
 	for _, ref := range []model.Ref{{Kind: string(policy.KindRollout), Name: name}, status, s.Rollout.RouteRef()} {
 		e.Expect = append(e.Expect, state.Expectation{Ref: ref, Index: v.ModifiedAt(ref)})
 	}

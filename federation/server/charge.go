@@ -69,7 +69,7 @@ func (a *account) charge(m *hansev1.SessionRequest, c consequence, now time.Time
 	switch m := m.GetMessage().(type) {
 	case *hansev1.SessionRequest_Batch:
 		records = len(m.Batch.GetUpserts()) + len(m.Batch.GetRemovals())
-	case *hansev1.SessionRequest_Resync:
+	case *hansev1.SessionRequest_Resync, *hansev1.SessionRequest_Namespaces:
 		weight = resyncWeight
 	case *hansev1.SessionRequest_Bundle:
 		weight = bundleWeight

@@ -36,6 +36,9 @@ func (s *Server) Open(cluster model.ClusterName, key []byte, hello *hansev1.Sess
 		bundles: make(chan model.SignedBundle, 1),
 		ended:   make(chan struct{}),
 	}
+	if err := x.takeNamespaces(hello.GetNamespaces()); err != nil {
+		return nil, err
+	}
 	if err := s.sessions.add(x, Session{Cluster: cluster, Since: now, Instance: x.instance, AgentVersion: hello.GetAgentVersion(), Protocol: protocol}); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
@@ -44,7 +45,7 @@ func (r *rulebooks) of(v *state.View) *rulebook {
 		at--
 	}
 	if at > 0 {
-		if k := &r.kept[at-1]; v.Index <= k.last || !changed(v, k.last, string(policy.KindExportRule), string(policy.KindImportRule)) {
+		if k := &r.kept[at-1]; v.Index <= k.last || !rulesChanged(v, k.last) {
 			k.last = max(k.last, v.Index)
 			return k.rulebook
 		}
@@ -53,6 +54,12 @@ func (r *rulebooks) of(v *state.View) *rulebook {
 	r.kept = slices.Insert(r.kept, at, keptRulebook{made, v.Index, v.Index})
 	r.kept = slices.Delete(r.kept, 0, max(0, len(r.kept)-keptRulebooks))
 	return made
+}
+
+// rulesChanged reports whether the rules, or the clusters that their labels select, may have changed since an index.
+func rulesChanged(v *state.View, since uint64) bool {
+	return changed(v, since, string(policy.KindExportRule), string(policy.KindImportRule)) ||
+		changed(v, since, model.KindCluster) && v.RulesHaveLabels()
 }
 
 // changed reports whether objects of some kinds may have changed since an index.

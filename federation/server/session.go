@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -39,6 +40,8 @@ type session struct {
 	key      []byte
 	protocol uint32
 	account  *account
+	// namespaces are the last that the agent has reported; nil for an agent of an older release.
+	namespaces atomic.Pointer[hansev1.LocalNamespaces]
 	// ownRevocations are the cluster's revocation records from before the session, until they are sent.
 	ownRevocations model.Batch
 	// slowed is true once the reader had to wait for the account; caused is the further cost of the message that it handles.
@@ -218,6 +221,9 @@ func (x *session) Handle(m *hansev1.SessionRequest) error {
 			o.origins[origin] = true
 			return nil
 		})
+	case *hansev1.SessionRequest_Namespaces:
+		defer x.wake()
+		return x.takeNamespaces(m.Namespaces)
 	case *hansev1.SessionRequest_Answer:
 		x.questions.answered(m.Answer)
 		return nil

@@ -33,6 +33,7 @@ type writer struct {
 	// revocations says up to which state of each origin its revocations were sent.
 	revocations map[model.ClusterName]revocationFeed
 	view        *state.View
+	selection   selection
 	// recheck is true when any origin may have to be sent again.
 	recheck bool
 	// rules and sees decide what the agent may see; the revisions count their changes.
@@ -97,7 +98,7 @@ func (w *writer) round(view *state.View, origins []model.ClusterName, refresh bo
 	if silent, err = w.tellPublisher(out.publisher); err != nil {
 		return silent, err
 	}
-	if view != w.view {
+	if view != w.view || w.namespaces.Load() != w.selection.local {
 		if err := w.follow(view, own); err != nil {
 			return silent, err
 		}
@@ -124,7 +125,7 @@ func (w *writer) round(view *state.View, origins []model.ClusterName, refresh bo
 
 // follow tells the new state. If members or rules have changed, it judges the agent's published records again, and what the agent may see.
 func (w *writer) follow(view *state.View, own model.Cluster) error {
-	if err := w.send(w.stateMessage(view)); err != nil {
+	if err := w.send(w.stateMessage(view, own)); err != nil {
 		return err
 	}
 	before := w.view
@@ -149,15 +150,20 @@ func (w *writer) follow(view *state.View, own model.Cluster) error {
 }
 
 // stateMessage returns how the state has changed since the agent was told of it, or all of it.
-func (w *writer) stateMessage(view *state.View) *hansev1.SessionResponse {
+func (w *writer) stateMessage(view *state.View, own model.Cluster) *hansev1.SessionResponse {
+	reselected := w.reselect(view, own)
 	// Changes carry policies as they are stored.
-	rewritten := func(v *state.View) bool { return v.RewritesFailover(w.protocol) }
-	if w.view != nil && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
+	rewritten := func(v *state.View) bool {
+		return v.RewritesFailover(w.protocol) || w.protocol < model.ClusterLabelsProtocol && v.RulesHaveLabels()
+	}
+	if w.view != nil && !reselected && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
 		if change, all := view.ChangeSince(w.view.Index); all {
+			w.selection.narrow(view, change)
 			return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_StateChange{StateChange: change}}
 		}
 	}
-	return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_State{State: w.server.whole.of(view, w.protocol)}}
+	selected := w.selection.ofState(view, w.server.whole.of(view, w.protocol))
+	return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_State{State: selected}}
 }
 
 // wholeStates are the newest view in the forms in which agents are told all of it: it is encoded once, however many connect at a time.

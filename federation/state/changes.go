@@ -25,6 +25,8 @@ type Change struct {
 	model.Ref
 	// Object is the object as JSON, without secrets, as the entry left it; nil when the entry removed it.
 	Object json.RawMessage `json:"object,omitempty"`
+	// NamespacesBefore and NamespacesAfter are View.NamespacesOf the object. They decide who may see the change.
+	NamespacesBefore, NamespacesAfter []string `json:"-"`
 }
 
 // Changes returns the changes of objects after an index, in their order: those of one entry by kind and name. It returns false when this node
@@ -88,7 +90,10 @@ func (s *State) record(index uint64, e Entry) {
 		if toldToAgents(ref) {
 			s.view.policyBytes += len(after) - len(s.touched[ref])
 		}
-		s.remember(Change{Index: index, At: e.At, Ref: ref, Object: after})
+		change := Change{Index: index, At: e.At, Ref: ref, Object: after, NamespacesBefore: s.view.NamespacesOf(ref)}
+		s.view.ledger.put(ref, after)
+		change.NamespacesAfter = s.view.NamespacesOf(ref)
+		s.remember(change)
 		if e.Actor != (model.Actor{}) && !byRoot {
 			s.audit(model.AuditEntry{Index: index, At: e.At, Actor: e.Actor, Ref: ref, Before: s.touched[ref], After: after})
 		}

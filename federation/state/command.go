@@ -22,6 +22,8 @@ type Entry struct {
 	Expect []Expectation
 	// Request identifies the entry when it repeats an earlier one.
 	Request Request
+	// Allowance is for the proposer's check of quotas. It is not written to the log.
+	Allowance Allowance
 }
 
 // Expectation is a condition of a write: the object was last changed at Index. Index 0 is an object that does not exist.

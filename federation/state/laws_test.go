@@ -157,6 +157,10 @@ func genCommand() *rapid.Generator[Command] {
 		rapid.Map(genName("w"), func(name string) Command {
 			return RecordDeed{Ref: model.Ref{Kind: model.KindWorkload, Name: name}, After: []byte(`{}`)}
 		}),
+		rapid.Custom(func(t *rapid.T) Command {
+			labels := map[string]string{"env": genName("e").Draw(t, "label")}
+			return LabelCluster{Name: model.ClusterName(genName("c").Draw(t, "cluster")), Labels: labels}
+		}),
 		genPutBack(),
 	)
 }

@@ -109,12 +109,14 @@ func (s *State) joinCluster(index uint64, c JoinCluster, at time.Time) (model.Cl
 	}
 	next := model.Cluster{
 		Name: c.Cluster, Incarnation: index, TrustDomain: c.TrustDomain, AgentKey: c.AgentKey,
-		Region: c.Region, ExportNamespaces: t.ExportNamespaces, JoinedAt: at,
+		Region: c.Region, ExportNamespaces: t.ExportNamespaces, JoinedAt: at, Labels: t.ClusterLabels,
 	}
 	if member {
 		next.Incarnation, next.JoinedAt = held.Incarnation, held.JoinedAt
 		next.NextAgentKey, next.KeyOrdered, next.ConfirmedCA = held.NextAgentKey, held.KeyOrdered, held.ConfirmedCA
 		next.AgentLease = held.AgentLease
+		// A token must not undo what an admin has set since it was created.
+		next.Labels = held.Labels
 	}
 	s.putMember(next)
 	s.bind(t, key[:], string(c.Cluster))

@@ -84,6 +84,9 @@ func (e Entry) Versioned(common uint32) (Entry, error) {
 
 // versionOf returns the lowest command version that has the command with all its fields.
 func versionOf(command Command) uint32 {
+	if needsTeamsVersion(command) {
+		return teamsVersion
+	}
 	var node model.Node
 	switch c := command.(type) {
 	case PutAuthority, CertifyAuthorities:
@@ -250,11 +253,15 @@ func (v *View) TokenList() []model.Token { return sorted(v.Tokens) }
 // FailoverList returns the failover policies sorted by name.
 func (v *View) FailoverList() []policy.FailoverPolicy { return v.Failover.Values() }
 
-// ExportList returns the export rules sorted by name.
-func (v *View) ExportList() []policy.ExportRule { return v.Exports.Values() }
+// ExportList returns the export rules sorted by name, with their cluster labels resolved.
+func (v *View) ExportList() []policy.ExportRule {
+	return policy.ResolveExports(v.Exports.Values(), v.ClusterList())
+}
 
-// ImportList returns the import rules sorted by name.
-func (v *View) ImportList() []policy.ImportRule { return v.Imports.Values() }
+// ImportList returns the import rules sorted by name, with their cluster labels resolved.
+func (v *View) ImportList() []policy.ImportRule {
+	return policy.ResolveImports(v.Imports.Values(), v.ClusterList())
+}
 
 // BindingList returns the role bindings sorted by name.
 func (v *View) BindingList() []policy.RoleBinding { return v.Bindings.Values() }

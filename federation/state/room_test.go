@@ -2,12 +2,14 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 // founded is a state with one node, after one entry.
@@ -20,33 +22,90 @@ func founded() *State {
 	return s
 }
 
-func TestPoliciesAreBounded(t *testing.T) {
+func putOf(kind, name, spec string) PutPolicy {
+	text := fmt.Appendf(nil, `{"kind":%q,"name":%q,"spec":%s}`, kind, name, spec)
+	return PutPolicy{Kind: kind, Name: name, JSON: text}
+}
+
+// padded returns an AuthorizationPolicy of about some KiB.
+func padded(action, namespace string, n, kib int) PutPolicy {
+	const spec = `{"action":%q,"target":{"namespaces":[%q]},"x":%q}`
+	name := fmt.Sprintf("%s-%d-%d", namespace, kib, n)
+	return putOf("AuthorizationPolicy", name, fmt.Sprintf(spec, action, namespace, strings.Repeat("x", kib<<10)))
+}
+
+func mustApply(t *testing.T, s *State, c Command) {
+	t.Helper()
+	r := s.Apply(s.View().Index+1, Entry{Version: model.CommandVersion, Command: c})
+	if r.Err != nil || r.Fatal != nil {
+		t.Fatal(r.Err, r.Fatal)
+	}
+}
+
+// fill writes policies of some KiB to a namespace until one is refused, and returns the refusal.
+func fill(t *testing.T, s *State, a Allowance, namespace string, kib int) string {
+	t.Helper()
+	for n := range MaxPolicies >> 10 / kib {
+		c := padded("Allow", namespace, n, kib)
+		if err := s.View().Room(Entry{Command: c, Allowance: a}); err != nil {
+			return err.Error()
+		}
+		mustApply(t, s, c)
+	}
+	t.Fatal("no policy is refused")
+	return ""
+}
+
+func TestNoTeamFillsTheStore(t *testing.T) {
 	s := founded()
-	put := func(name string, bytes int) PutPolicy {
-		return PutPolicy{Kind: "AuthorizationPolicy", Name: name, JSON: fmt.Appendf(nil, `{"name":%q,"spec":{"x":%q}}`, name, strings.Repeat("x", bytes))}
+	if got := fill(t, s, TeamAllowance, "shop", 200); !strings.Contains(got, "namespace shop would take 1202 KiB") {
+		t.Error(got)
 	}
-	const large = MaxPolicy - 100
-	last := ""
-	for n := 2; ; n++ {
-		c := put(fmt.Sprintf("p-%d", n), large)
-		if err := s.View().Room(c); err != nil {
-			if n < MaxPolicies/MaxPolicy || !strings.Contains(err.Error(), "delete some") {
-				t.Errorf("policy %d: %v", n, err)
-			}
-			break
-		}
-		if r := s.Apply(uint64(n), Entry{Version: anyKind, Command: c}); r.Err != nil || r.Fatal != nil {
-			t.Fatal(r.Err, r.Fatal)
-		}
-		last = c.Name
+	for n := range 100 {
+		fill(t, s, TeamAllowance, fmt.Sprint("greedy", n), 63)
 	}
-	// What is full can be mended, and access rules can be written.
-	for _, c := range []Command{
-		put(last, large-1), DeletePolicy{Kind: "AuthorizationPolicy", Name: last}, PutPolicy{Kind: "RoleBinding", Name: "b", JSON: []byte(strings.Repeat(" ", large))},
-		ApplyPolicies{Put: []PutPolicy{put("new", large)}, Delete: []DeletePolicy{{Kind: "AuthorizationPolicy", Name: last}}},
+	if err := s.View().Room(Entry{Command: padded("Allow", "bank", 0, 63)}); err != nil {
+		t.Errorf("beside a team with 100 full namespaces: %v", err)
+	}
+	if got := fill(t, s, AdminAllowance, "shop", 100); !strings.Contains(got, "their quota is 24576 KiB") {
+		t.Error(got)
+	}
+}
+
+// A store that an older release has filled opens, takes what an incident needs, and can shrink.
+func TestAStoreOverItsQuota(t *testing.T) {
+	s := founded()
+	for n := range StoreQuota>>10/250 + 2 {
+		mustApply(t, s, padded("Allow", "shop", n, 250))
+	}
+	const writer = `{"namespace":"shop","services":["db"],"failover":[{"from":"*","to":[],"active":"eu"%s}]}`
+	mustApply(t, s, putOf("FailoverPolicy", "db", fmt.Sprintf(writer, "")))
+	v := fixture.Must(FromSnapshot(fixture.Must(s.View().Snapshot())))
+	held := padded("Allow", "shop", 0, 250)
+	allow, deny := padded("Allow", "shop", 0, 1), padded("Deny", "shop", 1, 1)
+	gone := DeletePolicy{Kind: held.Kind, Name: held.Name}
+	for name, e := range map[string]Entry{
+		"an admin's Deny":  {Command: deny, Allowance: AdminAllowance},
+		"an admin's drain": {Command: putOf("ClusterDrain", "eu", `{"cluster":"eu"}`), Allowance: AdminAllowance},
+		"a binding":        {Command: putOf("RoleBinding", "b", `{}`), Allowance: AdminAllowance},
+		"a restore":        {Command: allow, Allowance: Exempt},
+		"a switchover":     {Command: putOf("FailoverPolicy", "db", fmt.Sprintf(writer, `,"paused":true`))},
+		"the same policy":  {Command: held},
+		"a deletion":       {Command: gone},
+		"a smaller set":    {Command: ApplyPolicies{Put: []PutPolicy{allow}, Delete: []DeletePolicy{gone}}},
 	} {
-		if err := s.View().Room(c); err != nil {
-			t.Errorf("%T: %v", c, err)
+		if err := v.Room(e); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for name, e := range map[string]Entry{
+		"a team's Deny":          {Command: deny},
+		"another team's policy":  {Command: padded("Allow", "bank", 0, 1)},
+		"an Allow beside a Deny": {Command: ApplyPolicies{Put: []PutPolicy{allow, deny}}, Allowance: AdminAllowance},
+		"too much for agents":    {Command: padded("Deny", "shop", 0, (MaxPolicies-StoreQuota)>>10), Allowance: Exempt},
+	} {
+		if v.Room(e) == nil {
+			t.Errorf("%s is accepted", name)
 		}
 	}
 }
@@ -73,6 +132,10 @@ func TestTheSizeOfPoliciesIsRight(t *testing.T) {
 		again, err := FromSnapshot(data)
 		if err != nil || s.View().policyBytes != want || again.policyBytes != want {
 			t.Fatalf("%d bytes, from a snapshot %d, want %d (%v)", s.View().policyBytes, again.policyBytes, want, err)
+		}
+		kept, read := s.View().ledger, again.ledger
+		if kept.total != read.total || !maps.Equal(maps.Collect(kept.weights.All()), maps.Collect(read.weights.All())) {
+			t.Fatalf("the ledger is %+v, from a snapshot %+v", kept, read)
 		}
 	})
 }

@@ -71,6 +71,9 @@ func withoutLabels(text json.RawMessage) json.RawMessage {
 // for agents that do not know them; nobody enforces other policies for them. Failover policies with steps are told by regions alone.
 func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 	old := *v
+	if protocol < model.ClusterLabelsProtocol {
+		old.resolveRules()
+	}
 	if protocol < model.ShiftSlowProtocol {
 		old.omitShiftSlow()
 	}
@@ -182,7 +185,12 @@ func FromSnapshot(data []byte) (*View, error) {
 	if p.GetVersion() > model.CommandVersion {
 		return nil, fmt.Errorf("state needs command version %d, this build knows %d: upgrade this node", p.GetVersion(), model.CommandVersion)
 	}
-	return ViewFromProto(&p)
+	v, err := ViewFromProto(&p)
+	if err != nil {
+		return nil, err
+	}
+	v.fillLedger()
+	return v, nil
 }
 
 // ViewFromProto decodes a state. Fields that only newer builds know are lost: whoever will write the state on uses FromSnapshot.

@@ -194,6 +194,8 @@ func (s *State) run(index uint64, e Entry, r *Result) {
 		r.Cluster, r.Changed, r.Err = s.joinCluster(index, c, e.At)
 	case RemoveCluster:
 		r.Changed, r.Err = s.removeCluster(c)
+	case LabelCluster:
+		r.Changed, r.Err = s.labelCluster(c)
 	case ConfirmCA:
 		r.Changed, r.Err = s.confirmCA(index, e, c)
 	case PutBundle:

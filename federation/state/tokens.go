@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"crypto/subtle"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -152,6 +153,7 @@ func scopeOf(t model.Token) string {
 func equalTokens(a, b model.Token) bool {
 	return a.ID == b.ID && a.Kind == b.Kind && bytes.Equal(a.SecretHash, b.SecretHash) && a.CreatedAt.Equal(b.CreatedAt) &&
 		a.ExpiresAt.Equal(b.ExpiresAt) && a.Cluster == b.Cluster && a.ClusterPrefix == b.ClusterPrefix &&
+		a.LimitReads == b.LimitReads && maps.Equal(a.ClusterLabels, b.ClusterLabels) &&
 		slices.Equal(a.ExportNamespaces, b.ExportNamespaces) && a.Role == b.Role && slices.Equal(a.Namespaces, b.Namespaces) && a.Label == b.Label && bytes.Equal(a.BoundKey, b.BoundKey) && a.Revoked == b.Revoked
 }
 

@@ -58,6 +58,7 @@ type View struct {
 	audit     []model.AuditEntry
 	// policyBytes is the size of all policies that agents are told, as JSON.
 	policyBytes int
+	ledger      ledger
 	// answered are the requests by which repetitions are recognised, oldest first.
 	answered      []answered
 	answeredByKey Map[answered]

@@ -98,6 +98,9 @@ func setCommand(p *hansev1.Command, command Command) error {
 		}}
 	case RemoveCluster:
 		p.Command = &hansev1.Command_RemoveCluster{RemoveCluster: &hansev1.RemoveCluster{Name: string(c.Name), CaEnd: c.CAEnd}}
+	case LabelCluster:
+		labels := &hansev1.LabelCluster{Name: string(c.Name), Labels: c.Labels}
+		p.Command = &hansev1.Command_LabelCluster{LabelCluster: labels}
 	case ConfirmCA:
 		p.Command = &hansev1.Command_ConfirmCa{ConfirmCa: &hansev1.PutBundle{Cluster: string(c.Cluster), Bundle: codec.SignedBundleToProto(c.Bundle)}}
 	case PutBundle:
@@ -169,6 +172,8 @@ func commandOf(p *hansev1.Command) (Command, error) {
 		}, nil
 	case *hansev1.Command_RemoveCluster:
 		return RemoveCluster{Name: model.ClusterName(c.RemoveCluster.GetName()), CAEnd: c.RemoveCluster.GetCaEnd()}, nil
+	case *hansev1.Command_LabelCluster:
+		return LabelCluster{Name: model.ClusterName(c.LabelCluster.GetName()), Labels: c.LabelCluster.GetLabels()}, nil
 	case *hansev1.Command_ConfirmCa:
 		b, err := codec.SignedBundleFromProto(c.ConfirmCa.GetBundle())
 		return ConfirmCA{Cluster: model.ClusterName(c.ConfirmCa.GetCluster()), Bundle: b}, err

@@ -54,6 +54,10 @@ var rules = []rule{
 	{path: "federation/graph", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph/render", pure: true, ours: []string{"api/model", "federation/graph"}},
 	{path: "federation/history", ours: []string{"api/model", "federation/graph", "internal/..."}},
+	{path: "federation/scope", ours: []string{
+		"api/...", "federation/access", "federation/diagnose", "federation/graph", "federation/history",
+		"federation/overview", "federation/state", "federation/view",
+	}},
 	{path: "federation/drain", pure: true, ours: []string{"api/...", "federation/simulate", "federation/view"}},
 	{path: "federation/switchover", pure: true, ours: []string{"api/...", "federation/view", "gateway/route"}},
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "federation/view", "api/policy", "gateway/route"}},
@@ -77,7 +81,13 @@ var rules = []rule{
 	{path: "federation/gossip", ours: []string{"api/...", "federation/catalog", "federation/overlay", "federation/spread", "internal/..."}},
 	{path: "federation/consensus", ours: []string{"api/...", "federation/state", "internal/..."}},
 	{path: "federation/server", ours: []string{"api/...", "federation/catalog", "federation/feed", "federation/node", "federation/state", "trust/bundle", "trust/authz", "trust/records", "trust/token", "internal/..."}},
-	{path: "federation/rest", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing", "trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap", "internal/..."}},
+	{path: "federation/rest", ours: []string{
+		"api/...", "federation/scope", "federation/monitor", "federation/view", "federation/access",
+		"federation/backup", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history",
+		"federation/overview", "federation/rollout", "federation/drain", "federation/simulate", "federation/state",
+		"federation/tracing", "trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token",
+		"gateway/explain", "gateway/tap", "internal/...",
+	}},
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},
 	{path: "gateway/capture/nft", ours: []string{"gateway/capture", "internal/..."}},

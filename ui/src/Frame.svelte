@@ -98,6 +98,9 @@
       <p class="note"><Mark of="warning" /> <span>{caution}</span></p>
     {/each}
     <p class="age quiet">{live.age < 2 ? 'As of now' : `${span(live.age)} old`}, as seen by node {o.node}</p>
+    {#if session.readable}
+      <p class="age quiet">Your role shows only these namespaces: {session.readable.join(', ')}</p>
+    {/if}
   {/if}
 </section>
 

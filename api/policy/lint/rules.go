@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -29,6 +30,10 @@ func (l *Linter) known(what policy.Referent) []string {
 		names = l.Policies.Names(policy.KindIdentityProvider)
 	case policy.RefCluster:
 		of(func(c Cluster) string { return string(c.Name) })
+	case policy.RefClusterLabel:
+		for _, c := range l.Clusters {
+			names = append(names, model.LabelPairs(c.Labels)...)
+		}
 	case policy.RefForeign:
 		for _, p := range policy.Of[policy.ForeignTrustDomain](l.Policies) {
 			names = append(names, p.Spec.TrustDomain)
@@ -93,7 +98,9 @@ func (l *Linter) failover(p *policy.FailoverPolicy) {
 
 // opensNothing finds the namespaces of an export rule that none of its clusters may export.
 func (l *Linter) opensNothing(s policy.ExportRuleSpec) {
-	from := slices.DeleteFunc(slices.Clone(l.Clusters), func(c Cluster) bool { return !policy.EnforcedAt(s.From, c.Name) })
+	from := slices.DeleteFunc(slices.Clone(l.Clusters), func(c Cluster) bool {
+		return !policy.SelectsCluster(s.From, c.Cluster)
+	})
 	for i, name := range s.Namespaces {
 		if name == policy.Any || len(from) == 0 || slices.ContainsFunc(from, func(c Cluster) bool { return policy.NamespaceAllowed(c.Cluster, name) }) {
 			continue
@@ -136,7 +143,7 @@ func (l *Linter) unenforced(d policy.Document) {
 	}
 	for i := range l.Clusters {
 		c := &l.Clusters[i]
-		if !policy.EnforcedAt(where, c.Name) {
+		if len(where) > 0 && !policy.SelectsCluster(where, c.Cluster) {
 			continue
 		}
 		add := func(code Code, severity Severity, text string) {

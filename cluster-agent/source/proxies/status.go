@@ -172,7 +172,7 @@ func (s *Site) Proxies() []model.ProxyStatus {
 func (e *entry) status() model.ProxyStatus {
 	out := model.ProxyStatus{
 		Workload: e.workload.ID, Owner: e.workload.Owner(), Declared: e.declared, Connected: e.stream != nil, Ready: e.health().Ready, Draining: e.health().Draining,
-		Nacks: e.report.nacks, EnvoyVersion: e.report.envoyVersion,
+		Nacks: e.report.nacks, EnvoyVersion: e.report.envoyVersion, Namespace: e.workload.Namespace,
 		RestartPending: !e.declared && e.workload.Bootstrap < model.BootstrapVersion,
 	}
 	if e.workload.Ingress != nil {

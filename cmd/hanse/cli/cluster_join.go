@@ -27,6 +27,7 @@ type clusterJoin struct {
 	token               string
 	export, agentServer []string
 	egress              []string
+	labels              map[string]string
 	image, proxyImage   string
 	values              string
 	wait                time.Duration
@@ -84,6 +85,7 @@ func (j *clusterJoin) bind(cmd *cobra.Command) {
 	f.StringVar(&j.region, "region", "", "region of the cluster")
 	f.StringVar(&j.token, "token", "", "join token from 'hanse token create cluster', or - for standard input (default: create one with your credential)")
 	f.StringSliceVar(&j.export, "export", []string{"*"}, "namespaces that the cluster may export; cannot be changed after it first joins")
+	bindClusterLabels(cmd, &j.labels)
 	f.StringSliceVar(&j.agentServer, "agent-server", nil, "gRPC addresses (host:port) at which the cluster reaches federation nodes (default: from the token)")
 	f.StringVar(&j.image, "image", "", "hanse image (default: the image for this version)")
 	f.StringVar(&j.proxyImage, "proxy-image", "", "hanse image with Envoy, for sidecars, gateways and egress gateways (default: the image for this version)")
@@ -108,6 +110,12 @@ func (j *clusterJoin) check(stdin io.Reader) error {
 		if err := model.ValidateLabel("--egress-namespace", namespace); err != nil {
 			return process.UsageError("%w", err)
 		}
+	}
+	if err := model.ValidateClusterLabels(j.labels); err != nil {
+		return process.UsageError("--cluster-label: %w", err)
+	}
+	if len(j.labels) > 0 && j.token != "" {
+		return process.UsageError("the token sets the labels: pass --cluster-label to 'hanse token create cluster'")
 	}
 	if j.wait < 0 {
 		return process.UsageError("--wait %s must not be negative: use for example 5m, or 0s", j.wait)
@@ -173,6 +181,11 @@ func (j *clusterJoin) run(cmd *cobra.Command, opts *client.Options) error {
 	}
 	j.announce(cmd.ErrOrStderr(), todo)
 	if j.dryRun {
+		if todo.mint {
+			// A dry run also works without a credential or a federation.
+			would, _ := j.makeToken(cmd.Context(), opts)
+			warn(cmd, would.Warnings)
+		}
 		return j.printManifests(cmd, todo)
 	}
 	if err := j.addToken(cmd.Context(), opts, &todo); err != nil {
@@ -187,7 +200,10 @@ func (j *clusterJoin) addToken(ctx context.Context, opts *client.Options, todo *
 		return nil
 	}
 	made, err := j.makeToken(ctx, opts)
-	todo.plan = todo.plan.WithToken(made)
+	for _, warning := range made.Warnings {
+		todo.Say("warning: %s", warning)
+	}
+	todo.plan = todo.plan.WithToken(made.Text)
 	return err
 }
 
@@ -263,6 +279,9 @@ func (j *clusterJoin) carryOut(cmd *cobra.Command, opts *client.Options, todo jo
 	}
 	if todo.found.Admitted && cmd.Flags().Changed("export") {
 		report.Notes = append(report.Notes, "--export is ignored: the namespaces that the cluster may export were fixed when it first joined")
+	}
+	if !todo.mint && len(j.labels) > 0 {
+		report.Notes = append(report.Notes, "--cluster-label is ignored without a new token: use 'hanse cluster label'")
 	}
 	if todo.forwarding.Note != "" {
 		report.Notes = append(report.Notes, todo.forwarding.Note)

@@ -65,18 +65,25 @@ func (j *clusterJoin) await(ctx context.Context, opts *client.Options, todo join
 	}
 }
 
-func (j *clusterJoin) makeToken(ctx context.Context, opts *client.Options) (string, error) {
+// makeToken creates the join token. In a dry run, the result has only its warnings.
+func (j *clusterJoin) makeToken(ctx context.Context, opts *client.Options) (made rest.CreatedToken, _ error) {
 	c, err := opts.Client()
 	if err != nil {
-		return "", err
+		return made, err
 	}
-	contentType, body, err := client.AsJSON(rest.NewToken{Kind: model.TokenCluster, Cluster: j.name, ExportNamespaces: j.export, TTL: time.Hour.String()})
-	if err != nil {
-		return "", err
+	request := rest.NewToken{
+		Kind:             model.TokenCluster,
+		Cluster:          j.name,
+		ExportNamespaces: j.export,
+		ClusterLabels:    j.labels,
+		TTL:              time.Hour.String(),
 	}
-	var made rest.CreatedToken
-	if err := client.Into(&made)(c.API().CreateTokenWithBody(ctx, nil, contentType, body)); err != nil {
-		return "", fmt.Errorf("create a join token: %w", err)
+	path := "/v1/tokens"
+	if j.dryRun {
+		path += "?dryRun=true"
 	}
-	return made.Text, nil
+	if err := c.Call(ctx, http.MethodPost, path, request, &made); err != nil {
+		return made, fmt.Errorf("create a join token: %w", err)
+	}
+	return made, nil
 }

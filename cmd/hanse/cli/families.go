@@ -29,6 +29,7 @@ func newClusterCommand(opts *client.Options) *cobra.Command {
 	cmd.AddCommand(
 		listCommand(opts, "clusters", "List the member clusters", "  hanse cluster list\n  hanse cluster list --watch"),
 		newClusterRemoveCommand(opts),
+		newClusterLabelCommand(opts),
 		newClusterDrainCommand(opts),
 		newClusterUndrainCommand(opts),
 		newClusterJoinCommand(opts),

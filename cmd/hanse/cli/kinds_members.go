@@ -41,7 +41,7 @@ func memberKinds() []kind {
 func clusterLayout() typedLayout[rest.ClusterView] {
 	return layoutOf(
 		[]string{"CLUSTER", "REGION", "TRUST DOMAIN", "FEED AGE", "RECORDS", "GATEWAYS", "PROXIES", "MAY EXPORT"},
-		[]string{"VERSION", "INSTANCE", "AGENT", "JOINED"},
+		[]string{"VERSION", "INSTANCE", "AGENT", "JOINED", "LABELS"},
 		func(c rest.ClusterView) string { return string(c.Name) },
 		oneRow(func(c rest.ClusterView) []any {
 			age, version, instance, records, proxies, agent := "nothing yet", "-", "-", "-", "-", "-"
@@ -60,7 +60,7 @@ func clusterLayout() typedLayout[rest.ClusterView] {
 				agent = c.Status.AgentVersion
 			}
 			return []any{c.Name, c.Region, c.TrustDomain, age, records, len(c.Gateways), proxies, strings.Join(c.ExportNamespaces, ","),
-				version, instance, agent, timeText(c.JoinedAt)}
+				version, instance, agent, timeText(c.JoinedAt), strings.Join(model.LabelPairs(c.Labels), ",")}
 		}))
 }
 
@@ -98,6 +98,8 @@ func tokenMay(t model.Token) string {
 		return "export " + orNone(strings.Join(t.ExportNamespaces, ","))
 	case t.Kind != model.TokenOperator:
 		return ""
+	case t.LimitReads:
+		return fmt.Sprintf("%s in %s (reads too)", t.Role, strings.Join(t.Namespaces, ","))
 	case len(t.Namespaces) > 0:
 		return fmt.Sprintf("%s in %s", t.Role, strings.Join(t.Namespaces, ","))
 	case t.Role == "":

@@ -159,7 +159,8 @@ func (f testedFederation) Facts(ctx context.Context) (facts plan.Federation, _ e
 		}
 		all = all.With(documents...)
 	}
-	facts.Imports, facts.Failovers = policy.Of[policy.ImportRule](all), policy.Of[policy.FailoverPolicy](all)
+	facts.Imports = policy.ResolveImports(policy.Of[policy.ImportRule](all), facts.Members)
+	facts.Failovers = policy.Of[policy.FailoverPolicy](all)
 	return facts, nil
 }
 

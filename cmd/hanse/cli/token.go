@@ -47,7 +47,7 @@ func newTokenClusterCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster [NAME]",
 		Short: "Create a join token for a cluster or site",
-		Example: `  hanse token create cluster eu --export shop,bank
+		Example: `  hanse token create cluster eu --export shop,bank --cluster-label env=prod
   hanse token create cluster --prefix edge- --export '*' --ttl 24h`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -70,6 +70,7 @@ func newTokenClusterCommand(opts *client.Options) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&req.ClusterPrefix, "prefix", "", "allow any cluster name with this prefix, instead of a single name")
 	f.StringSliceVar(&req.ExportNamespaces, "export", nil, "namespaces that the cluster may export; '*' means all (default none)")
+	bindClusterLabels(cmd, &req.ClusterLabels)
 	bindTTL(cmd, &ttl)
 	out.Bind(cmd)
 	return cmd
@@ -105,7 +106,7 @@ func newTokenOperatorCommand(opts *client.Options) *cobra.Command {
   admin     has full access
 
 Grant the lowest role that is sufficient; the default is admin. --namespace restricts an operator to policies for those
-namespaces, but does not restrict reads. The audit log shows the label instead of the token's ID.
+namespaces, and with --limit-reads also restricts reads. The audit log shows the label instead of the token's ID.
 
 If no admin token is left, create one on the leader's host through its admin socket, which needs no token:
   hanse --socket /var/lib/hanse/server/admin.sock token create operator --role admin`,
@@ -126,6 +127,7 @@ If no admin token is left, create one on the leader's host through its admin soc
 	f := cmd.Flags()
 	f.StringVar(&role, "role", string(model.RoleAdmin), "role of the token: viewer, operator or admin")
 	f.StringSliceVar(&req.Namespaces, "namespace", nil, "namespaces that the role is limited to (default all)")
+	f.BoolVar(&req.LimitReads, "limit-reads", false, "limit reads to the namespaces too")
 	f.StringVar(&req.Label, "label", "", "who or what the token is for")
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]cobra.Completion{"viewer", "operator", "admin"}, cobra.ShellCompDirectiveNoFileComp))
 	bindTTL(cmd, &ttl)
@@ -167,6 +169,7 @@ func createToken(cmd *cobra.Command, opts *client.Options, out output.Output, re
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s token %s, valid until %s; it is shown only once\nuse it with: %s\n",
 		made.Kind, made.ID, made.ExpiresAt.Format(time.RFC3339), use)
+	warn(cmd, made.Warnings)
 	return out.Print(cmd, made, func(w io.Writer) { fmt.Fprintln(w, made.Text) })
 }
 

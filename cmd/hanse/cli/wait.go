@@ -140,7 +140,7 @@ func printAcknowledgement(w io.Writer, a rest.Acknowledgement) {
 		switch {
 		case c.Problem != "":
 			output.Row(w, c.Cluster, "", "", c.Problem)
-		case !c.Acknowledged && len(c.Waiting) == 0:
+		case !c.Acknowledged && len(c.Waiting)+c.More == 0:
 			output.Row(w, c.Cluster, "", c.Derived, fmt.Sprintf("the agent's configuration is at index %d and has not reached %d yet", c.Derived, a.Index))
 		}
 		for _, p := range c.Waiting {

@@ -46,5 +46,8 @@ func grantText(g access.Grant) string {
 	if len(g.Namespaces) == 0 {
 		return string(g.Role)
 	}
+	if g.LimitReads {
+		return fmt.Sprintf("%s, limited to namespaces %s, also for reads", g.Role, strings.Join(g.Namespaces, ", "))
+	}
 	return fmt.Sprintf("%s, limited to namespaces %s", g.Role, strings.Join(g.Namespaces, ", "))
 }

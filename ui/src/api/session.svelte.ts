@@ -101,6 +101,13 @@ class Session {
     this.state = 'out'
   }
 
+  /** readable lists the namespaces to which the visitor's reads are limited; undefined if they are not. */
+  get readable(): string[] | undefined {
+    const grants = this.who?.grants ?? []
+    if (grants.length === 0 || grants.some(g => !g.limitReads)) return undefined
+    return [...new Set(grants.flatMap(g => g.namespaces ?? []))].toSorted()
+  }
+
   /** may says whether to offer what takes a role. The node decides: a role can be limited to namespaces. */
   may(role: (typeof roles)[number]): boolean {
     return this.who?.grants.some(g => roles.indexOf(g.role) >= roles.indexOf(role)) ?? false

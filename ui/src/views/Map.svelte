@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { session } from '../api/session.svelte'
   import type { Overview } from '../api/types.gen'
   import { flowState, flowWords } from '../model/flow'
   import { arrow, labels, lay, nameLines } from '../model/layout'
@@ -159,8 +160,10 @@
       <span>{many(chosen.gateways, 'gateway')}</span>
     </p>
     <Troubles problems={o.problems.filter(p => p.clusters?.includes(chosen.name)).map(ofTrouble)} none="No problems." />
-    <WhatIf place="cluster/{chosen.name}" question="What would happen if it failed?" />
-    <WhatIf place="region/{chosen.region}" question="What would happen if all of region {chosen.region} failed?" />
+    {#if !session.readable}
+      <WhatIf place="cluster/{chosen.name}" question="What would happen if it failed?" />
+      <WhatIf place="region/{chosen.region}" question="What would happen if all of region {chosen.region} failed?" />
+    {/if}
   </section>
 {/if}
 

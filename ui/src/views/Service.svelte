@@ -2,6 +2,7 @@
   import { ask, Refusal } from '../api/client'
   import { live } from '../api/live.svelte'
   import { Resource } from '../api/resource.svelte'
+  import { session } from '../api/session.svelte'
   import type { Calls, Offer, ServiceDetail } from '../api/types.gen'
   import { capacityOf, rowOf, stateOfRow } from '../model/services'
   import { failed, servedBy, uses } from '../model/traffic'
@@ -111,5 +112,7 @@
   {/if}
 </section>
 
-<Explain service={key} ports={[...new Set(offers.flatMap(o => o.ports.map(p => p.name)))]} />
+{#if !session.readable}
+  <Explain service={key} ports={[...new Set(offers.flatMap(o => o.ports.map(p => p.name)))]} />
+{/if}
 <PoliciesOf {namespace} {name} />

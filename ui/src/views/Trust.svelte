@@ -2,6 +2,7 @@
   import { live } from '../api/live.svelte'
   import { all } from '../api/client'
   import { Resource } from '../api/resource.svelte'
+  import { session } from '../api/session.svelte'
   import type { Overview, TrustDomain, TrustRoot } from '../api/types.gen'
   import type { State } from '../model/state'
   import { ofTrouble } from '../model/troubles'
@@ -56,7 +57,7 @@
 
 <Troubles level={2} problems={o.problems.filter(p => p.group === 'certificates' || p.group === 'clocks').map(ofTrouble)} />
 
-<TrustKeys />
+{#if !session.readable}<TrustKeys />{/if}
 
 <section class="card">
   <h2>Trust domains and their roots</h2>

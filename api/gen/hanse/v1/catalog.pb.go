@@ -1898,7 +1898,9 @@ type ProxyStatus struct {
 	// owner is NAMESPACE/NAME of the Deployment or other controller of a pod with an injected sidecar.
 	Owner string `protobuf:"bytes,11,opt,name=owner,proto3" json:"owner,omitempty"`
 	// ingress is NAMESPACE/NAME of the Gateway that the proxy serves.
-	Ingress       string `protobuf:"bytes,12,opt,name=ingress,proto3" json:"ingress,omitempty"`
+	Ingress string `protobuf:"bytes,12,opt,name=ingress,proto3" json:"ingress,omitempty"`
+	// namespace is that of the workload.
+	Namespace     string `protobuf:"bytes,40,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2013,6 +2015,13 @@ func (x *ProxyStatus) GetOwner() string {
 func (x *ProxyStatus) GetIngress() string {
 	if x != nil {
 		return x.Ingress
+	}
+	return ""
+}
+
+func (x *ProxyStatus) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
 	}
 	return ""
 }
@@ -2574,7 +2583,7 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	" \x01(\bR\tpermanent\"J\n" +
 	"\fRevokedToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
-	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xeb\x02\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\x89\x03\n" +
 	"\vProxyStatus\x12\x1a\n" +
 	"\bworkload\x18\x01 \x01(\tR\bworkload\x12\x1c\n" +
 	"\tconnected\x18\x02 \x01(\bR\tconnected\x12\x14\n" +
@@ -2588,7 +2597,8 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\apassing\x18\n" +
 	" \x01(\bR\apassing\x12\x14\n" +
 	"\x05owner\x18\v \x01(\tR\x05owner\x12\x18\n" +
-	"\aingress\x18\f \x01(\tR\aingress\"e\n" +
+	"\aingress\x18\f \x01(\tR\aingress\x12\x1c\n" +
+	"\tnamespace\x18( \x01(\tR\tnamespace\"e\n" +
 	"\x04Nack\x12\x19\n" +
 	"\btype_url\x18\x01 \x01(\tR\atypeUrl\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12*\n" +

@@ -694,6 +694,7 @@ type SessionRequest struct {
 	//	*SessionRequest_Bundle
 	//	*SessionRequest_Resync
 	//	*SessionRequest_Answer
+	//	*SessionRequest_Namespaces
 	Message       isSessionRequest_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -781,6 +782,15 @@ func (x *SessionRequest) GetAnswer() *QueryAnswer {
 	return nil
 }
 
+func (x *SessionRequest) GetNamespaces() *LocalNamespaces {
+	if x != nil {
+		if x, ok := x.Message.(*SessionRequest_Namespaces); ok {
+			return x.Namespaces
+		}
+	}
+	return nil
+}
+
 type isSessionRequest_Message interface {
 	isSessionRequest_Message()
 }
@@ -806,6 +816,11 @@ type SessionRequest_Answer struct {
 	Answer *QueryAnswer `protobuf:"bytes,5,opt,name=answer,proto3,oneof"`
 }
 
+type SessionRequest_Namespaces struct {
+	// namespaces replace those of the hello. Older nodes ignore them, and send all policies.
+	Namespaces *LocalNamespaces `protobuf:"bytes,40,opt,name=namespaces,proto3,oneof"`
+}
+
 func (*SessionRequest_Hello) isSessionRequest_Message() {}
 
 func (*SessionRequest_Batch) isSessionRequest_Message() {}
@@ -816,14 +831,18 @@ func (*SessionRequest_Resync) isSessionRequest_Message() {}
 
 func (*SessionRequest_Answer) isSessionRequest_Message() {}
 
+func (*SessionRequest_Namespaces) isSessionRequest_Message() {}
+
 type SessionHello struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	ProtocolMin uint32                 `protobuf:"varint,1,opt,name=protocol_min,json=protocolMin,proto3" json:"protocol_min,omitempty"`
 	ProtocolMax uint32                 `protobuf:"varint,2,opt,name=protocol_max,json=protocolMax,proto3" json:"protocol_max,omitempty"`
 	Cluster     string                 `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// instance is random per process: the same epoch from two instances is a clone.
-	Instance      string `protobuf:"bytes,4,opt,name=instance,proto3" json:"instance,omitempty"`
-	AgentVersion  string `protobuf:"bytes,5,opt,name=agent_version,json=agentVersion,proto3" json:"agent_version,omitempty"`
+	Instance     string `protobuf:"bytes,4,opt,name=instance,proto3" json:"instance,omitempty"`
+	AgentVersion string `protobuf:"bytes,5,opt,name=agent_version,json=agentVersion,proto3" json:"agent_version,omitempty"`
+	// namespaces let the node leave out the policies that cannot apply to the cluster. Without them, it sends all.
+	Namespaces    *LocalNamespaces `protobuf:"bytes,40,opt,name=namespaces,proto3" json:"namespaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -891,6 +910,13 @@ func (x *SessionHello) GetAgentVersion() string {
 		return x.AgentVersion
 	}
 	return ""
+}
+
+func (x *SessionHello) GetNamespaces() *LocalNamespaces {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
 }
 
 // ImportResync asks for an origin's full state again.
@@ -2851,20 +2877,26 @@ const file_hanse_v1_federation_proto_rawDesc = "" +
 	"\x12GetFollowedRequest\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\")\n" +
 	"\x13GetFollowedResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"\x89\x02\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\xc6\x02\n" +
 	"\x0eSessionRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.hanse.v1.SessionHelloH\x00R\x05hello\x12'\n" +
 	"\x05batch\x18\x02 \x01(\v2\x0f.hanse.v1.BatchH\x00R\x05batch\x120\n" +
 	"\x06bundle\x18\x03 \x01(\v2\x16.hanse.v1.SignedBundleH\x00R\x06bundle\x120\n" +
 	"\x06resync\x18\x04 \x01(\v2\x16.hanse.v1.ImportResyncH\x00R\x06resync\x12/\n" +
-	"\x06answer\x18\x05 \x01(\v2\x15.hanse.v1.QueryAnswerH\x00R\x06answerB\t\n" +
-	"\amessage\"\xaf\x01\n" +
+	"\x06answer\x18\x05 \x01(\v2\x15.hanse.v1.QueryAnswerH\x00R\x06answer\x12;\n" +
+	"\n" +
+	"namespaces\x18( \x01(\v2\x19.hanse.v1.LocalNamespacesH\x00R\n" +
+	"namespacesB\t\n" +
+	"\amessage\"\xea\x01\n" +
 	"\fSessionHello\x12!\n" +
 	"\fprotocol_min\x18\x01 \x01(\rR\vprotocolMin\x12!\n" +
 	"\fprotocol_max\x18\x02 \x01(\rR\vprotocolMax\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\tR\acluster\x12\x1a\n" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12#\n" +
-	"\ragent_version\x18\x05 \x01(\tR\fagentVersion\"&\n" +
+	"\ragent_version\x18\x05 \x01(\tR\fagentVersion\x129\n" +
+	"\n" +
+	"namespaces\x18( \x01(\v2\x19.hanse.v1.LocalNamespacesR\n" +
+	"namespaces\"&\n" +
 	"\fImportResync\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\"\xce\x04\n" +
 	"\x0fSessionResponse\x124\n" +
@@ -3073,15 +3105,16 @@ var file_hanse_v1_federation_proto_goTypes = []any{
 	(*AgentLease)(nil),             // 40: hanse.v1.AgentLease
 	(*SignedBundle)(nil),           // 41: hanse.v1.SignedBundle
 	(*Batch)(nil),                  // 42: hanse.v1.Batch
-	(*State)(nil),                  // 43: hanse.v1.State
-	(*StateChange)(nil),            // 44: hanse.v1.StateChange
-	(*Version)(nil),                // 45: hanse.v1.Version
-	(*Node)(nil),                   // 46: hanse.v1.Node
-	(*PutBundle)(nil),              // 47: hanse.v1.PutBundle
-	(*PutNode)(nil),                // 48: hanse.v1.PutNode
-	(*PutAuthority)(nil),           // 49: hanse.v1.PutAuthority
-	(*GossipRingTaken)(nil),        // 50: hanse.v1.GossipRingTaken
-	(*timestamppb.Timestamp)(nil),  // 51: google.protobuf.Timestamp
+	(*LocalNamespaces)(nil),        // 43: hanse.v1.LocalNamespaces
+	(*State)(nil),                  // 44: hanse.v1.State
+	(*StateChange)(nil),            // 45: hanse.v1.StateChange
+	(*Version)(nil),                // 46: hanse.v1.Version
+	(*Node)(nil),                   // 47: hanse.v1.Node
+	(*PutBundle)(nil),              // 48: hanse.v1.PutBundle
+	(*PutNode)(nil),                // 49: hanse.v1.PutNode
+	(*PutAuthority)(nil),           // 50: hanse.v1.PutAuthority
+	(*GossipRingTaken)(nil),        // 51: hanse.v1.GossipRingTaken
+	(*timestamppb.Timestamp)(nil),  // 52: google.protobuf.Timestamp
 }
 var file_hanse_v1_federation_proto_depIdxs = []int32{
 	38, // 0: hanse.v1.JoinClusterResponse.cluster:type_name -> hanse.v1.Cluster
@@ -3093,70 +3126,72 @@ var file_hanse_v1_federation_proto_depIdxs = []int32{
 	41, // 6: hanse.v1.SessionRequest.bundle:type_name -> hanse.v1.SignedBundle
 	14, // 7: hanse.v1.SessionRequest.resync:type_name -> hanse.v1.ImportResync
 	18, // 8: hanse.v1.SessionRequest.answer:type_name -> hanse.v1.QueryAnswer
-	20, // 9: hanse.v1.SessionResponse.welcome:type_name -> hanse.v1.SessionWelcome
-	43, // 10: hanse.v1.SessionResponse.state:type_name -> hanse.v1.State
-	42, // 11: hanse.v1.SessionResponse.import:type_name -> hanse.v1.Batch
-	21, // 12: hanse.v1.SessionResponse.dropped:type_name -> hanse.v1.OriginDropped
-	22, // 13: hanse.v1.SessionResponse.refused:type_name -> hanse.v1.Refusals
-	24, // 14: hanse.v1.SessionResponse.resync:type_name -> hanse.v1.PublishResync
-	19, // 15: hanse.v1.SessionResponse.publisher:type_name -> hanse.v1.Publisher
-	17, // 16: hanse.v1.SessionResponse.query:type_name -> hanse.v1.Query
-	44, // 17: hanse.v1.SessionResponse.state_change:type_name -> hanse.v1.StateChange
-	42, // 18: hanse.v1.SessionResponse.revocations:type_name -> hanse.v1.Batch
-	16, // 19: hanse.v1.SessionResponse.confirmations:type_name -> hanse.v1.Confirmations
-	45, // 20: hanse.v1.Publisher.held:type_name -> hanse.v1.Version
-	45, // 21: hanse.v1.SessionWelcome.held:type_name -> hanse.v1.Version
-	23, // 22: hanse.v1.Refusals.refusals:type_name -> hanse.v1.Refusal
-	46, // 23: hanse.v1.JoinNodeRequest.node:type_name -> hanse.v1.Node
-	46, // 24: hanse.v1.JoinNodeResponse.nodes:type_name -> hanse.v1.Node
-	0,  // 25: hanse.v1.ForwardRequest.join_cluster:type_name -> hanse.v1.JoinClusterRequest
-	25, // 26: hanse.v1.ForwardRequest.join_node:type_name -> hanse.v1.JoinNodeRequest
-	47, // 27: hanse.v1.ForwardRequest.put_bundle:type_name -> hanse.v1.PutBundle
-	48, // 28: hanse.v1.ForwardRequest.put_node:type_name -> hanse.v1.PutNode
-	8,  // 29: hanse.v1.ForwardRequest.apply_objects:type_name -> hanse.v1.ApplyObjectsRequest
-	49, // 30: hanse.v1.ForwardRequest.put_authority:type_name -> hanse.v1.PutAuthority
-	50, // 31: hanse.v1.ForwardRequest.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	2,  // 32: hanse.v1.ForwardRequest.renew_agent:type_name -> hanse.v1.RenewAgentRequest
-	4,  // 33: hanse.v1.ForwardRequest.swap_agent_lease:type_name -> hanse.v1.SwapAgentLeaseRequest
-	38, // 34: hanse.v1.ForwardResponse.cluster:type_name -> hanse.v1.Cluster
-	9,  // 35: hanse.v1.ForwardResponse.objects:type_name -> hanse.v1.ApplyObjectsResponse
-	33, // 36: hanse.v1.SyncRequest.hello:type_name -> hanse.v1.SyncHello
-	34, // 37: hanse.v1.SyncRequest.pull:type_name -> hanse.v1.Have
-	32, // 38: hanse.v1.SyncRequest.prune:type_name -> hanse.v1.Prune
-	34, // 39: hanse.v1.SyncHello.have:type_name -> hanse.v1.Have
-	45, // 40: hanse.v1.Have.version:type_name -> hanse.v1.Version
-	51, // 41: hanse.v1.Have.produced_at:type_name -> google.protobuf.Timestamp
-	34, // 42: hanse.v1.Haves.have:type_name -> hanse.v1.Have
-	37, // 43: hanse.v1.SyncResponse.welcome:type_name -> hanse.v1.SyncWelcome
-	42, // 44: hanse.v1.SyncResponse.batch:type_name -> hanse.v1.Batch
-	35, // 45: hanse.v1.SyncResponse.haves:type_name -> hanse.v1.Haves
-	0,  // 46: hanse.v1.FederationService.JoinCluster:input_type -> hanse.v1.JoinClusterRequest
-	2,  // 47: hanse.v1.FederationService.RenewAgent:input_type -> hanse.v1.RenewAgentRequest
-	6,  // 48: hanse.v1.FederationService.GetBundle:input_type -> hanse.v1.GetBundleRequest
-	12, // 49: hanse.v1.FederationService.Session:input_type -> hanse.v1.SessionRequest
-	8,  // 50: hanse.v1.FederationService.ApplyObjects:input_type -> hanse.v1.ApplyObjectsRequest
-	10, // 51: hanse.v1.FederationService.GetFollowed:input_type -> hanse.v1.GetFollowedRequest
-	4,  // 52: hanse.v1.FederationService.SwapAgentLease:input_type -> hanse.v1.SwapAgentLeaseRequest
-	25, // 53: hanse.v1.NodeService.JoinNode:input_type -> hanse.v1.JoinNodeRequest
-	29, // 54: hanse.v1.NodeService.Forward:input_type -> hanse.v1.ForwardRequest
-	31, // 55: hanse.v1.NodeService.Sync:input_type -> hanse.v1.SyncRequest
-	27, // 56: hanse.v1.NodeService.GetProgress:input_type -> hanse.v1.GetProgressRequest
-	1,  // 57: hanse.v1.FederationService.JoinCluster:output_type -> hanse.v1.JoinClusterResponse
-	3,  // 58: hanse.v1.FederationService.RenewAgent:output_type -> hanse.v1.RenewAgentResponse
-	7,  // 59: hanse.v1.FederationService.GetBundle:output_type -> hanse.v1.GetBundleResponse
-	15, // 60: hanse.v1.FederationService.Session:output_type -> hanse.v1.SessionResponse
-	9,  // 61: hanse.v1.FederationService.ApplyObjects:output_type -> hanse.v1.ApplyObjectsResponse
-	11, // 62: hanse.v1.FederationService.GetFollowed:output_type -> hanse.v1.GetFollowedResponse
-	5,  // 63: hanse.v1.FederationService.SwapAgentLease:output_type -> hanse.v1.SwapAgentLeaseResponse
-	26, // 64: hanse.v1.NodeService.JoinNode:output_type -> hanse.v1.JoinNodeResponse
-	30, // 65: hanse.v1.NodeService.Forward:output_type -> hanse.v1.ForwardResponse
-	36, // 66: hanse.v1.NodeService.Sync:output_type -> hanse.v1.SyncResponse
-	28, // 67: hanse.v1.NodeService.GetProgress:output_type -> hanse.v1.GetProgressResponse
-	57, // [57:68] is the sub-list for method output_type
-	46, // [46:57] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	43, // 9: hanse.v1.SessionRequest.namespaces:type_name -> hanse.v1.LocalNamespaces
+	43, // 10: hanse.v1.SessionHello.namespaces:type_name -> hanse.v1.LocalNamespaces
+	20, // 11: hanse.v1.SessionResponse.welcome:type_name -> hanse.v1.SessionWelcome
+	44, // 12: hanse.v1.SessionResponse.state:type_name -> hanse.v1.State
+	42, // 13: hanse.v1.SessionResponse.import:type_name -> hanse.v1.Batch
+	21, // 14: hanse.v1.SessionResponse.dropped:type_name -> hanse.v1.OriginDropped
+	22, // 15: hanse.v1.SessionResponse.refused:type_name -> hanse.v1.Refusals
+	24, // 16: hanse.v1.SessionResponse.resync:type_name -> hanse.v1.PublishResync
+	19, // 17: hanse.v1.SessionResponse.publisher:type_name -> hanse.v1.Publisher
+	17, // 18: hanse.v1.SessionResponse.query:type_name -> hanse.v1.Query
+	45, // 19: hanse.v1.SessionResponse.state_change:type_name -> hanse.v1.StateChange
+	42, // 20: hanse.v1.SessionResponse.revocations:type_name -> hanse.v1.Batch
+	16, // 21: hanse.v1.SessionResponse.confirmations:type_name -> hanse.v1.Confirmations
+	46, // 22: hanse.v1.Publisher.held:type_name -> hanse.v1.Version
+	46, // 23: hanse.v1.SessionWelcome.held:type_name -> hanse.v1.Version
+	23, // 24: hanse.v1.Refusals.refusals:type_name -> hanse.v1.Refusal
+	47, // 25: hanse.v1.JoinNodeRequest.node:type_name -> hanse.v1.Node
+	47, // 26: hanse.v1.JoinNodeResponse.nodes:type_name -> hanse.v1.Node
+	0,  // 27: hanse.v1.ForwardRequest.join_cluster:type_name -> hanse.v1.JoinClusterRequest
+	25, // 28: hanse.v1.ForwardRequest.join_node:type_name -> hanse.v1.JoinNodeRequest
+	48, // 29: hanse.v1.ForwardRequest.put_bundle:type_name -> hanse.v1.PutBundle
+	49, // 30: hanse.v1.ForwardRequest.put_node:type_name -> hanse.v1.PutNode
+	8,  // 31: hanse.v1.ForwardRequest.apply_objects:type_name -> hanse.v1.ApplyObjectsRequest
+	50, // 32: hanse.v1.ForwardRequest.put_authority:type_name -> hanse.v1.PutAuthority
+	51, // 33: hanse.v1.ForwardRequest.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	2,  // 34: hanse.v1.ForwardRequest.renew_agent:type_name -> hanse.v1.RenewAgentRequest
+	4,  // 35: hanse.v1.ForwardRequest.swap_agent_lease:type_name -> hanse.v1.SwapAgentLeaseRequest
+	38, // 36: hanse.v1.ForwardResponse.cluster:type_name -> hanse.v1.Cluster
+	9,  // 37: hanse.v1.ForwardResponse.objects:type_name -> hanse.v1.ApplyObjectsResponse
+	33, // 38: hanse.v1.SyncRequest.hello:type_name -> hanse.v1.SyncHello
+	34, // 39: hanse.v1.SyncRequest.pull:type_name -> hanse.v1.Have
+	32, // 40: hanse.v1.SyncRequest.prune:type_name -> hanse.v1.Prune
+	34, // 41: hanse.v1.SyncHello.have:type_name -> hanse.v1.Have
+	46, // 42: hanse.v1.Have.version:type_name -> hanse.v1.Version
+	52, // 43: hanse.v1.Have.produced_at:type_name -> google.protobuf.Timestamp
+	34, // 44: hanse.v1.Haves.have:type_name -> hanse.v1.Have
+	37, // 45: hanse.v1.SyncResponse.welcome:type_name -> hanse.v1.SyncWelcome
+	42, // 46: hanse.v1.SyncResponse.batch:type_name -> hanse.v1.Batch
+	35, // 47: hanse.v1.SyncResponse.haves:type_name -> hanse.v1.Haves
+	0,  // 48: hanse.v1.FederationService.JoinCluster:input_type -> hanse.v1.JoinClusterRequest
+	2,  // 49: hanse.v1.FederationService.RenewAgent:input_type -> hanse.v1.RenewAgentRequest
+	6,  // 50: hanse.v1.FederationService.GetBundle:input_type -> hanse.v1.GetBundleRequest
+	12, // 51: hanse.v1.FederationService.Session:input_type -> hanse.v1.SessionRequest
+	8,  // 52: hanse.v1.FederationService.ApplyObjects:input_type -> hanse.v1.ApplyObjectsRequest
+	10, // 53: hanse.v1.FederationService.GetFollowed:input_type -> hanse.v1.GetFollowedRequest
+	4,  // 54: hanse.v1.FederationService.SwapAgentLease:input_type -> hanse.v1.SwapAgentLeaseRequest
+	25, // 55: hanse.v1.NodeService.JoinNode:input_type -> hanse.v1.JoinNodeRequest
+	29, // 56: hanse.v1.NodeService.Forward:input_type -> hanse.v1.ForwardRequest
+	31, // 57: hanse.v1.NodeService.Sync:input_type -> hanse.v1.SyncRequest
+	27, // 58: hanse.v1.NodeService.GetProgress:input_type -> hanse.v1.GetProgressRequest
+	1,  // 59: hanse.v1.FederationService.JoinCluster:output_type -> hanse.v1.JoinClusterResponse
+	3,  // 60: hanse.v1.FederationService.RenewAgent:output_type -> hanse.v1.RenewAgentResponse
+	7,  // 61: hanse.v1.FederationService.GetBundle:output_type -> hanse.v1.GetBundleResponse
+	15, // 62: hanse.v1.FederationService.Session:output_type -> hanse.v1.SessionResponse
+	9,  // 63: hanse.v1.FederationService.ApplyObjects:output_type -> hanse.v1.ApplyObjectsResponse
+	11, // 64: hanse.v1.FederationService.GetFollowed:output_type -> hanse.v1.GetFollowedResponse
+	5,  // 65: hanse.v1.FederationService.SwapAgentLease:output_type -> hanse.v1.SwapAgentLeaseResponse
+	26, // 66: hanse.v1.NodeService.JoinNode:output_type -> hanse.v1.JoinNodeResponse
+	30, // 67: hanse.v1.NodeService.Forward:output_type -> hanse.v1.ForwardResponse
+	36, // 68: hanse.v1.NodeService.Sync:output_type -> hanse.v1.SyncResponse
+	28, // 69: hanse.v1.NodeService.GetProgress:output_type -> hanse.v1.GetProgressResponse
+	59, // [59:70] is the sub-list for method output_type
+	48, // [48:59] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_federation_proto_init() }
@@ -3172,6 +3207,7 @@ func file_hanse_v1_federation_proto_init() {
 		(*SessionRequest_Bundle)(nil),
 		(*SessionRequest_Resync)(nil),
 		(*SessionRequest_Answer)(nil),
+		(*SessionRequest_Namespaces)(nil),
 	}
 	file_hanse_v1_federation_proto_msgTypes[15].OneofWrappers = []any{
 		(*SessionResponse_Welcome)(nil),

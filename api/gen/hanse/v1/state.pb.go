@@ -58,6 +58,7 @@ type Command struct {
 	//	*Command_CommitUpgrade
 	//	*Command_ConfirmCa
 	//	*Command_PutAgentLease
+	//	*Command_LabelCluster
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -324,6 +325,15 @@ func (x *Command) GetPutAgentLease() *PutAgentLease {
 	return nil
 }
 
+func (x *Command) GetLabelCluster() *LabelCluster {
+	if x != nil {
+		if x, ok := x.Command.(*Command_LabelCluster); ok {
+			return x.LabelCluster
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -421,6 +431,11 @@ type Command_PutAgentLease struct {
 	PutAgentLease *PutAgentLease `protobuf:"bytes,30,opt,name=put_agent_lease,json=putAgentLease,proto3,oneof"`
 }
 
+type Command_LabelCluster struct {
+	// label_cluster needs command version 8.
+	LabelCluster *LabelCluster `protobuf:"bytes,40,opt,name=label_cluster,json=labelCluster,proto3,oneof"`
+}
+
 func (*Command_InitFederation) isCommand_Command() {}
 
 func (*Command_PutNode) isCommand_Command() {}
@@ -462,6 +477,8 @@ func (*Command_CommitUpgrade) isCommand_Command() {}
 func (*Command_ConfirmCa) isCommand_Command() {}
 
 func (*Command_PutAgentLease) isCommand_Command() {}
+
+func (*Command_LabelCluster) isCommand_Command() {}
 
 // RotateKeys is one step of the rotation of a key.
 type RotateKeys struct {
@@ -2269,7 +2286,11 @@ type Token struct {
 	Role       string   `protobuf:"bytes,12,opt,name=role,proto3" json:"role,omitempty"`
 	Namespaces []string `protobuf:"bytes,13,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
 	// label says for whom or what the token is.
-	Label         string `protobuf:"bytes,14,opt,name=label,proto3" json:"label,omitempty"`
+	Label string `protobuf:"bytes,14,opt,name=label,proto3" json:"label,omitempty"`
+	// limit_reads extends namespaces to reads (command version 8).
+	LimitReads bool `protobuf:"varint,40,opt,name=limit_reads,json=limitReads,proto3" json:"limit_reads,omitempty"`
+	// cluster_labels are given to the cluster that joins (command version 8).
+	ClusterLabels map[string]string `protobuf:"bytes,41,rep,name=cluster_labels,json=clusterLabels,proto3" json:"cluster_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2400,6 +2421,20 @@ func (x *Token) GetLabel() string {
 		return x.Label
 	}
 	return ""
+}
+
+func (x *Token) GetLimitReads() bool {
+	if x != nil {
+		return x.LimitReads
+	}
+	return false
+}
+
+func (x *Token) GetClusterLabels() map[string]string {
+	if x != nil {
+		return x.ClusterLabels
+	}
+	return nil
 }
 
 type JoinCluster struct {
@@ -2679,7 +2714,9 @@ type Cluster struct {
 	// confirmed_ca is the fingerprint of the root with which an admin last replaced a compromised CA.
 	ConfirmedCa string `protobuf:"bytes,10,opt,name=confirmed_ca,json=confirmedCa,proto3" json:"confirmed_ca,omitempty"`
 	// agent_lease is unset unless the site has had a standby agent.
-	AgentLease    *AgentLease `protobuf:"bytes,11,opt,name=agent_lease,json=agentLease,proto3" json:"agent_lease,omitempty"`
+	AgentLease *AgentLease `protobuf:"bytes,11,opt,name=agent_lease,json=agentLease,proto3" json:"agent_lease,omitempty"`
+	// labels are set by admins (command version 8).
+	Labels        map[string]string `protobuf:"bytes,40,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2791,6 +2828,66 @@ func (x *Cluster) GetAgentLease() *AgentLease {
 	return nil
 }
 
+func (x *Cluster) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+// LabelCluster replaces the labels of a member.
+type LabelCluster struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Labels        map[string]string      `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelCluster) Reset() {
+	*x = LabelCluster{}
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelCluster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelCluster) ProtoMessage() {}
+
+func (x *LabelCluster) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelCluster.ProtoReflect.Descriptor instead.
+func (*LabelCluster) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *LabelCluster) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LabelCluster) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 // AgentLease is as in api/model.
 type AgentLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2805,7 +2902,7 @@ type AgentLease struct {
 
 func (x *AgentLease) Reset() {
 	*x = AgentLease{}
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2817,7 +2914,7 @@ func (x *AgentLease) String() string {
 func (*AgentLease) ProtoMessage() {}
 
 func (x *AgentLease) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2830,7 +2927,7 @@ func (x *AgentLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentLease.ProtoReflect.Descriptor instead.
 func (*AgentLease) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AgentLease) GetRevision() uint64 {
@@ -2879,7 +2976,7 @@ type PutAgentLease struct {
 
 func (x *PutAgentLease) Reset() {
 	*x = PutAgentLease{}
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2891,7 +2988,7 @@ func (x *PutAgentLease) String() string {
 func (*PutAgentLease) ProtoMessage() {}
 
 func (x *PutAgentLease) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2904,7 +3001,7 @@ func (x *PutAgentLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgentLease.ProtoReflect.Descriptor instead.
 func (*PutAgentLease) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutAgentLease) GetCluster() string {
@@ -2934,7 +3031,7 @@ type SignedBundle struct {
 
 func (x *SignedBundle) Reset() {
 	*x = SignedBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +3043,7 @@ func (x *SignedBundle) String() string {
 func (*SignedBundle) ProtoMessage() {}
 
 func (x *SignedBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2959,7 +3056,7 @@ func (x *SignedBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignedBundle.ProtoReflect.Descriptor instead.
 func (*SignedBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SignedBundle) GetStatement() []byte {
@@ -2987,7 +3084,7 @@ type BundleSignature struct {
 
 func (x *BundleSignature) Reset() {
 	*x = BundleSignature{}
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3096,7 @@ func (x *BundleSignature) String() string {
 func (*BundleSignature) ProtoMessage() {}
 
 func (x *BundleSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3109,7 @@ func (x *BundleSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleSignature.ProtoReflect.Descriptor instead.
 func (*BundleSignature) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BundleSignature) GetKeyHash() []byte {
@@ -3046,7 +3143,7 @@ type BundleStatement struct {
 
 func (x *BundleStatement) Reset() {
 	*x = BundleStatement{}
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3058,7 +3155,7 @@ func (x *BundleStatement) String() string {
 func (*BundleStatement) ProtoMessage() {}
 
 func (x *BundleStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3071,7 +3168,7 @@ func (x *BundleStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleStatement.ProtoReflect.Descriptor instead.
 func (*BundleStatement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *BundleStatement) GetTrustDomain() string {
@@ -3134,7 +3231,7 @@ type JWTKey struct {
 
 func (x *JWTKey) Reset() {
 	*x = JWTKey{}
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3146,7 +3243,7 @@ func (x *JWTKey) String() string {
 func (*JWTKey) ProtoMessage() {}
 
 func (x *JWTKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3159,7 +3256,7 @@ func (x *JWTKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JWTKey.ProtoReflect.Descriptor instead.
 func (*JWTKey) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JWTKey) GetId() string {
@@ -3186,7 +3283,7 @@ type PutBundle struct {
 
 func (x *PutBundle) Reset() {
 	*x = PutBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3295,7 @@ func (x *PutBundle) String() string {
 func (*PutBundle) ProtoMessage() {}
 
 func (x *PutBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3308,7 @@ func (x *PutBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBundle.ProtoReflect.Descriptor instead.
 func (*PutBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutBundle) GetCluster() string {
@@ -3245,7 +3342,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3354,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3367,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Policy) GetKind() string {
@@ -3317,7 +3414,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3329,7 +3426,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3342,7 +3439,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutPolicy) GetPolicy() *Policy {
@@ -3362,7 +3459,7 @@ type DeletePolicy struct {
 
 func (x *DeletePolicy) Reset() {
 	*x = DeletePolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3471,7 @@ func (x *DeletePolicy) String() string {
 func (*DeletePolicy) ProtoMessage() {}
 
 func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3484,7 @@ func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePolicy.ProtoReflect.Descriptor instead.
 func (*DeletePolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeletePolicy) GetKind() string {
@@ -3415,7 +3512,7 @@ type ApplyPolicies struct {
 
 func (x *ApplyPolicies) Reset() {
 	*x = ApplyPolicies{}
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3427,7 +3524,7 @@ func (x *ApplyPolicies) String() string {
 func (*ApplyPolicies) ProtoMessage() {}
 
 func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3440,7 +3537,7 @@ func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicies.ProtoReflect.Descriptor instead.
 func (*ApplyPolicies) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ApplyPolicies) GetPut() []*Policy {
@@ -3469,7 +3566,7 @@ type Modified struct {
 
 func (x *Modified) Reset() {
 	*x = Modified{}
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3578,7 @@ func (x *Modified) String() string {
 func (*Modified) ProtoMessage() {}
 
 func (x *Modified) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3494,7 +3591,7 @@ func (x *Modified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Modified.ProtoReflect.Descriptor instead.
 func (*Modified) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Modified) GetKind() string {
@@ -3549,13 +3646,16 @@ type State struct {
 	// gossip_ring and node_keys_orders are for Raft snapshots only; the orders are in the order of the nodes' names.
 	GossipRing     *GossipRing      `protobuf:"bytes,20,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
 	NodeKeysOrders []*NodeKeysOrder `protobuf:"bytes,21,rep,name=node_keys_orders,json=nodeKeysOrders,proto3" json:"node_keys_orders,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// selected_for is the agent's report by which the node has selected the policies. It is absent if the selection does
+	// not depend on one.
+	SelectedFor   *LocalNamespaces `protobuf:"bytes,40,opt,name=selected_for,json=selectedFor,proto3" json:"selected_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3667,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3680,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *State) GetIndex() uint64 {
@@ -3716,6 +3816,58 @@ func (x *State) GetNodeKeysOrders() []*NodeKeysOrder {
 	return nil
 }
 
+func (x *State) GetSelectedFor() *LocalNamespaces {
+	if x != nil {
+		return x.SelectedFor
+	}
+	return nil
+}
+
+// LocalNamespaces are the namespaces in which a cluster has workloads or services, sorted; "*" is all.
+type LocalNamespaces struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocalNamespaces) Reset() {
+	*x = LocalNamespaces{}
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocalNamespaces) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocalNamespaces) ProtoMessage() {}
+
+func (x *LocalNamespaces) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocalNamespaces.ProtoReflect.Descriptor instead.
+func (*LocalNamespaces) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *LocalNamespaces) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 // StateChange leads from one state, as agents are told it, to a later one.
 type StateChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3732,7 +3884,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3896,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +3909,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *StateChange) GetFrom() uint64 {
@@ -3792,7 +3944,7 @@ type RemovedObject struct {
 
 func (x *RemovedObject) Reset() {
 	*x = RemovedObject{}
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3804,7 +3956,7 @@ func (x *RemovedObject) String() string {
 func (*RemovedObject) ProtoMessage() {}
 
 func (x *RemovedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3817,7 +3969,7 @@ func (x *RemovedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedObject.ProtoReflect.Descriptor instead.
 func (*RemovedObject) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RemovedObject) GetKind() string {
@@ -3838,7 +3990,7 @@ var File_hanse_v1_state_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe1\v\n" +
+	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa0\f\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -3872,7 +4024,8 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x0ecommit_upgrade\x18\x1c \x01(\v2\x17.hanse.v1.CommitUpgradeH\x00R\rcommitUpgrade\x124\n" +
 	"\n" +
 	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCa\x12A\n" +
-	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLeaseB\t\n" +
+	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLease\x12=\n" +
+	"\rlabel_cluster\x18( \x01(\v2\x16.hanse.v1.LabelClusterH\x00R\flabelClusterB\t\n" +
 	"\acommand\"\xb2\x03\n" +
 	"\n" +
 	"RotateKeys\x12>\n" +
@@ -3996,7 +4149,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\vCreateToken\x12%\n" +
 	"\x05token\x18\x01 \x01(\v2\x0f.hanse.v1.TokenR\x05token\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xd0\x03\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xfe\x04\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1f\n" +
@@ -4018,7 +4171,13 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
 	"namespaces\x18\r \x03(\tR\n" +
 	"namespaces\x12\x14\n" +
-	"\x05label\x18\x0e \x01(\tR\x05label\"\xbb\x01\n" +
+	"\x05label\x18\x0e \x01(\tR\x05label\x12\x1f\n" +
+	"\vlimit_reads\x18( \x01(\bR\n" +
+	"limitReads\x12I\n" +
+	"\x0ecluster_labels\x18) \x03(\v2\".hanse.v1.Token.ClusterLabelsEntryR\rclusterLabels\x1a@\n" +
+	"\x12ClusterLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbb\x01\n" +
 	"\vJoinCluster\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x1f\n" +
 	"\vsecret_hash\x18\x02 \x01(\fR\n" +
@@ -4038,7 +4197,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x06ca_end\x18\x02 \x01(\fR\x05caEnd\"J\n" +
 	"\aEndedCA\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"\x9e\x03\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\x90\x04\n" +
 	"\aCluster\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12!\n" +
@@ -4053,7 +4212,17 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\fconfirmed_ca\x18\n" +
 	" \x01(\tR\vconfirmedCa\x125\n" +
 	"\vagent_lease\x18\v \x01(\v2\x14.hanse.v1.AgentLeaseR\n" +
-	"agentLease\"\x8c\x01\n" +
+	"agentLease\x125\n" +
+	"\x06labels\x18( \x03(\v2\x1d.hanse.v1.Cluster.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x01\n" +
+	"\fLabelCluster\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
+	"\x06labels\x18\x02 \x03(\v2\".hanse.v1.LabelCluster.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x01\n" +
 	"\n" +
 	"AgentLease\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x16\n" +
@@ -4104,7 +4273,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\bModified\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"\xde\x06\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\x9c\a\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1e\n" +
 	"\n" +
@@ -4128,7 +4297,10 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x13retired_authorities\x18\x11 \x03(\fR\x12retiredAuthorities\x125\n" +
 	"\vgossip_ring\x18\x14 \x01(\v2\x14.hanse.v1.GossipRingR\n" +
 	"gossipRing\x12A\n" +
-	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\"w\n" +
+	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\x12<\n" +
+	"\fselected_for\x18( \x01(\v2\x19.hanse.v1.LocalNamespacesR\vselectedFor\"'\n" +
+	"\x0fLocalNamespaces\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"w\n" +
 	"\vStateChange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12!\n" +
 	"\x03now\x18\x02 \x01(\v2\x0f.hanse.v1.StateR\x03now\x121\n" +
@@ -4149,7 +4321,7 @@ func file_hanse_v1_state_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_state_proto_rawDescData
 }
 
-var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_hanse_v1_state_proto_goTypes = []any{
 	(*Command)(nil),               // 0: hanse.v1.Command
 	(*RotateKeys)(nil),            // 1: hanse.v1.RotateKeys
@@ -4186,25 +4358,30 @@ var file_hanse_v1_state_proto_goTypes = []any{
 	(*RemoveCluster)(nil),         // 32: hanse.v1.RemoveCluster
 	(*EndedCA)(nil),               // 33: hanse.v1.EndedCA
 	(*Cluster)(nil),               // 34: hanse.v1.Cluster
-	(*AgentLease)(nil),            // 35: hanse.v1.AgentLease
-	(*PutAgentLease)(nil),         // 36: hanse.v1.PutAgentLease
-	(*SignedBundle)(nil),          // 37: hanse.v1.SignedBundle
-	(*BundleSignature)(nil),       // 38: hanse.v1.BundleSignature
-	(*BundleStatement)(nil),       // 39: hanse.v1.BundleStatement
-	(*JWTKey)(nil),                // 40: hanse.v1.JWTKey
-	(*PutBundle)(nil),             // 41: hanse.v1.PutBundle
-	(*Policy)(nil),                // 42: hanse.v1.Policy
-	(*PutPolicy)(nil),             // 43: hanse.v1.PutPolicy
-	(*DeletePolicy)(nil),          // 44: hanse.v1.DeletePolicy
-	(*ApplyPolicies)(nil),         // 45: hanse.v1.ApplyPolicies
-	(*Modified)(nil),              // 46: hanse.v1.Modified
-	(*State)(nil),                 // 47: hanse.v1.State
-	(*StateChange)(nil),           // 48: hanse.v1.StateChange
-	(*RemovedObject)(nil),         // 49: hanse.v1.RemovedObject
-	(*timestamppb.Timestamp)(nil), // 50: google.protobuf.Timestamp
+	(*LabelCluster)(nil),          // 35: hanse.v1.LabelCluster
+	(*AgentLease)(nil),            // 36: hanse.v1.AgentLease
+	(*PutAgentLease)(nil),         // 37: hanse.v1.PutAgentLease
+	(*SignedBundle)(nil),          // 38: hanse.v1.SignedBundle
+	(*BundleSignature)(nil),       // 39: hanse.v1.BundleSignature
+	(*BundleStatement)(nil),       // 40: hanse.v1.BundleStatement
+	(*JWTKey)(nil),                // 41: hanse.v1.JWTKey
+	(*PutBundle)(nil),             // 42: hanse.v1.PutBundle
+	(*Policy)(nil),                // 43: hanse.v1.Policy
+	(*PutPolicy)(nil),             // 44: hanse.v1.PutPolicy
+	(*DeletePolicy)(nil),          // 45: hanse.v1.DeletePolicy
+	(*ApplyPolicies)(nil),         // 46: hanse.v1.ApplyPolicies
+	(*Modified)(nil),              // 47: hanse.v1.Modified
+	(*State)(nil),                 // 48: hanse.v1.State
+	(*LocalNamespaces)(nil),       // 49: hanse.v1.LocalNamespaces
+	(*StateChange)(nil),           // 50: hanse.v1.StateChange
+	(*RemovedObject)(nil),         // 51: hanse.v1.RemovedObject
+	nil,                           // 52: hanse.v1.Token.ClusterLabelsEntry
+	nil,                           // 53: hanse.v1.Cluster.LabelsEntry
+	nil,                           // 54: hanse.v1.LabelCluster.LabelsEntry
+	(*timestamppb.Timestamp)(nil), // 55: google.protobuf.Timestamp
 }
 var file_hanse_v1_state_proto_depIdxs = []int32{
-	50, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
+	55, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
 	15, // 1: hanse.v1.Command.actor:type_name -> hanse.v1.Actor
 	16, // 2: hanse.v1.Command.expect:type_name -> hanse.v1.Expectation
 	10, // 3: hanse.v1.Command.request:type_name -> hanse.v1.Request
@@ -4215,11 +4392,11 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	28, // 8: hanse.v1.Command.revoke_token:type_name -> hanse.v1.RevokeToken
 	30, // 9: hanse.v1.Command.join_cluster:type_name -> hanse.v1.JoinCluster
 	32, // 10: hanse.v1.Command.remove_cluster:type_name -> hanse.v1.RemoveCluster
-	41, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
-	43, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
-	44, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
+	42, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
+	44, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
+	45, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
 	31, // 14: hanse.v1.Command.redeem_node_token:type_name -> hanse.v1.RedeemNodeToken
-	45, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
+	46, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
 	14, // 16: hanse.v1.Command.record_deed:type_name -> hanse.v1.RecordDeed
 	25, // 17: hanse.v1.Command.put_authority:type_name -> hanse.v1.PutAuthority
 	26, // 18: hanse.v1.Command.certify_authorities:type_name -> hanse.v1.CertifyAuthorities
@@ -4227,58 +4404,63 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	21, // 20: hanse.v1.Command.set_node_role:type_name -> hanse.v1.SetNodeRole
 	1,  // 21: hanse.v1.Command.rotate_keys:type_name -> hanse.v1.RotateKeys
 	22, // 22: hanse.v1.Command.commit_upgrade:type_name -> hanse.v1.CommitUpgrade
-	41, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
-	36, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
-	2,  // 25: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
-	3,  // 26: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
-	4,  // 27: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	5,  // 28: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
-	6,  // 29: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
-	7,  // 30: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
-	10, // 31: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
-	50, // 32: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
-	13, // 33: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
-	34, // 34: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
-	37, // 35: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
-	50, // 36: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	15, // 37: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
-	23, // 38: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
-	29, // 39: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
-	23, // 40: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
-	24, // 41: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
-	29, // 42: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
-	50, // 43: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	50, // 44: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	23, // 45: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
-	50, // 46: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
-	35, // 47: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
-	35, // 48: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
-	38, // 49: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
-	40, // 50: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
-	37, // 51: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
-	42, // 52: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
-	42, // 53: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
-	44, // 54: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
-	23, // 55: hanse.v1.State.nodes:type_name -> hanse.v1.Node
-	34, // 56: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
-	29, // 57: hanse.v1.State.tokens:type_name -> hanse.v1.Token
-	37, // 58: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
-	42, // 59: hanse.v1.State.policies:type_name -> hanse.v1.Policy
-	46, // 60: hanse.v1.State.modified:type_name -> hanse.v1.Modified
-	17, // 61: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
-	11, // 62: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
-	33, // 63: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
-	24, // 64: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
-	50, // 65: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
-	8,  // 66: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
-	9,  // 67: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
-	47, // 68: hanse.v1.StateChange.now:type_name -> hanse.v1.State
-	49, // 69: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	42, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
+	37, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
+	35, // 25: hanse.v1.Command.label_cluster:type_name -> hanse.v1.LabelCluster
+	2,  // 26: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
+	3,  // 27: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
+	4,  // 28: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	5,  // 29: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
+	6,  // 30: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
+	7,  // 31: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
+	10, // 32: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
+	55, // 33: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
+	13, // 34: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
+	34, // 35: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
+	38, // 36: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
+	55, // 37: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	15, // 38: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
+	23, // 39: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
+	29, // 40: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
+	23, // 41: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
+	24, // 42: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
+	29, // 43: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
+	55, // 44: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 45: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	52, // 46: hanse.v1.Token.cluster_labels:type_name -> hanse.v1.Token.ClusterLabelsEntry
+	23, // 47: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
+	55, // 48: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
+	36, // 49: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
+	53, // 50: hanse.v1.Cluster.labels:type_name -> hanse.v1.Cluster.LabelsEntry
+	54, // 51: hanse.v1.LabelCluster.labels:type_name -> hanse.v1.LabelCluster.LabelsEntry
+	36, // 52: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
+	39, // 53: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
+	41, // 54: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
+	38, // 55: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
+	43, // 56: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
+	43, // 57: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
+	45, // 58: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
+	23, // 59: hanse.v1.State.nodes:type_name -> hanse.v1.Node
+	34, // 60: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
+	29, // 61: hanse.v1.State.tokens:type_name -> hanse.v1.Token
+	38, // 62: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
+	43, // 63: hanse.v1.State.policies:type_name -> hanse.v1.Policy
+	47, // 64: hanse.v1.State.modified:type_name -> hanse.v1.Modified
+	17, // 65: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
+	11, // 66: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
+	33, // 67: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
+	24, // 68: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
+	55, // 69: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
+	8,  // 70: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
+	9,  // 71: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
+	49, // 72: hanse.v1.State.selected_for:type_name -> hanse.v1.LocalNamespaces
+	48, // 73: hanse.v1.StateChange.now:type_name -> hanse.v1.State
+	51, // 74: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
+	75, // [75:75] is the sub-list for method output_type
+	75, // [75:75] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_state_proto_init() }
@@ -4308,6 +4490,7 @@ func file_hanse_v1_state_proto_init() {
 		(*Command_CommitUpgrade)(nil),
 		(*Command_ConfirmCa)(nil),
 		(*Command_PutAgentLease)(nil),
+		(*Command_LabelCluster)(nil),
 	}
 	file_hanse_v1_state_proto_msgTypes[1].OneofWrappers = []any{
 		(*RotateKeys_NewGossipKey)(nil),
@@ -4323,7 +4506,7 @@ func file_hanse_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_state_proto_rawDesc), len(file_hanse_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   50,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
