@@ -2725,7 +2725,10 @@ type ClusterView struct {
 	Gateways         []Gateway `json:"gateways,omitempty"`
 	Incarnation      int64     `json:"incarnation"`
 	JoinedAt         time.Time `json:"joinedAt"`
-	LocalDrain       Drain     `json:"localDrain,omitempty"`
+
+	// Labels Labels by which export and import rules select the cluster. Only admins set them
+	Labels     map[string]string `json:"labels,omitempty"`
+	LocalDrain Drain             `json:"localDrain,omitempty"`
 
 	// Lost The cluster is down or cut off: its agent is silent, and no cluster can reach its gateways
 	Lost        bool       `json:"lost,omitempty"`
@@ -2786,10 +2789,11 @@ type Counts struct {
 
 // CreatedToken defines model for CreatedToken.
 type CreatedToken struct {
-	BoundName     string    `json:"boundName,omitempty"`
-	Cluster       string    `json:"cluster,omitempty"`
-	ClusterPrefix string    `json:"clusterPrefix,omitempty"`
-	CreatedAt     time.Time `json:"createdAt"`
+	BoundName     string            `json:"boundName,omitempty"`
+	Cluster       string            `json:"cluster,omitempty"`
+	ClusterLabels map[string]string `json:"clusterLabels,omitempty"`
+	ClusterPrefix string            `json:"clusterPrefix,omitempty"`
+	CreatedAt     time.Time         `json:"createdAt"`
 
 	// DryRun Whether this was a dry run that changed nothing
 	DryRun           bool      `json:"dryRun,omitempty"`
@@ -2798,6 +2802,7 @@ type CreatedToken struct {
 	Id               string    `json:"id"`
 	Kind             string    `json:"kind"`
 	Label            string    `json:"label,omitempty"`
+	LimitReads       bool      `json:"limitReads,omitempty"`
 	Namespaces       []string  `json:"namespaces,omitempty"`
 	Revoked          bool      `json:"revoked,omitempty"`
 	Role             string    `json:"role,omitempty"`
@@ -2805,7 +2810,7 @@ type CreatedToken struct {
 	// Text The secret token. It is shown only once. Absent in a dry run
 	Text string `json:"text,omitempty"`
 
-	// Warnings Fields of the request that may grant more than intended
+	// Warnings Fields of the request that may grant more than intended, and the existing services that a joining cluster would serve or call
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -3114,7 +3119,7 @@ type ExportRuleKind string
 
 // ExportRuleSpec defines model for ExportRuleSpec.
 type ExportRuleSpec struct {
-	// From The exporting clusters. * matches all clusters
+	// From The exporting clusters, by name or by a label such as env=prod. * matches all clusters
 	From []string `json:"from"`
 
 	// Namespaces The namespaces to export. * matches all namespaces that the cluster may export
@@ -3123,7 +3128,7 @@ type ExportRuleSpec struct {
 	// Services Limits the rule to these services. Default: all exported services in the namespaces
 	Services []string `json:"services,omitempty"`
 
-	// To The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain
+	// To The importing clusters, by name or by a label such as env=prod, or spiffe://DOMAIN for a ForeignTrustDomain. * matches all clusters, and no foreign trust domain
 	To []string `json:"to"`
 }
 
@@ -3839,6 +3844,8 @@ type GossipKeyStatusStep string
 
 // Grant defines model for Grant.
 type Grant struct {
+	// LimitReads Whether the namespaces limit reads too
+	LimitReads bool      `json:"limitReads,omitempty"`
 	Namespaces []string  `json:"namespaces,omitempty"`
 	Role       GrantRole `json:"role"`
 }
@@ -4480,7 +4487,7 @@ type ImportRuleKind string
 
 // ImportRuleSpec defines model for ImportRuleSpec.
 type ImportRuleSpec struct {
-	// From The exporting clusters. * matches all clusters
+	// From The exporting clusters, by name or by a label such as env=prod. * matches all clusters
 	From []string `json:"from"`
 
 	// Namespaces The namespaces that may be imported. * matches all namespaces
@@ -4489,7 +4496,7 @@ type ImportRuleSpec struct {
 	// Services Limits the rule to these services. Default: all services in the namespaces
 	Services []string `json:"services,omitempty"`
 
-	// To The importing clusters. Once selected, a cluster imports only what an import rule allows. * matches all clusters
+	// To The importing clusters, by name or by a label such as env=prod. Once selected, a cluster imports only what an import rule allows. * matches all clusters
 	To []string `json:"to"`
 }
 
@@ -4627,6 +4634,15 @@ type Keys struct {
 
 	// Nodes The nodes, sorted by name
 	Nodes []NodeKeyStatus `json:"nodes"`
+}
+
+// LabelChange defines model for LabelChange.
+type LabelChange struct {
+	// Remove Keys of the labels to remove
+	Remove []string `json:"remove,omitempty"`
+
+	// Set Labels to add or replace
+	Set map[string]string `json:"set,omitempty"`
 }
 
 // LeftOut defines model for LeftOut.
@@ -5084,6 +5100,9 @@ type NewToken struct {
 	// Example: eu
 	Cluster string `json:"cluster,omitempty"`
 
+	// ClusterLabels Labels of the cluster that joins with the token
+	ClusterLabels map[string]string `json:"clusterLabels,omitempty"`
+
 	// ClusterPrefix Any cluster whose name has this prefix may join with the token
 	//
 	// Example: edge-
@@ -5099,6 +5118,9 @@ type NewToken struct {
 	//
 	// Example: ana
 	Label string `json:"label,omitempty"`
+
+	// LimitReads Limits the reads of a viewer or operator to the namespaces too
+	LimitReads bool `json:"limitReads,omitempty"`
 
 	// Namespaces Limits the operator role to writing policies for these namespaces. Default: all namespaces
 	Namespaces []string `json:"namespaces,omitempty"`
@@ -5625,6 +5647,9 @@ type ProxyStatus struct {
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
 
+	// Namespace The workload's namespace. Agents of older releases do not report it
+	Namespace string `json:"namespace,omitempty"`
+
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
 
@@ -5978,6 +6003,9 @@ type RoleBindingKind string
 
 // RoleBindingSpec defines model for RoleBindingSpec.
 type RoleBindingSpec struct {
+	// LimitReads Limits reads to the namespaces too. Requires namespaces. Default false: the role reads all namespaces
+	LimitReads bool `json:"limitReads,omitempty"`
+
 	// Namespaces Limits the role to policies for these namespaces. Default: all namespaces
 	Namespaces []string            `json:"namespaces,omitempty"`
 	Role       RoleBindingSpecRole `json:"role"`
@@ -6704,18 +6732,20 @@ type Tier struct {
 
 // Token defines model for Token.
 type Token struct {
-	BoundName        string    `json:"boundName,omitempty"`
-	Cluster          string    `json:"cluster,omitempty"`
-	ClusterPrefix    string    `json:"clusterPrefix,omitempty"`
-	CreatedAt        time.Time `json:"createdAt"`
-	ExpiresAt        time.Time `json:"expiresAt,omitempty"`
-	ExportNamespaces []string  `json:"exportNamespaces,omitempty"`
-	Id               string    `json:"id"`
-	Kind             string    `json:"kind"`
-	Label            string    `json:"label,omitempty"`
-	Namespaces       []string  `json:"namespaces,omitempty"`
-	Revoked          bool      `json:"revoked,omitempty"`
-	Role             string    `json:"role,omitempty"`
+	BoundName        string            `json:"boundName,omitempty"`
+	Cluster          string            `json:"cluster,omitempty"`
+	ClusterLabels    map[string]string `json:"clusterLabels,omitempty"`
+	ClusterPrefix    string            `json:"clusterPrefix,omitempty"`
+	CreatedAt        time.Time         `json:"createdAt"`
+	ExpiresAt        time.Time         `json:"expiresAt,omitempty"`
+	ExportNamespaces []string          `json:"exportNamespaces,omitempty"`
+	Id               string            `json:"id"`
+	Kind             string            `json:"kind"`
+	Label            string            `json:"label,omitempty"`
+	LimitReads       bool              `json:"limitReads,omitempty"`
+	Namespaces       []string          `json:"namespaces,omitempty"`
+	Revoked          bool              `json:"revoked,omitempty"`
+	Role             string            `json:"role,omitempty"`
 }
 
 // TokenMatch defines model for TokenMatch.
@@ -7176,6 +7206,9 @@ type WorkloadDetail struct {
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
 
+	// Namespace The workload's namespace. Agents of older releases do not report it
+	Namespace string `json:"namespace,omitempty"`
+
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
 
@@ -7235,6 +7268,9 @@ type WorkloadView struct {
 	// Ingress For an ingress, its Gateway as NAMESPACE/NAME
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
+
+	// Namespace The workload's namespace. Agents of older releases do not report it
+	Namespace string `json:"namespace,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
 	Owner string `json:"owner,omitempty"`
@@ -7524,6 +7560,21 @@ type GetClusterParams struct {
 type GetDrainageParams struct {
 	// Consistent Perform a linearizable read on the leader, which reflects all writes completed before the request
 	Consistent bool `form:"consistent,omitempty" json:"consistent,omitempty"`
+}
+
+// LabelClusterParams defines parameters for LabelCluster.
+type LabelClusterParams struct {
+	// DryRun Validate the request and report the changes without writing anything
+	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
+
+	// IfMatch Write only if the object still has this ETag. * matches any existing object
+	IfMatch string `json:"If-Match,omitempty"`
+
+	// IfNoneMatch With *, write only if the object does not exist yet
+	IfNoneMatch string `json:"If-None-Match,omitempty"`
+
+	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
+	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
 }
 
 // ListEnrolmentRulesParams defines parameters for ListEnrolmentRules.
@@ -9104,6 +9155,9 @@ type PutAuthorizationPolicyJSONRequestBody = AuthorizationPolicy
 // PutClusterDrainJSONRequestBody defines body for PutClusterDrain for application/json ContentType.
 type PutClusterDrainJSONRequestBody = ClusterDrain
 
+// LabelClusterJSONRequestBody defines body for LabelCluster for application/json ContentType.
+type LabelClusterJSONRequestBody = LabelChange
+
 // PutEnrolmentRuleJSONRequestBody defines body for PutEnrolmentRule for application/json ContentType.
 type PutEnrolmentRuleJSONRequestBody = EnrolmentRule
 
@@ -9431,6 +9485,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
 	GetDrainage(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// LabelClusterWithBody Set or remove labels of a member cluster
+	//
+	// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+	LabelClusterWithBody(ctx context.Context, name string, params *LabelClusterParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// LabelCluster Set or remove labels of a member cluster
+	//
+	// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+	LabelCluster(ctx context.Context, name string, params *LabelClusterParams, body LabelClusterJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListEnrolmentRules List enrolment-rules by name
 	//
@@ -10926,6 +10998,44 @@ func (c *Client) GetCluster(ctx context.Context, name string, params *GetCluster
 // Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
 func (c *Client) GetDrainage(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetDrainageRequest(c.Server, name, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// LabelClusterWithBody Set or remove labels of a member cluster
+//
+// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+func (c *Client) LabelClusterWithBody(ctx context.Context, name string, params *LabelClusterParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewLabelClusterRequestWithBody(c.Server, name, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// LabelCluster Set or remove labels of a member cluster
+//
+// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+func (c *Client) LabelCluster(ctx context.Context, name string, params *LabelClusterParams, body LabelClusterJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewLabelClusterRequest(c.Server, name, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -15104,6 +15214,107 @@ func NewGetDrainageRequest(server string, name string, params *GetDrainageParams
 	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
 	if err != nil {
 		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewLabelClusterRequest calls the generic LabelCluster builder with application/json body
+func NewLabelClusterRequest(server string, name string, params *LabelClusterParams, body LabelClusterJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewLabelClusterRequestWithBody(server, name, params, "application/json", bodyReader)
+}
+
+// NewLabelClusterRequestWithBody constructs an http.Request for the LabelCluster method, with any body, and a specified content type
+func NewLabelClusterRequestWithBody(server string, name string, params *LabelClusterParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/clusters/%s/labels", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "dryRun", params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		var headerParam0 string
+
+		headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-Match", headerParam0)
+
+		var headerParam1 string
+
+		headerParam1, err = runtime.StyleParamWithOptions("simple", false, "If-None-Match", params.IfNoneMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("If-None-Match", headerParam1)
+
+		var headerParam2 string
+
+		headerParam2, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+		if err != nil {
+			return nil, err
+		}
+
+		req.Header.Set("Idempotency-Key", headerParam2)
+
 	}
 
 	return req, nil
@@ -25068,6 +25279,24 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/clusters/{name}/drainage (the `GetDrainage` operationId).
 	GetDrainageWithResponse(ctx context.Context, name string, params *GetDrainageParams, reqEditors ...RequestEditorFn) (*GetDrainageResponse, error)
 
+	// LabelClusterWithBodyWithResponse Set or remove labels of a member cluster
+	//
+	// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+	LabelClusterWithBodyWithResponse(ctx context.Context, name string, params *LabelClusterParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*LabelClusterResponse, error)
+
+	// LabelClusterWithResponse Set or remove labels of a member cluster
+	//
+	// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+	LabelClusterWithResponse(ctx context.Context, name string, params *LabelClusterParams, body LabelClusterJSONRequestBody, reqEditors ...RequestEditorFn) (*LabelClusterResponse, error)
+
 	// ListEnrolmentRulesWithResponse List enrolment-rules by name
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -27343,6 +27572,54 @@ func (r GetDrainageResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r GetDrainageResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type LabelClusterResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Written
+	// ApplicationproblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationproblemJSONDefault *Problem
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r LabelClusterResponse) GetJSON200() *Written {
+	return r.JSON200
+}
+
+// GetApplicationproblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r LabelClusterResponse) GetApplicationproblemJSONDefault() *Problem {
+	return r.ApplicationproblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r LabelClusterResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r LabelClusterResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r LabelClusterResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r LabelClusterResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -33651,6 +33928,36 @@ func (c *ClientWithResponses) GetDrainageWithResponse(ctx context.Context, name 
 	return ParseGetDrainageResponse(rsp)
 }
 
+// LabelClusterWithBodyWithResponse Set or remove labels of a member cluster
+//
+// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+func (c *ClientWithResponses) LabelClusterWithBodyWithResponse(ctx context.Context, name string, params *LabelClusterParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*LabelClusterResponse, error) {
+	rsp, err := c.LabelClusterWithBody(ctx, name, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseLabelClusterResponse(rsp)
+}
+
+// LabelClusterWithResponse Set or remove labels of a member cluster
+//
+// Requires the admin role. Export and import rules select clusters by these labels. Warnings list the existing services that the cluster gains or loses.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/clusters/{name}/labels (the `LabelCluster` operationId).
+func (c *ClientWithResponses) LabelClusterWithResponse(ctx context.Context, name string, params *LabelClusterParams, body LabelClusterJSONRequestBody, reqEditors ...RequestEditorFn) (*LabelClusterResponse, error) {
+	rsp, err := c.LabelCluster(ctx, name, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseLabelClusterResponse(rsp)
+}
+
 // ListEnrolmentRulesWithResponse List enrolment-rules by name
 //
 // Returns a wrapper object for the known response body format(s).
@@ -36505,6 +36812,39 @@ func ParseGetDrainageResponse(rsp *http.Response) (*GetDrainageResponse, error) 
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest Drainage
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationproblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseLabelClusterResponse parses an HTTP response from a LabelClusterWithResponse call
+func ParseLabelClusterResponse(rsp *http.Response) (*LabelClusterResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &LabelClusterResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Written
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

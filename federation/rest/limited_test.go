@@ -49,6 +49,9 @@ func twoTeams(t *testing.T) *group {
 		decode(t, []byte(aWorkload(namespace)), registration)
 		site.workloads[name] = model.SiteWorkload{ProxyStatus: w, Version: 1, Registration: registration}
 	}
+	const detour = `{"spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"cart"}],
+		"rules":[{"backendRefs":[{"namespace":"bank","name":"vault"}]}]}}`
+	g.do("lead", http.MethodPut, "/v1/http-routes/theirs-too", detour).ok(http.StatusOK, nil)
 	status := &model.SiteStatus{Proxies: site.listed, Dropped: []string{"service vault.bank is dropped"}}
 	publish(g, eu, start, gateways("eu"), model.Record{Status: status},
 		serviceRecord("shop", "cart", "eu", 1, 1), serviceRecord("bank", "vault", "eu", 1, 1))
@@ -112,7 +115,12 @@ func probesOf(route string) []probe {
 func otherProbes() []probe {
 	const dryRun = "/v1/apply?dryRun=true"
 	const rule = `{"documents":[{"kind":"ExportRule","name":%q,"spec":{` + anExport + `,"namespaces":[%q]%s}}]}`
+	// The warnings about it name the route that leads past it.
+	const guard = `{"kind":"AuthorizationPolicy","name":"new",
+		"spec":{"action":"Deny","rules":[{}],"target":{"namespaces":["shop"]}}}`
 	return []probe{
+		{method: http.MethodPut, target: "/v1/authorization-policies/new?dryRun=true", body: guard},
+		{method: http.MethodPost, target: dryRun, body: `{"documents":[` + guard + `]}`},
 		{method: http.MethodGet, target: "/v1/graph?at=30s"},
 		{method: http.MethodGet, target: "/v1/graph?namespace=mid"},
 		{method: http.MethodGet, target: "/v1/graph/history?namespace=bank"},

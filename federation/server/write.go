@@ -156,7 +156,8 @@ func (w *writer) stateMessage(view *state.View, own model.Cluster) *hansev1.Sess
 	rewritten := func(v *state.View) bool {
 		return v.RewritesFailover(w.protocol) || w.protocol < model.ClusterLabelsProtocol && v.RulesHaveLabels()
 	}
-	if w.view != nil && !reselected && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
+	continues := w.view != nil && !reselected
+	if continues && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
 		if change, all := view.ChangeSince(w.view.Index); all {
 			w.selection.narrow(view, change)
 			return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_StateChange{StateChange: change}}

@@ -27,10 +27,11 @@ type summary struct {
 // The weight of a policy is its length as JSON plus these amounts. They follow its memory once it is decoded and
 // indexed, which for a list of empty objects is a hundred times its length.
 const (
-	objectWeight   = 32
-	valueWeight    = 4
-	indexKeyWeight = 32
-	minWeight      = 512
+	objectWeight    = 32
+	valueWeight     = 4
+	indexKeyWeight  = 96
+	namespaceWeight = 64
+	minWeight       = 512
 )
 
 // summarize returns the summary of a policy that affects traffic; the zero value for other objects, and for nil.
@@ -49,10 +50,6 @@ func summarize(ref model.Ref, text []byte) summary {
 	}
 	s.clusters, _ = d.EnforcedIn()
 	s.owner, _, _ = d.Labels().Owner()
-	// A command may name the kind in the text, and the stored form does not.
-	text = bytes.TrimPrefix(bytes.TrimPrefix(text, []byte("{")), []byte(`"kind":"`+ref.Kind+`",`))
-	parts := objectWeight*bytes.Count(text, []byte("{")) + valueWeight*bytes.Count(text, []byte(","))
-	s.weight = max(minWeight, len(text)+parts+indexKeyWeight*d.IndexKeys())
 	switch p := d.Policy.(type) {
 	case *policy.ExternalService:
 		s.clients = p.Spec.From
@@ -60,7 +57,19 @@ func summarize(ref model.Ref, text []byte) summary {
 		s.blocks = p.Spec.Action == policy.ActionDeny
 	case *policy.ClusterDrain:
 		s.blocks = true
+	case *policy.FailoverPolicy:
+		// A switchover or a failback must work in a full namespace, so their fields weigh nothing.
+		for i := range p.Spec.Failover {
+			order := &p.Spec.Failover[i]
+			order.Active, order.Paused, order.Failback = "", false, nil
+		}
+		text = encode(p)
 	}
+	// A command may name the kind in the text, and the stored form does not.
+	text = bytes.TrimPrefix(bytes.TrimPrefix(text, []byte("{")), []byte(`"kind":"`+ref.Kind+`",`))
+	decoded := objectWeight*bytes.Count(text, []byte("{")) + valueWeight*bytes.Count(text, []byte(","))
+	indexed := indexKeyWeight*d.IndexKeys() + namespaceWeight*len(s.namespaces)
+	s.weight = max(minWeight, len(text)+decoded+indexed)
 	return s
 }
 

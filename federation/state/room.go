@@ -46,6 +46,9 @@ type Growth struct {
 	// weight counts all policies, and blocking is the part of it that is in Deny policies and ClusterDrains.
 	weight, blocking int
 	byNamespace      map[string]int
+	// rollout is set if a Rollout is written. The leader may add a route for it, which is exempt, so the namespaces
+	// must be within their quotas even if the write itself does not grow.
+	rollout bool
 }
 
 // Growth returns what a command would add to the view.
@@ -74,6 +77,7 @@ func (g *Growth) replace(v *View, ref model.Ref, text []byte) {
 	old := v.ledger.summaries.At(ref)
 	next := summarize(ref, text)
 	g.weight += next.weight - old.weight
+	g.rollout = g.rollout || text != nil && ref.Kind == string(policy.KindRollout)
 	if next.blocks {
 		g.blocking += max(0, next.weight-old.weight)
 	}
@@ -90,7 +94,7 @@ func (g *Growth) replace(v *View, ref model.Ref, text []byte) {
 type Pending struct{ sum Growth }
 
 // Admit adds a write, unless it exceeds a quota together with the view and the other pending writes. A write that
-// does not grow is always admitted, so a state that exceeds a quota can shrink.
+// does not grow is admitted, so a state that exceeds a quota can shrink.
 func (p *Pending) Admit(v *View, g Growth, a Allowance) error {
 	if size := v.policyBytes + p.sum.bytes + g.bytes; g.bytes > 0 && size > MaxPolicies {
 		return refuse(Conflict, "all policies together would exceed the %d MiB that can be sent to agents: %s",
@@ -134,7 +138,7 @@ func (p *Pending) checkNamespaces(v *View, g Growth, total int) error {
 		added := g.byNamespace[namespace]
 		used := v.ledger.weights.At(namespace) + p.sum.byNamespace[namespace] + added
 		switch {
-		case added <= 0:
+		case added <= 0 && !g.rollout:
 		case used > NamespaceQuota && namespace != policy.Any:
 			return refuse(Conflict, "the policies of namespace %s would take %d KiB, but its quota is %d KiB: %s",
 				namespace, kibibytes(used), NamespaceQuota>>10, makeRoom)

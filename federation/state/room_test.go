@@ -58,7 +58,7 @@ func fill(t *testing.T, s *State, a Allowance, namespace string, kib int) string
 
 func TestNoTeamFillsTheStore(t *testing.T) {
 	s := founded()
-	if got := fill(t, s, TeamAllowance, "shop", 200); !strings.Contains(got, "namespace shop would take 1202 KiB") {
+	if got := fill(t, s, TeamAllowance, "shop", 200); !strings.Contains(got, "its quota is 1024 KiB") {
 		t.Error(got)
 	}
 	for n := range 100 {
@@ -78,7 +78,8 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	for n := range StoreQuota>>10/250 + 2 {
 		mustApply(t, s, padded("Allow", "shop", n, 250))
 	}
-	const writer = `{"namespace":"shop","services":["db"],"failover":[{"from":"*","to":[],"active":"eu"%s}]}`
+	const writer = `{"namespace":"shop","services":["a","b","c","d","e"],
+		"failover":[{"from":"*","to":[],"active":"eu"%s}]}`
 	mustApply(t, s, putOf("FailoverPolicy", "db", fmt.Sprintf(writer, "")))
 	v := fixture.Must(FromSnapshot(fixture.Must(s.View().Snapshot())))
 	held := padded("Allow", "shop", 0, 250)
@@ -98,7 +99,9 @@ func TestAStoreOverItsQuota(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	rollout := putOf("Rollout", "r", `{"service":{"namespace":"shop"}}`)
 	for name, e := range map[string]Entry{
+		"a rollout":              {Command: ApplyPolicies{Put: []PutPolicy{rollout}, Delete: []DeletePolicy{gone}}},
 		"a team's Deny":          {Command: deny},
 		"another team's policy":  {Command: padded("Allow", "bank", 0, 1)},
 		"an Allow beside a Deny": {Command: ApplyPolicies{Put: []PutPolicy{allow, deny}}, Allowance: AdminAllowance},
@@ -106,6 +109,25 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	} {
 		if v.Room(e) == nil {
 			t.Errorf("%s is accepted", name)
+		}
+	}
+}
+
+func TestShortTextsThatTakeMuchMemoryWeighMuch(t *testing.T) {
+	names := func(n int) string {
+		list := make([]string, n)
+		for i := range list {
+			list[i] = fmt.Sprint("n", i)
+		}
+		return string(encode(list))
+	}
+	for _, spec := range []string{
+		`{"target":{"namespaces":` + names(1000) + `}}`,
+		`{"target":{"namespaces":["shop"],"services":` + names(200) + `}}`,
+		`{"rules":[{}` + strings.Repeat(",{}", 200) + `]}`,
+	} {
+		if g := founded().View().Growth(putOf("AuthorizationPolicy", "x", spec)); g.weight < 10*len(spec) {
+			t.Errorf("%.60s has %d bytes and weighs %d", spec, len(spec), g.weight)
 		}
 	}
 }

@@ -325,6 +325,7 @@ export interface ClusterView {
   "gateways"?: Array<Gateway>
   "incarnation": number
   "joinedAt": string
+  "labels"?: Record<string, string>
   "localDrain"?: Drain
   "lost"?: boolean
   "name": string
@@ -360,6 +361,7 @@ export interface Counts {
 export interface CreatedToken {
   "boundName"?: string
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "createdAt": string
   "dryRun"?: boolean
@@ -368,6 +370,7 @@ export interface CreatedToken {
   "id": string
   "kind": string
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "revoked"?: boolean
   "role"?: string
@@ -858,6 +861,7 @@ export interface GossipKeyStatus {
 }
 
 export interface Grant {
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role": "viewer" | "operator" | "admin"
 }
@@ -1200,6 +1204,11 @@ export interface Keys {
   "nodes": Array<NodeKeyStatus>
 }
 
+export interface LabelChange {
+  "remove"?: Array<string>
+  "set"?: Record<string, string>
+}
+
 export interface LeftOut {
   "cluster": string
   "locality": Locality
@@ -1460,10 +1469,12 @@ export interface NewRevocation {
 
 export interface NewToken {
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "exportNamespaces"?: Array<string>
   "kind": "cluster" | "node" | "operator"
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role"?: "viewer" | "operator" | "admin"
   "ttl"?: string
@@ -1702,6 +1713,7 @@ export interface ProxyStatus {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean
@@ -1839,6 +1851,7 @@ export interface RoleBinding {
 }
 
 export interface RoleBindingSpec {
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role": "viewer" | "operator" | "admin"
   "subjects": Array<Subject>
@@ -2167,6 +2180,7 @@ export interface Tier {
 export interface Token {
   "boundName"?: string
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "createdAt": string
   "expiresAt"?: string
@@ -2174,6 +2188,7 @@ export interface Token {
   "id": string
   "kind": string
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "revoked"?: boolean
   "role"?: string
@@ -2420,6 +2435,7 @@ export interface WorkloadDetail {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean
@@ -2457,6 +2473,7 @@ export interface WorkloadView {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean

@@ -42,10 +42,11 @@ spec:
           spec:
             properties:
               from:
-                description: The exporting clusters. * matches all clusters
+                description: The exporting clusters, by name or by a label such as
+                  env=prod. * matches all clusters
                 items:
                   maxLength: 63
-                  pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$
                   type: string
                 maxItems: 10000
                 minItems: 1
@@ -71,11 +72,12 @@ spec:
                 maxItems: 10000
                 type: array
               to:
-                description: The importing clusters, or spiffe://DOMAIN for a ForeignTrustDomain.
-                  * matches all clusters, and no foreign trust domain
+                description: The importing clusters, by name or by a label such as
+                  env=prod, or spiffe://DOMAIN for a ForeignTrustDomain. * matches
+                  all clusters, and no foreign trust domain
                 items:
                   maxLength: 63
-                  pattern: ^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+)$
+                  pattern: ^([*]|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|spiffe://[a-z0-9._-]+|[a-z0-9][-a-z0-9./]*=[a-z0-9][-a-z0-9.]*)$
                   type: string
                 maxItems: 10000
                 minItems: 1
