@@ -47,6 +47,7 @@ func newAnalysis(given []policy.Document, f Federation) *analysis {
 	if !f.Report.Clusters.Had() {
 		a.guessMembers()
 	}
+	a.imports = policy.ResolveImports(policy.Of[policy.ImportRule](a.after), slices.Collect(maps.Values(a.members)))
 	for _, s := range f.Report.Services.Value() {
 		one := a.service(s.ServiceKey)
 		one.offers = s.Offers
@@ -236,11 +237,16 @@ func (a *analysis) importers(s *service) map[model.ClusterName]bool {
 			out[name] = true
 		}
 	}
+	exports := about[policy.ExportRule](a.after, policy.TargetOf(s.key))
+	exports = policy.ResolveExports(exports, slices.Collect(maps.Values(a.members)))
 	for _, o := range s.offers {
 		out[o.Cluster] = true
-		opening := slices.DeleteFunc(about[policy.ExportRule](a.after, policy.TargetOf(s.key)), func(r policy.ExportRule) bool { return !r.Spec.Opens(o.Cluster, s.key) })
+		opening := slices.DeleteFunc(slices.Clone(exports), func(r policy.ExportRule) bool {
+			return !r.Spec.Opens(o.Cluster, s.key)
+		})
 		for name := range a.members {
-			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) && policy.Admits(a.imports[1], name, o.Cluster, s.key) {
+			if !out[name] && policy.Exports(opening, a.members[o.Cluster], s.key, name) &&
+				policy.Admits(a.imports, name, o.Cluster, s.key) {
 				out[name] = true
 			}
 		}

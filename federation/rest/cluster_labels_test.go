@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
@@ -50,4 +52,29 @@ func TestJoiningAndLabellingSayWhatIsShared(t *testing.T) {
 		g.do("lead", http.MethodPost, labels, `{"set":`+bad+`}`).problem(http.StatusUnprocessableEntity, "KEY=VALUE")
 		g.do("lead", http.MethodPost, tokens, dev+bad+`}`).problem(http.StatusUnprocessableEntity, "KEY=VALUE")
 	}
+}
+
+func TestThePreviewFollowsLabels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := busyGroup(t)
+		defer g.started("lead")()
+		g.runFor(time.Minute)
+		harms := func(method, path, body string) int {
+			var done rest.Written
+			g.do("lead", method, path, body).ok(http.StatusOK, &done)
+			return len(done.Impact.Harms)
+		}
+		for _, cluster := range []string{"eu", "us"} {
+			harms(http.MethodPost, "/v1/clusters/"+cluster+"/labels", `{"set":{"env":"prod"}}`)
+		}
+		const rule = `{"spec":{"from":["env=prod"],"namespaces":["shop"],"to":["env=prod"]}}`
+		for _, path := range []string{"/v1/export-rules/shop", "/v1/import-rules/shop"} {
+			if harms(http.MethodPut, path, rule) > 0 {
+				t.Errorf("%s selects the same clusters by a label, but is called harmful", path)
+			}
+		}
+		if harms(http.MethodPost, "/v1/clusters/us/labels", `{"remove":["env"]}`) == 0 {
+			t.Error("the removal of the exporter's label is called harmless")
+		}
+	})
 }

@@ -28,6 +28,8 @@ var limitedRoutes = withPolicyRoutes(
 	// These filter their responses.
 	"GET /v1/acknowledged",
 	"GET /v1/calls",
+	"GET /v1/changes",
+	"GET /v1/changes/{index}",
 	"GET /v1/clusters",
 	"GET /v1/clusters/{name}",
 	"GET /v1/events",
@@ -46,6 +48,7 @@ var limitedRoutes = withPolicyRoutes(
 	"POST /v1/rollouts/{name}/actions/{action}",
 	"POST /v1/failover-policies/{name}/failback",
 	"POST /v1/apply",
+	"POST /v1/changes/{index}/undo",
 	"POST /v1/taps",
 )
 
@@ -98,7 +101,7 @@ func (p *planned) requireRead(c access.Caller) error {
 		switch {
 		case err == nil || r.Before == nil:
 		case r.Action == ActionDeleted:
-			return huma.Error403Forbidden("another policy of the set would be pruned: " + err.Error())
+			return huma.Error403Forbidden("a policy would be deleted: " + err.Error())
 		default:
 			return huma.Error403Forbidden(ref.String() + " already exists: " + err.Error())
 		}

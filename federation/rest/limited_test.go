@@ -49,9 +49,11 @@ func twoTeams(t *testing.T) *group {
 		decode(t, []byte(aWorkload(namespace)), registration)
 		site.workloads[name] = model.SiteWorkload{ProxyStatus: w, Version: 1, Registration: registration}
 	}
-	const detour = `{"spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"cart"}],
+	const detour = `{"spec":{"parentRefs":[{"kind":"Service","namespace":"shop","name":"idle"}],
 		"rules":[{"backendRefs":[{"namespace":"bank","name":"vault"}]}]}}`
 	g.do("lead", http.MethodPut, "/v1/http-routes/theirs-too", detour).ok(http.StatusOK, nil)
+	g.applyDocuments(`{"kind":"TrafficPolicy","name":"theirs-shared",
+		"spec":{"timeouts":{},"target":{"namespaces":["shop","bank"]}}}`)
 	status := &model.SiteStatus{Proxies: site.listed, Dropped: []string{"service vault.bank is dropped"}}
 	publish(g, eu, start, gateways("eu"), model.Record{Status: status},
 		serviceRecord("shop", "cart", "eu", 1, 1), serviceRecord("bank", "vault", "eu", 1, 1))
@@ -151,6 +153,11 @@ func TestNoRouteShowsALimitedReaderAnotherNamespace(t *testing.T) {
 		for _, route := range routesOf(g) {
 			probes = append(probes, probesOf(route)...)
 		}
+		for _, c := range g.state.View().History() {
+			change := fmt.Sprint("/v1/changes/", c.Index)
+			probes = append(probes, probe{method: http.MethodGet, target: change},
+				probe{method: http.MethodPost, target: change + "/undo?dryRun=true"})
+		}
 		for _, role := range []model.Role{model.RoleViewer, model.RoleOperator} {
 			reader := g.limitedTo(role, "shop")
 			for _, p := range probes {
@@ -171,7 +178,7 @@ func TestALimitedReaderSeesItsNamespace(t *testing.T) {
 		for path, want := range map[string]string{
 			"services": "cart", "workloads": "ours", "http-routes": "ours", "calls": "mid/hop", "graph": "mid/hop",
 			"graph?at=30s": "shop/cart", "graph/history": "service/shop/cart", "overview": "service/shop/cart",
-			"clusters": "shop", "acknowledged": `"more":1`, "events": "FeedSilent",
+			"clusters": "shop", "acknowledged": `"more":1`, "events": "FeedSilent", "changes": "ours",
 		} {
 			a := g.do("lead", http.MethodGet, "/v1/"+path, "", reader).ok(http.StatusOK, nil)
 			if !strings.Contains(string(a.body), want) {

@@ -52,6 +52,11 @@ func (s *service) overview(ctx context.Context) Overview {
 	if own := s.scope(ctx); !own.All() {
 		joined = overview.Of(own.Overview(s.monitor.OverviewFacts()))
 	}
+	recent := s.suspects(ctx)
+	joined.Problems = mapped(joined.Problems, func(p overview.Trouble) overview.Trouble {
+		p.Finding = recent.name(p.Finding, p.Since)
+		return p
+	})
 	v, now := s.Consensus.View(), s.Clock.Now()
 	leader, _, _ := s.Consensus.Leader()
 	out := Overview{

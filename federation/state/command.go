@@ -22,6 +22,9 @@ type Entry struct {
 	Expect []Expectation
 	// Request identifies the entry when it repeats an earlier one.
 	Request Request
+	// Namespaces, if there are any, add the policies that the entry writes to the change history. The proposer works
+	// them out, because builds know different kinds of policy, and must all keep the same history.
+	Namespaces []string
 	// Allowance is for the proposer's check of quotas. It is not written to the log.
 	Allowance Allowance
 }
@@ -215,3 +218,4 @@ func (GossipRingTaken) isCommand()    {}
 func (RenewNodeKeys) isCommand()      {}
 func (RenewAgentKey) isCommand()      {}
 func (ReplaceAgentKey) isCommand()    {}
+func (UndoChange) isCommand()         {}

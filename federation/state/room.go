@@ -33,7 +33,7 @@ type Allowance int
 const (
 	// TeamAllowance is subject to all quotas.
 	TeamAllowance Allowance = iota
-	// AdminAllowance is subject only to StoreQuota, and not even to that for Deny policies and ClusterDrains.
+	// AdminAllowance is subject only to StoreQuota, and not even to that for Deny policies, ClusterDrains and undos.
 	AdminAllowance
 	// Exempt is for writes that follow from accepted ones: the steps of a rollout, and the restore of a backup.
 	Exempt
@@ -43,9 +43,9 @@ const (
 type Growth struct {
 	// bytes counts towards MaxPolicies.
 	bytes int
-	// weight counts all policies, and blocking is the part of it that is in Deny policies and ClusterDrains.
-	weight, blocking int
-	byNamespace      map[string]int
+	// weight counts all policies, and urgent is the part of it that an admin may add beyond StoreQuota.
+	weight, urgent int
+	byNamespace    map[string]int
 	// rollout is set if a Rollout is written. The leader may add a route for it, which is exempt, so the namespaces
 	// must be within their quotas even if the write itself does not grow.
 	rollout bool
@@ -59,6 +59,12 @@ func (v *View) Growth(command Command) Growth {
 		set.Put = []PutPolicy{c}
 	case ApplyPolicies:
 		set = c
+	case UndoChange:
+		// Apply reports why a change cannot be undone.
+		reversal, _ := v.Reversal(c.Index)
+		g := v.Growth(reversal)
+		g.urgent = g.weight
+		return g
 	}
 	g := Growth{byNamespace: map[string]int{}}
 	for _, p := range set.Put {
@@ -79,7 +85,7 @@ func (g *Growth) replace(v *View, ref model.Ref, text []byte) {
 	g.weight += next.weight - old.weight
 	g.rollout = g.rollout || text != nil && ref.Kind == string(policy.KindRollout)
 	if next.blocks {
-		g.blocking += max(0, next.weight-old.weight)
+		g.urgent += max(0, next.weight-old.weight)
 	}
 	for _, namespace := range old.namespaces {
 		g.byNamespace[namespace] -= old.weight
@@ -102,7 +108,7 @@ func (p *Pending) Admit(v *View, g Growth, a Allowance) error {
 	}
 	total := v.ledger.total + p.sum.weight + g.weight
 	switch {
-	case a == AdminAllowance && g.weight > g.blocking && total > StoreQuota:
+	case a == AdminAllowance && g.weight > g.urgent && total > StoreQuota:
 		return storeFull(total, StoreQuota)
 	case a == TeamAllowance && g.weight > 0 && total > TeamsQuota:
 		return storeFull(total, TeamsQuota)

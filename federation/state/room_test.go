@@ -81,6 +81,9 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	const writer = `{"namespace":"shop","services":["a","b","c","d","e"],
 		"failover":[{"from":"*","to":[],"active":"eu"%s}]}`
 	mustApply(t, s, putOf("FailoverPolicy", "db", fmt.Sprintf(writer, "")))
+	undo := UndoChange{Index: s.View().Index + 1}
+	deletion := DeletePolicy{Kind: "AuthorizationPolicy", Name: "shop-250-1"}
+	s.Apply(undo.Index, Entry{Version: model.CommandVersion, Command: deletion, Namespaces: []string{"shop"}})
 	v := fixture.Must(FromSnapshot(fixture.Must(s.View().Snapshot())))
 	held := padded("Allow", "shop", 0, 250)
 	allow, deny := padded("Allow", "shop", 0, 1), padded("Deny", "shop", 1, 1)
@@ -88,6 +91,7 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	for name, e := range map[string]Entry{
 		"an admin's Deny":  {Command: deny, Allowance: AdminAllowance},
 		"an admin's drain": {Command: putOf("ClusterDrain", "eu", `{"cluster":"eu"}`), Allowance: AdminAllowance},
+		"an admin's undo":  {Command: undo, Allowance: AdminAllowance},
 		"a binding":        {Command: putOf("RoleBinding", "b", `{}`), Allowance: AdminAllowance},
 		"a restore":        {Command: allow, Allowance: Exempt},
 		"a switchover":     {Command: putOf("FailoverPolicy", "db", fmt.Sprintf(writer, `,"paused":true`))},
@@ -102,6 +106,7 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	rollout := putOf("Rollout", "r", `{"service":{"namespace":"shop"}}`)
 	for name, e := range map[string]Entry{
 		"a rollout":              {Command: ApplyPolicies{Put: []PutPolicy{rollout}, Delete: []DeletePolicy{gone}}},
+		"a team's undo":          {Command: undo},
 		"a team's Deny":          {Command: deny},
 		"another team's policy":  {Command: padded("Allow", "bank", 0, 1)},
 		"an Allow beside a Deny": {Command: ApplyPolicies{Put: []PutPolicy{allow, deny}}, Allowance: AdminAllowance},
