@@ -9,7 +9,6 @@ import (
 func (a *analysis) takePolicies() {
 	a.before = a.Report.Policies.Value()
 	a.after = a.before.With(a.given...)
-	a.imports = policy.Of[policy.ImportRule](a.after)
 	a.enforced = a.after.Enforced()
 	a.enforced.Since = map[model.Ref]uint64{}
 	for _, d := range a.given {

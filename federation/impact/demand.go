@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // demand is a client's traffic to the service that it requests. A route may divide it into several flows.
@@ -22,10 +23,17 @@ type demand struct {
 func (c *comparison) demands() [][]*demand {
 	found := map[flowKey]*demand{}
 	byService := map[model.ServiceKey][]*demand{}
+	hidden := false
 	for _, f := range c.world.Traffic.Flows {
 		key := flowKey{service: c.requested(f), client: f.Client}
 		_, member := c.before.Members[f.Client.Cluster]
-		if !member || c.world.Visible != nil && !c.world.Visible(key.service.Namespace) {
+		if !member || !c.visible(key.service.Namespace) {
+			continue
+		}
+		// The requested service is a guess, so this may be traffic between two other namespaces.
+		if client, _, _ := strings.Cut(f.Client.Name, "/"); !c.visible(f.Service.Namespace) && !c.visible(client) {
+			keys := policy.WithWildcards(key.service)
+			hidden = hidden || len(c.change.editsAt(keys[:])) > 0
 			continue
 		}
 		if found[key] == nil {
@@ -34,11 +42,18 @@ func (c *comparison) demands() [][]*demand {
 		}
 		found[key].flows = append(found[key].flows, f)
 	}
+	if hidden {
+		c.notJudged(Unobserved, model.Ref{}, "a route sends requests to a namespace whose traffic you may not read")
+	}
 	var out [][]*demand
 	for _, service := range slices.SortedFunc(maps.Keys(byService), model.ServiceKey.Compare) {
 		out = append(out, byService[service])
 	}
 	return out
+}
+
+func (c *comparison) visible(namespace string) bool {
+	return c.world.Visible == nil || c.world.Visible(namespace)
 }
 
 // requested returns the service that the client of a flow has requested. Envoys count only the backend, so this is a

@@ -2,6 +2,7 @@ package impact
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -15,6 +16,7 @@ import (
 type side struct {
 	State
 	*comparison
+	members []model.Cluster
 	imports []policy.ImportRule
 	drains  []policy.ClusterDrain
 	// shared has the policies that authorization policies refer to by name.
@@ -45,11 +47,13 @@ type servedPort struct {
 }
 
 func newSide(s State, c *comparison) *side {
+	members := slices.Collect(maps.Values(s.Members))
 	out := &side{
 		State:      s,
 		comparison: c,
 		routing:    &routing{},
-		imports:    policy.Of[policy.ImportRule](s.Policies),
+		members:    members,
+		imports:    policy.ResolveImports(policy.Of[policy.ImportRule](s.Policies), members),
 		drains:     policy.Of[policy.ClusterDrain](s.Policies),
 		shared: policy.Enforced{
 			JWTProviders: policy.Of[policy.JWTProvider](s.Policies),
@@ -87,7 +91,7 @@ func (s *side) about(service model.ServiceKey) *servicePolicies {
 		p.TCPRoutes = collect[policy.TCPRoute](p, s.Policies, t)
 		p.External = collect[policy.ExternalService](p, s.Policies, t)
 		p.failover = collect[policy.FailoverPolicy](p, s.Policies, t)
-		p.exports = collect[policy.ExportRule](p, s.Policies, t)
+		p.exports = policy.ResolveExports(collect[policy.ExportRule](p, s.Policies, t), s.members)
 		p.Since = map[model.Ref]uint64{}
 		for _, e := range p.all {
 			p.Since[e.Ref] = s.Created(e.Ref)

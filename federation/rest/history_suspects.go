@@ -92,7 +92,10 @@ func (s suspects) editBehind(f diagnose.Finding, c *state.PolicyChange) *state.P
 				s.versions[e] = []policy.Document{before, after}
 			}
 			applies := func(d policy.Document) bool { return impact.Applies(d, service) }
-			if slices.ContainsFunc(s.versions[e], applies) && e.InEffect(s.view) {
+			if !slices.ContainsFunc(s.versions[e], applies) || !e.InEffect(s.view) {
+				continue
+			}
+			if !s.caller.ReadsAreLimited() || s.caller.MayRead(namespacesOf(*e)...) {
 				return e
 			}
 		}

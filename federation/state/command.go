@@ -25,6 +25,8 @@ type Entry struct {
 	// Namespaces, if there are any, add the policies that the entry writes to the change history. The proposer works
 	// them out, because builds know different kinds of policy, and must all keep the same history.
 	Namespaces []string
+	// Allowance is for the proposer's check of quotas. It is not written to the log.
+	Allowance Allowance
 }
 
 // Expectation is a condition of a write: the object was last changed at Index. Index 0 is an object that does not exist.

@@ -59,6 +59,7 @@ type View struct {
 	history   history
 	// policyBytes is the size of all policies that agents are told, as JSON.
 	policyBytes int
+	ledger      ledger
 	// answered are the requests by which repetitions are recognised, oldest first.
 	answered      []answered
 	answeredByKey Map[answered]

@@ -72,6 +72,10 @@ var rules = []rule{
 	{path: "federation/graph", pure: true, ours: []string{"api/model", "api/policy", "federation/view", "federation/diagnose"}},
 	{path: "federation/graph/render", pure: true, ours: []string{"api/model", "federation/graph"}},
 	{path: "federation/history", ours: []string{"api/model", "federation/graph", "internal/..."}},
+	{path: "federation/scope", ours: []string{
+		"api/...", "federation/access", "federation/diagnose", "federation/graph", "federation/history",
+		"federation/overview", "federation/state", "federation/view",
+	}},
 	{path: "federation/drain", pure: true, ours: []string{"api/...", "federation/simulate", "federation/view"}},
 	{path: "federation/switchover", pure: true, ours: []string{"api/...", "federation/view", "gateway/route"}},
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "federation/view", "api/policy", "gateway/route"}},
@@ -100,7 +104,7 @@ var rules = []rule{
 		"federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview",
 		"federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing",
 		"trust/bundle", "trust/authz", "trust/foreign", "trust/jwt", "trust/token", "gateway/explain", "gateway/tap",
-		"internal/...", "federation/impact",
+		"internal/...", "federation/impact", "federation/scope",
 	}},
 
 	{path: "gateway/capture", pure: true, ours: []string{"api/model", "internal/treap"}},

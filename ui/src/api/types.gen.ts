@@ -327,6 +327,7 @@ export interface ClusterView {
   "gateways"?: Array<Gateway>
   "incarnation": number
   "joinedAt": string
+  "labels"?: Record<string, string>
   "localDrain"?: Drain
   "lost"?: boolean
   "name": string
@@ -362,6 +363,7 @@ export interface Counts {
 export interface CreatedToken {
   "boundName"?: string
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "createdAt": string
   "dryRun"?: boolean
@@ -370,6 +372,7 @@ export interface CreatedToken {
   "id": string
   "kind": string
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "owner"?: string
   "ownerGroups"?: Array<string>
@@ -862,6 +865,7 @@ export interface GossipKeyStatus {
 }
 
 export interface Grant {
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role": "viewer" | "operator" | "admin"
 }
@@ -1236,6 +1240,11 @@ export interface Keys {
   "nodes": Array<NodeKeyStatus>
 }
 
+export interface LabelChange {
+  "remove"?: Array<string>
+  "set"?: Record<string, string>
+}
+
 export interface LeftOut {
   "cluster": string
   "locality": Locality
@@ -1502,10 +1511,12 @@ export interface NewRevocation {
 
 export interface NewToken {
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "exportNamespaces"?: Array<string>
   "kind": "cluster" | "node" | "operator"
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role"?: "viewer" | "operator" | "admin"
   "ttl"?: string
@@ -1753,6 +1764,7 @@ export interface ProxyStatus {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean
@@ -1890,6 +1902,7 @@ export interface RoleBinding {
 }
 
 export interface RoleBindingSpec {
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "role": "viewer" | "operator" | "admin"
   "subjects": Array<Subject>
@@ -2218,6 +2231,7 @@ export interface Tier {
 export interface Token {
   "boundName"?: string
   "cluster"?: string
+  "clusterLabels"?: Record<string, string>
   "clusterPrefix"?: string
   "createdAt": string
   "expiresAt"?: string
@@ -2225,6 +2239,7 @@ export interface Token {
   "id": string
   "kind": string
   "label"?: string
+  "limitReads"?: boolean
   "namespaces"?: Array<string>
   "owner"?: string
   "ownerGroups"?: Array<string>
@@ -2473,6 +2488,7 @@ export interface WorkloadDetail {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean
@@ -2510,6 +2526,7 @@ export interface WorkloadView {
   "envoyVersion"?: string
   "ingress"?: string
   "nacks"?: Array<Nack>
+  "namespace"?: string
   "owner"?: string
   "passing"?: boolean
   "ready": boolean

@@ -61,6 +61,7 @@ type Command struct {
 	//	*Command_ConfirmCa
 	//	*Command_PutAgentLease
 	//	*Command_UndoChange
+	//	*Command_LabelCluster
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -343,6 +344,15 @@ func (x *Command) GetUndoChange() *UndoChange {
 	return nil
 }
 
+func (x *Command) GetLabelCluster() *LabelCluster {
+	if x != nil {
+		if x, ok := x.Command.(*Command_LabelCluster); ok {
+			return x.LabelCluster
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -445,6 +455,11 @@ type Command_UndoChange struct {
 	UndoChange *UndoChange `protobuf:"bytes,31,opt,name=undo_change,json=undoChange,proto3,oneof"`
 }
 
+type Command_LabelCluster struct {
+	// label_cluster needs command version 8.
+	LabelCluster *LabelCluster `protobuf:"bytes,40,opt,name=label_cluster,json=labelCluster,proto3,oneof"`
+}
+
 func (*Command_InitFederation) isCommand_Command() {}
 
 func (*Command_PutNode) isCommand_Command() {}
@@ -488,6 +503,8 @@ func (*Command_ConfirmCa) isCommand_Command() {}
 func (*Command_PutAgentLease) isCommand_Command() {}
 
 func (*Command_UndoChange) isCommand_Command() {}
+
+func (*Command_LabelCluster) isCommand_Command() {}
 
 // RotateKeys is one step of the rotation of a key.
 type RotateKeys struct {
@@ -2297,8 +2314,12 @@ type Token struct {
 	// label says for whom or what the token is.
 	Label string `protobuf:"bytes,14,opt,name=label,proto3" json:"label,omitempty"`
 	// owner created the token, directly or through other tokens. owner_groups gave the owner a role then (command version 8).
-	Owner         string   `protobuf:"bytes,50,opt,name=owner,proto3" json:"owner,omitempty"`
-	OwnerGroups   []string `protobuf:"bytes,51,rep,name=owner_groups,json=ownerGroups,proto3" json:"owner_groups,omitempty"`
+	Owner       string   `protobuf:"bytes,50,opt,name=owner,proto3" json:"owner,omitempty"`
+	OwnerGroups []string `protobuf:"bytes,51,rep,name=owner_groups,json=ownerGroups,proto3" json:"owner_groups,omitempty"`
+	// limit_reads extends namespaces to reads (command version 8).
+	LimitReads bool `protobuf:"varint,40,opt,name=limit_reads,json=limitReads,proto3" json:"limit_reads,omitempty"`
+	// cluster_labels are given to the cluster that joins (command version 8).
+	ClusterLabels map[string]string `protobuf:"bytes,41,rep,name=cluster_labels,json=clusterLabels,proto3" json:"cluster_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2441,6 +2462,20 @@ func (x *Token) GetOwner() string {
 func (x *Token) GetOwnerGroups() []string {
 	if x != nil {
 		return x.OwnerGroups
+	}
+	return nil
+}
+
+func (x *Token) GetLimitReads() bool {
+	if x != nil {
+		return x.LimitReads
+	}
+	return false
+}
+
+func (x *Token) GetClusterLabels() map[string]string {
+	if x != nil {
+		return x.ClusterLabels
 	}
 	return nil
 }
@@ -2722,7 +2757,9 @@ type Cluster struct {
 	// confirmed_ca is the fingerprint of the root with which an admin last replaced a compromised CA.
 	ConfirmedCa string `protobuf:"bytes,10,opt,name=confirmed_ca,json=confirmedCa,proto3" json:"confirmed_ca,omitempty"`
 	// agent_lease is unset unless the site has had a standby agent.
-	AgentLease    *AgentLease `protobuf:"bytes,11,opt,name=agent_lease,json=agentLease,proto3" json:"agent_lease,omitempty"`
+	AgentLease *AgentLease `protobuf:"bytes,11,opt,name=agent_lease,json=agentLease,proto3" json:"agent_lease,omitempty"`
+	// labels are set by admins (command version 8).
+	Labels        map[string]string `protobuf:"bytes,40,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2834,6 +2871,66 @@ func (x *Cluster) GetAgentLease() *AgentLease {
 	return nil
 }
 
+func (x *Cluster) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+// LabelCluster replaces the labels of a member.
+type LabelCluster struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Labels        map[string]string      `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelCluster) Reset() {
+	*x = LabelCluster{}
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelCluster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelCluster) ProtoMessage() {}
+
+func (x *LabelCluster) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelCluster.ProtoReflect.Descriptor instead.
+func (*LabelCluster) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *LabelCluster) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LabelCluster) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 // AgentLease is as in api/model.
 type AgentLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2848,7 +2945,7 @@ type AgentLease struct {
 
 func (x *AgentLease) Reset() {
 	*x = AgentLease{}
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +2957,7 @@ func (x *AgentLease) String() string {
 func (*AgentLease) ProtoMessage() {}
 
 func (x *AgentLease) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[35]
+	mi := &file_hanse_v1_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +2970,7 @@ func (x *AgentLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentLease.ProtoReflect.Descriptor instead.
 func (*AgentLease) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{35}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AgentLease) GetRevision() uint64 {
@@ -2922,7 +3019,7 @@ type PutAgentLease struct {
 
 func (x *PutAgentLease) Reset() {
 	*x = PutAgentLease{}
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2934,7 +3031,7 @@ func (x *PutAgentLease) String() string {
 func (*PutAgentLease) ProtoMessage() {}
 
 func (x *PutAgentLease) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[36]
+	mi := &file_hanse_v1_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3044,7 @@ func (x *PutAgentLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgentLease.ProtoReflect.Descriptor instead.
 func (*PutAgentLease) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{36}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutAgentLease) GetCluster() string {
@@ -2977,7 +3074,7 @@ type SignedBundle struct {
 
 func (x *SignedBundle) Reset() {
 	*x = SignedBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3086,7 @@ func (x *SignedBundle) String() string {
 func (*SignedBundle) ProtoMessage() {}
 
 func (x *SignedBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[37]
+	mi := &file_hanse_v1_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3099,7 @@ func (x *SignedBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignedBundle.ProtoReflect.Descriptor instead.
 func (*SignedBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{37}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SignedBundle) GetStatement() []byte {
@@ -3030,7 +3127,7 @@ type BundleSignature struct {
 
 func (x *BundleSignature) Reset() {
 	*x = BundleSignature{}
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3139,7 @@ func (x *BundleSignature) String() string {
 func (*BundleSignature) ProtoMessage() {}
 
 func (x *BundleSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[38]
+	mi := &file_hanse_v1_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3152,7 @@ func (x *BundleSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleSignature.ProtoReflect.Descriptor instead.
 func (*BundleSignature) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{38}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BundleSignature) GetKeyHash() []byte {
@@ -3089,7 +3186,7 @@ type BundleStatement struct {
 
 func (x *BundleStatement) Reset() {
 	*x = BundleStatement{}
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3198,7 @@ func (x *BundleStatement) String() string {
 func (*BundleStatement) ProtoMessage() {}
 
 func (x *BundleStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[39]
+	mi := &file_hanse_v1_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3211,7 @@ func (x *BundleStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BundleStatement.ProtoReflect.Descriptor instead.
 func (*BundleStatement) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{39}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *BundleStatement) GetTrustDomain() string {
@@ -3177,7 +3274,7 @@ type JWTKey struct {
 
 func (x *JWTKey) Reset() {
 	*x = JWTKey{}
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3286,7 @@ func (x *JWTKey) String() string {
 func (*JWTKey) ProtoMessage() {}
 
 func (x *JWTKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[40]
+	mi := &file_hanse_v1_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3299,7 @@ func (x *JWTKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JWTKey.ProtoReflect.Descriptor instead.
 func (*JWTKey) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{40}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JWTKey) GetId() string {
@@ -3229,7 +3326,7 @@ type PutBundle struct {
 
 func (x *PutBundle) Reset() {
 	*x = PutBundle{}
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3338,7 @@ func (x *PutBundle) String() string {
 func (*PutBundle) ProtoMessage() {}
 
 func (x *PutBundle) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[41]
+	mi := &file_hanse_v1_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3351,7 @@ func (x *PutBundle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBundle.ProtoReflect.Descriptor instead.
 func (*PutBundle) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{41}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutBundle) GetCluster() string {
@@ -3288,7 +3385,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3300,7 +3397,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[42]
+	mi := &file_hanse_v1_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3313,7 +3410,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{42}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Policy) GetKind() string {
@@ -3360,7 +3457,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3372,7 +3469,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[43]
+	mi := &file_hanse_v1_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3385,7 +3482,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{43}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutPolicy) GetPolicy() *Policy {
@@ -3405,7 +3502,7 @@ type DeletePolicy struct {
 
 func (x *DeletePolicy) Reset() {
 	*x = DeletePolicy{}
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +3514,7 @@ func (x *DeletePolicy) String() string {
 func (*DeletePolicy) ProtoMessage() {}
 
 func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[44]
+	mi := &file_hanse_v1_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +3527,7 @@ func (x *DeletePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePolicy.ProtoReflect.Descriptor instead.
 func (*DeletePolicy) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{44}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeletePolicy) GetKind() string {
@@ -3458,7 +3555,7 @@ type ApplyPolicies struct {
 
 func (x *ApplyPolicies) Reset() {
 	*x = ApplyPolicies{}
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3567,7 @@ func (x *ApplyPolicies) String() string {
 func (*ApplyPolicies) ProtoMessage() {}
 
 func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[45]
+	mi := &file_hanse_v1_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3580,7 @@ func (x *ApplyPolicies) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicies.ProtoReflect.Descriptor instead.
 func (*ApplyPolicies) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{45}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ApplyPolicies) GetPut() []*Policy {
@@ -3510,7 +3607,7 @@ type UndoChange struct {
 
 func (x *UndoChange) Reset() {
 	*x = UndoChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3522,7 +3619,7 @@ func (x *UndoChange) String() string {
 func (*UndoChange) ProtoMessage() {}
 
 func (x *UndoChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[46]
+	mi := &file_hanse_v1_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3535,7 +3632,7 @@ func (x *UndoChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoChange.ProtoReflect.Descriptor instead.
 func (*UndoChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{46}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UndoChange) GetIndex() uint64 {
@@ -3561,7 +3658,7 @@ type PolicyChange struct {
 
 func (x *PolicyChange) Reset() {
 	*x = PolicyChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3573,7 +3670,7 @@ func (x *PolicyChange) String() string {
 func (*PolicyChange) ProtoMessage() {}
 
 func (x *PolicyChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[47]
+	mi := &file_hanse_v1_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3586,7 +3683,7 @@ func (x *PolicyChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyChange.ProtoReflect.Descriptor instead.
 func (*PolicyChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{47}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PolicyChange) GetIndex() uint64 {
@@ -3647,7 +3744,7 @@ type PolicyEdit struct {
 
 func (x *PolicyEdit) Reset() {
 	*x = PolicyEdit{}
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3659,7 +3756,7 @@ func (x *PolicyEdit) String() string {
 func (*PolicyEdit) ProtoMessage() {}
 
 func (x *PolicyEdit) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[48]
+	mi := &file_hanse_v1_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3672,7 +3769,7 @@ func (x *PolicyEdit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyEdit.ProtoReflect.Descriptor instead.
 func (*PolicyEdit) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{48}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PolicyEdit) GetKind() string {
@@ -3722,7 +3819,7 @@ type Modified struct {
 
 func (x *Modified) Reset() {
 	*x = Modified{}
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3734,7 +3831,7 @@ func (x *Modified) String() string {
 func (*Modified) ProtoMessage() {}
 
 func (x *Modified) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[49]
+	mi := &file_hanse_v1_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3747,7 +3844,7 @@ func (x *Modified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Modified.ProtoReflect.Descriptor instead.
 func (*Modified) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{49}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Modified) GetKind() string {
@@ -3803,14 +3900,17 @@ type State struct {
 	GossipRing     *GossipRing      `protobuf:"bytes,20,opt,name=gossip_ring,json=gossipRing,proto3" json:"gossip_ring,omitempty"`
 	NodeKeysOrders []*NodeKeysOrder `protobuf:"bytes,21,rep,name=node_keys_orders,json=nodeKeysOrders,proto3" json:"node_keys_orders,omitempty"`
 	// history is for snapshots only, oldest first.
-	History       []*PolicyChange `protobuf:"bytes,22,rep,name=history,proto3" json:"history,omitempty"`
+	History []*PolicyChange `protobuf:"bytes,22,rep,name=history,proto3" json:"history,omitempty"`
+	// selected_for is the agent's report by which the node has selected the policies. It is absent if the selection does
+	// not depend on one.
+	SelectedFor   *LocalNamespaces `protobuf:"bytes,40,opt,name=selected_for,json=selectedFor,proto3" json:"selected_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_hanse_v1_state_proto_msgTypes[50]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3822,7 +3922,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[50]
+	mi := &file_hanse_v1_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3835,7 +3935,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{50}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *State) GetIndex() uint64 {
@@ -3978,6 +4078,58 @@ func (x *State) GetHistory() []*PolicyChange {
 	return nil
 }
 
+func (x *State) GetSelectedFor() *LocalNamespaces {
+	if x != nil {
+		return x.SelectedFor
+	}
+	return nil
+}
+
+// LocalNamespaces are the namespaces in which a cluster has workloads or services, sorted; "*" is all.
+type LocalNamespaces struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocalNamespaces) Reset() {
+	*x = LocalNamespaces{}
+	mi := &file_hanse_v1_state_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocalNamespaces) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocalNamespaces) ProtoMessage() {}
+
+func (x *LocalNamespaces) ProtoReflect() protoreflect.Message {
+	mi := &file_hanse_v1_state_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocalNamespaces.ProtoReflect.Descriptor instead.
+func (*LocalNamespaces) Descriptor() ([]byte, []int) {
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *LocalNamespaces) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 // StateChange leads from one state, as agents are told it, to a later one.
 type StateChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3994,7 +4146,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_hanse_v1_state_proto_msgTypes[51]
+	mi := &file_hanse_v1_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +4158,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[51]
+	mi := &file_hanse_v1_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +4171,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{51}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StateChange) GetFrom() uint64 {
@@ -4054,7 +4206,7 @@ type RemovedObject struct {
 
 func (x *RemovedObject) Reset() {
 	*x = RemovedObject{}
-	mi := &file_hanse_v1_state_proto_msgTypes[52]
+	mi := &file_hanse_v1_state_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4218,7 @@ func (x *RemovedObject) String() string {
 func (*RemovedObject) ProtoMessage() {}
 
 func (x *RemovedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_hanse_v1_state_proto_msgTypes[52]
+	mi := &file_hanse_v1_state_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4231,7 @@ func (x *RemovedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedObject.ProtoReflect.Descriptor instead.
 func (*RemovedObject) Descriptor() ([]byte, []int) {
-	return file_hanse_v1_state_proto_rawDescGZIP(), []int{52}
+	return file_hanse_v1_state_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RemovedObject) GetKind() string {
@@ -4100,7 +4252,7 @@ var File_hanse_v1_state_proto protoreflect.FileDescriptor
 
 const file_hanse_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\f\n" +
+	"\x14hanse/v1/state.proto\x12\bhanse.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf9\f\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -4139,7 +4291,8 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"confirm_ca\x18\x1d \x01(\v2\x13.hanse.v1.PutBundleH\x00R\tconfirmCa\x12A\n" +
 	"\x0fput_agent_lease\x18\x1e \x01(\v2\x17.hanse.v1.PutAgentLeaseH\x00R\rputAgentLease\x127\n" +
 	"\vundo_change\x18\x1f \x01(\v2\x14.hanse.v1.UndoChangeH\x00R\n" +
-	"undoChangeB\t\n" +
+	"undoChange\x12=\n" +
+	"\rlabel_cluster\x18( \x01(\v2\x16.hanse.v1.LabelClusterH\x00R\flabelClusterB\t\n" +
 	"\acommand\"\xb2\x03\n" +
 	"\n" +
 	"RotateKeys\x12>\n" +
@@ -4263,7 +4416,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\vCreateToken\x12%\n" +
 	"\x05token\x18\x01 \x01(\v2\x0f.hanse.v1.TokenR\x05token\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x89\x04\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xb7\x05\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1f\n" +
@@ -4287,7 +4440,13 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"namespaces\x12\x14\n" +
 	"\x05label\x18\x0e \x01(\tR\x05label\x12\x14\n" +
 	"\x05owner\x182 \x01(\tR\x05owner\x12!\n" +
-	"\fowner_groups\x183 \x03(\tR\vownerGroups\"\xbb\x01\n" +
+	"\fowner_groups\x183 \x03(\tR\vownerGroups\x12\x1f\n" +
+	"\vlimit_reads\x18( \x01(\bR\n" +
+	"limitReads\x12I\n" +
+	"\x0ecluster_labels\x18) \x03(\v2\".hanse.v1.Token.ClusterLabelsEntryR\rclusterLabels\x1a@\n" +
+	"\x12ClusterLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbb\x01\n" +
 	"\vJoinCluster\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x1f\n" +
 	"\vsecret_hash\x18\x02 \x01(\fR\n" +
@@ -4307,7 +4466,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\x06ca_end\x18\x02 \x01(\fR\x05caEnd\"J\n" +
 	"\aEndedCA\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\fR\tsignature\"\x9e\x03\n" +
+	"\tsignature\x18\x02 \x01(\fR\tsignature\"\x90\x04\n" +
 	"\aCluster\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12!\n" +
@@ -4322,7 +4481,17 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\fconfirmed_ca\x18\n" +
 	" \x01(\tR\vconfirmedCa\x125\n" +
 	"\vagent_lease\x18\v \x01(\v2\x14.hanse.v1.AgentLeaseR\n" +
-	"agentLease\"\x8c\x01\n" +
+	"agentLease\x125\n" +
+	"\x06labels\x18( \x03(\v2\x1d.hanse.v1.Cluster.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x01\n" +
+	"\fLabelCluster\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12:\n" +
+	"\x06labels\x18\x02 \x03(\v2\".hanse.v1.LabelCluster.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x01\n" +
 	"\n" +
 	"AgentLease\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x16\n" +
@@ -4392,7 +4561,7 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\bModified\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"\x90\a\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\xce\a\n" +
 	"\x05State\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1e\n" +
 	"\n" +
@@ -4417,7 +4586,10 @@ const file_hanse_v1_state_proto_rawDesc = "" +
 	"\vgossip_ring\x18\x14 \x01(\v2\x14.hanse.v1.GossipRingR\n" +
 	"gossipRing\x12A\n" +
 	"\x10node_keys_orders\x18\x15 \x03(\v2\x17.hanse.v1.NodeKeysOrderR\x0enodeKeysOrders\x120\n" +
-	"\ahistory\x18\x16 \x03(\v2\x16.hanse.v1.PolicyChangeR\ahistory\"w\n" +
+	"\ahistory\x18\x16 \x03(\v2\x16.hanse.v1.PolicyChangeR\ahistory\x12<\n" +
+	"\fselected_for\x18( \x01(\v2\x19.hanse.v1.LocalNamespacesR\vselectedFor\"'\n" +
+	"\x0fLocalNamespaces\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"w\n" +
 	"\vStateChange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12!\n" +
 	"\x03now\x18\x02 \x01(\v2\x0f.hanse.v1.StateR\x03now\x121\n" +
@@ -4438,7 +4610,7 @@ func file_hanse_v1_state_proto_rawDescGZIP() []byte {
 	return file_hanse_v1_state_proto_rawDescData
 }
 
-var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_hanse_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_hanse_v1_state_proto_goTypes = []any{
 	(*Command)(nil),               // 0: hanse.v1.Command
 	(*RotateKeys)(nil),            // 1: hanse.v1.RotateKeys
@@ -4475,28 +4647,33 @@ var file_hanse_v1_state_proto_goTypes = []any{
 	(*RemoveCluster)(nil),         // 32: hanse.v1.RemoveCluster
 	(*EndedCA)(nil),               // 33: hanse.v1.EndedCA
 	(*Cluster)(nil),               // 34: hanse.v1.Cluster
-	(*AgentLease)(nil),            // 35: hanse.v1.AgentLease
-	(*PutAgentLease)(nil),         // 36: hanse.v1.PutAgentLease
-	(*SignedBundle)(nil),          // 37: hanse.v1.SignedBundle
-	(*BundleSignature)(nil),       // 38: hanse.v1.BundleSignature
-	(*BundleStatement)(nil),       // 39: hanse.v1.BundleStatement
-	(*JWTKey)(nil),                // 40: hanse.v1.JWTKey
-	(*PutBundle)(nil),             // 41: hanse.v1.PutBundle
-	(*Policy)(nil),                // 42: hanse.v1.Policy
-	(*PutPolicy)(nil),             // 43: hanse.v1.PutPolicy
-	(*DeletePolicy)(nil),          // 44: hanse.v1.DeletePolicy
-	(*ApplyPolicies)(nil),         // 45: hanse.v1.ApplyPolicies
-	(*UndoChange)(nil),            // 46: hanse.v1.UndoChange
-	(*PolicyChange)(nil),          // 47: hanse.v1.PolicyChange
-	(*PolicyEdit)(nil),            // 48: hanse.v1.PolicyEdit
-	(*Modified)(nil),              // 49: hanse.v1.Modified
-	(*State)(nil),                 // 50: hanse.v1.State
-	(*StateChange)(nil),           // 51: hanse.v1.StateChange
-	(*RemovedObject)(nil),         // 52: hanse.v1.RemovedObject
-	(*timestamppb.Timestamp)(nil), // 53: google.protobuf.Timestamp
+	(*LabelCluster)(nil),          // 35: hanse.v1.LabelCluster
+	(*AgentLease)(nil),            // 36: hanse.v1.AgentLease
+	(*PutAgentLease)(nil),         // 37: hanse.v1.PutAgentLease
+	(*SignedBundle)(nil),          // 38: hanse.v1.SignedBundle
+	(*BundleSignature)(nil),       // 39: hanse.v1.BundleSignature
+	(*BundleStatement)(nil),       // 40: hanse.v1.BundleStatement
+	(*JWTKey)(nil),                // 41: hanse.v1.JWTKey
+	(*PutBundle)(nil),             // 42: hanse.v1.PutBundle
+	(*Policy)(nil),                // 43: hanse.v1.Policy
+	(*PutPolicy)(nil),             // 44: hanse.v1.PutPolicy
+	(*DeletePolicy)(nil),          // 45: hanse.v1.DeletePolicy
+	(*ApplyPolicies)(nil),         // 46: hanse.v1.ApplyPolicies
+	(*UndoChange)(nil),            // 47: hanse.v1.UndoChange
+	(*PolicyChange)(nil),          // 48: hanse.v1.PolicyChange
+	(*PolicyEdit)(nil),            // 49: hanse.v1.PolicyEdit
+	(*Modified)(nil),              // 50: hanse.v1.Modified
+	(*State)(nil),                 // 51: hanse.v1.State
+	(*LocalNamespaces)(nil),       // 52: hanse.v1.LocalNamespaces
+	(*StateChange)(nil),           // 53: hanse.v1.StateChange
+	(*RemovedObject)(nil),         // 54: hanse.v1.RemovedObject
+	nil,                           // 55: hanse.v1.Token.ClusterLabelsEntry
+	nil,                           // 56: hanse.v1.Cluster.LabelsEntry
+	nil,                           // 57: hanse.v1.LabelCluster.LabelsEntry
+	(*timestamppb.Timestamp)(nil), // 58: google.protobuf.Timestamp
 }
 var file_hanse_v1_state_proto_depIdxs = []int32{
-	53, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
+	58, // 0: hanse.v1.Command.at:type_name -> google.protobuf.Timestamp
 	15, // 1: hanse.v1.Command.actor:type_name -> hanse.v1.Actor
 	16, // 2: hanse.v1.Command.expect:type_name -> hanse.v1.Expectation
 	10, // 3: hanse.v1.Command.request:type_name -> hanse.v1.Request
@@ -4507,11 +4684,11 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	28, // 8: hanse.v1.Command.revoke_token:type_name -> hanse.v1.RevokeToken
 	30, // 9: hanse.v1.Command.join_cluster:type_name -> hanse.v1.JoinCluster
 	32, // 10: hanse.v1.Command.remove_cluster:type_name -> hanse.v1.RemoveCluster
-	41, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
-	43, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
-	44, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
+	42, // 11: hanse.v1.Command.put_bundle:type_name -> hanse.v1.PutBundle
+	44, // 12: hanse.v1.Command.put_policy:type_name -> hanse.v1.PutPolicy
+	45, // 13: hanse.v1.Command.delete_policy:type_name -> hanse.v1.DeletePolicy
 	31, // 14: hanse.v1.Command.redeem_node_token:type_name -> hanse.v1.RedeemNodeToken
-	45, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
+	46, // 15: hanse.v1.Command.apply_policies:type_name -> hanse.v1.ApplyPolicies
 	14, // 16: hanse.v1.Command.record_deed:type_name -> hanse.v1.RecordDeed
 	25, // 17: hanse.v1.Command.put_authority:type_name -> hanse.v1.PutAuthority
 	26, // 18: hanse.v1.Command.certify_authorities:type_name -> hanse.v1.CertifyAuthorities
@@ -4519,63 +4696,68 @@ var file_hanse_v1_state_proto_depIdxs = []int32{
 	21, // 20: hanse.v1.Command.set_node_role:type_name -> hanse.v1.SetNodeRole
 	1,  // 21: hanse.v1.Command.rotate_keys:type_name -> hanse.v1.RotateKeys
 	22, // 22: hanse.v1.Command.commit_upgrade:type_name -> hanse.v1.CommitUpgrade
-	41, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
-	36, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
-	46, // 25: hanse.v1.Command.undo_change:type_name -> hanse.v1.UndoChange
-	2,  // 26: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
-	3,  // 27: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
-	4,  // 28: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
-	5,  // 29: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
-	6,  // 30: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
-	7,  // 31: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
-	10, // 32: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
-	53, // 33: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
-	13, // 34: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
-	34, // 35: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
-	37, // 36: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
-	53, // 37: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	15, // 38: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
-	23, // 39: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
-	29, // 40: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
-	23, // 41: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
-	24, // 42: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
-	29, // 43: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
-	53, // 44: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	53, // 45: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	23, // 46: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
-	53, // 47: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
-	35, // 48: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
-	35, // 49: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
-	38, // 50: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
-	40, // 51: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
-	37, // 52: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
-	42, // 53: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
-	42, // 54: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
-	44, // 55: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
-	53, // 56: hanse.v1.PolicyChange.at:type_name -> google.protobuf.Timestamp
-	15, // 57: hanse.v1.PolicyChange.actor:type_name -> hanse.v1.Actor
-	48, // 58: hanse.v1.PolicyChange.edits:type_name -> hanse.v1.PolicyEdit
-	23, // 59: hanse.v1.State.nodes:type_name -> hanse.v1.Node
-	34, // 60: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
-	29, // 61: hanse.v1.State.tokens:type_name -> hanse.v1.Token
-	37, // 62: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
-	42, // 63: hanse.v1.State.policies:type_name -> hanse.v1.Policy
-	49, // 64: hanse.v1.State.modified:type_name -> hanse.v1.Modified
-	17, // 65: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
-	11, // 66: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
-	33, // 67: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
-	24, // 68: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
-	53, // 69: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
-	8,  // 70: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
-	9,  // 71: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
-	47, // 72: hanse.v1.State.history:type_name -> hanse.v1.PolicyChange
-	50, // 73: hanse.v1.StateChange.now:type_name -> hanse.v1.State
-	52, // 74: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	42, // 23: hanse.v1.Command.confirm_ca:type_name -> hanse.v1.PutBundle
+	37, // 24: hanse.v1.Command.put_agent_lease:type_name -> hanse.v1.PutAgentLease
+	47, // 25: hanse.v1.Command.undo_change:type_name -> hanse.v1.UndoChange
+	35, // 26: hanse.v1.Command.label_cluster:type_name -> hanse.v1.LabelCluster
+	2,  // 27: hanse.v1.RotateKeys.new_gossip_key:type_name -> hanse.v1.NewGossipKey
+	3,  // 28: hanse.v1.RotateKeys.next_gossip_ring:type_name -> hanse.v1.NextGossipRing
+	4,  // 29: hanse.v1.RotateKeys.gossip_ring_taken:type_name -> hanse.v1.GossipRingTaken
+	5,  // 30: hanse.v1.RotateKeys.renew_node_keys:type_name -> hanse.v1.RenewNodeKeys
+	6,  // 31: hanse.v1.RotateKeys.renew_agent_key:type_name -> hanse.v1.RenewAgentKey
+	7,  // 32: hanse.v1.RotateKeys.replace_agent_key:type_name -> hanse.v1.ReplaceAgentKey
+	10, // 33: hanse.v1.AnsweredRequest.request:type_name -> hanse.v1.Request
+	58, // 34: hanse.v1.AnsweredRequest.at:type_name -> google.protobuf.Timestamp
+	13, // 35: hanse.v1.PutBack.clusters:type_name -> hanse.v1.FormerCluster
+	34, // 36: hanse.v1.FormerCluster.cluster:type_name -> hanse.v1.Cluster
+	38, // 37: hanse.v1.FormerCluster.bundle:type_name -> hanse.v1.SignedBundle
+	58, // 38: hanse.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	15, // 39: hanse.v1.AuditEntry.actor:type_name -> hanse.v1.Actor
+	23, // 40: hanse.v1.InitFederation.node:type_name -> hanse.v1.Node
+	29, // 41: hanse.v1.InitFederation.operator_token:type_name -> hanse.v1.Token
+	23, // 42: hanse.v1.PutNode.node:type_name -> hanse.v1.Node
+	24, // 43: hanse.v1.CertifyAuthorities.certified:type_name -> hanse.v1.NodeAuthority
+	29, // 44: hanse.v1.CreateToken.token:type_name -> hanse.v1.Token
+	58, // 45: hanse.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	58, // 46: hanse.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	55, // 47: hanse.v1.Token.cluster_labels:type_name -> hanse.v1.Token.ClusterLabelsEntry
+	23, // 48: hanse.v1.RedeemNodeToken.node:type_name -> hanse.v1.Node
+	58, // 49: hanse.v1.Cluster.joined_at:type_name -> google.protobuf.Timestamp
+	36, // 50: hanse.v1.Cluster.agent_lease:type_name -> hanse.v1.AgentLease
+	56, // 51: hanse.v1.Cluster.labels:type_name -> hanse.v1.Cluster.LabelsEntry
+	57, // 52: hanse.v1.LabelCluster.labels:type_name -> hanse.v1.LabelCluster.LabelsEntry
+	36, // 53: hanse.v1.PutAgentLease.lease:type_name -> hanse.v1.AgentLease
+	39, // 54: hanse.v1.SignedBundle.signatures:type_name -> hanse.v1.BundleSignature
+	41, // 55: hanse.v1.BundleStatement.jwt_keys:type_name -> hanse.v1.JWTKey
+	38, // 56: hanse.v1.PutBundle.bundle:type_name -> hanse.v1.SignedBundle
+	43, // 57: hanse.v1.PutPolicy.policy:type_name -> hanse.v1.Policy
+	43, // 58: hanse.v1.ApplyPolicies.put:type_name -> hanse.v1.Policy
+	45, // 59: hanse.v1.ApplyPolicies.delete:type_name -> hanse.v1.DeletePolicy
+	58, // 60: hanse.v1.PolicyChange.at:type_name -> google.protobuf.Timestamp
+	15, // 61: hanse.v1.PolicyChange.actor:type_name -> hanse.v1.Actor
+	49, // 62: hanse.v1.PolicyChange.edits:type_name -> hanse.v1.PolicyEdit
+	23, // 63: hanse.v1.State.nodes:type_name -> hanse.v1.Node
+	34, // 64: hanse.v1.State.clusters:type_name -> hanse.v1.Cluster
+	29, // 65: hanse.v1.State.tokens:type_name -> hanse.v1.Token
+	38, // 66: hanse.v1.State.bundles:type_name -> hanse.v1.SignedBundle
+	43, // 67: hanse.v1.State.policies:type_name -> hanse.v1.Policy
+	50, // 68: hanse.v1.State.modified:type_name -> hanse.v1.Modified
+	17, // 69: hanse.v1.State.audit:type_name -> hanse.v1.AuditEntry
+	11, // 70: hanse.v1.State.answered:type_name -> hanse.v1.AnsweredRequest
+	33, // 71: hanse.v1.State.ended_cas:type_name -> hanse.v1.EndedCA
+	24, // 72: hanse.v1.State.authorities:type_name -> hanse.v1.NodeAuthority
+	58, // 73: hanse.v1.State.authorities_since:type_name -> google.protobuf.Timestamp
+	8,  // 74: hanse.v1.State.gossip_ring:type_name -> hanse.v1.GossipRing
+	9,  // 75: hanse.v1.State.node_keys_orders:type_name -> hanse.v1.NodeKeysOrder
+	48, // 76: hanse.v1.State.history:type_name -> hanse.v1.PolicyChange
+	52, // 77: hanse.v1.State.selected_for:type_name -> hanse.v1.LocalNamespaces
+	51, // 78: hanse.v1.StateChange.now:type_name -> hanse.v1.State
+	54, // 79: hanse.v1.StateChange.removed:type_name -> hanse.v1.RemovedObject
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_hanse_v1_state_proto_init() }
@@ -4606,6 +4788,7 @@ func file_hanse_v1_state_proto_init() {
 		(*Command_ConfirmCa)(nil),
 		(*Command_PutAgentLease)(nil),
 		(*Command_UndoChange)(nil),
+		(*Command_LabelCluster)(nil),
 	}
 	file_hanse_v1_state_proto_msgTypes[1].OneofWrappers = []any{
 		(*RotateKeys_NewGossipKey)(nil),
@@ -4621,7 +4804,7 @@ func file_hanse_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hanse_v1_state_proto_rawDesc), len(file_hanse_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   53,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
