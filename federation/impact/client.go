@@ -69,6 +69,7 @@ func (t trip) throughFault(f *policy.TrafficFault, by model.Ref) float64 {
 	if f.Delay != nil {
 		t.doubt(f.Delay, cause{
 			code: Fault, policy: by, text: "they are delayed, and the clients' timeouts are not known",
+			latent: true,
 		})
 	}
 	if f.Abort == nil {

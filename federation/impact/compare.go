@@ -20,6 +20,8 @@ type cause struct {
 	// policy decides about the requests. It has only a kind if no policy of that kind admits them.
 	policy model.Ref
 	text   string
+	// latent is Effect.Latent.
+	latent bool
 }
 
 // loss is a share of requests that fails.
@@ -92,10 +94,47 @@ func (f *fate) doubtsSince(before *fate) (out []cause) {
 	return out
 }
 
-// compareDemand returns what a demand would lose on whichever way it takes, and what it might lose.
+// compareDemand returns what a demand would lose, and what it might lose.
 func (c *comparison) compareDemand(d *demand) (certain loss, doubts []cause) {
+	for _, part := range d.byProtocol(c.ways(d)) {
+		lost, possible := c.compareWays(d, part.ways)
+		doubts = append(doubts, possible...)
+		switch {
+		case lost.share == 0:
+		case part.share == 0:
+			lost.text = "if their open connections are of another protocol, " + lost.text
+			lost.latent = true
+			doubts = append(doubts, lost.cause)
+		default:
+			certain.cause = cmp.Or(certain.cause, lost.cause)
+			certain.share += part.share * lost.share
+		}
+	}
+	if certain.share > 0 {
+		return certain, nil
+	}
+	return certain, append(doubts, c.compareAliases(d)...)
+}
+
+// compareAliases returns the doubts that follow if a client requests another name than was guessed. Timeouts and
+// injected faults are those of the requested name.
+func (c *comparison) compareAliases(d *demand) (out []cause) {
+	for _, alias := range c.aliases(d) {
+		lost, doubts := c.compareWays(alias, c.ways(alias))
+		for _, why := range append(doubts, lost.cause) {
+			if why.code == Timeout || why.code == Fault {
+				why.text = "if the clients request " + alias.service.Path() + ", " + why.text
+				out = append(out, why)
+			}
+		}
+	}
+	return out
+}
+
+// compareWays returns what a demand would lose on whichever of some ways it takes, and what it might lose.
+func (c *comparison) compareWays(d *demand, ways []way) (certain loss, doubts []cause) {
 	var losses []loss
-	for _, w := range c.ways(d) {
+	for _, w := range ways {
 		before := c.before.follow(w)
 		if before.failsAll() {
 			continue
@@ -199,18 +238,25 @@ func (c *comparison) backendPaths(demands []*demand) (out []string) {
 	return slices.Compact(out)
 }
 
-// compareWriter reports a service that loses its single writer. That fails no request, but can corrupt its data.
+// compareWriter reports a service that could get two writers. That fails no request, but can corrupt its data.
 func (c *comparison) compareWriter(service model.ServiceKey, edits []policy.Change) {
 	name, was := route.PolicyFor(c.before.about(service).failover, service, model.Locality{})
 	now := route.OrderFor(c.after.about(service).failover, service, model.Locality{})
-	if was.Active == "" || now.Active != "" {
+	text := fmt.Sprintf("would let every cluster serve %s, whose single writer is %s", service.Path(), was.Active)
+	switch {
+	case was.Active == "" || now.Active == was.Active:
 		return
+	case now.Active == "":
+	case was.Paused || now.Paused:
+		return
+	default:
+		text = fmt.Sprintf("would move the single writer of %s to %s without a switchover", service.Path(), now.Active)
 	}
 	c.result.Harms = append(c.result.Harms, Effect{
 		Code:    Writer,
 		Service: service.Path(),
 		Policy:  blame(edits, cause{policy: refOf(policy.KindFailoverPolicy, name)}),
-		Message: fmt.Sprintf("would let every cluster serve %s, whose single writer is %s", service.Path(), was.Active),
+		Message: text,
 	})
 }
 

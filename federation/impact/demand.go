@@ -71,6 +71,24 @@ func (c *comparison) requested(f *Flow) model.ServiceKey {
 	return f.Service
 }
 
+// aliases returns a demand's flows under the other names that their client may have requested.
+func (c *comparison) aliases(d *demand) (out []*demand) {
+	for _, f := range d.flows {
+		names := []model.ServiceKey{f.Service}
+		for _, s := range c.before.splits(f.Service) {
+			if !slices.Contains(names, s.parent) {
+				names = append(names, s.parent)
+			}
+		}
+		for _, name := range names {
+			if name != d.service && c.visible(name.Namespace) {
+				out = append(out, &demand{service: name, client: d.client, flows: []*Flow{f}})
+			}
+		}
+	}
+	return out
+}
+
 // gateway returns the Gateway of a client that is an ingress.
 func (s Source) gateway() (model.ServiceKey, bool) {
 	namespace, name, ok := strings.Cut(s.Name, "/ingress/")
@@ -103,8 +121,38 @@ func (d *demand) uses(p model.Port) bool {
 		if p.Protocol.IsHTTP() {
 			return f.Requests > 0 || f.Connections == 0
 		}
-		return p.Protocol.HasSessions() && (f.Connections > 0 || f.Requests == 0)
+		return p.Protocol.HasSessions() && f.Connections+f.Open > 0
 	})
+}
+
+// protocolPart is the share of a demand that uses one protocol, and the ways that it may take.
+type protocolPart struct {
+	// share is 0 if only open connections suggest the protocol.
+	share float64
+	ways  []way
+}
+
+// byProtocol divides the ways of a demand into those of its requests and those of its TCP connections.
+func (d *demand) byProtocol(ways []way) []protocolPart {
+	var requests, connections protocolPart
+	for _, w := range ways {
+		if w.port.Protocol.IsHTTP() {
+			requests.ways = append(requests.ways, w)
+		} else {
+			connections.ways = append(connections.ways, w)
+		}
+	}
+	for _, f := range d.latest() {
+		requests.share += float64(f.Requests)
+		connections.share += float64(f.Connections)
+	}
+	all := requests.share + connections.share
+	if all == 0 || len(requests.ways) == 0 || len(connections.ways) == 0 {
+		return []protocolPart{{share: 1, ways: ways}}
+	}
+	requests.share /= all
+	connections.share /= all
+	return []protocolPart{requests, connections}
 }
 
 // slowerThan returns the share of responses that took longer than a limit; false if no response time is known.
@@ -152,9 +200,14 @@ func (c *comparison) guessPorts(d *demand) []model.Port {
 		}
 	}
 	slices.Sort(names)
+	protocols := []model.Protocol{model.ProtocolHTTP, model.ProtocolTCP}
+	if !slices.ContainsFunc(d.flows, func(f *Flow) bool { return f.Connections > 0 || f.Requests == 0 }) {
+		// Requests in flight are no sign of a TCP port.
+		protocols = protocols[:1]
+	}
 	var out []model.Port
 	for _, name := range slices.Compact(names) {
-		for _, protocol := range []model.Protocol{model.ProtocolHTTP, model.ProtocolTCP} {
+		for _, protocol := range protocols {
 			p := model.Port{Name: name, Protocol: protocol}
 			if number, err := strconv.ParseUint(name, 10, 16); err == nil {
 				p = model.Port{Number: uint16(number), Protocol: protocol}

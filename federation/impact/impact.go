@@ -77,6 +77,7 @@ type Effect struct {
 	Rate       float64   `json:"rate,omitempty" doc:"Requests and new connections per second that would fail"`
 	Clients    []Source  `json:"clients,omitempty" doc:"The clients that it affects"`
 	AllClients int       `json:"allClients,omitempty" doc:"Number of all observed clients of the service"`
+	Latent     bool      `json:"latent,omitempty" doc:"Whether it may not show as errors soon after the change, as with a redirect or an open connection"`
 }
 
 // Source is a client: the workloads of one name and identity in a cluster.

@@ -34,7 +34,16 @@ func bankFor(namespace string) string {
 		"steps: [{addresses: [bank.example.org]}], from: [{namespaces: [" + namespace + "]}]}"
 }
 
+func twoProtocols(connections uint64) []model.PairCalls {
+	c := requests("both", "web", "eu", "us")
+	c.Connections = connections
+	c.Open = new(uint64(1))
+	return []model.PairCalls{c}
+}
+
 const (
+	denySQL       = `AuthorizationPolicy/a {target: {namespaces: [shop], services: [both], ports: [sql]},
+		action: Allow}`
 	authorization = "AuthorizationPolicy"
 	writer        = `FailoverPolicy/a {namespace: shop, services: [db], failover: [{from: "*", active: eu%s}]}`
 	binding       = `RoleBinding/%s {role: operator, namespaces: [%s], subjects: [{kind: certificate, name: ci}]}`
@@ -135,6 +144,24 @@ var previews = map[string]struct {
 		change: at(authorization, "next", "action: Allow"),
 		want:   "denied cart 50",
 	},
+	"a timeout on a backend that may be requested directly": {
+		stored: []string{halves},
+		more:   canary,
+		change: at("TrafficPolicy", "next", "timeouts: {request: 10ms}"),
+		want:   "timeout cart ?",
+	},
+	"a timeout on a parent that may be requested": {
+		stored: []string{routeOf("a", "Service", "api", "[{matches: [{method: GET}], backendRefs: [{name: pay}]}]")},
+		change: at("TrafficPolicy", "api", "timeouts: {request: 10ms}"),
+		want:   "timeout pay ?",
+	},
+	"the requests of a client with two protocols": {
+		more:   twoProtocols(100),
+		change: at("TrafficPolicy", "both", "timeouts: {request: 10ms}"),
+		want:   "timeout both 50",
+	},
+	"its pooled connection": {more: twoProtocols(1), change: denySQL, want: "denied both 1"},
+	"its older connection":  {more: twoProtocols(0), change: denySQL, want: "denied both ?"},
 	"a younger route": {
 		stored: []string{routeOf("b", "Service", "cart", "[{backendRefs: [{name: cart}]}]")},
 		change: cartRoute("[{backendRefs: [{name: cart, port: 81}]}]"),
@@ -254,6 +281,12 @@ func TestRatesFollowTheTraffic(t *testing.T) {
 	}
 	if rate := traffic.Flows[0].rate(); math.Abs(rate-2) > 0.1 {
 		t.Errorf("100 requests every 50 s are %.2f/s", rate)
+	}
+	before, w := openShop(), shopWorld()
+	w.Traffic = traffic
+	after := before.with(at("RateLimit", "cart", "limits: [{per: Cluster, requests: 20, every: 1s}]"))
+	if got := summary(Of(before, after, w, never)); got != "rate-limited cart ?" {
+		t.Errorf("a limit above the average, but below a burst: %q", got)
 	}
 }
 

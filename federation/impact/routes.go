@@ -130,6 +130,7 @@ func (t trip) throughRule(rule policy.HTTPRouteRule, by model.Ref, namespace str
 		code:   Route,
 		policy: by,
 		text:   "the route's filters change, and the applications' reaction is not known",
+		latent: rule.Filter(policy.FilterRedirect) != nil,
 	})
 	if rule.Filter(policy.FilterRedirect) != nil {
 		return

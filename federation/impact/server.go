@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/simulate"
 	"github.com/hanse-mesh/hanse/federation/view"
@@ -119,7 +120,7 @@ func (t trip) limit(at servedPort, offer view.Offer, share float64) {
 			if l.Per != policy.PerCaller {
 				rate = max(rate, t.load(at.service)[at.cluster])
 			}
-			why := cause{code: RateLimited, policy: refOf(policy.KindRateLimit, p.Name)}
+			why := cause{code: RateLimited, policy: refOf(policy.KindRateLimit, p.Name), latent: true}
 			rejected, possible := t.excess(l, offer, rate)
 			if possible {
 				why.text = "some may exceed the limit of " + l.String()
@@ -134,8 +135,12 @@ func (t trip) limit(at servedPort, offer view.Offer, share float64) {
 	t.lose(share*worst.share, worst.cause)
 }
 
-// steadyRequests is the number of requests from which a running flow is taken to keep its rate.
-const steadyRequests = 20
+const (
+	// steadyRequests is the number of requests from which a running flow is taken to keep its rate.
+	steadyRequests = 20
+	// uneven is the ratio of a flow's peak to its average from which it is taken to come in bursts.
+	uneven = 1.25
+)
 
 // excess returns the share of a rate that a limit rejects in a cluster. possible is set if it may reject more.
 func (t trip) excess(l policy.CallLimit, offer view.Offer, rate float64) (rejected float64, possible bool) {
@@ -156,6 +161,9 @@ func (t trip) excess(l policy.CallLimit, offer view.Offer, rate float64) (reject
 	if rate > allowed && counted && empties && !l.Scoped() {
 		return 1 - allowed/rate, false
 	}
-	// The rate is an average, and hides peaks.
-	return 0, 2*rate > allowed || rate > burst
+	// The rate is an average. An uneven flow may send a whole sample's requests at once.
+	bursts := slices.ContainsFunc(t.flows, func(f *Flow) bool {
+		return f.Peak > uneven*f.rate() && f.Peak*float64(model.LastTenSeconds.Seconds()) > burst
+	})
+	return 0, 2*rate > allowed || rate > burst || bursts
 }

@@ -46,6 +46,7 @@ func (t *tally) effect(s subject) Effect {
 		Policy:     blame(s.edits, t.cause),
 		Clients:    t.clients,
 		AllClients: len(s.demands),
+		Latent:     t.latent,
 	}
 }
 

@@ -51,6 +51,8 @@ type Flow struct {
 	Requests    uint64 `json:"requests,omitempty"`
 	Connections uint64 `json:"connections,omitempty"`
 	Open        uint64 `json:"open,omitempty"`
+	// Peak is the highest rate of requests in one sample.
+	Peak float64 `json:"peak,omitempty"`
 	// Failing is set if most of the last sample failed or was rejected. The fields below are then from earlier ones.
 	Failing   bool            `json:"failing,omitempty"`
 	Durations model.Durations `json:"durations,omitempty"`
@@ -174,6 +176,9 @@ func (f Flow) with(sample []model.PairCalls, seconds int, t Traffic) *Flow {
 		f.Seconds = seconds
 	case f.Seconds >= halveSeconds:
 		sum = sum.Combined(model.Calls{}, func(n, _ uint64) uint64 { return n / 2 })
+		// A pool's only connection stays known.
+		sum.Connections = (f.Connections + 1) / 2
+		f.Peak = (f.Peak + f.rate()) / 2
 		f.Seconds = f.Seconds/2 + idle
 	default:
 		f.Seconds += idle
@@ -192,6 +197,7 @@ func (f Flow) with(sample []model.PairCalls, seconds int, t Traffic) *Flow {
 	f.Mark = t.Seconds
 	f.Requests = sum.Requests + added.Requests + added.Cancelled
 	f.Connections = sum.Connections + added.Connections
+	f.Peak = max(f.Peak, float64(added.Requests)/float64(max(1, seconds)))
 	f.Failing = 2*(added.Failed()+added.ClientErrors) > added.Uses()
 	// Denials are fast, and would make a timeout look safe.
 	if !f.Failing {

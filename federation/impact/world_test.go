@@ -85,14 +85,20 @@ func shopOffers(k model.ServiceKey) (out []view.Offer) {
 	if !special {
 		clusters = []string{"us"}
 	}
-	port := model.Port{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}
+	ports := []model.Port{
+		{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}, {
+			Name: "sql", Number: 5432, Protocol: model.ProtocolTCP,
+		},
+	}
 	if k.Name == "db" {
-		port = model.Port{Name: "sql", Number: 5432, Protocol: model.ProtocolTCP}
+		ports = ports[1:]
+	} else if k.Name != "both" {
+		ports = ports[:1]
 	}
 	for _, c := range clusters {
 		capacity := model.Capacity{Locality: model.Locality{Region: c}, Ready: 2, Total: 2}
 		out = append(out, view.Offer{
-			Cluster: model.ClusterName(c), Ports: []model.Port{port}, Capacity: []model.Capacity{capacity},
+			Cluster: model.ClusterName(c), Ports: ports, Capacity: []model.Capacity{capacity},
 		})
 	}
 	return out

@@ -25,7 +25,7 @@ type PolicyChange struct {
 	Index    uint64          `json:"index" doc:"The Raft index of the write, which identifies the change"`
 	At       time.Time       `json:"at"`
 	Author   model.Actor     `json:"author" doc:"Only admins see more than the name and the type of the credential"`
-	State    string          `json:"state" enum:"current,reverted,superseded" doc:"current: it can be undone; reverted: its policies are as they were before it; superseded: one was edited again"`
+	State    string          `json:"state" enum:"current,reverted,superseded" doc:"current: it can be undone; reverted: it was undone, or its policies are as they were before it; superseded: one was edited again"`
 	Undoes   uint64          `json:"undoes,omitempty" doc:"The index of the change that this one has undone"`
 	Policies []AppliedResult `json:"policies" doc:"The policies that the caller may write. In a list, they lack before and after"`
 }
@@ -153,7 +153,7 @@ func publicActor(a model.Actor) model.Actor {
 }
 
 // shownChange returns a change with the policies that the caller may write, in their stored forms.
-func shownChange(caller access.Caller, v *state.View, c *state.PolicyChange) PolicyChange {
+func shownChange(caller access.Caller, v *state.View, c *state.PolicyChange, undone bool) PolicyChange {
 	out := PolicyChange{Index: c.Index, At: c.At, Author: publicActor(c.Actor), State: ChangeReverted, Undoes: c.Undoes}
 	if caller.May(access.Administer, nil) == nil {
 		out.Author = c.Actor
@@ -164,7 +164,7 @@ func shownChange(caller access.Caller, v *state.View, c *state.PolicyChange) Pol
 		}
 		out.Policies = append(out.Policies, resultOf(e.Ref, e.Before, e.After))
 		switch {
-		case e.Reverted(v) || out.State == ChangeSuperseded:
+		case undone || e.Reverted(v) || out.State == ChangeSuperseded:
 		case e.InEffect(v):
 			out.State = ChangeCurrent
 		default:
@@ -185,6 +185,7 @@ func (s *service) listChanges(ctx context.Context, in *struct {
 		return nil, err
 	}
 	var items []PolicyChange
+	undone := v.Undone()
 	for _, c := range slices.Backward(v.History()) {
 		if in.Namespace != "" && c.Namespaces[0] != policy.Any && !slices.Contains(c.Namespaces, in.Namespace) {
 			continue
@@ -192,7 +193,7 @@ func (s *service) listChanges(ctx context.Context, in *struct {
 		if in.Mine && (c.Undoes > 0 || publicActor(c.Actor) != publicActor(caller.Actor)) {
 			continue
 		}
-		if shown := shownChange(caller, v, c); len(shown.Policies) > 0 {
+		if shown := shownChange(caller, v, c, undone[c.Index]); len(shown.Policies) > 0 {
 			shown.Policies = withoutTexts(Applied{Results: shown.Policies}).Results
 			items = append(items, shown)
 		}
@@ -225,7 +226,7 @@ func (s *service) getChange(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	shown := shownChange(caller, v, c)
+	shown := shownChange(caller, v, c, v.Undone()[c.Index])
 	shown.Policies = mapped(shown.Policies, AppliedResult.applicable)
 	return &struct{ Body PolicyChange }{Body: shown}, nil
 }

@@ -36,10 +36,13 @@ type suspects struct {
 func (s *service) suspects(ctx context.Context) suspects {
 	v := s.Consensus.View()
 	return suspects{
-		caller:   callerOf(ctx),
-		view:     v,
-		now:      s.Clock.Now(),
-		history:  sync.OnceValue(v.History),
+		caller: callerOf(ctx),
+		view:   v,
+		now:    s.Clock.Now(),
+		history: sync.OnceValue(func() []*state.PolicyChange {
+			undone := v.Undone()
+			return slices.DeleteFunc(v.History(), func(c *state.PolicyChange) bool { return undone[c.Index] })
+		}),
 		versions: map[*state.PolicyEdit][]policy.Document{},
 	}
 }

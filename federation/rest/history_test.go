@@ -79,6 +79,11 @@ func TestUndoLeavesWritersAndObjectsAlone(t *testing.T) {
 	g.applyDocuments(fmt.Sprintf(writer, "eu"))
 	g.undo(g.applyDocuments(fmt.Sprintf(writer, "us")).Index).problem(http.StatusConflict,
 		"hanse switchover db --to eu")
+	var renamed rest.Applied
+	body := `{"delete":[{"kind":"FailoverPolicy","name":"db"}],"documents":[` +
+		strings.Replace(fmt.Sprintf(writer, "eu"), "db", "db2", 1) + `]}`
+	g.do("lead", http.MethodPost, "/v1/apply", body).ok(http.StatusOK, &renamed)
+	g.undo(renamed.Index).problem(http.StatusConflict, "hanse switchover db2 --to us")
 
 	o := object(policy.KindAuthorizationPolicy, "shop/a", `{"action":"Allow"}`)
 	written := g.tellSet(model.PolicyObjects{Cluster: "eu", Local: true, Objects: []model.PolicyObject{o}})

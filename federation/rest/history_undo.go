@@ -38,15 +38,16 @@ func (s *service) undo(ctx context.Context, index uint64, dryRun bool) (Applied,
 		return Applied{}, asProblem(err)
 	}
 	out := Applied{Index: v.Index, DryRun: dryRun}
+	if len(writes.Put)+len(writes.Delete) == 0 {
+		out.Results = mapped(c.Edits, func(e state.PolicyEdit) AppliedResult { return resultOf(e.Ref, nil, nil) })
+		return out, nil
+	}
 	for _, e := range c.Edits {
 		result := resultOf(e.Ref, v.Object(e.Ref), e.Before).applicable()
 		if held, _ := heldOrAll(v, e.Ref); result.Action == ActionDeleted {
 			result.Warnings = leavesShare(v, held)
 		}
 		out.Results = append(out.Results, result)
-	}
-	if len(writes.Put)+len(writes.Delete) == 0 {
-		return out, nil
 	}
 	command := state.UndoChange{Index: index}
 	if i := slices.IndexFunc(c.Edits, func(e state.PolicyEdit) bool { return makesAdmins(v, e.Ref) }); i >= 0 {
@@ -76,14 +77,30 @@ func mayUndo(caller access.Caller, v *state.View, c *state.PolicyChange) error {
 		return huma.Error409Conflict(fmt.Sprintf("change %d was made by Kubernetes objects, and cluster %s would "+
 			"repeat it: restore the objects there", c.Index, c.Actor.Name))
 	}
+	return keepsWriters(v, c)
+}
+
+// keepsWriters returns an error if an undo would move a single writer, within one policy or by replacing one. The
+// former writer may lack what the present one has written, and both would serve for a moment.
+func keepsWriters(v *state.View, c *state.PolicyChange) error {
+	var former, present []policy.Document
 	for _, e := range c.Edits {
 		before, after := versionsOf(e)
-		was, now := fenceOf(before), fenceOf(after)
-		// The former writer may lack what the present one has written, and both would serve for a moment.
-		if e.InEffect(v) && was.Active != "" && now.Active != "" &&
-			(was.Active != now.Active || was.Paused != now.Paused) {
-			return huma.Error409Conflict(fmt.Sprintf("change %d moved or paused a single writer, which an undo "+
-				"cannot reverse safely: run 'hanse switchover %s --to %s'", c.Index, e.Name, was.Active))
+		if fenceOf(before).Active != "" {
+			former = append(former, before)
+		}
+		if fenceOf(after).Active != "" && e.InEffect(v) {
+			present = append(present, after)
+		}
+	}
+	for _, before := range former {
+		for _, after := range present {
+			was, now := fenceOf(before), fenceOf(after)
+			moves := was.Active != now.Active || was.Paused != now.Paused
+			if moves && before.Targets()[0].Overlaps(after.Targets()[0]) {
+				return huma.Error409Conflict(fmt.Sprintf("change %d moved or paused a single writer, which an undo "+
+					"cannot reverse safely: run 'hanse switchover %s --to %s'", c.Index, after.Name(), was.Active))
+			}
 		}
 	}
 	return nil

@@ -77,6 +77,16 @@ func TestUndoOverwritesNoLaterEdit(t *testing.T) {
 	}
 }
 
+func TestARepeatedUndoLeavesAnEqualWriteAlone(t *testing.T) {
+	s := founded()
+	first := recordedWrite(s, "shop", routeWith("a", "1"))
+	recordedWrite(s, "shop", UndoChange{Index: first.Index})
+	recordedWrite(s, "shop", routeWith("a", "1"))
+	if r := recordedWrite(s, "shop", UndoChange{Index: first.Index}); r.Changed || r.Err != nil {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestABusyNamespaceDisplacesOnlyItsOwnChanges(t *testing.T) {
 	for size, writes := range map[int]int{1: ChangesKept + 1, MaxPolicy - 100: maxHistoryBytes / MaxPolicy} {
 		s := founded()

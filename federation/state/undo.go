@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -19,6 +20,18 @@ func (e PolicyEdit) InEffect(v *View) bool { return bytes.Equal(v.Object(e.Ref),
 // Reverted reports whether the policy is as it was before the edit.
 func (e PolicyEdit) Reverted(v *View) bool { return bytes.Equal(v.Object(e.Ref), e.Before) }
 
+// Undone returns the indexes of the changes that were undone, and not made again by an undo of that undo. If their
+// policies are as they left them, that is somebody else's write.
+func (v *View) Undone() map[uint64]bool {
+	out := map[uint64]bool{}
+	for _, c := range slices.Backward(v.History()) {
+		if c.Undoes > 0 && !out[c.Index] {
+			out[c.Undoes] = true
+		}
+	}
+	return out
+}
+
 // Reversal returns the writes that undo a change. It fails if they would overwrite a later edit. Contents are compared,
 // not indexes, so that several changes of one policy can be undone in reverse order.
 func (v *View) Reversal(index uint64) (ApplyPolicies, error) {
@@ -26,6 +39,9 @@ func (v *View) Reversal(index uint64) (ApplyPolicies, error) {
 	c := v.PolicyChange(index)
 	if c == nil {
 		return out, refuse(NotFound, "the history has no change %d", index)
+	}
+	if v.Undone()[index] {
+		return out, nil
 	}
 	for _, e := range c.Edits {
 		switch {

@@ -46,6 +46,11 @@ func (c counts) plus(o counts) counts {
 
 func (c counts) share(f fault) float64 { return float64(c.faults[f]) / float64(max(1, c.sent)) }
 
+// unsuccessful returns the share of requests with a fault that their client sees.
+func (c counts) unsuccessful() float64 {
+	return c.share(failed) + c.share(rejected) + c.share(cancelled)
+}
+
 func (c counts) rate(in time.Duration) float64 { return float64(c.sent) / max(1, in.Seconds()) }
 
 // pair is a client and the service that it requests. A server knows a client only by its identity.
@@ -72,24 +77,46 @@ type scope struct {
 	// countsFor has the affected services for which the requests to a backend count. So a route that moves requests to
 	// another version makes no pair vanish.
 	countsFor map[string][]string
-	// expected are the pairs whose denial is intended.
-	expected map[pair]bool
+	// forecasts are what the preview has said of each pair.
+	forecasts map[pair]forecast
 }
 
-func scopeOf(preview impact.Impact, expectDenials bool) scope {
-	s := scope{affected: map[string]impact.Affected{}, countsFor: map[string][]string{}, expected: map[pair]bool{}}
+type forecast struct {
+	// harmed is set if its requests were predicted to fail, and latent if harm may not show during a watch.
+	harmed, latent bool
+	// lockedOut is set if the denial of all its requests is intended, and restricted if that of some is.
+	lockedOut, restricted bool
+}
+
+// Intent says which of the denials that a preview has announced the author intends. An undo would admit those clients
+// again.
+type Intent int
+
+// The intents, each of which includes those before it.
+const (
+	NoDenials Intent = iota
+	CertainDenials
+	PossibleDenials
+)
+
+func scopeOf(preview impact.Impact, intent Intent) scope {
+	s := scope{affected: map[string]impact.Affected{}, countsFor: map[string][]string{}, forecasts: map[pair]forecast{}}
 	for _, a := range preview.Affected {
 		s.affected[a.Service] = a
 		for _, name := range append([]string{a.Service}, a.Backends...) {
 			s.countsFor[name] = append(s.countsFor[name], a.Service)
 		}
 	}
-	for _, e := range slices.Concat(preview.Harms, preview.NotJudged) {
-		if !expectDenials || !e.Denies() {
-			continue
-		}
+	for i, e := range slices.Concat(preview.Harms, preview.NotJudged) {
+		certain := i < len(preview.Harms)
 		for _, c := range e.Clients {
-			s.expected[pair{service: e.Service, identity: c.Identity, cluster: c.Cluster}] = true
+			p := pair{service: e.Service, identity: c.Identity, cluster: c.Cluster}
+			f := s.forecasts[p]
+			f.harmed = f.harmed || certain
+			f.latent = f.latent || e.Latent
+			f.lockedOut = f.lockedOut || e.Denies() && certain && intent >= CertainDenials
+			f.restricted = f.restricted || e.Denies() && intent == PossibleDenials
+			s.forecasts[p] = f
 		}
 	}
 	return s
@@ -98,14 +125,10 @@ func scopeOf(preview impact.Impact, expectDenials bool) scope {
 // faultsOf returns the faults that count against a change. Failover hides a broken backend, so retries count if the
 // change moves requests. Otherwise they may be its purpose.
 func (s scope) faultsOf(p pair) []fault {
-	switch {
-	case s.expected[p]:
-		return nil
-	case s.affected[p.service].Rerouted:
+	if s.affected[p.service].Rerouted {
 		return []fault{failed, rejected, cancelled, retried}
-	default:
-		return []fault{failed, rejected, cancelled}
 	}
+	return []fault{failed, rejected, cancelled}
 }
 
 func (s scope) pairsOf(p model.CallPair) (out []pair) {

@@ -20,6 +20,8 @@ import (
 const (
 	// tolerance is the rise in faults per request that is no harm.
 	tolerance = 0.02
+	// repair is the fall in unsuccessful requests from which a change counts as the end of an outage.
+	repair = 0.25
 	// fewestRequests is the number of requests from which a pair without faults counts as verified, and from which
 	// their absence is no chance.
 	fewestRequests = 12
@@ -66,13 +68,15 @@ type record struct {
 	bad [faultKinds]int
 }
 
-// New begins to watch the services that a preview names. With expectDenials, the denials that it has announced are
-// intended: an undo would admit those clients again.
-func New(preview impact.Impact, expectDenials bool, before Baseline) *Watch {
-	w := &Watch{scope: scopeOf(preview, expectDenials), records: map[pair]*record{}}
+// New begins to watch the services that a preview names.
+func New(preview impact.Impact, intent Intent, before Baseline) *Watch {
+	w := &Watch{scope: scopeOf(preview, intent), records: map[pair]*record{}}
 	minute, ten, last := w.count(before.Minute), w.count(before.TenSeconds), w.count(before.Last)
 	for _, sample := range []map[pair]counts{minute, ten, last} {
-		for p := range sample {
+		for p, c := range sample {
+			if c.sent == 0 {
+				continue
+			}
 			rate := min(ten[p].rate(before.TenSeconds.Length), last[p].rate(before.Last.Length))
 			w.records[p] = &record{pair: p, minute: minute[p], tenSeconds: ten[p], last: last[p], rate: rate}
 		}
@@ -90,6 +94,11 @@ func New(preview impact.Impact, expectDenials bool, before Baseline) *Watch {
 func (w *Watch) Add(s Sample) {
 	w.silent = s.Silent
 	counted := w.count(s)
+	for p, c := range counted {
+		if w.records[p] == nil && c.sent > 0 {
+			w.records[p] = &record{pair: p}
+		}
+	}
 	for p, r := range w.records {
 		c := counted[p]
 		r.since = r.since.plus(c)
@@ -145,12 +154,15 @@ func (w *Watch) Verdict() Verdict {
 			continue
 		}
 		watched[p.service] = true
+		if w.forecasts[p].lockedOut {
+			continue
+		}
 		switch harm, doubt := w.judge(w.records[p]); {
 		case harm != "":
 			v.Harms = append(v.Harms, fmt.Sprintf("%s: %s", p, harm))
 		case doubt != "":
 			v.NotJudged = append(v.NotJudged, fmt.Sprintf("%s: %s", p, doubt))
-		case !w.expected[p]:
+		default:
 			v.Requests += w.records[p].since.sent
 		}
 	}
@@ -167,18 +179,44 @@ func (w *Watch) Verdict() Verdict {
 
 // judge says how the change harms a pair, or why that cannot be told. Both are empty if it does not.
 func (w *Watch) judge(r *record) (harm, doubt string) {
-	if r.vanished() && !w.expected[r.pair] {
+	said, rerouted := w.forecasts[r.pair], w.affected[r.service].Rerouted
+	if r.vanished() {
 		// A sidecar closes the listener of a service that it may no longer use, so nothing counts these failures.
-		if w.affected[r.service].Rerouted && !w.clientStopped(r) {
+		if rerouted && !w.clientStopped(r) && (said.harmed || !w.othersContinue(r)) {
 			return fmt.Sprintf("requests have stopped, from %.1f/s", r.rate), ""
 		}
 		return "", "the client has stopped sending requests"
 	}
+	// After a repair, the usual 404s return, which the outage had hidden.
+	if r.since.unsuccessful() > r.tenSeconds.plus(r.last).unsuccessful()-repair || r.last.unsuccessful() < repair {
+		harm, doubt = w.judgeFaults(r)
+	}
+	switch {
+	case harm != "" || doubt != "":
+	case r.since.sent < fewestRequests:
+		doubt = fmt.Sprintf("%d requests are too few", r.since.sent)
+	case r.since.connections > 0 && rerouted:
+		doubt = "connections are accepted, but errors within TCP connections cannot be seen"
+	case said.harmed || said.latent:
+		doubt = "no errors were seen, but what the preview has named may show later, or not as errors"
+	}
+	return harm, doubt
+}
+
+func (w *Watch) judgeFaults(r *record) (harm, doubt string) {
+	said := w.forecasts[r.pair]
 	for _, f := range w.faultsOf(r.pair) {
 		now, usual := r.since.share(f), r.usual(f).share(f)
-		text := fmt.Sprintf("%.0f%% of requests %s, against %.0f%% before", 100*min(1, now), f, 100*min(1, usual))
+		seen := fmt.Sprintf("%.0f%% of requests %s", 100*min(1, now), f)
+		text := fmt.Sprintf("%s, against %.0f%% before", seen, 100*min(1, usual))
 		switch {
 		case now <= usual+tolerance && now < 0.5:
+		case f == rejected && said.restricted:
+			doubt = text + ", which is taken as intended"
+		case r.usual(f).sent < fewestRequests && said.harmed && r.since.faults[f] >= fewestRequests:
+			return seen + ", as the preview has predicted", ""
+		case r.usual(f).sent == 0:
+			doubt = seen + ", but the client sent none in the minute before"
 		case r.worsening(f) || now <= usual+tolerance:
 			doubt = text + ", but that began before the change"
 		case r.bad[f] < 2:
@@ -190,14 +228,17 @@ func (w *Watch) judge(r *record) (harm, doubt string) {
 			return text, ""
 		}
 	}
-	switch {
-	case doubt != "" || w.expected[r.pair]:
-	case r.since.sent < fewestRequests:
-		doubt = fmt.Sprintf("%d requests are too few", r.since.sent)
-	case r.since.connections > 0 && w.affected[r.service].Rerouted:
-		doubt = "connections are accepted, but errors within TCP connections cannot be seen"
-	}
 	return "", doubt
+}
+
+// othersContinue reports whether another client in a pair's cluster still requests its service.
+func (w *Watch) othersContinue(r *record) bool {
+	for p, other := range w.records {
+		if p.service == r.service && p.cluster == r.cluster && other.since.sent > 0 && other.silence < leastSilence/2 {
+			return true
+		}
+	}
+	return false
 }
 
 // sharedByBystanders reports whether a fault has risen about as much for most other pairs of the same client cluster.

@@ -44,16 +44,19 @@ func (s second) sample(seconds uint64) Sample {
 const harmed, doubted, verified = "harm", "not judged", "verified"
 
 var verdicts = map[string]struct {
-	minute, last, after     second
-	outcome                 model.Outcome
-	rerouted, expect, quiet bool
-	want                    string
+	minute, last, after second
+	outcome             model.Outcome
+	rerouted, quiet     bool
+	// warned and doubted say where the preview has a denial of web.
+	warned, doubted bool
+	intent          Intent
+	want            string
 }{
 	"no difference":    {want: verified},
 	"errors":           {after: second{"web cart": broken}, want: harmed},
 	"a fifth fails":    {after: second{"web cart": {Requests: 10, ServerErrors: 2}}, want: harmed},
 	"denials":          {after: second{"web cart": denied}, want: harmed},
-	"intended denials": {after: second{"web cart": denied}, expect: true, want: verified},
+	"intended denials": {after: second{"web cart": denied}, warned: true, intent: CertainDenials, want: verified},
 	"denied connections": {
 		outcome: model.Outcome{Reason: model.OutcomeDenied, Inbound: true, TCP: true}, want: harmed,
 	},
@@ -70,7 +73,24 @@ var verdicts = map[string]struct {
 	"a broken backend":       {after: second{"web cart": {}, "web next": broken}, rerouted: true, want: harmed},
 	"failover hides errors":  {outcome: model.Outcome{Reason: model.OutcomeRetried}, rerouted: true, want: harmed},
 	"a new TCP backend":      {after: second{"web next": {Connections: 10}}, rerouted: true, want: doubted},
-	"retries were added":     {outcome: model.Outcome{Reason: model.OutcomeRetried}, want: verified},
+	"a repair brings the usual 404s back": {
+		minute: second{"web cart": broken}, last: second{"web cart": broken},
+		after: second{"web cart": {Requests: 10, ClientErrors: 2}}, want: verified,
+	},
+	"a new client is denied": {after: second{"job cart": denied}, want: doubted},
+	"an idle client is denied as predicted": {
+		minute: second{"web cart": {}}, last: second{"web cart": {}},
+		after: second{"web cart": denied}, warned: true, want: harmed,
+	},
+	"predicted harm does not show": {warned: true, want: doubted},
+	"one of two clients stops":     {after: second{"web cart": {}, "job cart": good}, rerouted: true, want: doubted},
+	"denials that were not confirmed": {
+		after: second{"web cart": denied}, doubted: true, intent: CertainDenials, want: harmed,
+	},
+	"errors instead of denials": {
+		after: second{"web cart": broken}, doubted: true, intent: PossibleDenials, want: harmed,
+	},
+	"retries were added": {outcome: model.Outcome{Reason: model.OutcomeRetried}, want: verified},
 }
 
 func TestVerdicts(t *testing.T) {
@@ -79,10 +99,16 @@ func TestVerdicts(t *testing.T) {
 		web := impact.Source{Identity: c.outcome.CallerIdentity, Cluster: "eu"}
 		preview := impact.Impact{
 			Affected: []impact.Affected{{Service: "shop/cart", Backends: []string{"shop/next"}, Rerouted: c.rerouted}},
-			Harms:    []impact.Effect{{Code: impact.Denied, Service: "shop/cart", Clients: []impact.Source{web}}},
+		}
+		denial := []impact.Effect{{Code: impact.Denied, Service: "shop/cart", Clients: []impact.Source{web}}}
+		if c.warned {
+			preview.Harms = denial
+		}
+		if c.doubted {
+			preview.NotJudged = denial
 		}
 		before := Baseline{Minute: c.minute.sample(60), TenSeconds: c.minute.sample(10), Last: c.last.sample(4)}
-		w, got := New(preview, c.expect, before), verified
+		w, got := New(preview, c.intent, before), verified
 		for i := 0; i < 10 && got != harmed; i++ {
 			s := c.after.sample(2)
 			s.Outcomes = []model.OutcomeCount{{Outcome: c.outcome, Count: 20}}

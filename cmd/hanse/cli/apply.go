@@ -143,11 +143,17 @@ func (a *applyOptions) run(cmd *cobra.Command, opts *client.Options) error {
 		return cmp.Or(a.print(cmd, would), would.denied(), a.verdict(would))
 	}
 	would, err := a.clear(cmd, &s)
+	if err == nil {
+		err = a.confirmEmptying(cmd, s.given, would)
+	}
 	if err != nil {
 		return err
 	}
 	if a.verify.on && len(would.changes().Results) > 0 {
 		return a.writeAndVerify(cmd, s, would)
+	}
+	if a.verify.on {
+		a.say(cmd, "not verified: nothing changes. If an earlier run was interrupted, undo its change and apply again")
 	}
 	answer, err := s.send(cmd.Context(), false)
 	if err != nil {
@@ -222,10 +228,7 @@ func (a *applyOptions) clear(cmd *cobra.Command, s *submission) (applied, error)
 		// Write only what was previewed. A federation that supports idempotency keys supports this condition, too.
 		s.since = would.Index
 	}
-	if err := a.pass(cmd, would); err != nil {
-		return would, err
-	}
-	return would, a.confirmEmptying(cmd, s.given, would)
+	return would, a.pass(cmd, would)
 }
 
 // withEmptyFields adds the warnings that the federation cannot give, because it receives the canonical form.

@@ -50,12 +50,27 @@ type verification struct {
 	UndoneAt uint64 `json:"undoneAt,omitempty"`
 }
 
+func (a *applyOptions) intent() verify.Intent {
+	switch {
+	case a.verify.expectDenials:
+		return verify.PossibleDenials
+	case a.confirmed:
+		return verify.CertainDenials
+	default:
+		return verify.NoDenials
+	}
+}
+
 // writeAndVerify writes the documents of a dry run, watches their effect, and undoes them if they do harm.
 func (a *applyOptions) writeAndVerify(cmd *cobra.Command, s submission, would applied) error {
 	ctx := cmd.Context()
-	w, err := beginWatch(ctx, s.client, would.Impact, a.verify.expectDenials || a.confirmed)
+	w, err := beginWatch(ctx, s.client, would.Impact, a.intent())
 	if err != nil {
 		return fmt.Errorf("not written, because the change could not be verified: %w", err)
+	}
+	// Other policies may have changed while the baseline was measured.
+	if _, err := a.clear(cmd, &s); err != nil {
+		return err
 	}
 	answer, err := s.send(ctx, false)
 	if err != nil {

@@ -38,7 +38,7 @@ type changeWatch struct {
 
 // beginWatch measures the baseline. It fails unless the federation can both judge and undo the change.
 func beginWatch(
-	ctx context.Context, c *client.Client, preview *impact.Impact, expectDenials bool,
+	ctx context.Context, c *client.Client, preview *impact.Impact, intent verify.Intent,
 ) (*changeWatch, error) {
 	if _, err := listChanges(ctx, c, 1, url.Values{}); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func beginWatch(
 	}
 	w.rejected = rejectionsOf(acknowledged)
 	before, err := w.baseline(ctx)
-	w.watch = verify.New(*preview, expectDenials, before)
+	w.watch = verify.New(*preview, intent, before)
 	return w, err
 }
 

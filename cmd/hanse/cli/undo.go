@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
@@ -49,7 +50,7 @@ Nothing is written, and the exit code is 5, in these cases:
 
 func (a *applyOptions) undo(cmd *cobra.Command, c *client.Client, args []string) error {
 	ctx := cmd.Context()
-	index, err := indexToUndo(ctx, c, args)
+	index, err := indexToUndo(cmd, c, args)
 	if err != nil {
 		return err
 	}
@@ -75,16 +76,18 @@ func (a *applyOptions) undo(cmd *cobra.Command, c *client.Client, args []string)
 }
 
 // indexToUndo returns the index in the arguments, or that of the caller's last change.
-func indexToUndo(ctx context.Context, c *client.Client, args []string) (uint64, error) {
+func indexToUndo(cmd *cobra.Command, c *client.Client, args []string) (uint64, error) {
 	if len(args) == 1 {
 		return strconv.ParseUint(args[0], 10, 64)
 	}
 	// A follower that lacks the last change would name the one before it.
-	last, err := listChanges(ctx, c, 1, url.Values{"mine": {"true"}, "consistent": {"true"}})
+	last, err := listChanges(cmd.Context(), c, 1, url.Values{"mine": {"true"}, "consistent": {"true"}})
 	if err != nil {
 		return 0, err
 	}
 	if len(last) == 1 {
+		at := last[0].At.UTC().Format(time.RFC3339)
+		fmt.Fprintf(cmd.ErrOrStderr(), "your last change is %d, made at %s\n", last[0].Index, at)
 		return last[0].Index, nil
 	}
 	err = errors.New("none of the recent changes is yours: specify an index from 'hanse changes'")

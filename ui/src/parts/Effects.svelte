@@ -6,5 +6,5 @@
   const most = 10
 </script>
 
-{#each effects.slice(0, most) as effect}<p><strong>{label}:</strong> {effect.message}</p>{/each}
+{#each effects.slice(0, most) as effect, i (i)}<p><strong>{label}:</strong> {effect.message}</p>{/each}
 {#if effects.length > most}<p class="quiet">and {effects.length - most} more</p>{/if}

@@ -25,7 +25,7 @@
     {@const by = change.author}
     <p class="quiet">Change {change.index} by {by.name}, {by.credential}{by.address ? `, from ${by.address}` : ''}</p>
     {#await ask<PolicyChange>(path) then whole}
-      {#each whole.policies.slice(0, mostShown) as p}
+      {#each whole.policies.slice(0, mostShown) as p, i (i)}
         {#await Promise.all([writeText(p.before), writeText(p.after)]) then [before, after]}
           <Diff {before} {after} />
           {#if before && change.state === 'superseded'}
