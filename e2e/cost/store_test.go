@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
@@ -64,8 +65,11 @@ func (t trial) measureFullStore(shape policyShape) {
 	measure := func(step string) {
 		const deny = "{kind: AuthorizationPolicy, name: %s, spec: {target: {namespaces: [shop]}, action: Deny, %s}}"
 		t.must(t.Apply(ctx, fmt.Sprintf(deny, step, "rules: [{from: [{namespaces: [intruder]}]}]")))
-		_, err := t.Federation.Run(ctx, "wait", "--timeout", "3m")
-		t.must(err)
+		// On a busy machine, an agent needs longer for the whole store than one command may take.
+		t.must(fleet.Eventually(ctx, 3*time.Minute, func() error {
+			_, err := t.Federation.Run(ctx, "wait")
+			return err
+		}))
 		for _, name := range []string{node.Name, site.AgentName()} {
 			cost, err := fleet.CostOf(t.Processes.Pid(name))
 			t.must(err)

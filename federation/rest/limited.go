@@ -37,6 +37,7 @@ var limitedRoutes = withPolicyRoutes(
 	"GET /v1/graph/history",
 	"GET /v1/overview",
 	"GET /v1/services",
+	"GET /v1/status",
 	"GET /v1/watch",
 	"GET /v1/workloads",
 	// These check the namespaces of their objects.

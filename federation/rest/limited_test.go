@@ -37,6 +37,10 @@ func twoTeams(t *testing.T) *group {
 	for name, namespace := range map[string]string{"ours": "shop", "theirs": "bank"} {
 		for _, k := range policy.Descriptors() {
 			body := strings.ReplaceAll(decisions["PUT /v1/"+k.Path()+"/{name}"].body, "shop", namespace)
+			if k.Kind == policy.KindIdentityProvider {
+				// With inline keys, because the running node would fetch a URL.
+				body = `{"spec":` + encode(t, g.people.document()) + `}`
+			}
 			body = `{"labels":{"hanse.dev/set":"both"},` + body[1:]
 			g.do("lead", http.MethodPut, "/v1/"+k.Path()+"/"+name, body).ok(http.StatusOK, nil)
 		}
@@ -179,6 +183,7 @@ func TestALimitedReaderSeesItsNamespace(t *testing.T) {
 			"services": "cart", "workloads": "ours", "http-routes": "ours", "calls": "mid/hop", "graph": "mid/hop",
 			"graph?at=30s": "shop/cart", "graph/history": "service/shop/cart", "overview": "service/shop/cart",
 			"clusters": "shop", "acknowledged": `"more":1`, "events": "FeedSilent", "changes": "ours",
+			"status": `"services":1`,
 		} {
 			a := g.do("lead", http.MethodGet, "/v1/"+path, "", reader).ok(http.StatusOK, nil)
 			if !strings.Contains(string(a.body), want) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/monitor"
+	"github.com/hanse-mesh/hanse/federation/scope"
 	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/federation/view"
 )
@@ -49,8 +50,8 @@ type Status struct {
 
 func (s *service) registerStatus(api huma.API) {
 	op := operation("Status", "get-status", http.MethodGet, "/v1/status", "Get a summary of the federation's status")
-	huma.Register(api, op, func(context.Context, *struct{ ReadOptions }) (*struct{ Body Status }, error) {
-		return &struct{ Body Status }{s.status()}, nil
+	huma.Register(api, op, func(ctx context.Context, _ *struct{ ReadOptions }) (*struct{ Body Status }, error) {
+		return &struct{ Body Status }{Body: s.status(s.scope(ctx))}, nil
 	})
 }
 
@@ -69,14 +70,18 @@ func (s *service) unreached() []string {
 	return s.Unreached(unreachedAfter)
 }
 
-func (s *service) status() Status {
-	v := s.Consensus.View()
+func (s *service) status(own scope.Scope) Status {
+	v := own.State
 	leader, _, _ := s.Consensus.Leader()
-	services := s.view().Services(nil)
-	troubles := s.troubles()
+	services := own.Services(s.view().Services(nil))
+	clusters := mapped(s.view().Clusters(), own.Cluster)
+	var troubles []model.SiteProblem
+	if own.All() {
+		troubles = s.troubles()
+	}
 	st := Status{
 		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CommandVersion, Leader: leader, Index: v.Index,
-		Nodes: s.nodes(), Clusters: s.view().Clusters(), Services: len(services), Now: s.Clock.Now().UTC(),
+		Nodes: s.nodes(), Clusters: clusters, Services: len(services), Now: s.Clock.Now().UTC(),
 		Certificates: s.certificates(v),
 		Troubles:     model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
 		Installed: s.Installed,
