@@ -4538,7 +4538,10 @@ type ImpactEffect struct {
 	Clients []ImpactSource `json:"clients,omitempty"`
 
 	// Code denied, unreachable, route, timeout, rate-limited, fault, settings, capacity, writer, access or unobserved. Later releases may add values
-	Code    string `json:"code"`
+	Code string `json:"code"`
+
+	// Latent Whether it may not show as errors soon after the change, as with a redirect or an open connection
+	Latent  bool   `json:"latent,omitempty"`
 	Message string `json:"message"`
 
 	// Percent Share of the service's requests that would fail, at least 1
@@ -5706,14 +5709,14 @@ type PolicyChange struct {
 	// Policies The policies that the caller may write. In a list, they lack before and after
 	Policies []AppliedResult `json:"policies"`
 
-	// State current: it can be undone; reverted: its policies are as they were before it; superseded: one was edited again
+	// State current: it can be undone; reverted: it was undone, or its policies are as they were before it; superseded: one was edited again
 	State PolicyChangeState `json:"state"`
 
 	// Undoes The index of the change that this one has undone
 	Undoes int64 `json:"undoes,omitempty"`
 }
 
-// PolicyChangeState current: it can be undone; reverted: its policies are as they were before it; superseded: one was edited again
+// PolicyChangeState current: it can be undone; reverted: it was undone, or its policies are as they were before it; superseded: one was edited again
 type PolicyChangeState string
 
 // PolicyChoice defines model for PolicyChoice.

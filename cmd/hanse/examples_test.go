@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -177,6 +178,8 @@ func lasts(args []string) bool {
 		return true // They would change this machine's network.
 	case "hanse login":
 		return true // It would contact the example's host, and wait for a person.
+	case "hanse apply":
+		return slices.Contains(rest, "--verify")
 	case "hanse join":
 		return strings.Contains(strings.Join(rest, " "), "--run")
 	}

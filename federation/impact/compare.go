@@ -146,7 +146,7 @@ func (c *comparison) compareWays(d *demand, ways []way) (certain loss, doubts []
 	if len(losses) == 0 {
 		if f := d.latest()[0]; !f.Failing && f.Seen.Equal(c.world.Traffic.Sampled) {
 			doubts = []cause{
-				{code: Unobserved, text: "they succeeded recently, but the stored policies would fail them"},
+				{code: Unobserved, text: "the last counts are older than the policies that now fail them"},
 			}
 		}
 		return loss{}, doubts

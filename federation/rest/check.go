@@ -29,7 +29,7 @@ func (s *service) registerCheck(api huma.API) {
 		if !supported {
 			return nil, huma.Error404NotFound("a node runs a release that cannot be checked through another node: upgrade it, or use 'hanse check'")
 		}
-		recent := s.suspects(ctx)
+		recent := s.suspects(ctx, out.Findings)
 		for i, f := range out.Findings {
 			out.Findings[i] = recent.name(f, s.monitor.Began(f))
 		}

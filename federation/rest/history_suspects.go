@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/access"
 	"github.com/hanse-mesh/hanse/federation/diagnose"
@@ -18,6 +19,8 @@ import (
 const (
 	// suspectFor is the time after a change in which a new finding is linked to it.
 	suspectFor = 2 * time.Minute
+	// lingerFor is the time for which a finding can outlast the undo of its cause.
+	lingerFor = 45 * time.Second
 	// mostSuspects is the number of changes that a finding names.
 	mostSuspects = 3
 )
@@ -29,16 +32,23 @@ type suspects struct {
 	view    *state.View
 	now     time.Time
 	history func() []*state.PolicyChange
+	// victims has the services of the findings that another one explains, by its subject. A short timeout on one of
+	// them cancels the requests behind it, so the change may lie with the victim.
+	victims map[string][]model.ServiceKey
 	// versions caches versionsOf.
 	versions map[*state.PolicyEdit][]policy.Document
 }
 
-func (s *service) suspects(ctx context.Context) suspects {
-	v := s.Consensus.View()
+func (s *service) suspects(ctx context.Context, findings []diagnose.Finding) suspects {
+	v, victims := s.Consensus.View(), map[string][]model.ServiceKey{}
+	for _, f := range findings {
+		victims[f.Cause] = append(victims[f.Cause], f.FailingServices()...)
+	}
 	return suspects{
-		caller: callerOf(ctx),
-		view:   v,
-		now:    s.Clock.Now(),
+		victims: victims,
+		caller:  callerOf(ctx),
+		view:    v,
+		now:     s.Clock.Now(),
 		history: sync.OnceValue(func() []*state.PolicyChange {
 			undone := v.Undone()
 			return slices.DeleteFunc(v.History(), func(c *state.PolicyChange) bool { return undone[c.Index] })
@@ -59,6 +69,10 @@ func (s suspects) name(f diagnose.Finding, began time.Time) diagnose.Finding {
 		if named == mostSuspects || began.Sub(c.At) > suspectFor {
 			break
 		}
+		if c.Undoes > 0 && s.now.Sub(c.At) < lingerFor && s.editBehind(f, c) != nil {
+			// The cause was probably just undone. An earlier change must not take the blame meanwhile.
+			break
+		}
 		if c.At.After(began) {
 			continue
 		}
@@ -74,7 +88,8 @@ func (s suspects) name(f diagnose.Finding, began time.Time) diagnose.Finding {
 		}
 		f.Evidence = append(slices.Clip(f.Evidence), what+" just before, at "+c.At.UTC().Format("15:04:05 UTC"))
 		if named == 0 {
-			f.Remedy = fmt.Sprintf("this began after %s: if that is the cause, %s. Otherwise, %s", what, undo, f.Remedy)
+			f.Message += "; began after " + what
+			f.Remedy = fmt.Sprintf("if change %d is the cause, %s. Otherwise, %s", c.Index, undo, f.Remedy)
 		}
 		named++
 	}
@@ -83,11 +98,11 @@ func (s suspects) name(f diagnose.Finding, began time.Time) diagnose.Finding {
 
 // editBehind returns an edit of a change that is in effect and applies to a finding's services; nil if there is none.
 func (s suspects) editBehind(f diagnose.Finding, c *state.PolicyChange) *state.PolicyEdit {
-	for _, service := range f.FailingServices() {
+	for _, service := range append(f.FailingServices(), s.victims[f.Subject]...) {
 		for i := range c.Edits {
 			e := &c.Edits[i]
 			// A new ExportRule only allows requests, and usually selects all services.
-			if e.Kind == string(policy.KindExportRule) && e.Before == nil {
+			if e.Kind == string(policy.KindExportRule) && e.Before == nil && c.Undoes == 0 {
 				continue
 			}
 			if s.versions[e] == nil {

@@ -158,6 +158,7 @@ func TestAFindingNamesTheChangeBeforeIt(t *testing.T) {
 		shop, bank := g.team(41, "shop"), g.team(42, "bank")
 		defer g.started("lead")()
 		g.runFor(20 * time.Second)
+		g.applyDocuments(strings.Replace(denyAll("shop"), `"shop"`, `"earlier"`, 1), shop)
 		index := g.applyDocuments(denyAll("shop"), shop).Index
 		g.applyDocuments(denyAll("bank"), bank)
 		synctest.Wait()
@@ -167,7 +168,7 @@ func TestAFindingNamesTheChangeBeforeIt(t *testing.T) {
 			var overview rest.Overview
 			g.do("lead", http.MethodGet, "/v1/overview", "", as).ok(http.StatusOK, &overview)
 			for _, p := range overview.Problems {
-				text += p.Remedy
+				text += p.Message + p.Remedy
 			}
 			return text
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/overview"
 )
 
@@ -52,7 +53,7 @@ func (s *service) overview(ctx context.Context) Overview {
 	if own := s.scope(ctx); !own.All() {
 		joined = overview.Of(own.Overview(s.monitor.OverviewFacts()))
 	}
-	recent := s.suspects(ctx)
+	recent := s.suspects(ctx, mapped(joined.Problems, func(p overview.Trouble) diagnose.Finding { return p.Finding }))
 	joined.Problems = mapped(joined.Problems, func(p overview.Trouble) overview.Trouble {
 		p.Finding = recent.name(p.Finding, p.Since)
 		return p

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 func newClusterLabelCommand(opts *client.Options) *cobra.Command {
 	var out output.Output
 	var dryRun bool
+	var gate previewGate
 	var change rest.LabelChange
 	cmd := &cobra.Command{
 		Use:   "label NAME KEY=VALUE|KEY-...",
@@ -35,20 +37,44 @@ Requires the admin role. Warnings list the existing services that the cluster ga
 			return err
 		},
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			path := fmt.Sprintf("/v1/clusters/%s/labels?dryRun=%t", url.PathEscape(args[0]), dryRun)
-			var done rest.Written
-			if err := c.Call(cmd.Context(), http.MethodPost, path, change, &done); err != nil {
+			if gate.check || gate.asks(cmd) && !dryRun {
+				would, err := labelCluster(cmd.Context(), c, args[0], change, true)
+				if err == nil {
+					err = gate.pass(cmd, asApplied(args[0], would))
+				}
+				if err != nil {
+					return err
+				}
+			}
+			done, err := labelCluster(cmd.Context(), c, args[0], change, dryRun)
+			if err != nil {
 				return err
 			}
-			warn(cmd, done.Warnings)
+			gate.warn(cmd, asApplied(args[0], done))
 			return out.Print(cmd, done, func(w io.Writer) {
 				fmt.Fprintf(w, "cluster/%s %s\n", args[0], labelled(done))
 			})
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect; do not change anything")
+	cmd.Flags().BoolVarP(&gate.yes, "yes", "y", false, "do not ask before failing observed requests")
+	gate.bindCheck(cmd)
 	out.Bind(cmd)
 	return cmd
+}
+
+func labelCluster(
+	ctx context.Context, c *client.Client, name string, change rest.LabelChange, dryRun bool,
+) (done rest.Written, err error) {
+	path := fmt.Sprintf("/v1/clusters/%s/labels?dryRun=%t", url.PathEscape(name), dryRun)
+	err = c.Call(ctx, http.MethodPost, path, change, &done)
+	return done, err
+}
+
+// asApplied returns the write of a cluster's labels in the form that a previewGate takes.
+func asApplied(cluster string, w rest.Written) applied {
+	result := appliedResult{Kind: model.KindCluster, Name: cluster, Action: rest.ActionChanged, Warnings: w.Warnings}
+	return applied{Results: []appliedResult{result}, Impact: w.Impact}
 }
 
 func labelled(done rest.Written) string {

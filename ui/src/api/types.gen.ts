@@ -1151,6 +1151,7 @@ export interface ImpactEffect {
   "allClients"?: number
   "clients"?: Array<ImpactSource>
   "code": string
+  "latent"?: boolean
   "message": string
   "percent"?: number
   "policy"?: Ref

@@ -1,0 +1,3 @@
+kind: AuthorizationPolicy
+name: closed
+spec: {target: {namespaces: [shop], services: [pay]}, action: Allow}
