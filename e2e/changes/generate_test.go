@@ -145,7 +145,7 @@ func (g generator) next() change {
 	}
 	if g.gateway != "" {
 		kinds = append(kinds, g.ingress)
-		stored = append(stored, "gateway", strings.ToLower(g.routeKind()))
+		stored = append(stored, "ingressgateway", strings.ToLower(g.routeKind()))
 	}
 	switch n := g.IntN(100); {
 	case n < 5:

@@ -28,6 +28,12 @@ func (t trip) toBackend(b policy.BackendReference, by model.Ref, share float64) 
 	})
 	t.doubtConnections(to)
 	if external := t.about(service).external; external != nil && len(t.offersOf(service)) == 0 {
+		if len(b.Clusters) > 0 {
+			t.lose(share, cause{
+				code: Unreachable, policy: by, text: service.Path() + " is external, and in no cluster",
+			})
+			return
+		}
 		t.toExternal(external, share)
 		return
 	}

@@ -42,7 +42,7 @@ func twoProtocols(connections uint64) []model.PairCalls {
 }
 
 const (
-	denySQL       = `AuthorizationPolicy/a {target: {namespaces: [shop], services: [both], ports: [sql]},
+	denySQL = `AuthorizationPolicy/a {target: {namespaces: [shop], services: [both], ports: [sql]},
 		action: Allow}`
 	authorization = "AuthorizationPolicy"
 	writer        = `FailoverPolicy/a {namespace: shop, services: [db], failover: [{from: "*", active: eu%s}]}`
@@ -185,6 +185,12 @@ var previews = map[string]struct {
 		more:   []model.PairCalls{requests("bank", "web", "eu", "")},
 		change: bankFor("others"),
 		want:   "denied bank 100",
+	},
+	"an external backend in a cluster": {
+		stored: []string{bankFor("shop")},
+		more:   []model.PairCalls{requests("bank", "web", "eu", "")},
+		change: routeOf("a", "Service", "bank", "[{backendRefs: [{name: bank, clusters: [eu]}]}]"),
+		want:   "unreachable bank 100",
 	},
 	"a deleted binding": {
 		stored: []string{fmt.Sprintf(binding, "a", "shop")}, change: "RoleBinding/a", want: "access  0",
