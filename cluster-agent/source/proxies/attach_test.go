@@ -291,7 +291,7 @@ func TestReportsAndProblems(t *testing.T) {
 	fixture.Until(s.t, "the report is in", func() bool { return s.EarliestExpiry().Equal(expiry) })
 	// A proxy that does not tell how its Envoy was started is an older one.
 	want := []model.ProxyStatus{{
-		Workload: "vm-1", Connected: true, Ready: true, EnvoyVersion: "1.36.0", RestartPending: true,
+		Workload: "vm-1", Namespace: "shop", Connected: true, Ready: true, EnvoyVersion: "1.36.0", RestartPending: true,
 		Nacks: []model.Nack{{TypeURL: "t", Reason: "r", At: start}},
 	}}
 	if got := s.Proxies(); !reflect.DeepEqual(got, want) {
