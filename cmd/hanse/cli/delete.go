@@ -224,6 +224,7 @@ func (d *deleteOptions) delete(ctx context.Context, c *client.Client, t target, 
 		query.Set("caEnd", d.caEnd)
 	}
 	var answer rest.Written
+	//nolint:bodyclose // Into closes it.
 	if err := client.Into(&answer)(t.remove(ctx, c.API(), t.object, withQuery(query))); err != nil {
 		return applied{}, err
 	}

@@ -120,6 +120,7 @@ func runLogin(cmd *cobra.Command, opts *client.Options, flow *loginFlow, name st
 	}
 	c.Bearer = session.IDToken
 	var who rest.Whoami
+	//nolint:bodyclose // Into closes it.
 	if err := client.Into(&who)(c.API().Whoami(cmd.Context())); err != nil {
 		return fmt.Errorf("the provider signed you in, but the federation did not: %w", err)
 	}

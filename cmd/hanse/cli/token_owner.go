@@ -54,6 +54,7 @@ func revokeOwned(cmd *cobra.Command, opts *client.Options, d *deleteOptions, own
 		fmt.Fprintf(cmd.ErrOrStderr(), "%q has no usable token\n", owner)
 	}
 	var who rest.Whoami
+	//nolint:bodyclose // Into closes it.
 	if err := client.Into(&who)(c.API().Whoami(cmd.Context())); err != nil {
 		return err
 	}
@@ -80,6 +81,7 @@ func tokensOf(ctx context.Context, c *client.Client, owner string) ([]target, er
 		return nil, err
 	}
 	var status rest.Status
+	//nolint:bodyclose // Into closes it.
 	if err := client.Into(&status)(c.API().GetStatus(ctx, nil)); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ func (p *Provider) Session() (refreshes int, alive bool) {
 
 // Visit opens an address as a browser would, and returns the last status.
 func (p *Provider) Visit(address string) int {
-	response := fixture.Must(p.Client().Get(address))
+	response := fixture.Must(p.Client().Get(address)) //nolint:bodyclose // The linter loses it in Must.
 	_ = response.Body.Close()
 	return response.StatusCode
 }
