@@ -56,6 +56,9 @@ func missingElements(path string, before, after []any, ignore map[string]bool) [
 		at, find := fmt.Sprintf("%s[%d]", path, i), func(a any) bool { return len(missingAt("", b, a, ignore)) == 0 }
 		if name := nameOf(b); name != "" {
 			at, find = fmt.Sprintf("%s[%s]", path, name), func(a any) bool { return nameOf(a) == name }
+			if !slices.ContainsFunc(after, find) {
+				find = func(a any) bool { return hasNameOf(b, a) }
+			}
 		}
 		if found := slices.IndexFunc(after, find); found >= 0 {
 			out = append(out, missingAt(at, b, after[found], ignore)...)
@@ -76,4 +79,13 @@ func nameOf(element any) string {
 		}
 	}
 	return strings.Join(found, " ")
+}
+
+// hasNameOf reports whether after has the name of before. A newer release may add fields that are part of a name.
+func hasNameOf(before, after any) bool {
+	b, _ := before.(map[string]any)
+	a, _ := after.(map[string]any)
+	return !slices.ContainsFunc(names, func(field string) bool {
+		return b[field] != nil && !reflect.DeepEqual(b[field], a[field])
+	})
 }

@@ -22,6 +22,7 @@ func TestMissing(t *testing.T) {
 	}{
 		"the same":              {`{"a": [1, {"b": null}]}`, `{"a": [1, {"b": null}]}`, nil},
 		"more":                  {`{"items": [{"id": "x"}]}`, `{"items": [{"id": "w"}, {"id": "x", "new": 1}], "more": {}}`, nil},
+		"a longer name":         {before: `[{"workload": "a"}]`, after: `[{"namespace": "x", "workload": "a"}]`},
 		"another order":         {`[{"name": "a"}, {"name": "b"}]`, `[{"name": "b"}, {"name": "a"}]`, nil},
 		"what is ignored":       {`{"age": 1, "b": {"age": 2}}`, `{"age": 3, "b": {}}`, nil},
 		"a field is gone":       {`{"a": {"b": 1}}`, `{"a": {}}`, []string{".a.b: was 1, is gone"}},
