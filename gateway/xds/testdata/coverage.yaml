@@ -187,4 +187,4 @@ sections:
       cluster namespace serviceAccount services maxMachines certificate.dnsNames certificate.roots jwt.audience jwt.issuer jwt.nameClaim jwt.shared
       jwt.claims.name jwt.claims.prefixes jwt.claims.values jwt.claims.within jwt.jwks jwt.jwksRoots jwt.jwksUrl
 - {kind: IdentityProvider, elsewhere: {The API authenticates operators: issuer audiences userClaim groupsClaim jwks jwksUrl jwksRoots}}
-- {kind: RoleBinding, elsewhere: {The API authorizes operators: role namespaces subjects.kind subjects.name subjects.provider}}
+- {kind: RoleBinding, elsewhere: {The API authorizes operators: role namespaces limitReads subjects.kind subjects.name subjects.provider}}
