@@ -76,6 +76,18 @@ func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []s
 	return out, problems
 }
 
+// Warnings returns those about the last result of Apply. Unlike its problems, they leave all of it in force.
+func (a *Adapter) Warnings() []string {
+	var out []string
+	for _, e := range a.cache {
+		if e.warning != "" {
+			out = append(out, e.warning)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
 // load replaces the cache with the entries of a new set, and returns them by type.
 func (a *Adapter) load(agent, own resource.Set, facts Facts) map[string][]*entry {
 	known := a.cache

@@ -43,6 +43,8 @@ type entry struct {
 	// result was made with inputs.
 	result *resource.Resource
 	inputs inputs
+	// warning tells of a cost that a newer Envoy would not have.
+	warning string
 
 	// The rest is what other resources depend on.
 	upstream upstream

@@ -43,6 +43,8 @@ var passes = map[string][]pass{
 	resource.RouteType: {
 		{run: ignoreAddressesInRoutes, when: usesClusterIdentity},
 		{run: addGateRoutes, when: hasGates, since: bootstrapWithGates},
+		{run: streamBodiesInRoutes, when: hasBodyLimits, since: bootstrapWithStreaming},
+		{run: shareInterpretersInRoutes, when: hasSharableScripts},
 		{run: markRoutesMovable, when: isOfClient, since: bootstrapWithGates, extends: true},
 		{run: downgradeRoutes, when: isOlderEnvoy},
 	},
@@ -63,6 +65,8 @@ var passes = map[string][]pass{
 		{run: logRejections, since: bootstrapWithLimits, tcpOnly: true},
 		{run: pace, since: bootstrapWithPacing, tcpOnly: true, alsoOwn: true},
 		{run: awaitServerCertificates, when: isOfIngress, since: bootstrapWithPacing},
+		{run: eachManager(streamBodiesInManager), when: hasBodyLimits, since: bootstrapWithStreaming},
+		{run: shareInterpretersInListener, when: isOfIngress, since: bootstrapWithSharedLua},
 		{run: eachManager(downgradeManager), when: isOlderEnvoy},
 	},
 }

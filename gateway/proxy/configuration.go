@@ -30,6 +30,8 @@ type Configuration struct {
 	// Adapted are the resources to serve to Envoy, and problems name the agent's resources that are not among them.
 	Adapted  resource.Set
 	problems []string
+	// warnings are those of the adapter.
+	warnings []string
 }
 
 func (c Configuration) complete() bool {
@@ -60,6 +62,7 @@ func (s *State) change(edit func(*Configuration)) {
 		return
 	}
 	c.Adapted, c.problems = s.adapter.Apply(c.Relayed, c.local(), c.facts)
+	c.warnings = s.adapter.Warnings()
 	delete(s.unready, "configuration")
 	for _, subscriber := range s.subscribers {
 		subscriber(s.current)

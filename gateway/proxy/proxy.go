@@ -98,7 +98,11 @@ func New(cfg Config) *Core {
 	c.Registry.Changed = c.reportProblems
 	c.OnCredentials(c.setCredentials)
 	undecodable := c.Registry.Source("resources", model.SiteProblem{Code: model.ProblemConfigUndecodable})
-	c.OnConfiguration(func(next Configuration) { undecodable.SetText(next.problems...) })
+	costs := c.Topic("older Envoy")
+	c.OnConfiguration(func(next Configuration) {
+		undecodable.SetText(next.problems...)
+		costs.SetText(next.warnings...)
+	})
 	return c
 }
 

@@ -172,7 +172,9 @@ func (c *tally) add(id string) int {
 // says, and else answers with its name.
 func (c *tally) serve(t *testing.T, name string) string {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
+		if _, err := io.Copy(io.Discard, r.Body); err != nil {
+			return
+		}
 		attempts, _ := strconv.Atoi(r.URL.Query().Get("attempts"))
 		if c.add(r.URL.Query().Get("id")) <= attempts {
 			switch r.URL.Path {

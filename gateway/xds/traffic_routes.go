@@ -28,9 +28,8 @@ import (
 
 // The filters of listeners for calls that traffic policies steer. They are off, and routes turn them on.
 const (
-	bufferFilter = "envoy.filters.http.buffer"
-	faultFilter  = "envoy.filters.http.fault"
-	clockFilter  = "hanse.fault_clock"
+	faultFilter = "envoy.filters.http.fault"
+	clockFilter = "hanse.fault_clock"
 )
 
 // faultHeader marks the requests into which faults may be injected. It does not leave the Envoy.
@@ -81,7 +80,7 @@ func withSteering(m *hcmv3.HttpConnectionManager) *hcmv3.HttpConnectionManager {
 	clock := &luav3.Lua{DefaultSourceCode: conf.InlineString(faultClock), ClearRouteCache: wrapperspb.Bool(false)}
 	filters := []*hcmv3.HttpFilter{
 		conf.HTTPFilter(clockFilter, clock), conf.HTTPFilter(faultFilter, &faultv3.HTTPFault{}),
-		conf.HTTPFilter(bufferFilter, &bufferv3.Buffer{MaxRequestBytes: u32(repeatable)}),
+		conf.HTTPFilter(conf.BufferFilter, &bufferv3.Buffer{MaxRequestBytes: u32(repeatable)}),
 	}
 	for _, f := range filters {
 		f.Disabled = true
@@ -206,8 +205,8 @@ func tooLarge(r *routev3.Route, most int32) *routev3.Route {
 	}}}
 }
 
-// heldBack returns the route for those requests of another one that do not say their length: they are sent once they are complete. Streams of gRPC and
-// of other protocols are none.
+// heldBack returns the route for those requests of another one whose length is unknown, except gRPC streams and
+// upgrades. See conf.BufferFilter.
 func heldBack(r *routev3.Route, most int32) *routev3.Route {
 	held := proto.CloneOf(r)
 	held.Match.Headers = append(held.Match.Headers, isAbsent("content-length"), isAbsent("upgrade"), &routev3.HeaderMatcher{
@@ -216,6 +215,7 @@ func heldBack(r *routev3.Route, most int32) *routev3.Route {
 			MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "application/grpc"},
 		}},
 	})
-	turnOn(held, bufferFilter, &bufferv3.BufferPerRoute{Override: &bufferv3.BufferPerRoute_Buffer{Buffer: &bufferv3.Buffer{MaxRequestBytes: u32(uint32(most))}}})
+	limit := &bufferv3.BufferPerRoute_Buffer{Buffer: &bufferv3.Buffer{MaxRequestBytes: u32(uint32(most))}}
+	turnOn(held, conf.BufferFilter, &bufferv3.BufferPerRoute{Override: limit})
 	return held
 }

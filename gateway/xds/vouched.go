@@ -131,9 +131,10 @@ func routesByVouched(host *snapshot.IngressHost, a snapshot.Access) bool {
 	return false
 }
 
-// pickAgain is Lua that makes Envoy pick the route again. It then applies that route's body limit, because bufferFilter has seen only the first route.
+// pickAgain is Lua that makes Envoy pick the route again. It then applies that route's body limit, because
+// conf.BufferFilter has seen only the first route.
 const pickAgain = `  request:clearRouteCache()
-  local most = request:metadata():get("max_bytes")
+  local most = request:metadata():get("` + conf.MaxBytesKey + `")
   local body = most and request:body()
   if body and body:length() > most then request:respond({[":status"] = "413"}, "Payload Too Large") end
 `
@@ -150,9 +151,12 @@ const rerouteBuffer = 8 << 20
 func forReroute(routes []*routev3.Route) []*routev3.Route {
 	for _, r := range routes {
 		var buffer bufferv3.BufferPerRoute
-		if config := r.GetTypedPerFilterConfig()[bufferFilter]; config != nil && config.UnmarshalTo(&buffer) == nil {
+		config := r.GetTypedPerFilterConfig()[conf.BufferFilter]
+		if config != nil && config.UnmarshalTo(&buffer) == nil {
 			most := buffer.GetBuffer().GetMaxRequestBytes().GetValue()
-			limit := &structpb.Struct{Fields: map[string]*structpb.Value{"max_bytes": structpb.NewNumberValue(float64(most))}}
+			limit := &structpb.Struct{Fields: map[string]*structpb.Value{
+				conf.MaxBytesKey: structpb.NewNumberValue(float64(most)),
+			}}
 			proto.Merge(r, &routev3.Route{
 				RequestBodyBufferLimit: wrapperspb.UInt64(uint64(max(most, rerouteBuffer))),
 				// Every Lua filter falls back to the metadata under this name.

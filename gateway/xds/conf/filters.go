@@ -35,6 +35,10 @@ const (
 	LeaveFilter = "envoy.filters.http.lua"
 	// LeaveOnErrorFilter is the cheaper copy of LeaveFilter that the proxy adds.
 	LeaveOnErrorFilter = "hanse.leave"
+	// BufferFilter limits request bodies of unknown length. MaxBytesKey has that limit in the metadata of a route that
+	// a script may pick after the filter has run. The proxy replaces both if its Envoy can limit a streamed body.
+	BufferFilter = "envoy.filters.http.buffer"
+	MaxBytesKey  = "max_bytes"
 	// StagesMark names a configuration that no filter uses, that Envoy 1.38 rejects, and that the proxy removes. A
 	// proxy of release 0.3.0 keeps it, and so closes the port instead of letting that Envoy skip what follows the
 	// authorizers.
