@@ -23,6 +23,7 @@ func MemoryLimit() uint64 {
 // with a text about the subject.
 func GuardMemory(subject string) (warnings func() []string) {
 	limit := MemoryLimit()
+	limitThreads(limit)
 	if limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(limit / 10 * 9))
 	}

@@ -107,7 +107,8 @@ func (o *proxyOptions) bind(f *pflag.FlagSet) {
 	f.StringVar(&o.egressBind, "egress-listen", "::", "IP address on which the egress gateway listens; the agent assigns the ports")
 	f.StringVar(&o.envoy, "envoy", "", "Envoy binary, 1.38 or newer (default: envoy on PATH, else the one in the deb or rpm package)")
 	f.Uint64Var(&o.connections, "max-connections", 0, "number of connections that Envoy accepts on all listeners together; further ones are closed (default: as the open-file limit allows, up to 100000)")
-	f.IntVar(&o.concurrency, "concurrency", 0, "number of Envoy worker threads (default: one per core)")
+	f.IntVar(&o.concurrency, "concurrency", 0,
+		"number of Envoy worker threads (default: one per core within the CPU limit, at most one per 256 MiB)")
 	f.DurationVar(&o.drainTime, "drain-time", 5*time.Second, "how long in-flight requests may take to complete after SIGTERM")
 	f.DurationVar(&o.handoverTime, "handover-time", 15*time.Minute, "outside Kubernetes: how long the old Envoy keeps its connections after a hot restart, which happens "+
 		"when a restarted proxy finds a new Envoy binary or bootstrap; 0 disables hot restart")
@@ -361,7 +362,8 @@ func (o *proxyOptions) validate() error {
 		return process.UsageError("the agent would reject this workload: %w", err)
 	}
 	if o.concurrency < 0 {
-		return process.UsageError("--concurrency %d is negative: specify a number of threads, or 0 for one per core", o.concurrency)
+		return process.UsageError("--concurrency %d is negative: specify a number of threads, or 0 for the default",
+			o.concurrency)
 	}
 	return nil
 }

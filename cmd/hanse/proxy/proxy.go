@@ -78,7 +78,7 @@ func (o *proxyOptions) rejectEmpty(cmd *cobra.Command) error {
 }
 
 func runProxy(ctx context.Context, o proxyOptions, logger *slog.Logger) (err error) {
-	daemon.SpareMemory()
+	daemon.SpareMemoryAtScale()
 	if o.envoy, err = envoy.Find(o.envoy); err != nil {
 		return err
 	}
@@ -118,7 +118,8 @@ func (o *proxyOptions) config(logger *slog.Logger) (supervisor.Config, error) {
 			Token: o.token, TokenFile: o.tokenFile, ReadToken: daemon.ReadToken, Clock: clock.Real{}, Logger: logger,
 		},
 		Registration: o.workload, Check: check, Probes: o.probes, SVIDs: svids, Proxies: o.relays.proxies(), AccessLog: o.accessLog, Traces: o.traces, IngressController: o.ingress.controller,
-		Envoy: o.envoy, Concurrency: o.concurrency, Connections: o.connections, Memory: daemon.MemoryLimit(),
+		Envoy: o.envoy, Concurrency: cmp.Or(o.concurrency, daemon.EnvoyThreads()),
+		Connections: o.connections, Memory: daemon.MemoryLimit(),
 		DrainTime: o.drainTime, HandoverTime: o.handoverTime, ShutdownDelay: o.ingress.shutdownDelay,
 		Host: vmcapture.Proxy{Settings: host, Dir: o.dataDir, Clock: clock.Real{}, Logger: logger}.Start,
 	}
