@@ -88,7 +88,13 @@ func (c *client) await(t *testing.T, n int) {
 }
 
 // failing returns the largest share that fails of each client's next n requests.
-func failing(t *testing.T, n int, clients []*client) (worst float64) {
+func failing(t *testing.T, n int, clients []*client) float64 {
+	worst, _ := failures(t, n, clients)
+	return worst
+}
+
+// failures is failing, with the last of the errors.
+func failures(t *testing.T, n int, clients []*client) (worst float64, last error) {
 	var first []int
 	for _, c := range clients {
 		first = append(first, len(c.begun()))
@@ -97,19 +103,21 @@ func failing(t *testing.T, n int, clients []*client) (worst float64) {
 		c.await(t, first[i]+n)
 		failed := 0.0
 		for _, result := range c.begun()[first[i]:][:n] {
-			if <-result != nil {
+			if err := <-result; err != nil {
+				last = err
 				failed++
 			}
 		}
 		worst = max(worst, failed/float64(n))
 	}
-	return worst
+	return worst, last
 }
 
 // recovered waits until a second of requests succeeds.
 func recovered(t *testing.T, after change, clients []*client) {
 	t.Helper()
-	suite.Becomes(t, "requests succeed after the undo of "+after.String(), func() bool {
-		return failing(t, perSecond, clients) == 0
+	suite.Eventually(t, "requests succeed after the undo of "+after.String(), func() error {
+		_, err := failures(t, perSecond, clients)
+		return err
 	})
 }

@@ -88,14 +88,8 @@ func (p *planned) put(d policy.Document, ref model.Ref) error {
 	if err != nil {
 		return err
 	}
-	result := AppliedResult{Kind: d.Kind, Name: d.Name(), Action: ActionCreated, Before: before, After: put.JSON}
+	result := resultOf(ref, before, put.JSON)
 	p.expect = append(p.expect, state.Expectation{Ref: ref, Index: p.view.ModifiedAt(ref)})
-	switch {
-	case bytes.Equal(before, put.JSON):
-		result.Action = ActionUnchanged
-	case before != nil:
-		result.Action = ActionChanged
-	}
 	if result.Action != ActionUnchanged {
 		if !p.ofObjects {
 			result.Warnings = append(result.Warnings, ofObject(p.view, held, d)...)

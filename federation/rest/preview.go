@@ -8,7 +8,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
-	"github.com/hanse-mesh/hanse/federation/access"
 	"github.com/hanse-mesh/hanse/federation/impact"
 	"github.com/hanse-mesh/hanse/federation/monitor"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -30,7 +29,7 @@ func (s *service) preview(ctx context.Context, v *state.View, c state.Command, d
 		p.Limit = dryRunPreview
 	}
 	caller := callerOf(ctx)
-	p.Visible = func(namespace string) bool { return caller.May(access.Read, []string{namespace}) == nil }
+	p.Visible = func(namespace string) bool { return caller.MayRead(namespace) }
 	if isAdmin(ctx) {
 		p.Authors = sync.OnceValue(func() []model.Actor {
 			return mapped(v.History(), func(c *state.PolicyChange) model.Actor { return c.Actor })

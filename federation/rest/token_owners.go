@@ -12,8 +12,8 @@ import (
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
-// OrphanWarning begins the warning about tokens that outlast their owner's access.
-const OrphanWarning = "tokens stay valid"
+// orphanWarning begins the warning about tokens that outlast their owner's access.
+const orphanWarning = "tokens stay valid"
 
 // withTokenOwner returns a new token with the caller as its owner. Until an upgrade is committed it gets none,
 // because older nodes would store a different token.
@@ -45,7 +45,7 @@ func orphanWarnings(before, after *state.View, now time.Time) []string {
 	for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
 		warnings = append(warnings, fmt.Sprintf(
 			"%s although their owner %q is no longer an admin: %s; revoke them with 'hanse token revoke --owner'",
-			OrphanWarning, owner, model.Few(byOwner[owner], 10)))
+			orphanWarning, owner, model.Few(byOwner[owner], 10)))
 	}
 	return warnings
 }

@@ -16,9 +16,11 @@ var sharedCodes = []diagnose.Code{
 	"feed-stale", "gateway-unreachable",
 }
 
+const detailsWithheld = "the details require read access to all namespaces"
+
 // withheld returns the text that replaces the message of a finding.
 func withheld(code diagnose.Code) string {
-	return "has the problem " + string(code) + " (the details require read access to all namespaces)"
+	return "has the problem " + string(code) + " (" + detailsWithheld + ")"
 }
 
 // Overview returns the inputs of the caller's overview.

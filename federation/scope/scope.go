@@ -49,11 +49,22 @@ func (s Scope) Cluster(c view.Cluster) view.Cluster {
 	return view.Cluster{Cluster: c.Cluster, Connected: c.Connected, Feed: c.Feed, Gateways: c.Gateways, Lost: c.Lost}
 }
 
-// Acknowledgement returns a site's progress with only the number of the proxies that lag.
+// Acknowledgement returns a site's progress with only the number of the proxies that lag. If any Envoy rejects its
+// configuration, one anonymous entry says so: the caller's change may be the cause, and 'apply --verify' undoes it.
 func (s Scope) Acknowledgement(a model.SiteAcknowledgement) model.SiteAcknowledgement {
-	if !s.All() {
-		a.More += len(a.Waiting)
-		a.Waiting = nil
+	if s.All() {
+		return a
+	}
+	rejects := slices.ContainsFunc(a.Waiting, func(p model.ProxyAcknowledgement) bool { return len(p.Nacks) > 0 })
+	a.More += len(a.Waiting)
+	a.Waiting = nil
+	if rejects {
+		a.More--
+		a.Waiting = []model.ProxyAcknowledgement{{
+			Proxy:  "(withheld)",
+			Reason: "its Envoy rejects its configuration",
+			Nacks:  []model.Nack{{Reason: detailsWithheld}},
+		}}
 	}
 	return a
 }

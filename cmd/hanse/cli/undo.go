@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/federation/rest"
@@ -54,7 +55,9 @@ func (a *applyOptions) undo(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	answer, err := undoChange(ctx, c, index, true)
+	// A dry run can take seconds, during which the change still does harm.
+	previews := a.dryRun || a.needsPreview(cmd)
+	answer, err := undoChange(ctx, c, index, previews)
 	switch {
 	case process.CodeOf(err) == process.ExitConflict:
 		return cmp.Or(printPreviousObjects(cmd, c, index), err)
@@ -63,7 +66,7 @@ func (a *applyOptions) undo(cmd *cobra.Command, c *client.Client, args []string)
 	case len(answer.changes().Results) == 0:
 		fmt.Fprintf(cmd.ErrOrStderr(), "change %d is already undone\n", index)
 	}
-	if a.dryRun {
+	if a.dryRun || !previews {
 		return cmp.Or(a.print(cmd, answer), a.verdict(answer))
 	}
 	if err := a.pass(cmd, answer); err != nil {
@@ -130,6 +133,11 @@ func previousManifest(p rest.AppliedResult) ([]byte, error) {
 	}
 	label := func(name string) string { return cmp.Or(after.Labels[name], before.Labels[name]) }
 	namespace, name := label(policy.LabelNamespace), label(policy.LabelName)
+	object := model.PolicyObject{Kind: string(p.Kind), Namespace: namespace, Name: name}
+	if policy.DocumentFor(model.ClusterName(label(policy.LabelCluster)), object).Name != p.Name {
+		// The label has only the start of a long name. kubectl rejects this one, and so creates no second object.
+		name += "_COMPLETE_THIS_NAME"
+	}
 	if p.Before == nil {
 		const format = "# The object was new: kubectl delete %s.%s %s --namespace %s\n"
 		return fmt.Appendf(nil, format, p.Kind.Descriptor().Resource(), policy.ObjectGroup, name, namespace), nil
