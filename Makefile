@@ -351,7 +351,7 @@ generate: ## Generate code from api/proto, the REST API's document with its Go c
 	$(GO) tool -modfile=tools/oapi.mod oapi-codegen -config api/client/oapi-codegen.yaml .cache/openapi-client.json
 
 docs: #: Write the generated parts of the pages under docs/ anew
-	$(GO) test ./cmd/hanse ./gateway/xds -count=1 -run 'Test(ReferenceIsCurrent|PolicyCoverage)$$' -update
+	$(GO) test ./cmd/hanse ./gateway/xds -count=1 -run 'Test(ReferenceIsCurrent|DocumentedCommands|PolicyCoverage)$$' -update
 
 clean: #: Remove what was built and what the demo left
 	rm -rf bin .cache .run

@@ -12,6 +12,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
@@ -57,11 +58,11 @@ func TestDocumentedCommands(t *testing.T) {
 			if !slices.ContainsFunc(blocks, func(b fencedBlock) bool { return b.language == "sh" || b.language == "yaml" }) {
 				return
 			}
+			// The session changes the working directory.
+			path := fixture.Must(filepath.Abs(page))
 			s := newSession(t)
 			s.prepare()
-			for _, block := range blocks {
-				s.document(block, string(makefile))
-			}
+			comparePage(t, path, string(text), s.playPage(string(text), blocks, string(makefile)))
 		})
 	}
 }
@@ -70,6 +71,8 @@ func TestDocumentedCommands(t *testing.T) {
 type fencedBlock struct {
 	language, text string
 	line           int
+	// offset is the position of text in the page.
+	offset int
 }
 
 var fence = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
@@ -77,7 +80,12 @@ var fence = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 func fencedBlocks(t *testing.T, page string) []fencedBlock {
 	var out []fencedBlock
 	for _, at := range fence.FindAllStringSubmatchIndex(page, -1) {
-		b := fencedBlock{page[at[2]:at[3]], page[at[4]:at[5]], 1 + strings.Count(page[:at[0]], "\n")}
+		b := fencedBlock{
+			language: page[at[2]:at[3]],
+			text:     page[at[4]:at[5]],
+			line:     1 + strings.Count(page[:at[0]], "\n"),
+			offset:   at[4],
+		}
 		if b.language == "" || b.language != "sh" && regexp.MustCompile(`(?m)^hanse `).MatchString(b.text) {
 			t.Errorf("line %d: a block of commands is marked sh, other text is marked text, yaml, go …", b.line)
 		}
@@ -94,7 +102,8 @@ var (
 )
 
 // document runs a block of shell commands, and writes a YAML block whose first line is "# NAME.yaml" to a file of that name.
-func (s *session) document(b fencedBlock, makefile string) {
+// It returns the results of the hanse commands.
+func (s *session) document(b fencedBlock, makefile string) (results []invoked) {
 	s.t.Helper()
 	if b.language == "yaml" {
 		if err := yaml.Unmarshal([]byte(b.text), new(any)); err != nil {
@@ -107,7 +116,7 @@ func (s *session) document(b fencedBlock, makefile string) {
 		}
 	}
 	if b.language != "sh" {
-		return
+		return nil
 	}
 	if out, err := exec.Command("bash", "-n", "-c", b.text).CombinedOutput(); err != nil {
 		s.t.Errorf("line %d: %s", b.line, out)
@@ -134,12 +143,13 @@ func (s *session) document(b fencedBlock, makefile string) {
 				s.t.Errorf("line %d: the Makefile has no target %s", b.line, target[1])
 			}
 		}
-		s.documented(b, line)
+		results = append(results, s.documented(b, line)...)
 	}
+	return results
 }
 
 // documented runs the commands of hanse in a line.
-func (s *session) documented(b fencedBlock, line string) {
+func (s *session) documented(b fencedBlock, line string) (results []invoked) {
 	s.t.Helper()
 	for _, part := range regexp.MustCompile(`\|\|?|&&|;`).Split(line, -1) {
 		words := strings.Fields(part)
@@ -151,6 +161,7 @@ func (s *session) documented(b fencedBlock, line string) {
 		case words[0] == "hanse" || words[0] == "bin/hanse":
 			for _, command := range exampleCommands(strings.Replace(part, "bin/hanse", "hanse", 1)) {
 				did := s.try(s.concrete(command))
+				results = append(results, did)
 				if did.failure != nil && strings.Contains(did.failure.Error(), "there is no terminal") {
 					continue // People have one.
 				}
@@ -162,6 +173,7 @@ func (s *session) documented(b fencedBlock, line string) {
 			s.t.Errorf("line %d: %q is neither run nor in the list of programs that run elsewhere", b.line, words[0])
 		}
 	}
+	return results
 }
 
 var (

@@ -15,7 +15,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/deploy/selftest/plan"
-	"github.com/hanse-mesh/hanse/internal/process/processtest"
 )
 
 // A generated part of a page under docs/ stands between "<!-- generated: NAME ARGUMENTS -->" and "<!-- end -->".
@@ -65,15 +64,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 			}
 			return m[1] + "\n" + strings.TrimSpace(generate(t, strings.TrimSpace(m[3]))) + "\n\n" + m[4]
 		})
-		switch {
-		case current == string(held):
-		case *processtest.Update:
-			if err := os.WriteFile(path, []byte(current), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		default:
-			t.Errorf("%s is out of date: run 'make docs'", path)
-		}
+		comparePage(t, path, string(held), current)
 	}
 }
 
