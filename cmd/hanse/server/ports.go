@@ -15,13 +15,13 @@ import (
 )
 
 // routes are the servers of the shared port.
-type routes struct{ raft, gossip, rest, grpc *rpc.Route }
+type routes struct{ raft, gossip, rest, wrongPort, grpc *rpc.Route }
 
 // mux prefers REST to gRPC: browsers and curl offer both h2 and http/1.1, and gRPC clients only h2. A node that advertises a separate port for REST serves it
 // only there, because its firewall may admit more clients to the shared one.
 func (r routes) mux(n model.Node) rpc.Mux {
 	if n.RESTAddress != n.GRPCAddress {
-		return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.grpc}, Default: r.grpc}
+		return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.wrongPort, r.grpc}, Default: r.grpc}
 	}
 	return rpc.Mux{Routes: []*rpc.Route{r.raft, r.gossip, r.rest, r.grpc}, Default: r.rest}
 }
@@ -32,9 +32,10 @@ func (p *serverParts) openRoutes() {
 	nodesOnly := identity.ServerOptions{RequireClient: true, Match: identity.AnyNode(p.own.Federation)}
 	at := p.shared.Addr()
 	p.routes = routes{
-		raft:   rpc.NewRoute(at, node.RaftProtocol, p.group.Restrict(p.identity.ServerTLS(nodesOnly))),
-		gossip: rpc.NewRoute(at, node.GossipProtocol, forGossip(p.identity.ServerTLS(nodesOnly))),
-		rest:   rpc.NewRoute(at, "http/1.1", p.web.addTo(restTLS(p.identity))),
+		raft:      rpc.NewRoute(at, node.RaftProtocol, p.group.Restrict(p.identity.ServerTLS(nodesOnly))),
+		gossip:    rpc.NewRoute(at, node.GossipProtocol, forGossip(p.identity.ServerTLS(nodesOnly))),
+		rest:      rpc.NewRoute(at, "http/1.1", p.web.addTo(restTLS(p.identity))),
+		wrongPort: rpc.NewRoute(at, "http/1.1", rejectOwnClients(p.web.addTo(restTLS(p.identity)))),
 	}
 }
 

@@ -4,6 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -36,7 +39,13 @@ func openSharedPort(t *testing.T, entry model.Node) sharedPort {
 	var tasks sync.WaitGroup
 	t.Cleanup(tasks.Wait)
 	tasks.Go(func() { _ = p.routes.mux(entry).Serve(t.Context(), p.shared) })
-	for name, r := range map[string]*rpc.Route{"raft": p.routes.raft, "gossip": p.routes.gossip, "rest": p.routes.rest, "grpc": p.routes.grpc} {
+	for name, r := range map[string]*rpc.Route{
+		"raft":       p.routes.raft,
+		"gossip":     p.routes.gossip,
+		"rest":       p.routes.rest,
+		"wrong port": p.routes.wrongPort,
+		"grpc":       p.routes.grpc,
+	} {
 		context.AfterFunc(t.Context(), func() { _ = r.Close() })
 		tasks.Go(func() {
 			for conn, err := r.Accept(); err == nil; conn, err = r.Accept() {
@@ -108,9 +117,23 @@ func TestTheSharedPortSelectsByALPN(t *testing.T) {
 
 func TestASeparateRESTPortIsTheOnlyOne(t *testing.T) {
 	p := openSharedPort(t, model.Node{GRPCAddress: "n1:7700", RESTAddress: "n1:7701"})
-	for _, protocols := range [][]string{nil, {"http/1.1"}, {"h2", "http/1.1"}} {
-		if got := p.reaches("", protocols...); got != "grpc" {
-			t.Errorf("a client offering %q reaches %q", protocols, got)
+	for offered, want := range map[string]string{
+		"":            "grpc",
+		"h2":          "grpc",
+		"h2 http/1.1": "wrong port",
+		"http/1.1":    "",
+	} {
+		if got := p.reaches("", strings.Fields(offered)...); got != want {
+			t.Errorf("a client offering %q reaches %q, want %q", offered, got, want)
 		}
+	}
+}
+
+func TestTheWrongPortNamesTheRightOne(t *testing.T) {
+	response := httptest.NewRecorder()
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/prometheus-targets", http.NoBody)
+	wrongPortHandler("n1:8443").ServeHTTP(response, request)
+	if response.Code != http.StatusMisdirectedRequest || !strings.Contains(response.Body.String(), "port 8443") {
+		t.Errorf("got %d: %s", response.Code, response.Body)
 	}
 }

@@ -54,8 +54,8 @@ seven voters. Change a node's role with 'hanse node promote' and 'hanse node dem
 
 Agents, nodes and operators need only TCP port 7700, at the address that --advertise names. To change that address,
 restart the node with another one. Port 7704 serves health and metrics (loopback). The node also listens on 7701 for the
-REST API, 7702 for Raft and 7703 for gossip, and advertises those ports if it joined while the federation ran 0.3.0 or
-older.
+REST API, 7702 for Raft and 7703 for gossip, and advertises those ports if their flags are set, or if it has kept them
+through an upgrade.
 
 The REST API is also served on DATA_DIR/admin.sock. Only the node's user and root can open this socket, and they get
 admin access without a token. If no admin token is left, create one on the leader's host (the other nodes report which
@@ -185,6 +185,9 @@ func runServer(ctx context.Context, opts serverOptions, logger *slog.Logger) err
 		p.keepAuthorities,
 		serveCalls,
 		func(ctx context.Context) error { return process.ServeHTTP(ctx, p.routes.rest, p.api) },
+		func(ctx context.Context) error {
+			return process.ServeHTTP(ctx, p.routes.wrongPort, wrongPortHandler(p.node.RESTAddress))
+		},
 		func(ctx context.Context) error {
 			l := tls.NewListener(p.restListener, p.web.addTo(restTLS(p.identity)))
 			return process.ServeHTTP(ctx, l, p.api)
