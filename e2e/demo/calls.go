@@ -19,7 +19,7 @@ import (
 
 func (s *story) callAcross(ctx context.Context) error {
 	web := s.workloads["web-eu"]
-	err := s.timed("web-eu calls cart.shop and is answered in its own region", func() error {
+	err := s.timed("web-eu calls cart.shop and is served in its own region", func() error {
 		return fleet.Eventually(ctx, 20*time.Second, func() error { return s.answeredFrom(ctx, web.Upstreams[cartHTTP], "", "eu", 20) })
 	})
 	if err != nil {
@@ -130,7 +130,7 @@ func (s *story) joinLate(ctx context.Context) error {
 	if err := s.StartWorkload(ctx, late); err != nil {
 		return err
 	}
-	return s.timed("cart-eu-2 enrols with its token and takes part of the calls", func() error {
+	return s.timed("cart-eu-2 enrolls with its token and gets a share of the requests", func() error {
 		return fleet.Eventually(ctx, 20*time.Second, func() error {
 			return s.instanceAnswers(ctx, s.workloads["web-eu"].Upstreams[cartHTTP], "cart-eu-2", 30)
 		})

@@ -31,7 +31,7 @@ func (s *story) steady(ctx context.Context, l *load.Running) error {
 	suite.Sleep(ctx, warmUp)
 	if err := noneFailed(l.Between(begin, 0, nil)); err != nil {
 		l.Stop()
-		return s.check(fmt.Sprintf("%d calls/s are answered while nothing is wrong", loadRate), err)
+		return s.check(fmt.Sprintf("%d requests/s succeed before the fault", loadRate), err)
 	}
 	return nil
 }
@@ -49,15 +49,15 @@ func (s *story) killLocalWorkloads(ctx context.Context) error {
 	for _, name := range []string{"cart-eu-1", "cart-eu-2"} {
 		s.KillWorkload(s.workloads[name])
 	}
-	s.say("SIGKILL to cart-eu-1 and cart-eu-2: applications, proxies, Envoys; %d calls/s go on", loadRate)
+	s.say("SIGKILL to cart-eu-1 and cart-eu-2: applications, proxies, Envoys; %d requests/s continue", loadRate)
 	// Long enough that the site withdraws them: a workload that is back sooner never failed over, as far as the site knows.
 	suite.Sleep(ctx, withdrawn)
 	after := l.Between(fault, 0, nil)
 	s.say("%.0f s after: %s", withdrawn.Seconds(), after)
 	s.say("%s", after.Recovery("us"))
-	_ = s.check("calls go on, answered from us (the policy's first choice)", elsewhere(after, "us"))
-	_ = s.check("at most 1 % of the calls fail, none that starts later than 3 s after", bounded(after))
-	_ = s.check("visitors of the ingress in eu are answered from us, too", s.visitorsServedFrom(ctx, "us"))
+	_ = s.check("requests continue, served by us (the policy's first choice)", elsewhere(after, "us"))
+	_ = s.check("at most 1 % of requests fail, and none that starts over 3 s after the fault", bounded(after))
+	_ = s.check("visitors of the ingress in eu are served by us, too", s.visitorsServedFrom(ctx, "us"))
 
 	back := time.Now()
 	for _, name := range []string{"cart-eu-1", "cart-eu-2"} {
@@ -65,20 +65,20 @@ func (s *story) killLocalWorkloads(ctx context.Context) error {
 			return err
 		}
 	}
-	err := s.timed("they come back, and so do the calls: step by step, then all", func() error {
+	err := s.timed("the workloads recover, and requests fail back gradually", func() error {
 		return fleet.Eventually(ctx, 60*time.Second, func() error { return s.answeredFrom(ctx, web.Upstreams[cartHTTP], "", "eu", 40) })
 	})
 	failback := l.Between(back, 0, nil)
 	l.Stop()
 	s.say("while failing back: %s", failback)
-	_ = s.check("no call fails while failing back", noneFailed(failback))
+	_ = s.check("no request fails while failing back", noneFailed(failback))
 	return err
 }
 
 func (s *story) killRegion(ctx context.Context) error {
 	address := s.workloads["web-eu"].Upstreams[stockHTTP]
 	err := fleet.Eventually(ctx, 20*time.Second, func() error { return s.answeredFrom(ctx, address, "", "us", 20) })
-	if err := s.check("web-eu calls stock.shop: answered from us", err); err != nil {
+	if err := s.check("web-eu calls stock.shop: served by us", err); err != nil {
 		return err
 	}
 	l := startLoad(ctx, address)
@@ -93,8 +93,8 @@ func (s *story) killRegion(ctx context.Context) error {
 	l.Stop()
 	s.say("10 s after: %s", after)
 	s.say("%s", after.Recovery("ap"))
-	_ = s.check("calls go on, answered from ap", elsewhere(after, "ap"))
-	_ = s.check("at most 1 % of the calls fail, none that starts later than 3 s after", bounded(after))
+	_ = s.check("requests continue, served by ap", elsewhere(after, "ap"))
+	_ = s.check("at most 1 % of requests fail, and none that starts over 3 s after the fault", bounded(after))
 	_ = s.check("two of three nodes still agree: a policy can be written", fleet.Eventually(ctx, 15*time.Second, func() error {
 		return s.Apply(ctx, policies)
 	}))
@@ -111,13 +111,13 @@ func (s *story) restoreRegion(ctx context.Context) error {
 	_ = s.timed("node-us rejoins from its disk", func() error {
 		return fleet.Eventually(ctx, 30*time.Second, func() error { return s.nodesAlive(ctx, 3) })
 	})
-	err := s.timed("us is back, and web-eu's calls fail back to it", func() error {
+	err := s.timed("us is back, and web-eu's requests fail back to it", func() error {
 		return fleet.Eventually(ctx, 90*time.Second, func() error { return s.answeredFrom(ctx, address, "", "us", 40) })
 	})
 	failback := l.Between(back, 0, nil)
 	l.Stop()
 	s.say("while failing back: %s", failback)
-	_ = s.check("no call fails while failing back", noneFailed(failback))
+	_ = s.check("no request fails while failing back", noneFailed(failback))
 	return err
 }
 
@@ -151,7 +151,7 @@ func (s *story) killControlPlane(ctx context.Context) error {
 	for _, name := range s.order {
 		s.Processes.Kill("node-"+name, "agent-"+name)
 	}
-	s.say("SIGKILL to all nodes and agents; %d calls/s from web-eu to stock.shop go on for %s", loadRate, outageSpan)
+	s.say("SIGKILL to all nodes and agents; web-eu sends stock.shop %d requests/s for %s", loadRate, outageSpan)
 	suite.Sleep(ctx, 10*time.Second)
 	if err := s.disturb(ctx); err != nil {
 		return err
@@ -160,7 +160,7 @@ func (s *story) killControlPlane(ctx context.Context) error {
 	during := l.Between(fault, 0, nil)
 	l.Stop()
 	s.say("%.0f s without control plane: %s", time.Since(fault).Seconds(), during)
-	_ = s.check("no call fails", noneFailed(during))
+	_ = s.check("no request fails", noneFailed(during))
 	_ = s.check("visitors are still served", s.visitorsServedFrom(ctx, "eu"))
 	return nil
 }
@@ -179,12 +179,12 @@ func (s *story) disturb(ctx context.Context) error {
 		}
 	}
 	_ = s.check("the Envoys of stock-us-1 and web-us are killed and come back, configured from their proxies' disks", nil)
-	_ = s.check("calls go on through the restarted Envoy of web-us", fleet.Eventually(ctx, 10*time.Second, func() error {
+	_ = s.check("web-us's restarted Envoy carries requests", fleet.Eventually(ctx, 10*time.Second, func() error {
 		return s.answeredFrom(ctx, s.workloads["web-us"].Upstreams[stockHTTP], "", "us", 5)
 	}))
 	suite.Sleep(ctx, 10*time.Second)
 	s.KillWorkload(s.workloads["stock-us-1"])
-	s.say("stock-us-1 is killed: nobody is there to say so")
+	s.say("stock-us-1 is killed while no agent can report it")
 	return nil
 }
 
@@ -230,7 +230,7 @@ func (s *story) restoreControlPlane(ctx context.Context) error {
 	if err := s.StartWorkload(ctx, s.workloads["stock-us-1"]); err != nil {
 		return err
 	}
-	return s.timed("everything is as before: stock.shop is answered from us", func() error {
+	return s.timed("everything is as before: stock.shop is served by us", func() error {
 		return fleet.Eventually(ctx, 90*time.Second, func() error {
 			return s.answeredFrom(ctx, s.workloads["web-eu"].Upstreams[stockHTTP], "", "us", 40)
 		})

@@ -23,7 +23,7 @@ func (s *story) develop(ctx context.Context) bool {
 	}
 	s.lookAround(ctx)
 	running := fileState(s.Hanse)
-	fmt.Printf("\nBuild %s anew ('make build'), and it takes the place of the one that runs.\n", s.Hanse)
+	fmt.Printf("\nRebuild %s with 'make build' to replace the running processes.\n", s.Hanse)
 	for {
 		built, err := nextBuild(ctx, s.Hanse, running)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 func (s *story) openIngress(ctx context.Context) error {
-	return s.timed("a Gateway and an HTTPRoute bring visitors to cart.shop: answered from eu", func() (err error) {
+	return s.timed("a Gateway and an HTTPRoute bring visitors to cart.shop: served by eu", func() (err error) {
 		if s.ingress, err = s.RaiseEntrance(ctx, s.regions["eu"].site, "[{backendRefs: [{name: cart, port: 8080}]}]"); err != nil {
 			return err
 		}

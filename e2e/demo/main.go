@@ -34,7 +34,7 @@ func main() {
 	flag.IntVar(&o.changes, "changes", 500, "how many changes each part of -bench makes")
 	flag.StringVar(&o.dir, "dir", "", "folder for data and logs (default: a new one under the temporary folder)")
 	flag.Usage = func() {
-		fmt.Fprint(flag.CommandLine.Output(), `Raises three regions on this machine and strikes them, while calls go on.
+		fmt.Fprint(flag.CommandLine.Output(), `Starts three regions on this machine, and injects faults under load.
 Exit codes: 0 all passed, 1 something failed, 2 wrong usage, 75 this machine is too busy to tell.
 
 `)

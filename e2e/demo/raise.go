@@ -39,7 +39,7 @@ spec:
 
 func (s *story) raiseFederation(ctx context.Context) error {
 	err := s.RaiseNodes(ctx, s.regions["eu"].node, s.regions["us"].node, s.regions["ap"].node)
-	if err := s.check("hanse server init makes the federation, and two more nodes join with its tokens", err); err != nil {
+	if err := s.check("hanse server init creates the federation, and two more nodes join", err); err != nil {
 		return err
 	}
 	return s.timed("three voters, one leader, all alive", func() error {
@@ -83,13 +83,13 @@ func (s *story) joinSites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_ = s.check("a used token is refused to anybody else", s.joinRefused(ctx, "thief", "eu", tokens["eu"], "used"))
+	_ = s.check("a used token is rejected for another agent", s.joinRefused(ctx, "thief", "eu", tokens["eu"], "used"))
 	spare, err := s.JoinToken(ctx, "sa")
 	if err != nil {
 		return err
 	}
-	_ = s.check("a token for cluster sa lets no other name in", s.joinRefused(ctx, "scope", "moon", spare, "sa"))
-	_ = s.check("a mistyped token is told from a wrong one", s.joinRefused(ctx, "typo", "sa", spare[:60], "token"))
+	_ = s.check("a token for cluster sa admits no other name", s.joinRefused(ctx, "scope", "moon", spare, "sa"))
+	_ = s.check("a mistyped token is reported as such", s.joinRefused(ctx, "typo", "sa", spare[:60], "token"))
 	return s.applyPolicies(ctx)
 }
 
@@ -146,7 +146,7 @@ func (s *story) startEverything(ctx context.Context) error {
 		return local.WaitReady(ctx, 60*time.Second, addresses...)
 	})
 	if err == nil {
-		s.say("Watch what comes on the operators' page; the browser asks about its certificate:\n    %s", s.page(ctx))
+		s.say("Follow the demo in the web UI; the browser warns about its certificate:\n    %s", s.page(ctx))
 	}
 	return err
 }

@@ -29,14 +29,14 @@ func (s *story) refuse(ctx context.Context) error {
 	hiddenSNI := model.PassthroughSNI(model.ServiceKey{Namespace: "hidden", Name: "vault"}, httpPort)
 	usGateway := s.regions["us"].site.Gateway
 
-	_ = s.check("a plaintext call to a workload's Envoy", refusedPlain(ctx, inbound))
-	_ = s.check("a plaintext call to a gateway", refusedPlain(ctx, usGateway))
+	_ = s.check("a plaintext request to a workload's Envoy", refusedPlain(ctx, inbound))
+	_ = s.check("a plaintext request to a gateway", refusedPlain(ctx, usGateway))
 	own, err := readSVID(s.Data(web.Name))
 	if err != nil {
 		return err
 	}
 	status, err := s.callTLS(ctx, s.regions["ap"].site.Gateway, cartSNI, own)
-	if err := s.check("(a caller with a good certificate is let in: 200)", wantStatus(status, err, http.StatusOK)); err != nil {
+	if err := s.check("(a valid client is allowed: 200)", wantStatus(status, err, http.StatusOK)); err != nil {
 		return err
 	}
 	foreign, err := foreignSVID("spiffe://ap.hanse.test/ns/shop/sa/web")
@@ -44,7 +44,7 @@ func (s *story) refuse(ctx context.Context) error {
 		return err
 	}
 	_ = s.check("a client whose certificate a foreign CA signed, with a member's SPIFFE ID", s.handshakeRefused(ctx, inbound, cartSNI, foreign))
-	_ = s.check("a caller whose trust domain the export rule does not name (ap → ledger): 403", func() error {
+	_ = s.check("a client whose trust domain the export rule does not name (ap → ledger): 403", func() error {
 		status, err := s.callTLS(ctx, usGateway, ledgerSNI, own)
 		return wantStatus(status, err, http.StatusForbidden)
 	}())

@@ -34,10 +34,10 @@ func (s *story) tell(ctx context.Context) {
 		{"Three federation nodes, one Raft group", s.raiseFederation},
 		{"Three sites join with one-time tokens", s.joinSites},
 		{"Gateways and workloads, each with an Envoy of its own", s.startEverything},
-		{"Calls across regions, by name, over mutual TLS", s.callAcross},
+		{"Requests across regions, by name, over mTLS", s.callAcross},
 		{"Visitors come in through an ingress", s.openIngress},
 		{"One more workload joins late, with a token", s.joinLate},
-		{"What must be refused is refused", s.refuse},
+		{"Unauthorized clients and servers are rejected", s.refuse},
 		{"The local workloads die", s.killLocalWorkloads},
 		{"A whole region dies", s.killRegion},
 		{"The region comes back", s.restoreRegion},
@@ -172,8 +172,9 @@ func (s *story) page(ctx context.Context) string {
 
 // introduce says what will happen, and how long that takes.
 func (s *story) introduce() {
-	fmt.Printf(`Three regions on this machine, as some 35 real processes with 13 Envoys: they join, call each other, and refuse what must be refused. Then
-workloads die, a region, and every node and agent, while calls go on. That takes about three minutes. Ctrl-C ends everything.
+	fmt.Printf(`Three regions on this machine, as some 35 real processes with 13 Envoys.
+They join a federation, send each other requests, and reject unauthorized clients. Then
+workloads, a region, and every node and agent are killed under load. That takes about three minutes; Ctrl-C stops it.
 `)
 	if why := s.machine.tooBusy(time.Now()); why != "" {
 		fmt.Printf("\nWhat fails now may be the machine's fault, and will not count: %s.\n", why)

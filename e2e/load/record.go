@@ -99,14 +99,15 @@ func (w *Window) add(o Outcome, since time.Duration) {
 
 // Recovery says how soon another region answered, and how long the slowest call took.
 func (w Window) Recovery(region string) string {
-	return fmt.Sprintf("first answer from %s after %d ms, slowest call %d ms", region, w.First[region].Milliseconds(), w.Worst.Milliseconds())
+	return fmt.Sprintf("first response from %s after %d ms, slowest request %d ms",
+		region, w.First[region].Milliseconds(), w.Worst.Milliseconds())
 }
 
 // String is one line.
 func (w Window) String() string {
-	text := fmt.Sprintf("%d calls, %d failed, %d slow", w.Calls, w.Failed, w.Slow)
+	text := fmt.Sprintf("%d requests, %d failed, %d slow", w.Calls, w.Failed, w.Slow)
 	if w.Failed > 0 {
-		text += fmt.Sprintf(" (last failing call due at +%.1f s: %s)", w.LastFailed.Seconds(), w.Sample)
+		text += fmt.Sprintf(" (last failed request due at +%.1f s: %s)", w.LastFailed.Seconds(), w.Sample)
 	}
 	return text + Shares(w.Regions)
 }
