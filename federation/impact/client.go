@@ -59,7 +59,7 @@ func (t trip) throughClient(rule policy.HTTPRouteRule, by model.Ref) float64 {
 	if rule.Fault != nil {
 		fault, faultBy = rule.Fault, by
 	}
-	return t.throughTimeout(timeoutOf(all, rule, by), t.throughFault(fault, faultBy))
+	return t.throughTimeout(timeoutOf(all, rule, by), rule, t.throughFault(fault, faultBy))
 }
 
 func (t trip) throughFault(f *policy.TrafficFault, by model.Ref) float64 {
@@ -108,12 +108,16 @@ func timeoutOf(all policy.Traffic, rule policy.HTTPRouteRule, by model.Ref) time
 	return request
 }
 
-func (t trip) throughTimeout(to timeout, share float64) float64 {
+func (t trip) throughTimeout(to timeout, rule policy.HTTPRouteRule, share float64) float64 {
 	if to.limit == 0 {
 		return share
 	}
 	why := cause{code: Timeout, policy: to.by}
 	slower, known := t.slowerThan(to.limit)
+	if !t.wasTimedAt(rule) {
+		slower = 0
+		known = false
+	}
 	switch {
 	case !known || t.outlasts(to.limit):
 		why.text = "their response times are not known, or some are streams that outlast the timeout"
@@ -128,6 +132,16 @@ func (t trip) throughTimeout(to timeout, share float64) float64 {
 	why.text = "they take longer than the timeout of " + to.limit.String()
 	t.lose(share*slower, why)
 	return share * (1 - slower)
+}
+
+// wasTimedAt reports whether the demand's response times include those of a rule's backends.
+func (d *demand) wasTimedAt(rule policy.HTTPRouteRule) bool {
+	for _, backend := range rule.BackendRefs {
+		if slices.ContainsFunc(d.flows, func(f *Flow) bool { return f.Service.Name == backend.Name }) {
+			return true
+		}
+	}
+	return len(rule.BackendRefs) == 0
 }
 
 // outlasts reports whether more requests are open than can have begun within a time. A stream has no response time

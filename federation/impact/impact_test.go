@@ -103,6 +103,10 @@ var previews = map[string]struct {
 		stored: []string{cartRoute("[{backendRefs: [{name: cart}], timeouts: {request: 5s}}]")},
 		change: at("TrafficPolicy", "cart", "timeouts: {request: 10ms}"),
 	},
+	"a short timeout at a new backend": {
+		change: cartRoute("[{backendRefs: [{name: next}], timeouts: {request: 10ms}}]"),
+		want:   "timeout cart ?, route cart ?",
+	},
 	"a circuit breaker": {change: at("TrafficPolicy", "cart", "circuit: {maxRequests: 1}"), want: "settings cart ?"},
 	"aborts": {
 		change: at("TrafficPolicy", "cart",
