@@ -69,7 +69,8 @@ test('an answer that nobody has asked for signs nobody in', async ({ page }) => 
 
 test('without a credential the node tells of its providers what a browser needs, and no more', async ({ request }) => {
   const told = await request.get(node.page + 'providers.json')
-  expect(await told.json()).toEqual([{ name: 'corp', issuer: node.provider, clientId: 'hanse' }])
+  const pin: unknown = expect.stringMatching(/^[0-9a-f]{64}$/)
+  expect(await told.json()).toEqual([{ name: 'corp', issuer: node.provider, clientId: 'hanse', pin }])
 })
 
 const elsewhere = { 'access-control-allow-origin': '*' }
