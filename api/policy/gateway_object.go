@@ -24,6 +24,8 @@ type GatewayObject struct {
 	Listeners []ListenerObject
 	Clients   GatewayClients
 	Requests  GatewayRequests
+	// VerbatimPaths turns the normalization of paths off, for backends that verify a signature of the path.
+	VerbatimPaths bool
 	// Addresses are the IP addresses or host names at which clients reach the Gateway's Service.
 	Addresses []string
 	// Documents is set if route documents may attach.

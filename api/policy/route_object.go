@@ -73,7 +73,7 @@ func (o *RouteObject) Backends() (out []BackendReference) {
 	for _, r := range o.Rules {
 		out = append(out, r.backends()...)
 	}
-	if o.Ingress != nil && o.Ingress.Login != nil {
+	if o.Ingress != nil && o.Ingress.Login != nil && o.Ingress.Login.Passwords == "" {
 		out = append(out, o.Ingress.Login.Backend)
 	}
 	return out

@@ -53,6 +53,8 @@ type Controller struct {
 	namespaces     *store[*object]
 	secrets        *store[keypair.PEM]
 	configMaps     gatewayapi.ConfigMaps
+	// passwords are the Secrets that Ingresses name for basic authentication.
+	passwords gatewayapi.ConfigMaps
 	// owned are the objects with the controller's label.
 	owned map[kind]*store[*object]
 	// slots are the last good pairs of the Secrets that Gateways use.
@@ -89,6 +91,7 @@ func New(cfg Config) *Controller {
 	c.namespaces = newStore(c, builtIn(corev1.SchemeGroupVersion.WithResource("namespaces")), readMetadata)
 	c.secrets = newStore(c, builtIn(corev1.SchemeGroupVersion.WithResource("secrets")).Where("type="+string(corev1.SecretTypeTLS)), readSecret)
 	c.configMaps.Client, c.configMaps.Changed = cfg.Client, func() { run.Signal(c.unresolved) }
+	c.passwords = gatewayapi.ConfigMaps{Client: cfg.Client, Changed: c.configMaps.Changed, Secrets: true}
 	for _, k := range kinds {
 		c.owned[k] = newStore(c, builtIn(k.resource()).Select(labelManagedBy+"="+Manager), readMetadata)
 	}
@@ -123,6 +126,7 @@ const (
 // Run reads the cluster until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.configMaps.Wait()
+	defer c.passwords.Wait()
 	tasks := []func(context.Context) error{c.follow}
 	for _, s := range c.stores {
 		tasks = append(tasks, s.run)
@@ -157,22 +161,28 @@ func (c *Controller) resolve(ctx context.Context) {
 	if !c.configMaps.Settle(ctx) {
 		return
 	}
+	files := c.readPasswords(next.gateways)
+	if !c.passwords.Settle(ctx) {
+		return
+	}
 	// A Gateway whose class is missing keeps its objects, because a deleted Service loses its address for good.
 	for _, g := range objects.Gateways {
 		if class, ok := c.classes.get("/" + string(g.Spec.GatewayClassName)); ok && class.Spec.ControllerName != gatewayapi.IngressController {
 			next.foreign = append(next.foreign, g)
 		}
 	}
-	next.certificates = c.publishKeys(next.gateways)
+	next.certificates = c.publishKeys(next.gateways, files)
 	c.plan.Store(next)
 	run.Signal(c.unwritten)
 }
 
 // publishKeys passes on the last good pair of each permitted Secret, and returns the Secrets' states.
-func (c *Controller) publishKeys(gateways []*gatewayapi.Gateway) map[string]gatewayapi.CertificateReport {
+func (c *Controller) publishKeys(
+	gateways []*gatewayapi.Gateway, files passwordFiles,
+) map[string]gatewayapi.CertificateReport {
 	slots, reports, bundles := map[string]*keypair.Slot{}, map[string]gatewayapi.CertificateReport{}, map[model.ServiceKey]keypair.Bundle{}
 	for _, g := range gateways {
-		bundle := keypair.Bundle{}
+		bundle := files.bundle(g, reports)
 		for _, name := range g.Certificates() {
 			if slots[name] == nil {
 				slots[name], reports[name] = c.load(name)

@@ -60,6 +60,9 @@ func (w writer) pass(ctx context.Context, p *plan) {
 		for _, name := range g.Certificates() {
 			report.Certificates[name] = p.certificates[name]
 		}
+		for _, passwords := range g.Passwords() {
+			report.Certificates[passwords.File()] = p.certificates[passwords.File()]
+		}
 		if err := w.deploy(ctx, g); err != nil {
 			report.Error = err.Error()
 		}

@@ -198,7 +198,15 @@ func (p *IngressPath) judgeAnnotations(host *snapshot.IngressHost, rule *snapsho
 		guard := authz.Guard{Closed: true, Allow: []authz.Rule{{Sources: []authz.Source{{In: s.Allowed, NotIn: s.Denied}}}}}
 		if !guard.JudgeAddress(v.client, nil).Allowed {
 			return "the source ranges of " + rule.Route + " deny " + v.request()
-		} else if s.Login != nil && len(rule.Backends) > 0 {
+		}
+		for _, l := range s.Limits {
+			p.Policies = append(p.Policies, "the Ingress limits requests to "+l.String())
+		}
+		switch {
+		case s.Login == nil || len(rule.Backends) == 0:
+		case s.Login.Passwords != "":
+			p.Policies = append(p.Policies, "it needs a password of Secret "+s.Login.Passwords)
+		default:
 			p.Policies = append(p.Policies, "the login proxy "+s.Login.Backend.Namespace+"/"+s.Login.Backend.Name+" must allow it")
 		}
 	}

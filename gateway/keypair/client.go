@@ -114,14 +114,15 @@ func (c *Client) isController(id spiffeid.ID) error {
 }
 
 // store removes the pairs that the bundle does not name. It keeps those that are nil in it: a restarted controller has no last good pair.
-func (d Dir) store(bundle Bundle) (err error) {
+func (d Dir) store(bundle Bundle) error {
+	err := d.storePasswords(bundle)
 	for _, name := range d.Names() {
 		if _, permitted := bundle[name]; !permitted {
 			err = errors.Join(err, os.RemoveAll(d.path(name)))
 		}
 	}
 	for name, pair := range bundle {
-		if pair != nil && filepath.IsLocal(name) {
+		if pair != nil && pair.Passwords == nil && filepath.IsLocal(name) {
 			err = errors.Join(err, os.MkdirAll(d.path(name), 0o700),
 				atomicfile.Write(d.path(name+keyFile), pair.Key, 0o600), atomicfile.Write(d.path(name+chainFile), pair.Chain, 0o600))
 		}

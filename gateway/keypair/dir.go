@@ -26,7 +26,7 @@ func (d Dir) Read(name string) (PEM, error) {
 		chain, err := os.ReadFile(d.path(name + ends[0]))
 		if !errors.Is(err, fs.ErrNotExist) {
 			key, keyErr := os.ReadFile(d.path(name + ends[1]))
-			return PEM{chain, key}, cmp.Or(err, keyErr)
+			return PEM{Chain: chain, Key: key}, cmp.Or(err, keyErr)
 		}
 		missing = cmp.Or(missing, err)
 	}

@@ -21,6 +21,8 @@ import (
 type PEM struct {
 	Chain []byte `json:"chain"`
 	Key   []byte `json:"key"`
+	// Passwords is an htpasswd file. An entry of a Bundle has either that or a pair.
+	Passwords []byte `json:"passwords,omitempty"`
 }
 
 // Encode returns a DER chain and its key as PEM.

@@ -40,6 +40,8 @@ type Backend struct {
 	// Protocol is the one that an ingress speaks to a port that declares none, and TLS is set if it must connect with the application's own TLS.
 	Protocol model.Protocol
 	TLS      *policy.BackendTLS
+	// Sticky is set if the route of an Ingress selects the endpoint by a hash.
+	Sticky bool
 }
 
 // Port returns the backend's service and port number; false if it does not resolve.

@@ -43,8 +43,16 @@ func (r *router) resolveAtIngress(at int, rule policy.HTTPRouteRule, parent *Ser
 	}
 	s := a.object.Ingress
 	a.portName = s.Rules[at].PortName
-	one := r.resolve(at, rule, parent)
-	if one.Ingress = s; s.Login != nil && len(rule.BackendRefs) > 0 {
+	primary := rule
+	primary.BackendRefs = rule.BackendRefs[:min(1, len(rule.BackendRefs))]
+	one := r.resolve(at, primary, parent)
+	one.Rule = rule
+	one.Ingress = s
+	if len(rule.BackendRefs) > 1 {
+		a.portName = s.Rules[at].CanaryPortName
+		one.Backends = append(one.Backends, r.share(rule.BackendRefs[1], parent))
+	}
+	if s.Login != nil && s.Login.Passwords == "" && len(rule.BackendRefs) > 0 {
 		kind := r.kind
 		// A login proxy speaks HTTP, also in front of gRPC.
 		a.portName, r.kind = s.Login.PortName, policy.KindHTTPRoute
@@ -92,6 +100,7 @@ func (r *router) adapt(to *Backend) {
 		if sp.SNI != to.SNI || sp.External != nil {
 			continue
 		}
+		to.Sticky = r.ingress() != nil && r.ingress().Traffic.Session != nil
 		if sp.Local {
 			to.TLS = r.objects.TLSFor(service, sp.Port.Name)
 		}

@@ -118,6 +118,19 @@ func limitOf(l policy.CallLimit, p part) Limit {
 	return Limit{PerCaller: l.Per == policy.PerCaller, Requests: uint32(requests), Every: every, Burst: uint32(max(1, min(burst, math.MaxUint32)))}
 }
 
+// Limits returns the buckets of the rule's Ingress, if it has any.
+func (r CallRule) Limits() (out []Limit) {
+	if r.Ingress == nil {
+		return nil
+	}
+	for _, l := range r.Ingress.Limits {
+		limit := limitOf(l, part{of: 1, whole: 1})
+		limit.ByAddress = true
+		out = append(out, limit)
+	}
+	return out
+}
+
 // tightest returns the limits without those that another one implies, sorted.
 func tightest(list []Limit) []Limit {
 	slices.SortFunc(list, func(x, y Limit) int {

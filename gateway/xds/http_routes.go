@@ -59,6 +59,9 @@ func clusterOf(to snapshot.Backend) string {
 	if to.TLS != nil {
 		name += "|+tls"
 	}
+	if to.Sticky {
+		name += "|+sticky"
+	}
 	return name
 }
 

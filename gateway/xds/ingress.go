@@ -143,6 +143,7 @@ func (c clientRoots) build(b *builder) string {
 func (p ingressPort) httpChains(b *builder, g *policy.GatewayObject, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
 	return byPeer(use(b, routes).complete(chain), g.Clients, func(trusted bool) *listenerv3.Filter {
 		m := edgeManager(routes.name(), p.routeFilters)
+		m.NormalizePath = wrapperspb.Bool(!g.VerbatimPaths)
 		if trusted && !g.Clients.ProxyProtocol {
 			behindBalancer(m, g.Clients)
 		} else {

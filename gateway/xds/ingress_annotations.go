@@ -3,6 +3,7 @@ package xds
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"strings"
 
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
@@ -14,9 +15,11 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -31,7 +34,8 @@ function envoy_on_request(request)
   local settings, headers = request:filterContext(), request:headers()
   local scheme, host, uri = headers:get("x-forwarded-proto") or "http", headers:get(":authority"), headers:get(":path")
   local values = {scheme = scheme, http_host = host, host = host:gsub(":%d+$", ""), request_uri = uri, escaped_request_uri = escaped(uri)}
-  local function expanded(name) return (settings:get(name):gsub("%$([%a_]+)", values)) end
+  local function expand(text) return (text:gsub("%$([%a_]+)", values)) end
+  local function expanded(name) return expand(settings:get(name)) end
   local vouched, check, forged = settings:get("headers"), {}, {}
   for name, value in pairs(headers) do
     if vouched[name:gsub("[_.]", "-")] then forged[#forged + 1] = name end
@@ -40,10 +44,12 @@ function envoy_on_request(request)
     end
   end
   local address = request:streamInfo():downstreamRemoteAddress():gsub(":%d+$", ""):gsub("[%[%]]", "")
+  values.request_method, values.remote_addr = headers:get(":method"), address
   check[":method"], check[":authority"], check[":path"] = "GET", expanded("host"), expanded("path")
   check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
   check["x-original-uri"], check["x-scheme"] = uri, scheme
   check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
+  for name, value in pairs(settings:get("sent") or {}) do check[name] = expand(value) end
   local signIn = expanded("signIn")
   local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
   local status = tonumber(answer[":status"])
@@ -78,7 +84,8 @@ func routeGuardFilters() []*hcmv3.HttpFilter {
 		})
 	}
 	denying := func(name string) *hcmv3.HttpFilter { return conf.HTTPFilter(name, &rbacfilterv3.RBAC{}) }
-	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
+	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), routeLimitsFilter(),
+		script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
   if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
 end`)}
 }
@@ -143,21 +150,38 @@ func loginSettings(l *policy.Login, at snapshot.Backend) *structpb.Struct {
 	for name, value := range map[string]string{"cluster": clusterOf(at), "host": l.Host, "path": l.Path, "signIn": l.SignIn} {
 		out.Fields[name] = structpb.NewStringValue(value)
 	}
+	sent := &structpb.Struct{Fields: map[string]*structpb.Value{}}
+	for _, h := range l.Sent {
+		sent.Fields[h.Name] = structpb.NewStringValue(h.Value)
+	}
+	out.Fields["sent"] = structpb.NewStructValue(sent)
+	if l.Passwords != "" {
+		query := url.Values{"file": {l.Passwords}, "realm": {l.Realm}}
+		out.Fields["cluster"] = structpb.NewStringValue(passwordsCluster)
+		out.Fields["path"] = structpb.NewStringValue("/?" + query.Encode())
+	}
 	return out
+}
+
+// passwordsCluster is the proxy's own login proxy for basic authentication. Envoy's filter for that accepts only SHA-1
+// hashes, and needs them in the configuration, which the agent writes.
+const passwordsCluster = "hanse_passwords"
+
+// PasswordResources returns what an ingress's proxy adds to the agent's resources: the cluster of its Unix socket.
+func PasswordResources(socket string) resource.Set {
+	return socketCluster(passwordsCluster, socket, model.ProtocolHTTP)
 }
 
 // annotatedTraffic returns a backend's traffic policy with the limits of an Ingress. Both may be nil.
 func annotatedTraffic(t *policy.TrafficPolicySpec, s *policy.IngressSettings) *policy.TrafficPolicySpec {
-	if s == nil || s.Idle == "" && s.MaxBody == 0 {
+	if s == nil || s.Traffic.Timeouts == nil && s.Traffic.Body == nil {
 		return t
 	}
 	out := *cmp.Or(t, &policy.TrafficPolicySpec{})
-	if s.Idle != "" {
+	if s.Traffic.Timeouts != nil {
 		out.Timeouts = new(*cmp.Or(out.Timeouts, &policy.TrafficTimeouts{}))
-		out.Timeouts.Idle = s.Idle
+		out.Timeouts.Idle = s.Traffic.Timeouts.Idle
 	}
-	if s.MaxBody > 0 {
-		out.Body = &policy.TrafficBody{MaxBytes: s.MaxBody}
-	}
+	out.Body = cmp.Or(s.Traffic.Body, out.Body)
 	return &out
 }

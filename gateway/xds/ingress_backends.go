@@ -16,10 +16,11 @@ import (
 // rulePort adds the clusters of a rule at an ingress. It returns a port with only that rule, and with the settings of its primary backend.
 func (b *builder) rulePort(rule snapshot.CallRule, certificate string, c client) *snapshot.ServicePort {
 	for _, to := range slices.Concat(rule.Backends, rule.Mirrors, []snapshot.Backend{rule.Login}) {
-		if !b.offerBackend(to, c) || to.Protocol == "" && to.TLS == nil {
+		if !b.offerBackend(to, c) || to.Protocol == "" && to.TLS == nil && !to.Sticky {
 			continue
 		}
 		u := adaptedUpstream{name: clusterOf(to), sni: to.SNI, from: c.from, clusters: listOf(to.Clusters), protocol: to.Protocol}
+		u.sticky = to.Sticky
 		if t := to.TLS; t != nil {
 			if t.Invalid != "" || t.CA == "" && !t.Unverified && !use(b, systemTrust{}) {
 				continue // Without the cluster, its requests fail.
@@ -33,7 +34,7 @@ func (b *builder) rulePort(rule snapshot.CallRule, certificate string, c client)
 	return &sp
 }
 
-// adaptedUpstream is a further cluster for a backend of an ingress that has a Protocol or TLS.
+// adaptedUpstream is a further cluster for a backend of an ingress that has a Protocol or TLS, or is Sticky.
 type adaptedUpstream struct {
 	name, sni string
 	from      model.Locality
@@ -42,13 +43,17 @@ type adaptedUpstream struct {
 	tls       foreignServer
 	// unverified accepts any certificate of the backend.
 	unverified bool
+	sticky     bool
 }
 
 func (u adaptedUpstream) build(b *builder) none {
 	sp := b.port(u.sni)
 	protocol, secured := cmp.Or(u.protocol, sp.Port.Protocol), u.unverified || u.tls != foreignServer{}
 	b.offerAs(u.name, u.sni, u.from, func(c *clusterv3.Cluster) {
-		if protocol.IsHTTP() {
+		if u.sticky {
+			byHash(c)
+		}
+		if protocol.IsHTTP() && (u.protocol != "" || secured) {
 			options := toApplication(protocol)
 			if sp.Traffic != nil {
 				options.HashPolicy = sessionHash(sp.Traffic.Session)

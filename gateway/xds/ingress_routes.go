@@ -61,6 +61,8 @@ func (r ingressRoutes) build(b *builder) chainGuard {
 					rerouted:    routesByVouched(use(b, hostInput{key, name}), access),
 					verified:    verified,
 					forwarded:   in.Gateway.Requests.ForwardClientCertificate,
+					encrypted:   l.Encrypted(),
+					verbatim:    in.Gateway.VerbatimPaths,
 					client:      r.client,
 				}
 				hosts, rerouted = append(hosts, use(b, host)), rerouted || host.rerouted
@@ -107,6 +109,8 @@ type ingressHost struct {
 	rerouted bool
 	// verified is set if clients need a certificate, and forwarded if the Gateway passes that on.
 	verified, forwarded bool
+	// encrypted is set at an HTTPS listener, and verbatim if the Gateway does not normalize paths.
+	encrypted, verbatim bool
 	client
 }
 
@@ -116,6 +120,10 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 		RetryPolicy: conf.DefaultRetry,
 	}
 	host.Routes = b.challengeRoutes(h.host)
+	if h.verbatim {
+		host.Routes = append(host.Routes, dotSegmentRoutes(use(b, h.host).Rules)...)
+	}
+	limits := limitsOfHost(use(b, h.host).Rules)
 	for _, rule := range use(b, h.host).Rules {
 		sp := b.rulePort(rule, h.certificate, h.client)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
@@ -126,6 +134,8 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)
 			}
+			annotate(route, rule, h.encrypted)
+			limits.count(route, rule.Ingress)
 			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
 		}
 	}
@@ -134,6 +144,7 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 	}
 	if h.routeFilters {
 		reservePaths(host, use(b, h.host).Reserved())
+		limits.addTo(host)
 	}
 	if h.rerouted {
 		host.Routes = forReroute(host.Routes)

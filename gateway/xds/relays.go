@@ -115,10 +115,14 @@ func relayChains(s site) []*listenerv3.FilterChain {
 
 // RelayResources returns what a relay's proxy adds to the agent's resources: the cluster of its Unix socket.
 func RelayResources(socket string) resource.Set {
-	c := appCluster(relayCluster, address{host: "0.0.0.0"}, model.ProtocolTCP)
+	return socketCluster(relayCluster, socket, model.ProtocolTCP)
+}
+
+func socketCluster(name, socket string, protocol model.Protocol) resource.Set {
+	c := appCluster(name, address{host: "0.0.0.0"}, protocol)
 	c.PerConnectionBufferLimitBytes = u32(conf.SendBuffer)
 	c.LoadAssignment.Endpoints[0].LbEndpoints[0].GetEndpoint().Address = &corev3.Address{Address: &corev3.Address_Pipe{Pipe: &corev3.Pipe{Path: socket}}}
-	return resource.Set{resource.ClusterType: {resource.Encode(relayCluster, c)}}
+	return resource.Set{resource.ClusterType: {resource.Encode(name, c)}}
 }
 
 // relayed reports whether any endpoint is behind a relay. That does not depend on health, whose changes must not replace the Envoy cluster.

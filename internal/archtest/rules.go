@@ -154,6 +154,7 @@ var rules = []rule{
 		},
 	},
 	{path: "gateway/proxy/supervisor", ours: []string{"api/model", "trust/...", "gateway/...", "internal/..."}},
+	{path: "gateway/passwords"},
 	{path: "gateway/keypair", ours: []string{"api/model", "trust/authz", "trust/identity", "internal/..."}},
 	{path: "gateway/keypair/keypairtest", ours: []string{"gateway/keypair", "internal/fixture"}},
 	{path: "gateway/workloadapi", ours: []string{"api/...", "trust/identity", "trust/rpc", "trust/svid", "internal/..."}},
@@ -197,7 +198,10 @@ var rules = []rule{
 		"api/model", "api/policy", "cluster-agent/kube/ingressv1", "gateway/capture", "gateway/snapshot",
 		"internal/...",
 	}},
-	{path: "cluster-agent/ingress", ours: []string{"api/model", "api/policy", "cluster-agent/kube/gatewayapi", "gateway/capture", "gateway/keypair", "internal/..."}},
+	{path: "cluster-agent/ingress", ours: []string{
+		"api/model", "api/policy", "cluster-agent/kube/gatewayapi", "gateway/capture", "gateway/keypair",
+		"gateway/passwords", "internal/...",
+	}},
 	{path: "cluster-agent/source/kube", ours: []string{"api/...", "cluster-agent/kube/gatewayapi", "cluster-agent/kube/inject", "cluster-agent/kube/netpol", "cluster-agent/source", "cluster-agent/mcs", "gateway/capture", "internal/..."}},
 	{path: "cluster-agent/export", pure: true, ours: []string{"api/...", "internal/immutable"}},
 	{path: "cluster-agent/pair", ours: []string{
@@ -270,6 +274,9 @@ var rules = []rule{
 	// A role imports the parts that it wires, and no other role. The commands of operators import no role.
 	{path: "cmd/hanse/daemon", ours: []string{"api/...", "trust/identity", "trust/token", "internal/..."}},
 	{path: "cmd/hanse/cli/convert", pure: true, ours: []string{"api/model", "api/policy", "gateway/capture", "internal/textfile"}},
+	{path: "cmd/hanse/cli/convert/nginx", pure: true, ours: []string{
+		"api/model", "api/policy", "cluster-agent/kube/ingressv1", "cmd/hanse/cli/convert", "internal/textfile",
+	}},
 	{path: "cmd/hanse/cli/output", ours: []string{"internal/..."}},
 	{path: "cmd/hanse/cli/client", ours: []string{
 		"api/...", "trust/...", "federation/rest", "federation/tracing", "deploy/pods", "ui", "cmd/hanse/daemon",

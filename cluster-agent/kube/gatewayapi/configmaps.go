@@ -22,6 +22,8 @@ type ConfigMaps struct {
 	}
 	// Changed is called from any goroutine after a result of Get has changed.
 	Changed func()
+	// Secrets makes it hold Secrets instead.
+	Secrets bool
 
 	mu      sync.Mutex
 	held    map[model.ServiceKey]*configMap
@@ -82,6 +84,15 @@ func (c *ConfigMaps) Wait() {
 
 func (c *ConfigMaps) watch(ctx context.Context, name model.ServiceKey, m *configMap) {
 	ctx, m.cancel = context.WithCancel(ctx)
+	if c.Secrets {
+		all := kubeclient.SourceOf(&corev1.Secret{}, c.Client.CoreV1().Secrets(name.Namespace))
+		watch := kubeclient.Watch[*corev1.Secret]{
+			Source: all.Where("metadata.name=" + name.Name), Client: c.Client,
+			Store: secretStore{held: m}, Report: m.report,
+		}
+		c.running.Go(func() { _ = watch.Run(ctx) })
+		return
+	}
 	source := kubeclient.SourceOf(&corev1.ConfigMap{}, c.Client.CoreV1().ConfigMaps(name.Namespace)).Where("metadata.name=" + name.Name)
 	c.running.Go(func() {
 		_ = kubeclient.Watch[*corev1.ConfigMap]{Source: source, Client: c.Client, Store: m, Report: m.report}.Run(ctx)
@@ -116,5 +127,26 @@ func (m *configMap) set(data map[string]string, err error) {
 	m.owner.mu.Unlock()
 	if !same {
 		m.owner.Changed()
+	}
+}
+
+// secretStore is the store of a Secret's watch.
+type secretStore struct{ held *configMap }
+
+func (s secretStore) Put(o *corev1.Secret) {
+	data := map[string]string{}
+	for key, value := range o.Data {
+		data[key] = string(value)
+	}
+	s.held.set(data, nil)
+}
+
+func (s secretStore) Delete(*corev1.Secret) { s.held.Delete(nil) }
+
+func (s secretStore) Replace(all []*corev1.Secret, _ string) {
+	if len(all) == 0 {
+		s.Delete(nil)
+	} else {
+		s.Put(all[0])
 	}
 }

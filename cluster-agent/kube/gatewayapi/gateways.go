@@ -19,7 +19,7 @@ import (
 )
 
 // IngressController is the controllerName of Hanse's GatewayClasses.
-const IngressController = "hanse.dev/ingress"
+const IngressController = ingressv1.Controller
 
 // Objects are the objects of a cluster that define its Gateways, in any order. The agent and the ingress controller resolve them with the same code, so that
 // they agree on which Gateway may use which key.
@@ -93,6 +93,7 @@ func (o Objects) gateway(class *gatewayv1.GatewayClass, source *gatewayv1.Gatewa
 	g.Rejected = cmp.Or(g.readAddresses(), g.Rejected)
 	g.Object.Clients = policy.GatewayClients{TrustedAddresses: g.Parameters.TrustedAddresses, ProxyProtocol: g.Parameters.ProxyProtocol}
 	g.Object.Requests = g.Parameters.Requests
+	g.Object.VerbatimPaths = g.Parameters.VerbatimPaths
 	if tls := source.Spec.TLS; tls != nil && tls.Backend != nil && tls.Backend.ClientCertificateRef != nil {
 		var secret model.ServiceKey
 		secret, g.unresolved = o.secret(g.referrer(), *tls.Backend.ClientCertificateRef, string(gatewayv1.GatewayReasonInvalidClientCertificateRef))

@@ -77,6 +77,7 @@ func (in *Ingress) carryOver(g *Gateway) {
 	}
 	if g.Rejected.Reason == string(gatewayv1.GatewayReasonInvalidParameters) {
 		g.Object.Clients, g.Object.Requests = in.objects[i].Clients, in.objects[i].Requests
+		g.Object.VerbatimPaths = in.objects[i].VerbatimPaths
 	}
 	if reflect.DeepEqual(in.objects[i], g.Object) {
 		g.Object = in.objects[i]

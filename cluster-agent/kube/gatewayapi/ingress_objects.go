@@ -40,12 +40,38 @@ func gatewayOf(class *networkingv1.IngressClass) model.ServiceKey {
 	return model.ServiceKey{Namespace: ptr.Deref(p.Namespace, ""), Name: p.Name}
 }
 
+// classesOf returns the IngressClass for each class name that a Gateway serves. One of Hanse's own classes is never
+// served through another.
+func (o Objects) classesOf(gateway model.ServiceKey) map[string]*networkingv1.IngressClass {
+	out := map[string]*networkingv1.IngressClass{}
+	for _, class := range oldestFirst(o.IngressClasses) {
+		if class.Spec.Controller != IngressController {
+			continue
+		}
+		out[class.Name] = class
+		for _, name := range ingressv1.AlsoServed(class) {
+			out[name] = cmp.Or(out[name], class)
+		}
+	}
+	maps.DeleteFunc(out, func(_ string, class *networkingv1.IngressClass) bool { return gatewayOf(class) != gateway })
+	return out
+}
+
+// Passwords returns the Secrets for basic authentication that the Gateway's proxies may have.
+func (g *Gateway) Passwords() (out []ingressv1.Passwords) {
+	for _, s := range g.ingresses {
+		if !s.Denied && !s.Passwords.Secret.IsZero() {
+			out = append(out, s.Passwords)
+		}
+	}
+	return out
+}
+
 // addIngresses adds the listeners and routes for the Ingresses of the classes that name a Gateway.
 func (o Objects) addIngresses(g *Gateway) {
+	classes := o.classesOf(g.Object.Key)
 	own := slices.DeleteFunc(slices.Clone(o.Ingresses), func(in *networkingv1.Ingress) bool {
-		return !slices.ContainsFunc(o.IngressClasses, func(c *networkingv1.IngressClass) bool {
-			return c.Name == ingressv1.ClassOf(in) && gatewayOf(c) == g.Object.Key
-		})
+		return classes[ingressv1.ClassOf(in)] == nil
 	})
 	var frontend listenerDraft
 	if len(own) > 0 {
@@ -54,10 +80,12 @@ func (o Objects) addIngresses(g *Gateway) {
 		frontend.Invalid = frontend.rejected.Message
 	}
 	t := ingressv1.Translation{
-		Gateway:  g.Object.Key,
-		Declared: snapshot.DistinctListeners(g.Object.Listeners),
-		Frontend: frontend.ListenerObject,
-		Roots:    o.bundle,
+		Gateway:   g.Object.Key,
+		Declared:  snapshot.DistinctListeners(g.Object.Listeners),
+		Frontend:  frontend.ListenerObject,
+		Roots:     o.bundle,
+		Classes:   classes,
+		ConfigMap: o.ConfigMap,
 	}
 	t.Translate(oldestFirst(own))
 	g.ingresses, g.Object.Listeners, g.faults = t.Served, append(g.Object.Listeners, t.Listeners...), append(g.faults, make([]listenerFaults, len(t.Listeners))...)
@@ -104,7 +132,7 @@ func (g gatewayPass) ingressObjectUpdates() (out []update) {
 		if s.Denied {
 			addresses = nil // Otherwise external-dns would publish its hosts.
 		}
-		if !reflect.DeepEqual(addresses, s.Status.LoadBalancer.Ingress) {
+		if !s.Shared && !reflect.DeepEqual(addresses, s.Status.LoadBalancer.Ingress) {
 			out = append(out, update{identity{IngressResource, "Ingress", s.Namespace, s.Name, s.ResourceVersion}, map[string]any{"loadBalancer": map[string]any{"ingress": addresses}}})
 		}
 		if s.Closed != "" {
@@ -135,6 +163,9 @@ func (g gatewayPass) routeFaults(s *ingressv1.Served) (out []string) {
 }
 
 func (g gatewayPass) secretFaults(s *ingressv1.Served) (out []string) {
+	if c, _ := g.certificate(s.Passwords.File()); c.Error != "" {
+		out = append(out, fmt.Sprintf("Secret %s: %s", s.Passwords.Secret.Name, c.Error))
+	}
 	for _, tls := range s.Spec.TLS {
 		if c, _ := g.certificate(s.Namespace + "/" + tls.SecretName); c.Error != "" {
 			out = append(out, fmt.Sprintf("Secret %s: %s", tls.SecretName, c.Error))

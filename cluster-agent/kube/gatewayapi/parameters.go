@@ -33,6 +33,7 @@ type Parameters struct {
 	TrustedAddresses []string
 	ProxyProtocol    bool
 	Requests         policy.GatewayRequests
+	VerbatimPaths    bool
 }
 
 func (p *Parameters) fields() map[string]any {
@@ -40,6 +41,7 @@ func (p *Parameters) fields() map[string]any {
 		"deploy": &p.Deploy, "replicas": &p.Replicas, "serviceType": &p.ServiceType, "externalTrafficPolicy": &p.ExternalTrafficPolicy, "loadBalancerClass": &p.LoadBalancerClass,
 		"resources": &p.Resources, "shutdownDelay": &p.ShutdownDelay, "trustedAddresses": &p.TrustedAddresses, "proxyProtocol": &p.ProxyProtocol,
 		"mergeSlashes": &p.Requests.MergeSlashes, "forwardClientCertificate": &p.Requests.ForwardClientCertificate,
+		"verbatimPaths": &p.VerbatimPaths,
 	}
 }
 

@@ -21,7 +21,7 @@ const LabelIngress = "hanse.dev/ingress"
 
 // Report is the ingress controller's status of a Gateway, for the agent, which reads no Secrets.
 type Report struct {
-	// Certificates has an entry for each of Gateway.Certificates.
+	// Certificates has an entry for each of Gateway.Certificates and Gateway.Passwords.
 	Certificates map[string]CertificateReport `json:"certificates,omitempty"`
 	// Error is the reason why the proxies cannot be deployed.
 	Error string `json:"error,omitempty"`

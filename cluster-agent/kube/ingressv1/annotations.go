@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -24,9 +23,14 @@ type annotations struct {
 	settings                         policy.IngressSettings
 	expressions, forceRedirect, grpc bool
 	sslRedirect                      *bool
-	rewrite, upstreamHost            string
-	redirect                         *policy.HTTPRequestRedirectFilter
+	passthrough, fromWWW             bool
+	rewrite, forwardedPrefix         string
+	redirect, appRoot                *redirect
+	requests, responses              headerChanges
+	canary                           *canary
 	cors                             *policy.HTTPCORSFilter
+	authSent                         []policy.HTTPHeader
+	returnParameter, realm           string
 	authURL, signIn                  string
 	authHeaders                      []string
 	// clientCA is the ConfigMap with the roots for client certificates.
@@ -35,6 +39,17 @@ type annotations struct {
 
 // protective matches the annotations without which an application could be exposed. One that is not understood closes its Ingress.
 var protective = regexp.MustCompile(`^(auth-|limit-|global-rate-limit|modsecurity-|enable-modsecurity|enable-owasp|proxy-ssl-|ssl-passthrough|satisfy|backend-protocol|rewrite-target|(permanent|temporal)-redirect$)|(-snippet|-source-range)$`)
+
+// tuning matches the annotations that change neither who is served nor what a response means. They cause no Event.
+var tuning = regexp.MustCompile(`^(proxy-((request-)?buffering|buffers-number|http-version|connect-timeout|` +
+	`(buffer|busy-buffers|max-temp-file)-size|next-upstream.*)|client-body-buffer-size|service-upstream|load-balance|` +
+	`enable-(access|rewrite)-log|auth-(cache-.*|keepalive.*|always-set-cookie)|limit-rate-after|canary(-.*)?|` +
+	`session-cookie-(path|change-on-failure|conditional-samesite-none)|preserve-trailing-slash|` +
+	`connection-proxy-header)$`)
+
+// unknownToNginx matches common annotations that ingress-nginx ignores too, because they are outdated or misspelled.
+var unknownToNginx = regexp.MustCompile(`^(secure-backends|add-base-url|session-cookie-hash|websocket-services|` +
+	`enable-websockets?|client-max-body-size|hsts(-.*)?|use-forwarded-headers)$`)
 
 // foreignGuard matches such annotations of other controllers, and captures the name.
 var foreignGuard = regexp.MustCompile(`^(?:(?:[a-z.]+\.)?ingress\.kubernetes\.io|haproxy\.org|haproxy-ingress\.github\.io|nginx\.(?:org|com)|konghq\.com)/` +
@@ -53,36 +68,97 @@ func (s *Served) guardsHosts() bool {
 	return false
 }
 
-// readAnnotations reports whether the Ingress is served.
-func (s *Served) readAnnotations() bool {
-	own := map[string]string{}
+// unread has the annotations that are left to read, without their prefix.
+type unread map[string]string
+
+func (u unread) take(name string) string {
+	defer delete(u, name)
+	return u[name]
+}
+
+// readAnnotations reads the annotations of an Ingress, on top of the Config of its class.
+func (t *Translation) readAnnotations(s *Served) {
+	own := unread{}
 	for key, value := range s.Annotations {
 		// An empty list of allowed clients, as from an unset Helm value, allows none in ingress-nginx either.
 		if name, ok := strings.CutPrefix(key, nginxPrefix); ok && (strings.TrimSpace(value) != "" || strings.HasSuffix(name, "list-source-range") && name != "denylist-source-range") {
 			own[name] = strings.TrimSpace(value)
 		}
 	}
+	s.requests = headerChanges{}
+	s.responses = headerChanges{}
+	s.readProtocol(own)
+	t.readClass(s)
 	if isTrue(own["canary"]) {
-		s.warn("A canary Ingress gets no requests: use a Rollout, or an HTTPRoute with weights")
-		return false
+		s.Closed = "" // Only the main Ingress has routes.
+		s.readCanary(own)
+		return
 	}
+	s.closeForForeignGuards(own)
+	s.config.inherit(own)
 	s.readCORS(own)
+	s.readRedirects(own)
+	s.readBasicAuth(own)
+	s.readLimits(own)
+	s.readAffinity(own)
+	if name := own.take("custom-headers"); name != "" {
+		s.report("custom-headers", name, t.readCustomHeaders(s, name))
+	}
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if !tuning.MatchString(name) && !unknownToNginx.MatchString(name) {
+			s.report(name, own[name], s.read(name, own[name]))
+		}
+	}
+	if _, own := s.responses["strict-transport-security"]; own {
+		s.settings.HSTS = ""
+	}
+}
+
+func (s *Served) closeForForeignGuards(own unread) {
 	for _, key := range slices.Sorted(maps.Keys(s.Annotations)) {
 		// Charts write the same guard for several controllers.
 		if m := foreignGuard.FindStringSubmatch(key); m != nil && !strings.HasPrefix(key, nginxPrefix) && own[m[1]] == "" && !isOff(s.Annotations[key]) {
 			s.close("annotation %s is for another controller, and may protect something: replace or remove it", key)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(own)) {
-		switch err := s.read(name, own[name]); {
-		case err == nil:
-		case protective.MatchString(name) && (!isOff(own[name]) || !errors.Is(err, errUnsupported)):
-			s.close("annotation %s%s %v", nginxPrefix, name, err)
-		default:
-			s.warn("Annotation %s%s has no effect: it %v", nginxPrefix, name, err)
-		}
+}
+
+// report handles the result of reading an annotation.
+func (s *Served) report(name, value string, err error) {
+	subject := nginxPrefix + name
+	if _, own := s.Annotations[subject]; !own && value != "" && cmp.Or(s.config[name], s.config["global-"+name]) != "" {
+		subject += " (from the class's ConfigMap)"
 	}
-	return true
+	switch {
+	case err == nil, isOff(value) && errors.Is(err, errUnsupported):
+	case protective.MatchString(name):
+		s.close("annotation %s %v", subject, err)
+	default:
+		s.warn("Annotation %s has no effect: it %v", subject, err)
+	}
+}
+
+// readProtocol takes the annotations about the connection to the backend.
+func (s *Served) readProtocol(own unread) {
+	protocol := strings.ToUpper(cmp.Or(own.take("backend-protocol"), "HTTP"))
+	s.report("backend-protocol", protocol, oneOf(protocol, "HTTP", "HTTPS", "GRPC", "GRPCS"))
+	s.passthrough = isTrue(own.take("ssl-passthrough"))
+	s.grpc = strings.HasPrefix(protocol, "GRPC")
+	s.settings.TLS = strings.HasSuffix(protocol, "S") || s.passthrough
+}
+
+func number(text string) (int, error) {
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0, errors.New("must be a number")
+	}
+	return int(n), nil
+}
+
+// isTrueOrInvalid reads a setting that is on by default.
+func isTrueOrInvalid(value string) bool {
+	on, invalid := strconv.ParseBool(value)
+	return on || invalid != nil
 }
 
 // isTrue and isOff accept the spellings that ingress-nginx does.
@@ -100,28 +176,35 @@ var errUnsupported = errors.New("is not supported")
 func (s *Served) read(name, value string) (err error) {
 	switch name {
 	case "ssl-redirect":
-		on, invalid := strconv.ParseBool(value)
-		s.sslRedirect = new(on || invalid != nil)
+		s.sslRedirect = new(isTrueOrInvalid(value))
 	case "force-ssl-redirect":
 		s.forceRedirect = isTrue(value)
 	case "use-regex":
 		s.expressions = isTrue(value)
 	case "rewrite-target":
-		if s.rewrite = value; nginxVariable.MatchString(value) {
-			err = errors.New("must have no variables but $1 to $9")
-		}
+		err = s.readRewrite(value)
+	case "x-forwarded-prefix":
+		s.forwardedPrefix, err = canonical(value)
+	case "server-alias":
+		s.fail("The hosts in annotation %s%s are not served: add rules for them", nginxPrefix, name)
+	case "app-root":
+		err = s.readAppRoot(value)
+	case "from-to-www-redirect":
+		s.fromWWW = isTrue(value)
 	case "upstream-vhost":
-		s.upstreamHost = value
-	case "permanent-redirect", "temporal-redirect":
-		s.redirect, err = redirectTo(value, map[string]int32{"permanent-redirect": 301, "temporal-redirect": 302}[name])
-	case "backend-protocol":
-		protocol := strings.ToUpper(value)
-		s.grpc, s.settings.TLS = strings.HasPrefix(protocol, "GRPC"), strings.HasSuffix(protocol, "S")
-		err = oneOf(protocol, "HTTP", "HTTPS", "GRPC", "GRPCS")
+		err = s.setRequestHeader("host", value)
+	case "upstream-hash-by":
+		err = s.readHash(value)
+	case "affinity-mode":
+		err = oneOf(value, "balanced")
+	case "configuration-snippet":
+		err = readSnippet(value, s.locationDirective)
+	case "server-snippet":
+		err = readSnippet(value, s.serverDirective)
 	case "proxy-read-timeout", "proxy-send-timeout":
 		err = s.readTimeout(value)
 	case "proxy-body-size":
-		s.settings.MaxBody, err = size(value)
+		err = s.readBodySize(value)
 	default:
 		err = s.readGuard(name, value)
 	}
@@ -136,7 +219,9 @@ func (s *Served) readGuard(name, value string) (err error) {
 		}
 		s.settings.Allowed, err = ranges(value)
 	case "denylist-source-range":
-		s.settings.Denied, err = ranges(value)
+		var denied []netip.Prefix
+		denied, err = ranges(value)
+		s.settings.Denied = append(s.settings.Denied, denied...)
 	case "auth-url":
 		s.authURL, err = value, checkURL(value)
 	case "auth-signin":
@@ -145,9 +230,13 @@ func (s *Served) readGuard(name, value string) (err error) {
 		s.authHeaders = list(strings.ToLower(value))
 		err = checkHeaders(s.authHeaders)
 	case "auth-tls-secret":
-		if s.clientCA = (model.ServiceKey{Namespace: s.Namespace, Name: strings.TrimPrefix(value, s.Namespace+"/")}); !objectName.MatchString(s.clientCA.Name) {
-			s.clientCA, err = model.ServiceKey{}, errors.New("must name an object in the namespace of the Ingress")
-		}
+		s.clientCA, err = s.ownObject(value)
+	case "auth-signin-redirect-param":
+		s.returnParameter = url.QueryEscape(value)
+	case "auth-snippet":
+		err = readSnippet(value, s.loginDirective)
+	case "satisfy":
+		err = oneOf(value, "all")
 	case "auth-tls-verify-client":
 		err = oneOf(value, "on")
 	case "auth-tls-pass-certificate-to-upstream":
@@ -181,16 +270,6 @@ func ranges(text string) ([]netip.Prefix, error) {
 	return nil, errors.New("must be a list of IP addresses and CIDR ranges")
 }
 
-// readTimeout keeps the longer of nginx's two timeouts, each of which limits a pause.
-func (s *Served) readTimeout(value string) error {
-	seconds, err := strconv.ParseUint(strings.TrimSuffix(value, "s"), 10, 31)
-	if err != nil || seconds == 0 {
-		return errors.New("must be a number of seconds")
-	}
-	s.settings.Idle = policy.DurationOf(max(s.settings.Idle.Length(), min(24*time.Hour, time.Duration(seconds)*time.Second)))
-	return nil
-}
-
 var sizePattern = regexp.MustCompile(`^([0-9]{1,10})([kmg]?)$`)
 
 func size(text string) (int32, error) {
@@ -206,26 +285,9 @@ func size(text string) (int32, error) {
 	return 0, errors.New("is above 1g, so bodies have no limit")
 }
 
-func redirectTo(text string, status int32) (*policy.HTTPRequestRedirectFilter, error) {
-	text, samePath := strings.CutSuffix(text, "$request_uri")
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" && !strings.HasPrefix(text, "/") || u.RawQuery != "" || strings.Contains(text, "$") || samePath && u.Path != "" {
-		return nil, errors.New("must be a URL or a path without a query, and with no variable but $request_uri as its whole path")
-	}
-	port, _ := strconv.ParseUint(u.Port(), 10, 16)
-	f := &policy.HTTPRequestRedirectFilter{Scheme: u.Scheme, Hostname: u.Hostname(), Port: int32(port), StatusCode: status}
-	if !samePath {
-		f.Path = &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: cmp.Or(u.EscapedPath(), "/")}
-	}
-	return f, nil
-}
-
 // readCORS takes the annotations about CORS out of those that are left to read. The defaults are ingress-nginx's.
-func (s *Served) readCORS(own map[string]string) {
-	take := func(name, otherwise string) string {
-		defer delete(own, name)
-		return cmp.Or(own[name], otherwise)
-	}
+func (s *Served) readCORS(own unread) {
+	take := func(name, otherwise string) string { return cmp.Or(own.take(name), otherwise) }
 	age, _ := strconv.ParseUint(take("cors-max-age", "1728000"), 10, 31)
 	f := &policy.HTTPCORSFilter{
 		AllowOrigins: list(take("cors-allow-origin", policy.Any)), AllowMethods: list(take("cors-allow-methods", "GET PUT POST DELETE PATCH OPTIONS")),
@@ -244,18 +306,31 @@ var groupReference, nginxVariable = regexp.MustCompile(`\$[1-9]`), regexp.MustCo
 // filters returns those of the rule for a match.
 func (l *location) filters(m policy.HTTPRouteMatch) (out []policy.HTTPRouteFilter) {
 	s := l.of
-	if s.redirect != nil {
-		return []policy.HTTPRouteFilter{{Type: policy.FilterRedirect, RequestRedirect: s.redirect}}
+	requests := maps.Clone(s.requests)
+	responses := maps.Clone(s.responses)
+	if s.authURL != "" && s.config.needsNoLogin(l.path) {
+		// The backend trusts these headers, and no login proxy replaces the client's.
+		for _, name := range s.authHeaders {
+			requests[name] = headerChange{}
+		}
 	}
-	if l.rewrites() {
-		path := &policy.HTTPPathModifier{Type: policy.ReplaceFullPath, ReplaceFullPath: s.rewrite}
-		// In nginx, a group that the path lacks is empty.
-		path.ReplaceFullPath = cmp.Or(groupReference.ReplaceAllString(path.Substitution(m), ""), "/")
-		out = append(out, policy.HTTPRouteFilter{Type: policy.FilterRewrite, URLRewrite: &policy.HTTPURLRewriteFilter{Path: path}})
+	if l.redirect != nil {
+		out = append(out, l.redirect.filterFor(m))
+		clear(requests)
+		if l.redirect.location != "" {
+			responses["location"] = headerChange{value: l.redirect.location}
+		}
+	} else if l.rewrites() {
+		rewrite := &policy.HTTPURLRewriteFilter{Path: withGroups(s.rewrite, m)}
+		out = append(out, policy.HTTPRouteFilter{Type: policy.FilterRewrite, URLRewrite: rewrite})
+		if s.forwardedPrefix != "" {
+			requests["x-forwarded-prefix"] = headerChange{value: s.forwardedPrefix}
+		}
 	}
-	if s.upstreamHost != "" {
-		out = append(out, policy.HTTPRouteFilter{Type: policy.FilterRequestHeaders, RequestHeaderModifier: &policy.HTTPHeaderFilter{Set: []policy.HTTPHeader{{Name: "host", Value: s.upstreamHost}}}})
-	}
+	// AddRule drops these if they are empty.
+	out = append(out,
+		policy.HTTPRouteFilter{Type: policy.FilterRequestHeaders, RequestHeaderModifier: requests.filter(l)},
+		policy.HTTPRouteFilter{Type: policy.FilterResponseHeaders, ResponseHeaderModifier: responses.filter(l)})
 	if s.cors != nil {
 		out = append(out, policy.HTTPRouteFilter{Type: policy.FilterCORS, CORS: s.cors})
 	}

@@ -13,16 +13,18 @@ import (
 
 var (
 	// loginURL matches the scheme, the host with its port, and the rest of a URL that has nothing but printable ASCII.
-	loginURL    = regexp.MustCompile(`^(https?|\$scheme)://(\$host|\$http_host|[-a-z0-9.]+(?::[0-9]{1,5})?)(/[!-~]*)?$`)
-	variables   = regexp.MustCompile(`\$(scheme|host|http_host|request_uri|escaped_request_uri)\b`)
+	loginURL    = regexp.MustCompile(`^(https?|\$scheme)://(\$host|\$http_host|[-a-z0-9.]+(?::[0-9]{1,5})?)([/?][!-~]*)?$`)
+	variables   = regexp.MustCompile(`\$(scheme|host|http_host|request_method|remote_addr|request_uri|escaped_request_uri)\b`)
 	serviceHost = regexp.MustCompile(`^([-a-z0-9]+)[.]([-a-z0-9]+)[.]svc(?:[.]cluster[.]local[.]?)?(?::([0-9]+))?$`)
+	plainValue  = regexp.MustCompile(`^[ -#%-~]*$`)
 	headerName  = regexp.MustCompile(`^[a-z0-9-]+$`)
 	ownHeader   = regexp.MustCompile(`^(host|connection|upgrade|te|content-length|transfer-encoding|x-forwarded-client-cert|x-(envoy|hanse)-.*)$`)
 )
 
 func checkURL(text string) error {
 	if !loginURL.MatchString(text) || strings.Contains(variables.ReplaceAllString(text, ""), "$") {
-		return errors.New("must be a URL with no variables but $scheme, $host, $http_host, $request_uri and $escaped_request_uri")
+		return errors.New("must be a URL with no variables but $scheme, $host, $http_host, $request_method, " +
+			"$remote_addr, $request_uri and $escaped_request_uri")
 	}
 	return nil
 }
@@ -34,13 +36,32 @@ func checkHeaders(names []string) error {
 	return nil
 }
 
+// loginDirective applies a directive of auth-snippet.
+func (s *Served) loginDirective(name string, args []string) error {
+	if name != "proxy_set_header" || len(args) != 2 {
+		return errUnsupported
+	}
+	h := policy.HTTPHeader{Name: strings.ToLower(args[0]), Value: args[1]}
+	if !plainValue.MatchString(variables.ReplaceAllString(h.Value, "")) {
+		return errors.New("must have printable ASCII, and only the variables of auth-url")
+	}
+	s.authSent = append(s.authSent, h)
+	return checkHeaders([]string{h.Name})
+}
+
 // login returns the login proxy for a host of an Ingress; nil if it has none, or is closed.
 func (t *Translation) login(s *Served, host string) *policy.Login {
 	m := loginURL.FindStringSubmatch(s.authURL)
-	if m == nil || s.closedAt(host) != "" {
+	if !s.hasLogin() || s.closedAt(host) != "" || s.www[host] != nil {
 		return nil
+	} else if m == nil {
+		return s.basicLogin()
 	}
-	l := &policy.Login{Host: m[2], Path: cmp.Or(m[3], "/"), SignIn: withReturn(s.signIn), Headers: s.authHeaders, Backend: policy.BackendReference{Kind: policy.RefService}}
+	l := &policy.Login{
+		Host: m[2], Path: "/" + strings.TrimPrefix(m[3], "/"), Sent: s.authSent, Headers: s.authHeaders,
+		SignIn:  withReturn(s.signIn, cmp.Or(s.returnParameter, "rd")),
+		Backend: policy.BackendReference{Kind: policy.RefService},
+	}
 	if service := serviceHost.FindStringSubmatch(l.Host); service != nil && m[1] == "http" {
 		port, _ := strconv.ParseUint(cmp.Or(service[3], "80"), 10, 16)
 		l.Backend.Name, l.Backend.Namespace, l.Backend.Port = service[1], service[2], int32(port)
@@ -78,17 +99,18 @@ func (t *Translation) listenersOfURL(s *Served, scheme, host string) listeners {
 // passesOn reports whether the location sends requests to a Service as they are.
 func (l *location) passesOn() bool {
 	_, invalid := l.pattern()
-	return invalid == nil && l.backend.Service != nil && !l.rewrites() && l.of.authURL == "" && l.of.redirect == nil && !l.of.settings.TLS && !l.of.grpc
+	return invalid == nil && l.backend.Service != nil && !l.rewrites() && l.redirect == nil &&
+		(!l.of.hasLogin() || l.of.config.needsNoLogin(l.path)) && !l.of.settings.TLS && !l.of.grpc
 }
 
 // withReturn adds the address of the request to that of a sign-in page, as ingress-nginx does.
-func withReturn(signIn string) string {
-	if signIn == "" || strings.Contains(signIn, "?rd=") || strings.Contains(signIn, "&rd=") {
+func withReturn(signIn, parameter string) string {
+	if signIn == "" || strings.Contains(signIn, "?"+parameter+"=") || strings.Contains(signIn, "&"+parameter+"=") {
 		return signIn
 	}
 	separator := "?"
 	if strings.Contains(signIn, "?") {
 		separator = "&"
 	}
-	return signIn + separator + "rd=$scheme://$http_host$escaped_request_uri"
+	return signIn + separator + parameter + "=$scheme://$http_host$escaped_request_uri"
 }

@@ -36,6 +36,10 @@ type location struct {
 	backend networkingv1.IngressBackend
 	// fallback is set for a default backend.
 	fallback bool
+	// redirect replaces the backend.
+	redirect *redirect
+	// canary is the same path in a canary Ingress.
+	canary *location
 }
 
 // locations returns those of an Ingress. As in ingress-nginx, a default backend serves the hosts of its own Ingress, and only without rules all others.
@@ -46,6 +50,7 @@ func (s *Served) locations() (out []*location) {
 		}
 		for _, p := range ptr.Deref(rule.HTTP, networkingv1.HTTPIngressRuleValue{}).Paths {
 			l := &location{of: s, host: rule.Host, path: cmp.Or(p.Path, "/"), kind: prefix, backend: p.Backend}
+			l.redirect = s.redirect
 			switch declared := ptr.Deref(p.PathType, networkingv1.PathTypeImplementationSpecific); {
 			case declared == networkingv1.PathTypeExact:
 				l.kind = exact
@@ -58,10 +63,23 @@ func (s *Served) locations() (out []*location) {
 			out = append(out, l)
 		}
 	}
-	if b := s.Spec.DefaultBackend; b != nil {
-		for _, host := range s.hosts {
-			out = append(out, &location{of: s, host: host, path: "/", kind: prefix, backend: *b, fallback: true})
-		}
+	for _, host := range s.hosts {
+		out = append(out, s.impliedLocations(host)...)
+	}
+	return out
+}
+
+// impliedLocations returns those of a host that are not paths of a rule.
+func (s *Served) impliedLocations(host string) (out []*location) {
+	rest := &location{of: s, host: host, path: "/", kind: prefix, fallback: true}
+	rest.redirect = cmp.Or(s.www[host], s.redirect)
+	rest.backend = ptr.Deref(s.Spec.DefaultBackend, networkingv1.IngressBackend{})
+	hasPaths := func(r networkingv1.IngressRule) bool { return r.Host == host && r.HTTP != nil }
+	if s.Spec.DefaultBackend != nil || rest.redirect != nil && !slices.ContainsFunc(s.Spec.Rules, hasPaths) {
+		out = append(out, rest)
+	}
+	if s.appRoot != nil && s.www[host] == nil {
+		out = append(out, &location{of: s, host: host, path: "/", kind: exact, redirect: s.appRoot})
 	}
 	return out
 }

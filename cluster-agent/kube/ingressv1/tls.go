@@ -35,6 +35,9 @@ func (t *Translation) addListeners(active []*Served) {
 	for _, s := range active {
 		routed[s.Namespace] = append(routed[s.Namespace], s.hosts...)
 	}
+	for _, s := range active {
+		t.addPassthrough(s)
+	}
 	var offers []offer
 	offered := map[[3]string]bool{}
 	for _, s := range active {
@@ -188,14 +191,14 @@ func (t *Translation) addListener(o offer) {
 		t.certified[o.host] = append(t.certified[o.host], s.Namespace)
 	}
 	switch {
-	case o.rank == byOtherWildcard && older != nil:
+	case older != nil && (o.rank == byOtherWildcard || !older.Terminates()):
 		return
 	case o.secret == "":
 		if !slices.ContainsFunc(t.attachments(s, o.host), (*policy.ListenerObject).Encrypted) {
-			s.warn("An entry of spec.tls has no secretName, and no HTTPS listener of the Gateway allows this Ingress")
+			s.fail("An entry of spec.tls has no secretName, and no HTTPS listener of the Gateway allows this Ingress")
 		}
 	case !s.allowedBy(l):
-		s.warn("Host %s is not served on port 443: the Gateway's listener for it does not allow this Ingress", o.host)
+		s.fail("Host %s is not served on port 443: the Gateway's listener for it does not allow this Ingress", o.host)
 	case outranked:
 		s.warn("Secret %s is not used for host %s: a listener of the Gateway takes precedence", o.secret, o.host)
 	case older == nil:
@@ -204,7 +207,7 @@ func (t *Translation) addListener(o offer) {
 		s.warn("Host %s has the certificate of an older or more specific entry of spec.tls", o.host)
 	}
 	if l.Invalid != "" {
-		s.warn("Host %s is not served on port 443: %s", o.host, l.Invalid)
+		s.fail("Host %s is not served on port 443: %s", o.host, l.Invalid)
 	}
 }
 
@@ -241,7 +244,7 @@ func (t *Translation) requireClientCertificates(s *Served) {
 // not admit the namespace that causes the conflict. So it closes at each listener separately, by its route's ClientCA.
 func (t *Translation) conflict(s *Served, host, reason string) {
 	if isWildcard(host) && slices.Contains(t.certified[host], s.Namespace) {
-		s.warn("HTTPS requests for host %s fail, because %s", host, reason)
+		s.fail("HTTPS requests for host %s fail, because %s", host, reason)
 		return
 	}
 	s.closeHost(host, reason)

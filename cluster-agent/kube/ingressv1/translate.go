@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,11 +22,6 @@ const HTTPSPort = 443
 
 const httpPort = 80
 
-// ClassOf returns the name of an Ingress's class. The older annotation takes precedence, as in ingress-nginx.
-func ClassOf(in *networkingv1.Ingress) string {
-	return cmp.Or(in.Annotations["kubernetes.io/ingress.class"], ptr.Deref(in.Spec.IngressClassName, ""))
-}
-
 // Served is an Ingress with its translation.
 type Served struct {
 	*networkingv1.Ingress
@@ -34,11 +30,19 @@ type Served struct {
 	// Closed is the reason why its requests fail; empty if they do not. Warnings are about what has no effect.
 	Closed   string
 	Warnings []string
+	// Failures are those of the Warnings that make some requests fail.
+	Failures []string
 	// ClosedHosts has the reasons why the requests for single hosts fail.
 	ClosedHosts map[string]string
 	// Denied is set if the Gateway allows none of its hosts.
 	Denied bool
+	// Shared is set if another controller serves it too, and writes its status.
+	Shared    bool
+	Passwords Passwords
 
+	config Config
+	// www has the redirect of each host that from-to-www-redirect adds.
+	www map[string]*redirect
 	// hosts are those of its rules that the Gateway allows.
 	hosts []string
 	// roots is the content of the ConfigMap for auth-tls-secret.
@@ -55,6 +59,10 @@ type Translation struct {
 	Frontend policy.ListenerObject
 	// Roots returns the PEM certificates in a ConfigMap. The error continues a sentence about it.
 	Roots func(model.ServiceKey) (string, error)
+	// ConfigMap is the same for the data of a ConfigMap.
+	ConfigMap func(model.ServiceKey) (map[string]string, error)
+	// Classes has the IngressClass through which the Gateway serves each result of ClassOf.
+	Classes map[string]*networkingv1.IngressClass
 
 	// Listeners has one for each host with a certificate.
 	Listeners []policy.ListenerObject
@@ -76,21 +84,33 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 	t.secure = map[string][]*Served{}
 	t.servers = map[string]server{}
 	t.certified = map[string][]string{}
-	var active []*Served
+	routed := map[string]bool{}
 	for _, in := range ingresses {
 		s := &Served{Ingress: in, ClosedHosts: map[string]string{}}
-		if t.Served = append(t.Served, s); !s.readAnnotations() {
-			continue
+		t.Served = append(t.Served, s)
+		t.readAnnotations(s)
+		for _, host := range s.ruleHosts() {
+			routed[host] = routed[host] || len(t.attachments(s, host)) > 0
 		}
+	}
+	var active, canaries []*Served
+	for _, s := range t.Served {
+		s.addWWW(routed)
 		t.admit(s)
-		if s.Denied {
+		switch {
+		case s.Denied:
 			s.Closed = "" // It gets no requests that could fail.
-			continue
+		case s.canary != nil:
+			canaries = append(canaries, s)
+		default:
+			active = append(active, s)
+			for _, l := range s.locations() {
+				t.servers[l.host] = append(t.servers[l.host], l)
+			}
 		}
-		active = append(active, s)
-		for _, l := range s.locations() {
-			t.servers[l.host] = append(t.servers[l.host], l)
-		}
+	}
+	for _, s := range canaries {
+		t.attachCanary(s)
 	}
 	t.addListeners(active)
 	for _, s := range active {
@@ -106,6 +126,11 @@ func (s *Served) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(s.Warnings, text) {
 		s.Warnings = append(s.Warnings, text)
 	}
+}
+
+func (s *Served) fail(format string, args ...any) {
+	s.warn(format, args...)
+	s.Failures = append(s.Failures, fmt.Sprintf(format, args...))
 }
 
 func (s *Served) close(format string, args ...any) {
@@ -129,12 +154,18 @@ func (s *Served) ruleHosts() (out []string) {
 	if len(out) == 0 && s.Spec.DefaultBackend != nil {
 		return []string{""}
 	}
-	return out
+	return append(out, slices.Sorted(maps.Keys(s.www))...)
 }
 
 // ownListeners returns the parent for the listeners that the Gateway itself declares.
 func (t *Translation) ownListeners() policy.RouteParent {
 	return policy.RouteParent{ParentReference: policy.ParentReference{Kind: policy.RefGateway, Namespace: t.Gateway.Namespace, Name: t.Gateway.Name}}
+}
+
+// addedListeners returns the parent for the Listeners.
+func (t *Translation) addedListeners() policy.RouteParent {
+	set := policy.ParentReference{Kind: policy.RefListenerSet, Namespace: t.Set().Namespace, Name: t.Set().Name}
+	return policy.RouteParent{ParentReference: set}
 }
 
 // verifies reports whether the Ingress serves a host to clients with certificates.
@@ -155,7 +186,7 @@ func (t *Translation) httpsParents(s *Served, host string) (out []policy.RoutePa
 // parents returns the listeners for a host. With client certificates, these are only the HTTPS listeners.
 func (t *Translation) parents(s *Served, host string) []policy.RouteParent {
 	own := t.ownListeners()
-	set := policy.RouteParent{ParentReference: policy.ParentReference{Kind: policy.RefListenerSet, Namespace: t.Set().Namespace, Name: t.Set().Name}}
+	set := t.addedListeners()
 	if s.verifies(host) {
 		return append(t.httpsParents(s, host), set)
 	}
@@ -183,7 +214,8 @@ func (t *Translation) route(s *Served, host string) *policy.RouteObject {
 	if s.verifies(host) || s.guardsHosts() && s.closedAt(host) != "" {
 		o.Ingress.HostClosedBy = s.Namespace + "/" + s.Name
 	}
-	if o.Ingress.Login = t.login(s, host); o.Ingress.Login != nil {
+	o.Ingress.Login = t.login(s, host)
+	if o.Ingress.Login != nil && o.Ingress.Login.Passwords == "" {
 		o.Granted = []policy.BackendReference{o.Ingress.Login.Backend}
 	}
 	return o
@@ -197,21 +229,17 @@ func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string) {
 	twin.Granted = nil
 	twin.Ingress = &policy.IngressSettings{}
 	verified := o.Ingress.ClientCA != ""
+	exempt := withoutLogin(*o)
 	all := t.serverAt(s, host, t.attachments(s, host))
 	for _, l := range all {
 		if l.of != s {
 			continue
 		}
 		match := all.match(l)
-		if !l.isChallenge() && (s.forceRedirect || ptr.Deref(s.sslRedirect, true) && t.hasTLS(s, host)) {
-			// The header also tells the scheme at a trusted load balancer.
-			plain := match
-			plain.Headers = append(slices.Clone(match.Headers), policy.HTTPValueMatch{Name: "x-forwarded-proto", Value: "http"})
-			l.addRule(o, toHTTPS(plain), "")
-		}
-		rule, closed := l.rule(match)
-		if l.addRule(o, rule, closed); s.closedAt(host) != "" || o.Ingress.Guards() {
-			o.Ingress.Reserved = append(o.Ingress.Reserved, l.spellings()...)
+		if o.Ingress.Login != nil && s.config.needsNoLogin(l.path) {
+			t.addLocation(exempt, l, match)
+		} else {
+			t.addLocation(o, l, match)
 		}
 		if verified {
 			l.addRule(&twin, toHTTPS(match), "")
@@ -220,6 +248,37 @@ func (t *Translation) addRules(s *Served, o *policy.RouteObject, host string) {
 	}
 	if verified {
 		s.Routes = append(s.Routes, &twin)
+	}
+	if len(exempt.Rules) > 0 {
+		s.Routes = append(s.Routes, exempt)
+	}
+}
+
+// withoutLogin returns a copy of a route without rules, for the paths that need no login.
+func withoutLogin(o policy.RouteObject) *policy.RouteObject {
+	o.Name += ":no-auth"
+	o.Granted = nil
+	o.Ingress = new(*o.Ingress)
+	o.Ingress.Login = nil
+	return &o
+}
+
+// addLocation adds the rules of a location to a route.
+func (t *Translation) addLocation(o *policy.RouteObject, l *location, match policy.HTTPRouteMatch) {
+	s := l.of
+	if !l.isChallenge() && (s.forceRedirect || ptr.Deref(s.sslRedirect, true) && t.hasTLS(s, l.host)) {
+		// The header also tells the scheme at a trusted load balancer.
+		scheme := policy.HTTPValueMatch{Name: "x-forwarded-proto", Value: "http"}
+		plain := match
+		plain.Headers = append(slices.Clone(match.Headers), scheme)
+		l.addRule(o, toHTTPS(plain), "")
+	}
+	whole, closed := l.rule(match)
+	for _, rule := range l.withCanary(whole) {
+		l.addRule(o, rule, closed)
+	}
+	if s.closedAt(l.host) != "" || o.Ingress.Guards() {
+		o.Ingress.Reserved = append(o.Ingress.Reserved, l.spellings()...)
 	}
 }
 
@@ -233,9 +292,9 @@ func (l *location) rule(match policy.HTTPRouteMatch) (rule policy.HTTPRouteRule,
 	rule = policy.HTTPRouteRule{Matches: []policy.HTTPRouteMatch{match}, Filters: l.filters(match)}
 	if _, invalid := l.pattern(); invalid != nil {
 		closed = "the path is no RE2 expression: " + invalid.Error()
-	} else if service := l.backend.Service; service == nil {
+	} else if service := l.backend.Service; service == nil && l.redirect == nil {
 		closed = "only a Service can be a backend"
-	} else if rule.Filter(policy.FilterRedirect) == nil {
+	} else if l.redirect == nil {
 		rule.BackendRefs = []policy.HTTPBackendRef{{Name: service.Name, Port: service.Port.Number}}
 	}
 	return rule, cmp.Or(l.of.closedAt(l.host), closed)
@@ -246,6 +305,9 @@ func (l *location) addRule(o *policy.RouteObject, rule policy.HTTPRouteRule, clo
 	s, own := l.of, policy.IngressRule{Rank: l.rank()}
 	if l.backend.Service != nil {
 		own.PortName = l.backend.Service.Port.Name
+	}
+	if l.canary != nil {
+		own.CanaryPortName = l.canary.backend.Service.Port.Name
 	}
 	var content any
 	text, _ := json.Marshal(rule)
@@ -260,6 +322,6 @@ func (l *location) addRule(o *policy.RouteObject, rule policy.HTTPRouteRule, clo
 		*added = policy.RouteObjectRule{HTTPRouteRule: policy.HTTPRouteRule{Matches: added.Matches}, Invalid: closed}
 	}
 	if added.Invalid != "" && s.closedAt(l.host) == "" {
-		s.warn("Requests for %s fail: %s", l.path, added.Invalid)
+		s.fail("Requests for %s fail: %s", l.path, added.Invalid)
 	}
 }

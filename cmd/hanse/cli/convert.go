@@ -25,6 +25,7 @@ import (
 // convertOptions holds the flags of "hanse convert".
 type convertOptions struct {
 	convert.Options
+	nginx     nginxOptions
 	files     documentFiles
 	manifests string
 	faultsFor time.Duration
@@ -36,10 +37,13 @@ func NewConvertCommand() *cobra.Command {
 	var o convertOptions
 	cmd := &cobra.Command{
 		Use:   "convert -f FILE",
-		Short: "Translate Istio's configuration to Hanse's policies",
+		Short: "Translate the configuration of Istio or ingress-nginx",
 		Long: `Translates Gateway, VirtualService, DestinationRule, ServiceEntry, AuthorizationPolicy, RequestAuthentication and
 PeerAuthentication, and prints policies for 'hanse apply'. It contacts neither a cluster nor the federation, so pass the
 Services, workloads and Namespaces too: subsets and selectors are resolved with them.
+
+For Ingresses, pass ingress-nginx's ConfigMap, Deployment and Service too. The Ingresses stay as they are, and
+--manifests gets a Gateway and an IngressClass that serve them beside ingress-nginx.
 
 Each field that is not carried over as it is gets a line on standard error: omitted, differs, stricter or looser. The
 last two change who has access; then nothing is written and the exit code is 7, unless you pass --force.`,
@@ -48,6 +52,7 @@ last two change who has access; then nothing is written and the exit code is 7, 
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	o.files.bind(cmd)
+	o.nginx.bind(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.manifests, "manifests", "", "file to write the objects for 'kubectl apply' to, such as Gateways and a Service for each subset")
 	f.StringSliceVar(&o.TrustDomains, "trust-domain", nil, "trust domain of each cluster, CLUSTER.FEDERATION, to replace cluster.local in principals (repeatable)")
@@ -74,9 +79,9 @@ func (o *convertOptions) validate() error {
 	return errors.Join(model.ValidateLabel("--namespace", o.files.namespace), model.ValidateLabel("--root-namespace", o.RootNamespace))
 }
 
-func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
+func (o *convertOptions) read(cmd *cobra.Command) ([]convert.File, error) {
 	if err := o.validate(); err != nil {
-		return convert.Result{}, err
+		return nil, err
 	}
 	var files []convert.File
 	warnings, err := o.files.eachText(cmd.InOrStdin(), func(path, text string) error {
@@ -87,9 +92,13 @@ func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
 		return nil
 	})
 	if err != nil {
-		return convert.Result{}, err
+		return nil, err
 	}
 	warn(cmd, warnings)
+	return files, nil
+}
+
+func (o *convertOptions) translate(files []convert.File) (convert.Result, error) {
 	o.Namespace, o.FaultsUntil = o.files.namespace, clock.Real{}.Now().Add(o.faultsFor)
 	o.WithoutGateways = o.manifests == ""
 	return convert.Istio(files, o.Options)
@@ -101,17 +110,34 @@ func sameFile(a, b string) bool {
 	return os.SameFile(first, second)
 }
 
+// printNotes returns an error if the notes forbid writing the result.
+func (o *convertOptions) printNotes(cmd *cobra.Command, notes []convert.Note) error {
+	for _, n := range notes {
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), strings.Map(output.Printable, n.String()))
+	}
+	if o.force || !slices.ContainsFunc(notes, convert.Note.ChangesAccess) {
+		return nil
+	}
+	return process.WithCode(process.ExitDifferences, errors.New("nothing is written, because the lines marked "+
+		"stricter or looser change who has access: resolve them, or pass --force"))
+}
+
 func (o *convertOptions) run(cmd *cobra.Command) error {
-	result, err := o.translate(cmd)
+	files, err := o.read(cmd)
 	if err != nil {
 		return process.UsageError("convert: %w", err)
 	}
-	for _, n := range result.Notes {
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), strings.Map(output.Printable, n.String()))
+	if o.nginx.applies(files) {
+		return o.runNginx(cmd, files)
+	}
+	result, err := o.translate(files)
+	if err != nil {
+		return process.UsageError("convert: %w", err)
+	}
+	if err := o.printNotes(cmd, result.Notes); err != nil {
+		return err
 	}
 	switch {
-	case !o.force && slices.ContainsFunc(result.Notes, convert.Note.ChangesAccess):
-		return process.WithCode(process.ExitDifferences, errors.New("nothing is written, because the lines marked stricter or looser change who has access: resolve them, or pass --force"))
 	case len(result.Policies)+len(result.Manifests) == 0:
 		return process.UsageError("convert: the input has nothing that can be converted")
 	case len(result.Manifests) > 0 && o.manifests == "":

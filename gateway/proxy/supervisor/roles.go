@@ -30,6 +30,7 @@ func (p *Supervisor) chooseRole() role {
 	case w.Ingress != nil:
 		p.core.SetUnready("listener", "Envoy has not loaded the Gateway yet")
 		r.run, r.ready, r.drain = p.fetchKeys, p.checkIngress, p.leaveIngress
+		r = p.withPasswords(r)
 		// Envoy's search for unknown fields only logs them, and takes a third of the time to load an ingress's routes.
 		r.envoyArgs = []string{"--ignore-unknown-dynamic-fields"}
 	case w.Gateway != nil:

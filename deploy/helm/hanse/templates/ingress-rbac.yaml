@@ -13,7 +13,7 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [ingressclasses, ingresses]
     verbs: [list, watch]
-  # RBAC cannot limit this to the Secrets of type kubernetes.io/tls, which are all that it requests.
+  # RBAC cannot limit this to the Secrets that it requests: those of type kubernetes.io/tls, and each auth-secret.
   - apiGroups: [""]
     resources: [namespaces, configmaps, secrets]
     verbs: [list, watch]

@@ -1,0 +1,209 @@
+package nginx
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/ingressv1"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/convert"
+)
+
+// controller is an installation of ingress-nginx. The objects that the input lacks are nil.
+type controller struct {
+	workload *appsv1.Deployment
+	flags    map[string]string
+	config   *corev1.ConfigMap
+}
+
+// flagsOf returns the flags of ingress-nginx in a workload; nil if it runs something else.
+func flagsOf(w *appsv1.Deployment) map[string]string {
+	for _, container := range w.Spec.Template.Spec.Containers {
+		args := slices.Concat(container.Command, container.Args)
+		if !slices.Contains(args, "/nginx-ingress-controller") {
+			continue
+		}
+		flags := map[string]string{}
+		last := ""
+		for _, arg := range args {
+			flag, isFlag := strings.CutPrefix(strings.ReplaceAll(arg, "$(POD_NAMESPACE)", w.Namespace), "--")
+			name, value, assigned := strings.Cut(flag, "=")
+			switch {
+			case !isFlag:
+				flags[last] = flag
+			case assigned:
+				flags[name] = value
+			default:
+				flags[name] = "true"
+				last = name
+			}
+		}
+		return flags
+	}
+	return nil
+}
+
+// usualConfig matches the names that the chart and the static manifests give the controller's ConfigMap.
+var usualConfig = regexp.MustCompile(`(ingress-nginx|nginx-ingress)-controller$|^nginx-configuration$`)
+
+func (in *input) controllerOf(class string) (c controller, err error) {
+	for _, w := range in.workloads {
+		if flags := flagsOf(w); flags != nil && cmp.Or(flags["ingress-class"], DefaultClass) == class {
+			if c.workload != nil {
+				return c, fmt.Errorf("%s and %s both serve the class %s: pass one", c.workload.Name, w.Name, class)
+			}
+			c = controller{workload: w, flags: flags, config: find(in.configMaps, flags["configmap"])}
+		}
+	}
+	if c.workload != nil {
+		return c, nil
+	}
+	for _, m := range in.configMaps {
+		if usualConfig.MatchString(m.Name) {
+			if c.config != nil {
+				return c, errors.New("several ConfigMaps may be ingress-nginx's: pass its Deployment too")
+			}
+			c.config = m
+		}
+	}
+	return c, nil
+}
+
+func isTrue(value string) bool {
+	on, _ := strconv.ParseBool(value)
+	return on
+}
+
+// lostFlags has the notes about the flags that are not carried over.
+var lostFlags = map[string]convert.Note{
+	"watch-namespace":          {Effect: convert.Looser, Text: "all namespaces are served: narrow allowedRoutes"},
+	"watch-namespace-selector": {Effect: convert.Looser, Text: "all namespaces are served: narrow allowedRoutes"},
+	"disable-catch-all":        {Effect: convert.Looser, Text: "Ingresses without a host are served"},
+	"annotations-prefix":       {Effect: convert.Looser, Text: "only the default prefix is read"},
+	"tcp-services-configmap":   {Effect: convert.Stricter, Text: "add a TCP listener and a TCPRoute for each port"},
+	"udp-services-configmap":   {Effect: convert.Stricter, Text: "a Gateway has no UDP listeners"},
+	"default-backend-service":  {Effect: convert.Omitted, Text: "add an Ingress with only a defaultBackend"},
+}
+
+func (m *move) checkFlags() {
+	for _, name := range slices.Sorted(maps.Keys(lostFlags)) {
+		value := m.flags[name]
+		ports := find(m.configMaps, value)
+		unused := value == "" || value == "false" || value == "nginx.ingress.kubernetes.io" ||
+			ports != nil && len(ports.Data) == 0
+		if !unused {
+			m.note(m.workload, lostFlags[name].Effect, "--%s: %s", name, lostFlags[name].Text)
+		}
+	}
+}
+
+// clientKeys are the keys of the ConfigMap that become parameters of the Gateway.
+var clientKeys = []string{"use-forwarded-headers", "enable-real-ip", "use-proxy-protocol", "proxy-real-ip-cidr"}
+
+// readConfig copies the keys that Ingresses depend on, and notes the others.
+func (m *move) readConfig() {
+	if m.config == nil {
+		if m.workload == nil || m.flags["configmap"] != "" {
+			m.note(m.ingresses[0], convert.Looser,
+				"the input lacks ingress-nginx's ConfigMap, which may have guards for all Ingresses: pass it too")
+		}
+		return
+	}
+	var omitted []string
+	for _, key := range slices.Sorted(maps.Keys(m.config.Data)) {
+		switch value := m.config.Data[key]; {
+		case !ingressv1.Ignores(key):
+			m.defaults[key] = value
+		case key == "ssl-protocols" && strings.TrimSpace(value) == "TLSv1.3":
+			m.note(m.config, convert.Looser, "ssl-protocols: the Gateway also accepts TLS 1.2")
+		case key == "forwarded-for-header" && !strings.EqualFold(value, "x-forwarded-for"):
+			m.note(m.config, convert.Looser, "forwarded-for-header: addresses are read from X-Forwarded-For")
+		case strings.HasPrefix(key, "bind-address"):
+			m.note(m.config, convert.Looser, "%s: the Gateway listens on all addresses of its pods", key)
+		case !slices.Contains(clientKeys, key):
+			omitted = append(omitted, key)
+		}
+	}
+	if len(omitted) > 0 {
+		m.note(m.config, convert.Omitted, "keys without an effect: %s", strings.Join(omitted, ", "))
+	}
+	m.readClients(m.config.Data)
+}
+
+func (m *move) readClients(data map[string]string) {
+	if isTrue(data["use-proxy-protocol"]) {
+		m.parameters["proxyProtocol"] = "true"
+	} else if !isTrue(data["use-forwarded-headers"]) && !isTrue(data["enable-real-ip"]) {
+		return
+	}
+	var trusted []string
+	for entry := range strings.SplitSeq(cmp.Or(data["proxy-real-ip-cidr"], "0.0.0.0/0"), ",") {
+		addresses := policy.AddressRange(strings.TrimSpace(entry))
+		if !addresses.IsValid() {
+			m.note(m.config, convert.Stricter, "proxy-real-ip-cidr: %q is not an address or a CIDR range", entry)
+			continue
+		}
+		if addresses.Bits() == 0 {
+			m.note(m.config, convert.Differs, "proxy-real-ip-cidr: every client can state its address, "+
+				"as before: narrow the parameter trustedAddresses to your load balancers")
+		}
+		trusted = append(trusted, strconv.Quote(addresses.String()))
+	}
+	m.parameters["trustedAddresses"] = "[" + strings.Join(trusted, ", ") + "]"
+}
+
+// service returns the Service through which clients reach the controller, or nil.
+func (m *move) service() *corev1.Service {
+	if published := find(m.services, m.flags["publish-service"]); published != nil {
+		return published
+	}
+	for _, s := range m.services {
+		selects := m.workload != nil && s.Namespace == m.workload.Namespace && len(s.Spec.Selector) > 0 &&
+			labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(m.workload.Spec.Template.Labels))
+		servesHTTP := slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == 80 })
+		if selects && servesHTTP || m.config != nil && keyOf(s) == keyOf(m.config) {
+			return s
+		}
+	}
+	return nil
+}
+
+// readService makes the Gateway's load balancer like the controller's, so that an internal one does not become public.
+func (m *move) readService() {
+	s := m.service()
+	if s == nil {
+		m.parameters["serviceType"] = string(corev1.ServiceTypeClusterIP)
+		m.note(m.ingresses[0], convert.Differs, "the input lacks ingress-nginx's Service, so the Gateway gets "+
+			"no load balancer: pass it too, or change the parameter serviceType")
+		return
+	}
+	m.parameters["serviceType"] = string(cmp.Or(s.Spec.Type, corev1.ServiceTypeClusterIP))
+	if s.Spec.ExternalTrafficPolicy != "" {
+		m.parameters["externalTrafficPolicy"] = string(s.Spec.ExternalTrafficPolicy)
+	}
+	if s.Spec.LoadBalancerClass != nil {
+		m.parameters["loadBalancerClass"] = *s.Spec.LoadBalancerClass
+	}
+	for key, value := range s.Annotations {
+		if !policy.AboutItsObject(key) {
+			m.balancer[key] = value
+		}
+	}
+	if len(m.balancer) > 0 {
+		m.note(s, convert.Differs, "its annotations are copied to the Gateway: "+
+			"remove those that name an address, a port or an existing load balancer")
+	}
+	if len(s.Spec.LoadBalancerSourceRanges) > 0 {
+		m.note(s, convert.Looser, "loadBalancerSourceRanges: write an AuthorizationPolicy for the Gateway")
+	}
+}

@@ -1,0 +1,96 @@
+package xds
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+)
+
+// annotate applies those annotations of a Kubernetes Ingress to a route that are neither guards nor fields of its rule.
+func annotate(r *routev3.Route, rule snapshot.CallRule, encrypted bool) {
+	s := rule.Ingress
+	if s == nil {
+		return
+	}
+	for _, h := range r.GetRequestHeadersToAdd() {
+		// Envoy does not set an empty value, so the client's own header would stay.
+		if strings.Contains(h.GetHeader().GetValue(), "${http_") {
+			r.RequestHeadersToRemove = append(slices.Clip(r.RequestHeadersToRemove), h.GetHeader().GetKey())
+		}
+	}
+	r.RequestHeadersToAdd = withVariables(r.GetRequestHeadersToAdd(), nil)
+	r.ResponseHeadersToAdd = withVariables(r.GetResponseHeadersToAdd(), s.SuccessHeaders)
+	if encrypted && s.HSTS != "" {
+		r.ResponseHeadersToAdd = append(r.ResponseHeadersToAdd, conf.SetHeader("strict-transport-security", s.HSTS))
+	}
+	if to := r.GetRoute(); to != nil && s.Traffic.Session != nil {
+		to.HashPolicy = annotatedSession(s)
+	}
+	if to := r.GetRedirect(); to.GetPathRedirect() != "" {
+		path := rule.Rule.Filter(policy.FilterRedirect).RequestRedirect.Path
+		to.PathRewriteSpecifier = &routev3.RedirectAction_RegexRewrite{RegexRewrite: wholePath(path, rule.Match)}
+	}
+}
+
+func annotatedSession(s *policy.IngressSettings) []*routev3.RouteAction_HashPolicy {
+	hash := sessionHash(s.Traffic.Session)
+	if cookie := hash[0].GetCookie(); cookie != nil {
+		for _, attribute := range s.CookieAttributes {
+			name, value, _ := strings.Cut(attribute, "=")
+			cookie.Attributes = append(cookie.Attributes,
+				&routev3.RouteAction_HashPolicy_CookieAttribute{Name: name, Value: value})
+		}
+	}
+	return hash
+}
+
+// variableFormats are Envoy's equivalents of each policy.IngressVariable that is not an ordinary request header.
+var variableFormats = map[string]string{
+	"scheme":         "%REQ(x-forwarded-proto)%",
+	"host":           `%CEL(re.extract(request.host, '^(.*?)(?::[0-9]+)?$', '\\1'))%`,
+	"http_host":      "%REQ(:authority)%",
+	"request_uri":    "%REQ(x-envoy-original-path?:path)%",
+	"request_method": "%REQ(:method)%",
+	"remote_addr":    clientAddress,
+}
+
+func formatOf(variable string) string {
+	name := strings.Trim(variable, "${}")
+	header := strings.ReplaceAll(strings.TrimPrefix(name, "http_"), "_", "-")
+	return cmp.Or(variableFormats[name], "%REQ("+header+")%")
+}
+
+// withVariables returns a copy of headers in which Envoy fills in the variables. Those in successOnly have none.
+func withVariables(headers []*corev3.HeaderValueOption, successOnly []string) (out []*corev3.HeaderValueOption) {
+	for _, shared := range headers {
+		h := proto.CloneOf(shared)
+		value := h.GetHeader().GetValue()
+		added := h.GetAppendAction() == corev3.HeaderValueOption_APPEND_IF_EXISTS_OR_ADD
+		if added && slices.Contains(successOnly, h.GetHeader().GetKey()) {
+			h.Header.Value = onSuccess(strings.ReplaceAll(value, "%%", "%"))
+		} else {
+			h.Header.Value = policy.IngressVariable.ReplaceAllStringFunc(value, formatOf)
+		}
+		out = append(out, h)
+	}
+	return out
+}
+
+// onSuccess returns a format that is a text for responses below 400, and otherwise empty. Every character is escaped,
+// so that none has a meaning in CEL or in the format.
+func onSuccess(text string) string {
+	var escaped strings.Builder
+	for _, c := range text {
+		fmt.Fprintf(&escaped, `\U%08x`, c)
+	}
+	return "%CEL(response.headers[':status'] < '400' ? '" + escaped.String() + "' : '')%"
+}
