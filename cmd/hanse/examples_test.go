@@ -103,6 +103,9 @@ func (s *session) prepare() {
 	operator := s.text(model.TokenOperator)
 	write("operator.token", operator)
 	write(filepath.Join(s.home, "production.token"), operator)
+	write("ingresses.yaml",
+		"{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop}, spec: {ingressClassName: nginx}}")
+	write("controller.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: ingress-nginx-controller}}")
 	write("istio.yaml", "{apiVersion: security.istio.io/v1, kind: AuthorizationPolicy, metadata: {name: closed}, spec: {}}")
 	write("eu.token", s.text(model.TokenCluster))
 	write("eu.kubeconfig", "{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: 'http://127.0.0.1:1'}}], "+

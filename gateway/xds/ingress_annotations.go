@@ -101,13 +101,11 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 				"or move routes that match an authorizer's headers to another host\n")
 	}
 	filters := map[string]*anypb.Any{}
-	if len(s.Allowed)+len(s.Denied) > 0 {
-		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
-		filters[sourcesFilter] = conf.Pack(&rbacfilterv3.RBACPerRoute{
-			Rbac: &rbacfilterv3.RBAC{
-				Matcher: conf.FirstOf([]*conf.FieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY)),
-			},
-		})
+	if len(s.Allowed)+len(s.Denied)+len(s.Unlimited) > 0 {
+		filters[sourcesFilter] = conf.Pack(&rbacfilterv3.RBACPerRoute{Rbac: sourceRules(s)})
+	}
+	if len(s.Limits) > 0 && r.GetRoute() != nil {
+		markLimited(r, rule.Route)
 	}
 	// Redirects to HTTPS and responses to preflight requests need no login.
 	if s.Login != nil && r.GetRoute() != nil {
@@ -117,6 +115,19 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 	maps.Copy(filters, r.GetTypedPerFilterConfig())
 	r.TypedPerFilterConfig = filters
 	return r
+}
+
+// sourceRules denies clients by their address, and notes those that rate limits do not count.
+func sourceRules(s *policy.IngressSettings) *rbacfilterv3.RBAC {
+	out := &rbacfilterv3.RBAC{}
+	if len(s.Unlimited) > 0 {
+		out = selection(exemptionNotes, authz.Rule{Sources: []authz.Source{{In: s.Unlimited}}})
+	}
+	if len(s.Allowed)+len(s.Denied) > 0 {
+		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
+		out.Matcher = conf.FirstOf([]*conf.FieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY))
+	}
+	return out
 }
 
 // guardHeaders keeps clients from setting the headers that applications behind ingress-nginx trust. verified is set if they have certificates.

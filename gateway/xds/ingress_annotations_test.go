@@ -31,7 +31,10 @@ func ingressObject(host, annotations, spec string, paths ...string) string {
 }
 
 // serveIngresses replaces the Gateway with an object that has some Ingresses. Their backends are the edge's services, and the ConfigMap clients has its CA.
-func (e *edge) serveIngresses(texts ...string) {
+func (e *edge) serveIngresses(texts ...string) { e.serveConfigured(nil, texts...) }
+
+// serveConfigured is serveIngresses for a class with ingress-nginx's ConfigMap, unless that is nil.
+func (e *edge) serveConfigured(config ingressv1.Config, texts ...string) {
 	var all []*networkingv1.Ingress
 	for i, text := range texts {
 		in := &networkingv1.Ingress{}
@@ -53,6 +56,12 @@ func (e *edge) serveIngresses(texts ...string) {
 		{GatewayListener: policy.GatewayListener{Name: "http", Protocol: policy.ListenerHTTP, Port: int32(e.plain)}, Namespaces: []string{policy.Any}},
 	}}
 	t.Declared = snapshot.DistinctListeners(g.Listeners)
+	if config != nil {
+		class := &networkingv1.IngressClass{}
+		class.Annotations = map[string]string{ingressv1.AnnotationConfig: "edge/nginx"}
+		t.Classes = map[string]*networkingv1.IngressClass{ingressv1.NoClass: class}
+		t.ConfigMap = func(model.ServiceKey) (map[string]string, error) { return config, nil }
+	}
 	t.Translate(all)
 	for _, l := range t.Listeners {
 		l.Port = int32(e.secure)

@@ -1,18 +1,18 @@
 package xds
 
 import (
+	"maps"
 	"math"
 	"slices"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	localratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
@@ -23,76 +23,50 @@ func routeLimitsFilter() *hcmv3.HttpFilter {
 	return conf.HTTPFilter(routeLimits, &localratelimitv3.LocalRateLimit{StatPrefix: "unlimited"})
 }
 
-// hostLimits are the rate limits of a host's Ingresses. The virtual host has the buckets, so that all paths of an
-// Ingress share them, and each route has the actions that select its own.
-type hostLimits struct {
-	filter  *localratelimitv3.LocalRateLimit
-	actions map[*policy.IngressSettings][]*routev3.RateLimit
-}
+// exemptionNotes begins the name of the note that sourcesFilter leaves about the Unlimited clients of an Ingress.
+const exemptionNotes = "unlimited_"
 
-func limitsOfHost(rules []snapshot.CallRule) hostLimits {
+// limitHost applies the rate limits of a host's Ingresses. The virtual host has the buckets, so that all paths of an
+// Ingress share them, and markLimited selects them.
+func limitHost(host *routev3.VirtualHost, rules []snapshot.CallRule) {
 	var limits []snapshot.Limit
-	var owners []*policy.IngressSettings
+	var owners []string
 	for _, rule := range rules {
-		if slices.Contains(owners, rule.Ingress) {
+		if slices.Contains(owners, rule.Route) {
 			continue
 		}
 		for _, l := range rule.Limits() {
 			limits = append(limits, l)
-			owners = append(owners, rule.Ingress)
+			owners = append(owners, rule.Route)
 		}
 	}
 	if len(limits) == 0 {
-		return hostLimits{}
+		return
 	}
 	filter := limiter("ingress_objects", limits)
-	actions := map[*policy.IngressSettings][]*routev3.RateLimit{}
+	route := noteAction("route", routeLimits, "route", "")
+	route.GetMetadata().Source = routev3.RateLimit_Action_MetaData_ROUTE_ENTRY
+	exemption := noteAction("exemption", conf.RBACFilter, exemptionNotes+selectionNote, unmatched)
 	for i, owner := range owners {
-		if len(owner.Unlimited) > 0 {
-			exempt(filter.RateLimits[i], filter.Descriptors[i], owner)
-		}
-		actions[owner] = append(actions[owner], filter.RateLimits[i])
+		filter.RateLimits[i].Actions = append(filter.RateLimits[i].Actions, route, exemption)
+		filter.Descriptors[i].Entries = append(filter.Descriptors[i].Entries,
+			&ratelimitv3.RateLimitDescriptor_Entry{Key: "route", Value: owner},
+			&ratelimitv3.RateLimitDescriptor_Entry{Key: "exemption", Value: unmatched})
 	}
-	filter.RateLimits = nil
 	filter.FilterEnforced = allCalls()
 	// This bucket gets the requests that no limit counts.
 	filter.TokenBucket = bucket(snapshot.Limit{Requests: math.MaxUint32, Burst: math.MaxUint32, Every: 1000})
-	return hostLimits{filter: filter, actions: actions}
-}
-
-// exempt makes a limit ignore the Unlimited clients of an Ingress.
-func exempt(count *routev3.RateLimit, d *ratelimitv3.LocalRateLimitDescriptor, s *policy.IngressSettings) {
-	entry := &ratelimitv3.RateLimitDescriptor_Entry{Key: "client", Value: "counted"}
-	d.Entries = append(d.Entries, entry)
-	others := &matcherv3.AddressMatcher{InvertMatch: true}
-	for _, r := range cidrRanges(s.Unlimited) {
-		others.Ranges = append(others.Ranges,
-			&xdscorev3.CidrRange{AddressPrefix: r.GetAddressPrefix(), PrefixLen: r.GetPrefixLen()})
-	}
-	count.Actions = append(count.Actions, &routev3.RateLimit_Action{
-		ActionSpecifier: &routev3.RateLimit_Action_RemoteAddressMatch_{
-			RemoteAddressMatch: &routev3.RateLimit_Action_RemoteAddressMatch{
-				DescriptorKey:   entry.GetKey(),
-				DescriptorValue: entry.GetValue(),
-				AddressMatcher:  others,
-			},
-		},
-	})
-}
-
-// count applies the limits of an Ingress, which may be nil, to one of its routes.
-func (h hostLimits) count(r *routev3.Route, s *policy.IngressSettings) {
-	if to := r.GetRoute(); to != nil {
-		to.RateLimits = h.actions[s]
-	}
-}
-
-func (h hostLimits) addTo(host *routev3.VirtualHost) {
-	if h.filter == nil {
-		return
-	}
 	if host.TypedPerFilterConfig == nil {
 		host.TypedPerFilterConfig = map[string]*anypb.Any{}
 	}
-	host.TypedPerFilterConfig[routeLimits] = conf.Pack(h.filter)
+	host.TypedPerFilterConfig[routeLimits] = conf.Pack(filter)
+}
+
+// markLimited names the owner of a route's buckets in its metadata.
+func markLimited(r *routev3.Route, owner string) {
+	notes := map[string]*structpb.Struct{
+		routeLimits: {Fields: map[string]*structpb.Value{"route": structpb.NewStringValue(owner)}},
+	}
+	maps.Copy(notes, r.GetMetadata().GetFilterMetadata())
+	r.Metadata = &corev3.Metadata{FilterMetadata: notes}
 }

@@ -21,11 +21,8 @@ func annotate(r *routev3.Route, rule snapshot.CallRule, encrypted bool) {
 	if s == nil {
 		return
 	}
-	for _, h := range r.GetRequestHeadersToAdd() {
-		// Envoy does not set an empty value, so the client's own header would stay.
-		if strings.Contains(h.GetHeader().GetValue(), "${http_") {
-			r.RequestHeadersToRemove = append(slices.Clip(r.RequestHeadersToRemove), h.GetHeader().GetKey())
-		}
+	if f := rule.Rule.Filter(policy.FilterRequestHeaders); f != nil {
+		r.RequestHeadersToRemove = append(slices.Clip(r.RequestHeadersToRemove), replaced(f.RequestHeaderModifier)...)
 	}
 	r.RequestHeadersToAdd = withVariables(r.GetRequestHeadersToAdd(), nil)
 	r.ResponseHeadersToAdd = withVariables(r.GetResponseHeadersToAdd(), s.SuccessHeaders)
@@ -39,6 +36,21 @@ func annotate(r *routev3.Route, rule snapshot.CallRule, encrypted bool) {
 		path := rule.Rule.Filter(policy.FilterRedirect).RequestRedirect.Path
 		to.PathRewriteSpecifier = &routev3.RedirectAction_RegexRewrite{RegexRewrite: wholePath(path, rule.Match)}
 	}
+}
+
+// replaced returns the client's headers that must not outlast a filter. Envoy does not set a header whose variable is
+// empty, and unlike nginx it passes on names with underscores, which CGI applications read as hyphens.
+func replaced(f *policy.HTTPHeaderFilter) (out []string) {
+	for _, name := range f.Remove {
+		out = append(out, policy.HeaderSpellings(name)[1:]...)
+	}
+	for _, h := range f.Set {
+		out = append(out, policy.HeaderSpellings(h.Name)[1:]...)
+		if strings.Contains(h.Value, "${http_") {
+			out = append(out, h.Name)
+		}
+	}
+	return out
 }
 
 func annotatedSession(s *policy.IngressSettings) []*routev3.RouteAction_HashPolicy {

@@ -123,7 +123,6 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 	if h.verbatim {
 		host.Routes = append(host.Routes, dotSegmentRoutes(use(b, h.host).Rules)...)
 	}
-	limits := limitsOfHost(use(b, h.host).Rules)
 	for _, rule := range use(b, h.host).Rules {
 		sp := b.rulePort(rule, h.certificate, h.client)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
@@ -135,7 +134,6 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 				byClientAddress(route)
 			}
 			annotate(route, rule, h.encrypted)
-			limits.count(route, rule.Ingress)
 			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
 		}
 	}
@@ -144,7 +142,7 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 	}
 	if h.routeFilters {
 		reservePaths(host, use(b, h.host).Reserved())
-		limits.addTo(host)
+		limitHost(host, use(b, h.host).Rules)
 	}
 	if h.rerouted {
 		host.Routes = forReroute(host.Routes)

@@ -89,10 +89,8 @@ func keyExpression(k *policy.LimitKey) string {
 // scopeEntries returns the parts of a limit's descriptor that read the notes of scopeFilters. A request without notes is counted, in a shared bucket.
 func scopeEntries(s *authz.Scope) (actions []*routev3.RateLimit_Action, entries []*ratelimitv3.RateLimitDescriptor_Entry) {
 	add := func(entry *ratelimitv3.RateLimitDescriptor_Entry, filter, note, otherwise string) {
-		at := &metadatav3.MetadataKey{Key: filter, Path: []*metadatav3.MetadataKey_PathSegment{{Segment: &metadatav3.MetadataKey_PathSegment_Key{Key: note}}}}
-		actions, entries = append(actions, &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_Metadata{
-			Metadata: &routev3.RateLimit_Action_MetaData{DescriptorKey: entry.GetKey(), MetadataKey: at, DefaultValue: otherwise},
-		}}), append(entries, entry)
+		actions = append(actions, noteAction(entry.GetKey(), filter, note, otherwise))
+		entries = append(entries, entry)
 	}
 	if s.Rule != nil {
 		add(&ratelimitv3.RateLimitDescriptor_Entry{Key: "match", Value: matched}, conf.RBACFilter,
@@ -102,4 +100,13 @@ func scopeEntries(s *authz.Scope) (actions []*routev3.RateLimit_Action, entries 
 		add(&ratelimitv3.RateLimitDescriptor_Entry{Key: "key"}, keyFilter, s.ID, "shared")
 	}
 	return actions, entries
+}
+
+// noteAction returns the action that makes a descriptor's entry of a note in a filter's metadata.
+func noteAction(key, filter, note, otherwise string) *routev3.RateLimit_Action {
+	segment := &metadatav3.MetadataKey_PathSegment{Segment: &metadatav3.MetadataKey_PathSegment_Key{Key: note}}
+	at := &metadatav3.MetadataKey{Key: filter, Path: []*metadatav3.MetadataKey_PathSegment{segment}}
+	return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_Metadata{
+		Metadata: &routev3.RateLimit_Action_MetaData{DescriptorKey: key, MetadataKey: at, DefaultValue: otherwise},
+	}}
 }

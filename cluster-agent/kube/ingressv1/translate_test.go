@@ -32,6 +32,7 @@ func translated(ingresses ...*networkingv1.Ingress) *Translation {
 		}
 		return "", errors.New("does not exist")
 	}}
+	t.ConfigMap = func(model.ServiceKey) (map[string]string, error) { return nil, errors.New("does not exist") }
 	t.Declared = listeners{{
 		GatewayListener: policy.GatewayListener{Port: httpPort, Protocol: policy.ListenerHTTP},
 		Namespaces:      []string{policy.Any},
@@ -48,14 +49,27 @@ func forwards(s *Served) bool {
 
 func TestAGuardThatIsNotUnderstoodClosesItsIngress(t *testing.T) {
 	for annotation, want := range map[string]string{
-		"server-snippet=deny all;": "closed", "auth-type=basic": "closed", "limit-rps=5": "closed", "enable-modsecurity=true": "closed", "satisfy=any": "closed",
+		"server-snippet=deny all;": "closed", "auth-type=basic": "closed", "auth-type=digest": "closed",
+		"enable-modsecurity=true": "closed", "satisfy=any": "closed", "auth-secret=users": "closed",
+		"limit-rps=5": "served", "limit-rps=5r/s": "closed", "limit-connections=5": "closed", "limit-rate=5": "served",
+		"configuration-snippet=add_header A 'b;}'; # deny all;":      "served",
+		"configuration-snippet=add_header A b#c; deny all;":          "closed",
+		"configuration-snippet=if ($a) { add_header A b; }":          "closed",
+		"configuration-snippet=add_header A b":                       "closed",
+		"configuration-snippet=proxy_set_header A $ssl_client_s_dn;": "closed",
+		"configuration-snippet=more_clear_input_headers X-*;":        "closed",
+		"configuration-snippet=more_set_headers -s 404 'A: b';":      "closed",
+		"server-snippet=more_clear_input_headers X-User;":            "closed",
+		"auth-snippet=return 200;":                                   "closed", "custom-headers=other/headers": "warned",
+		"ssl-passthrough=true":                "closed",
 		"whitelist-source-range=10.0.0.0/8;}": "closed", "whitelist-source-range=": "closed", "backend-protocol=FCGI": "closed", "proxy-ssl-verify=on": "closed",
 		"auth-url=https://login.example/auth": "closed", "auth-url=http://a.b.svc/$cookie_x": "closed", "auth-url=false": "closed", "auth-response-headers=Host": "closed",
 		"auth-tls-secret=other/clients": "closed", "auth-tls-secret=missing": "closed", "auth-tls-verify-client=optional": "closed",
-		"enable-modsecurity=false": "warned", "proxy-buffering=off": "warned", "proxy-body-size=9999999999g": "warned", "proxy-read-timeout=soon": "warned",
-		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=$host": "failing", "canary=True": "failing",
-		"rewrite-target=$uri": "closed", "permanent-redirect=https://a.example/base$request_uri": "closed",
-		"proxy-ssl-verify=off": "warned", "auth-tls-verify-depth=1": "warned",
+		"enable-modsecurity=false": "served", "proxy-buffering=off": "served", "proxy-ssl-verify=off": "served",
+		"proxy-body-size=9999999999g": "warned", "proxy-read-timeout=soon": "warned",
+		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=a b": "failing", "canary=True": "failing",
+		"rewrite-target=$uri": "closed", "permanent-redirect=https://a.example/$cookie_a": "closed",
+		"auth-tls-verify-depth=1": "warned", "upstream-vhost=$host": "served",
 		"auth-tls-secret=a/clients": "served", "auth-url=http://login.auth.svc.cluster.local:4180/auth": "served", "proxy-body-size=0": "served", "server-snippet= ": "served",
 	} {
 		name, value, _ := strings.Cut(annotation, "=")
@@ -99,6 +113,7 @@ func FuzzAnnotations(f *testing.F) {
 	for _, name := range []string{"auth-url", "auth-signin", "rewrite-target", "proxy-body-size", "permanent-redirect", "whitelist-source-range"} {
 		f.Add(name, "https://$host/a?b=$request_uri")
 	}
+	f.Add("configuration-snippet", `add_header A "b\"${host}" always; # c`)
 	f.Fuzz(func(t *testing.T, name, value string) {
 		s := translated(annotated("a", name, value)).Served[0]
 		for _, o := range s.Routes {
@@ -107,4 +122,56 @@ func FuzzAnnotations(f *testing.F) {
 			}
 		}
 	})
+}
+
+func atRoot(namespace, name, value string) *networkingv1.Ingress {
+	in := annotated(namespace, name, value)
+	in.Spec.Rules[0].HTTP.Paths[0].Path = "/"
+	return in
+}
+
+func TestPassthroughBypassesNoOtherIngress(t *testing.T) {
+	for other, passes := range map[*networkingv1.Ingress]bool{
+		annotated("a", "ssl-redirect", "true"):                true,
+		annotated("b", "ssl-redirect", "true"):                false,
+		annotated("a", "whitelist-source-range", "192.0.2.1"): false,
+		annotated("a", "auth-url", "http://login.a.svc"):      false,
+		annotated("a", "auth-tls-secret", "clients"):          false,
+		annotated("a", "configuration-snippet", "deny all;"):  false,
+	} {
+		all := translated(atRoot("a", "ssl-passthrough", "true"), other)
+		if len(all.Listeners) != 1 || all.Listeners[0].Terminates() == passes || forwards(all.Served[0]) != passes {
+			t.Errorf("beside %s with %v: %+v", other.Namespace, other.Annotations, all.Listeners)
+		}
+	}
+}
+
+func TestACanaryStaysInItsNamespace(t *testing.T) {
+	for namespace, backends := range map[string]int{"a": 2, "b": 1} {
+		all := translated(atRoot("a", "ssl-redirect", "false"), atRoot(namespace, "canary", "true"))
+		if got := all.Served[0].Routes[0].Backends(); len(got) != backends {
+			t.Errorf("a canary in %s: %v", namespace, got)
+		}
+	}
+}
+
+func TestAClassWithoutItsConfigMapCloses(t *testing.T) {
+	for _, annotations := range []map[string]string{nil, {AnnotationConfig: "edge/missing"}} {
+		all := translated()
+		all.Classes = map[string]*networkingv1.IngressClass{
+			NoClass: {ObjectMeta: metav1.ObjectMeta{Name: "hanse", Annotations: annotations}},
+		}
+		all.Translate([]*networkingv1.Ingress{annotated("a", "ssl-redirect", "true")})
+		if s := all.Served[0]; !s.Shared || forwards(s) {
+			t.Errorf("%v: %+v", annotations, s)
+		}
+	}
+}
+
+func TestTheClassFieldPrecedesTheAnnotation(t *testing.T) {
+	in := &networkingv1.Ingress{Spec: networkingv1.IngressSpec{IngressClassName: new("hanse")}}
+	in.Annotations = map[string]string{"kubernetes.io/ingress.class": "nginx"}
+	if got := ClassOf(in); got != "hanse" {
+		t.Error(got)
+	}
 }

@@ -203,6 +203,11 @@ func (m *move) readService() {
 		m.note(s, convert.Differs, "its annotations are copied to the Gateway: "+
 			"remove those that name an address, a port or an existing load balancer")
 	}
+	for _, p := range s.Spec.Ports {
+		if p.Port == ingressv1.HTTPSPort && slices.Contains([]string{"http", "80"}, p.TargetPort.String()) {
+			m.note(s, convert.Stricter, "its load balancer terminates TLS: add an HTTP listener on port 443")
+		}
+	}
 	if len(s.Spec.LoadBalancerSourceRanges) > 0 {
 		m.note(s, convert.Looser, "loadBalancerSourceRanges: write an AuthorizationPolicy for the Gateway")
 	}

@@ -1,0 +1,78 @@
+package nginx
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cmd/hanse/cli/convert"
+)
+
+func ingress(name, annotation string) string {
+	return `{apiVersion: networking.k8s.io/v1, kind: Ingress,
+ metadata: {name: ` + name + `, annotations: {nginx.ingress.kubernetes.io/` + annotation + `}},
+ spec: {ingressClassName: nginx, rules: [{host: shop.example, http: {paths: [
+  {path: /, pathType: Prefix, backend: {service: {name: cart, port: {number: 80}}}}]}}]}}`
+}
+
+func config(data string) string {
+	return "{apiVersion: v1, kind: ConfigMap, metadata: {name: ingress-nginx-controller}, data: {" + data + "}}"
+}
+
+func deployment(args string) string {
+	return `{apiVersion: apps/v1, kind: Deployment, metadata: {name: nginx},
+ spec: {template: {spec: {containers: [{args: [/nginx-ingress-controller, ` + args + `]}]}}}}`
+}
+
+func service(name, spec string) string {
+	return `{apiVersion: v1, kind: Service, spec: {` + spec + `}, metadata: {name: ` + name + `,
+ annotations: {example.org/internal: "true", external-dns.alpha.kubernetes.io/hostname: shop.example}}}`
+}
+
+func TestConvertSaysWhatWouldDiffer(t *testing.T) {
+	plain := ingress("a", "limit-rps: '5'")
+	balancer := service("ingress-nginx-controller", "type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]")
+	for want, input := range map[string][]string{
+		"1 of 1":                    {plain, config("")},
+		`"serviceType":"ClusterIP"`: {plain, config("")},
+		"looser: Ingress shop/a: the input lacks": {plain},
+		`"data":{"block-cidrs":"192.0.2.1"}`:      {plain, config("block-cidrs: 192.0.2.1, use-gzip: 'true'")},
+		"keys without an effect: use-gzip":        {plain, config("use-gzip: 'true'")},
+		"fail, because key block-user-agents":     {plain, config("block-user-agents: curl")},
+		"fail, because key http-snippet":          {plain, config("http-snippet: deny all;")},
+		"(from the class's ConfigMap) is not":     {plain, config("enable-modsecurity: 'true'")},
+		`"proxyProtocol":"true"`:                  {plain, config("use-proxy-protocol: 'true'")},
+		`{"example.org/internal":"true"}`:         {plain, config(""), balancer},
+		"looser: Service":                         {plain, config(""), balancer},
+		"its load balancer terminates TLS": {
+			plain, config(""), service("ingress-nginx-controller", "ports: [{port: 443, targetPort: http}]"),
+		},
+		"has the type ExternalName":              {plain, service("cart", "type: ExternalName")},
+		"Ingress shop/b closes a host":           {plain, ingress("b", "server-snippet: deny all;")},
+		"stricter: Ingress shop/a: Requests for": {ingress("a", "rewrite-target: '/a?b'")},
+		"is off in ingress-nginx":                {ingress("a", "ssl-passthrough: 'true'"), deployment("")},
+		"looser: Deployment":                     {plain, deployment("--watch-namespace, shop")},
+		`"kind":"ReferenceGrant"`:                {plain, deployment("--default-ssl-certificate=shop/all")},
+		"is also defined in":                     {plain, plain},
+		"in.yaml:1: Ingress: json":               {ingress("a", "limit-rps: 5")},
+		"no Ingress of the class":                {config("")},
+	} {
+		result, err := Convert([]convert.File{{Name: "in.yaml", Text: strings.Join(input, "\n---\n")}}, Options{
+			Namespace: "shop", Class: DefaultClass, Gateway: model.ServiceKey{Namespace: "edge", Name: "public"},
+		})
+		objects, _ := json.Marshal(result.Objects)
+		got := fmt.Sprintln(err, result.Alike, "of", result.Ingresses, result.Notes, string(objects))
+		if !strings.Contains(got, want) {
+			t.Errorf("%s is not in %s", want, got)
+		}
+	}
+}
+
+func TestIstioFilesWithAnIngressStayIstioFiles(t *testing.T) {
+	files := []convert.File{{Text: ingress("a", "limit-rps: '5'")}, {Text: "{apiVersion: networking.istio.io/v1}"}}
+	if !Recognizes(files[:1]) || Recognizes(files) {
+		t.Error("the wrong conversion is chosen")
+	}
+}

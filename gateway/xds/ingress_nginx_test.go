@@ -1,0 +1,190 @@
+package xds
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/hanse-mesh/hanse/api/policy"
+	"github.com/hanse-mesh/hanse/cluster-agent/kube/ingressv1"
+)
+
+// whole is get with all headers of the response.
+func (e *edge) whole(v visit) string {
+	conn, err := e.dial(v)
+	if err != nil {
+		return err.Error()
+	}
+	response, err := v.send(conn)
+	if err != nil {
+		return "closed"
+	}
+	defer func() { _ = response.Body.Close() }()
+	text, _ := httputil.DumpResponse(response, true)
+	return string(text)
+}
+
+func (e *edge) lacks(got string, parts ...string) {
+	e.Helper()
+	for _, part := range parts {
+		if strings.Contains(got, part) {
+			e.Errorf("%q is in:\n%s", part, got)
+		}
+	}
+}
+
+// startEchoEdge has the service echo, which responds with the request, and for /denied with status 403.
+func startEchoEdge(t *testing.T) *edge {
+	e := startEdge(t, gatewayWith("", plainListener))
+	e.addService("echo", httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Powered-By", "echo")
+		if r.URL.Path == "/denied" || r.Header.Get("X-Verdict") == "GET denied" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		text, _ := httputil.DumpRequest(r, false)
+		_, _ = w.Write(text)
+	})))
+	return e
+}
+
+func TestNginxSnippetsChangeHeaders(t *testing.T) {
+	e := startEchoEdge(t)
+	const snippet = `add_header X-Frame-Options DENY always; add_header Cache-Control "a='1%)', %REQ(b)%";
+		more_set_headers "X-Seen: 5%$scheme://$host$request_uri"; more_clear_headers X-Powered-By;
+		proxy_set_header X-User $http_x_login; proxy_set_header X-To $service_name.$namespace$request_uri;
+		proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection "upgrade"; proxy_http_version 1.1;`
+	annotations := fmt.Sprintf("rewrite-target: /$1, configuration-snippet: %q", snippet)
+	e.serveIngresses(ingressObject("shop.example", annotations, "", "Prefix /a/(.*) echo"))
+	forged := []string{"X-User: forged", "X_To: forged"}
+	got := e.want(e.whole, visit{host: "shop.example:80", path: "/a/b?c", headers: forged},
+		"X-Frame-Options: DENY", "Cache-Control: a='1%)', %REQ(b)%", "X-Seen: 5%http://shop.example/a/b?c",
+		"GET /b?c", "X-To: echo.shop/a/b?c")
+	e.lacks(got, "forged", "X-Powered-By")
+	got = e.want(e.whole, visit{path: "/a/denied", headers: []string{"X-Login: ada"}}, "403", "DENY", "X-User: ada")
+	e.lacks(got, "Cache-Control")
+}
+
+func TestNginxRedirects(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	const exactly = "permanent-redirect: 'https://new.example/a?b#c', permanent-redirect-code: '308'"
+	e.serveIngresses(
+		ingressObject("a.example", "rewrite-target: 'https://new.example/b/$1$2'", "", "Prefix /a/(.*) cart"),
+		"{metadata: {annotations: {"+exactly+"}}, spec: {rules: [{host: b.example}]}}",
+		ingressObject("c.example", "app-root: /app, from-to-www-redirect: 'true'", "", "Prefix / cart"),
+		ingressObject("d.example", "temporal-redirect: 'https://new.example/d$request_uri'", "", "Prefix / cart"),
+	)
+	for url, want := range map[string]string{
+		"a.example/a/x?y":   "302 https://new.example/b/x?y",
+		"b.example/x?y":     "308 https://new.example/a?b#c",
+		"c.example/":        "302 http://c.example/app",
+		"www.c.example/x?y": "308 http://c.example/x?y",
+		"d.example/x?y":     "302 https://new.example/d/x?y",
+	} {
+		host, path, _ := strings.Cut(url, "/")
+		if got := e.want(e.get, visit{host: host, path: "/" + path}, want); got != want {
+			t.Errorf("%s: %s", url, got)
+		}
+	}
+	e.want(e.get, visit{host: "c.example", path: "/app"}, "200 cart")
+}
+
+func TestNginxLimitsCountAllPathsOfOneIngress(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	const limit = "limit-rpm: '1', limit-burst-multiplier: '2', limit-whitelist: 127.0.0.3"
+	e.serveIngresses(ingressObject("shop.example", limit, "", "Prefix /a cart", "Prefix /b cart"),
+		ingressObject("shop.example", "limit-rps: '100', limit-rpm: '1'", "", "Prefix /c cart"),
+		ingressObject("shop.example", "", "", "Prefix / next"))
+	e.want(e.get, visit{path: "/a"}, "200 cart")
+	for _, c := range []struct{ from, paths, want string }{
+		{from: "127.0.0.2", paths: "/a /b /a /b / //a", want: "200 200 200 429 200 403"},
+		{from: "127.0.0.2", paths: "/c /c /c /c /c /c /c", want: "200 200 200 200 200 200 429"},
+		{from: "127.0.0.3", paths: "/a /a /a /a", want: "200 200 200 200"},
+	} {
+		var got []string
+		for path := range strings.FieldsSeq(c.paths) {
+			got = append(got, e.get(visit{from: c.from, path: path})[:3])
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestNginxCanariesKeepTheMainGuards(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	const canary = "canary: 'true', canary-by-header: X-Next, canary-by-cookie: next, canary-weight: "
+	for weight, otherwise := range map[string]string{"'0'": "cart", "'100'": "next"} {
+		e.serveIngresses(ingressObject("shop.example", canary+weight, "", "Prefix / next"),
+			ingressObject("shop.example", "denylist-source-range: 127.0.0.2", "", "Prefix / cart"))
+		for headers, want := range map[string]string{
+			"X-Next: always": "next", "X-Next: never|Cookie: next=always": "cart", "X-Next: maybe": otherwise,
+			"Cookie: a=b; next=always": "next", "Cookie: next=never; a=b": "cart", "Cookie: anext=always": otherwise,
+		} {
+			e.want(e.get, visit{headers: strings.Split(headers, "|")}, "200 "+want)
+			e.want(e.get, visit{from: "127.0.0.2", headers: strings.Split(headers, "|")}, "403")
+		}
+	}
+}
+
+func TestNginxAffinityKeepsThePodAndTheSide(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	e.addService("cart", httpApp(t, "second").Server)
+	e.in.Workloads[len(e.in.Workloads)-1].ID = "second"
+	const affinity = "affinity: cookie, session-cookie-name: route, session-cookie-samesite: None"
+	e.serveIngresses(ingressObject("shop.example", affinity, "", "Prefix / cart"),
+		ingressObject("shop.example", "canary: 'true', canary-weight: '33'", "", "Prefix / next"))
+	for _, pod := range []string{"cart", "second", "next"} {
+		first := e.want(e.whole, visit{}, "\r\n\r\n"+pod, "route=", "SameSite=None; Secure")
+		var cookies []string
+		for _, m := range regexp.MustCompile(`Set-Cookie: ([^;]+)`).FindAllStringSubmatch(first, -1) {
+			cookies = append(cookies, m[1])
+		}
+		again := visit{headers: []string{"Cookie: " + strings.Join(cookies, "; ")}}
+		for range 20 {
+			if got := e.get(again); !strings.HasPrefix(got, "200 "+pod) {
+				t.Fatalf("the session of %s got %s", pod, got)
+			}
+		}
+	}
+}
+
+func TestNginxConfigMapGuardsAllIngresses(t *testing.T) {
+	e := startEchoEdge(t)
+	const challenges = "/.well-known/acme-challenge"
+	config := ingressv1.Config{
+		"whitelist-source-range": "127.0.0.1", "block-cidrs": "127.0.0.3", "ssl-redirect": "false",
+		"global-auth-url": "http://echo.shop.svc", "global-auth-response-headers": "X-User",
+		"global-auth-snippet": "proxy_set_header X-Verdict '$request_method denied';",
+	}
+	const own = "enable-global-auth: 'false', allowlist-source-range: 127.0.0.0/8"
+	e.serveConfigured(config, ingressObject("shop.example", "", "", "Prefix / echo", "Prefix "+challenges+" echo"),
+		ingressObject("own.example", own, "tls: [{secretName: site}]", "Prefix / cart"))
+	e.want(e.get, visit{}, "403 hanse: the login proxy")
+	e.lacks(e.want(e.get, visit{path: challenges + "/x", headers: []string{"X-User: forged"}}, "200"), "forged")
+	e.want(e.get, visit{path: challenges + "/..%2F..%2Fadmin"}, "403")
+	e.want(e.get, visit{path: challenges + "/x", from: "127.0.0.2"}, "403")
+	e.want(e.get, visit{host: "own.example", from: "127.0.0.3"}, "403")
+	e.lacks(e.want(e.whole, visit{host: "own.example", from: "127.0.0.2"}, "200 OK"), "Strict-Transport")
+	e.want(e.whole, visit{sni: "own.example"}, "Strict-Transport-Security: max-age=31536000; includeSubDomains")
+}
+
+func TestVerbatimPathsStayWithinTheirRoute(t *testing.T) {
+	e := startEchoEdge(t)
+	e.serveIngresses(ingressObject("shop.example", "", "", "Prefix / echo"),
+		ingressObject("part.example", "", "", "Prefix /public echo"))
+	const signed = "/bucket//a/../%7Eb"
+	e.lacks(e.want(e.get, visit{path: signed}, "200"), signed)
+	g := *e.in.Routes.Gateways[0]
+	g.VerbatimPaths = true
+	e.in.Routes = &policy.RouteObjects{Gateways: []*policy.GatewayObject{&g}, List: e.in.Routes.List}
+	e.apply()
+	e.want(e.get, visit{path: signed}, "200 GET "+signed)
+	e.want(e.get, visit{host: "part.example", path: "/public/a..b?/../"}, "200")
+	for _, path := range []string{"/public/../admin", "/public/.%2E", `/public/..\admin`} {
+		e.want(e.get, visit{host: "part.example", path: path}, "400")
+	}
+}
