@@ -142,7 +142,7 @@ func (g gatewayPass) ingressObjectUpdates() (out []update) {
 			text := fmt.Sprintf("Requests for host %s fail, because %s", cmp.Or(host, policy.Any), s.ClosedHosts[host])
 			out = append(out, event(s, "Closed", text))
 		}
-		for _, text := range slices.Concat(s.Warnings, g.routeFaults(s), g.secretFaults(s)) {
+		for _, text := range slices.Concat(s.Warnings, s.Unknown, g.routeFaults(s), g.secretFaults(s)) {
 			out = append(out, event(s, "NotApplied", text))
 		}
 	}

@@ -47,9 +47,10 @@ var tuning = regexp.MustCompile(`^(proxy-((request-)?buffering|buffers-number|ht
 	`session-cookie-(path|change-on-failure|conditional-samesite-none)|preserve-trailing-slash|` +
 	`connection-proxy-header)$`)
 
-// unknownToNginx matches common annotations that ingress-nginx ignores too, because they are outdated or misspelled.
-var unknownToNginx = regexp.MustCompile(`^(secure-backends|add-base-url|session-cookie-hash|websocket-services|` +
-	`enable-websockets?|client-max-body-size|hsts(-.*)?|use-forwarded-headers)$`)
+// untranslated matches the remaining annotations of ingress-nginx 1.15, which ignores all other names.
+var untranslated = regexp.MustCompile(`^(affinity-canary-behavior|custom-http-errors|default-backend|` +
+	`disable-proxy-intercept-errors|fastcgi-.*|http2-push-preload|mirror-.*|.*opentelemetry.*|` +
+	`proxy-(cookie|redirect)-.*|relative-redirects|ssl-.*ciphers|upstream-hash-by-subset.*|use-port-in-redirects)$`)
 
 // foreignGuard matches such annotations of other controllers, and captures the name.
 var foreignGuard = regexp.MustCompile(`^(?:(?:[a-z.]+\.)?ingress\.kubernetes\.io|haproxy\.org|haproxy-ingress\.github\.io|nginx\.(?:org|com)|konghq\.com)/` +
@@ -90,7 +91,7 @@ func (t *Translation) readAnnotations(s *Served) {
 	s.readProtocol(own)
 	t.readClass(s)
 	if isTrue(own["canary"]) {
-		s.Closed = "" // Only the main Ingress has routes.
+		s.Closed, s.Reasons = "", nil // Only the main Ingress has routes.
 		s.readCanary(own)
 		return
 	}
@@ -105,7 +106,7 @@ func (t *Translation) readAnnotations(s *Served) {
 		s.report("custom-headers", name, t.readCustomHeaders(s, name))
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		if !tuning.MatchString(name) && !unknownToNginx.MatchString(name) {
+		if !tuning.MatchString(name) {
 			s.report(name, own[name], s.read(name, own[name]))
 		}
 	}
@@ -133,6 +134,8 @@ func (s *Served) report(name, value string, err error) {
 	case err == nil, isOff(value) && errors.Is(err, errUnsupported):
 	case protective.MatchString(name):
 		s.close("annotation %s %v", subject, err)
+	case errors.Is(err, errUnsupported) && !untranslated.MatchString(name):
+		s.Unknown = append(s.Unknown, "Annotation "+subject+" has no effect, as in ingress-nginx")
 	default:
 		s.warn("Annotation %s has no effect: it %v", subject, err)
 	}
@@ -231,6 +234,11 @@ func (s *Served) readGuard(name, value string) (err error) {
 		err = checkHeaders(s.authHeaders)
 	case "auth-tls-secret":
 		s.clientCA, err = s.ownObject(value)
+		if other, valid := parsePath(value); valid && isTrue(s.config["allow-cross-namespace-resources"]) {
+			s.clientCA, err = other, nil
+		}
+	case "auth-tls-error-page":
+		s.warn("Annotation %s%s has no effect: the TLS handshake fails instead", nginxPrefix, name)
 	case "auth-signin-redirect-param":
 		s.returnParameter = url.QueryEscape(value)
 	case "auth-snippet":

@@ -56,7 +56,7 @@ var inherited = []string{
 var (
 	// translatedKey matches the other keys of a Config that have an effect.
 	translatedKey = regexp.MustCompile(`^(hsts.*|global-auth-.*|no-auth-locations|block-cidrs|` +
-		`(add|hide|proxy-set)-headers|(location|server|http)-snippet)$`)
+		`allow-cross-namespace-resources|(add|hide|proxy-set)-headers|(location|server|http)-snippet)$`)
 	// unsupportedGuards are the keys that close all Ingresses.
 	unsupportedGuards = []string{"block-referers", "block-user-agents", "plugins"}
 )
@@ -66,13 +66,19 @@ func Ignores(key string) bool {
 	return !slices.Contains(slices.Concat(inherited, unsupportedGuards), key) && !translatedKey.MatchString(key)
 }
 
+// parsePath parses NAMESPACE/NAME.
+func parsePath(path string) (key model.ServiceKey, valid bool) {
+	key.Namespace, key.Name, _ = strings.Cut(path, "/")
+	return key, objectName.MatchString(key.Namespace) && objectName.MatchString(key.Name)
+}
+
 // configMap returns the data of the ConfigMap NAMESPACE/NAME.
 func (t *Translation) configMap(path string) (map[string]string, error) {
-	namespace, name, _ := strings.Cut(path, "/")
-	if !objectName.MatchString(namespace) || !objectName.MatchString(name) {
+	name, valid := parsePath(path)
+	if !valid {
 		return nil, errors.New("must be NAMESPACE/NAME of a ConfigMap")
 	}
-	data, err := t.ConfigMap(model.ServiceKey{Namespace: namespace, Name: name})
+	data, err := t.ConfigMap(name)
 	if err != nil {
 		return nil, fmt.Errorf("names ConfigMap %s, which %w", path, err)
 	}

@@ -269,7 +269,7 @@ func (s *Served) verifyClientsAt(l *policy.ListenerObject) {
 	l.ClientCA = s.roots
 	l.ClientOptional = false
 	if l.Group != "" {
-		l.Group += "|" + s.clientCA.Name
+		l.Group += "|" + strings.TrimPrefix(s.clientCA.Path(), s.Namespace+"/")
 	}
 }
 

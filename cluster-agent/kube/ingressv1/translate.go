@@ -30,8 +30,12 @@ type Served struct {
 	// Closed is the reason why its requests fail; empty if they do not. Warnings are about what has no effect.
 	Closed   string
 	Warnings []string
+	// Reasons has Closed and all further reasons.
+	Reasons []string
 	// Failures are those of the Warnings that make some requests fail.
 	Failures []string
+	// Unknown are further warnings, about annotations that ingress-nginx does not have either.
+	Unknown []string
 	// ClosedHosts has the reasons why the requests for single hosts fail.
 	ClosedHosts map[string]string
 	// Denied is set if the Gateway allows none of its hosts.
@@ -99,7 +103,7 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 		t.admit(s)
 		switch {
 		case s.Denied:
-			s.Closed = "" // It gets no requests that could fail.
+			s.Closed, s.Reasons = "", nil // It gets no requests that could fail.
 		case s.canary != nil:
 			canaries = append(canaries, s)
 		default:
@@ -134,7 +138,8 @@ func (s *Served) fail(format string, args ...any) {
 }
 
 func (s *Served) close(format string, args ...any) {
-	s.Closed = cmp.Or(s.Closed, fmt.Sprintf(format, args...))
+	s.Reasons = append(s.Reasons, fmt.Sprintf(format, args...))
+	s.Closed = s.Reasons[0]
 }
 
 // closeHost closes one host. A reason that depends on other Ingresses must not close the hosts that they do not share.

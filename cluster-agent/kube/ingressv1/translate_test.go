@@ -69,7 +69,7 @@ func TestAGuardThatIsNotUnderstoodClosesItsIngress(t *testing.T) {
 		"proxy-body-size=9999999999g": "warned", "proxy-read-timeout=soon": "warned",
 		"rewrite-target=/a\nproxy_pass x;": "failing", "upstream-vhost=a b": "failing", "canary=True": "failing",
 		"rewrite-target=$uri": "closed", "permanent-redirect=https://a.example/$cookie_a": "closed",
-		"auth-tls-verify-depth=1": "warned", "upstream-vhost=$host": "served",
+		"auth-tls-verify-depth=1": "warned", "upstream-vhost=$host": "served", "auth-tls-error-page=/a": "warned",
 		"auth-tls-secret=a/clients": "served", "auth-url=http://login.auth.svc.cluster.local:4180/auth": "served", "proxy-body-size=0": "served", "server-snippet= ": "served",
 	} {
 		name, value, _ := strings.Cut(annotation, "=")

@@ -63,8 +63,8 @@ func startCluster(t *testing.T) *cluster {
 	suite.Must(t, c.RaiseNodes(t.Context(), c.NewNode("node-1", "eu")))
 	suite.Must(t, c.Join(t.Context(), c.site, "--kubernetes", "--ingress", "--kubeconfig", c.kubeconfig))
 	c.write("roots.pem", []byte(fixture.Must(c.Run(t.Context(), "trust", "bundle", "eu", "--format", "pem"))))
-	c.startPod("hanse-system", "hanse-ingress-controller", controllerIP, "ingress-controller",
-		"--pod", "hanse-ingress-controller", "--kubeconfig", c.kubeconfig, "--listen", controllerIP+":7730",
+	c.startPod("hanse-system", "ingress-controller", controllerIP, "ingress-controller",
+		"--pod", "ingress-controller", "--kubeconfig", c.kubeconfig, "--listen", controllerIP+":7730",
 		"--pod-template", "{spec: {containers: [{name: proxy, image: none}]}}")
 	return c
 }
@@ -150,7 +150,7 @@ $k create token %[2]s --audience hanse --bound-object-kind Pod --bound-object-na
 		"--service-account-token", filepath.Join(c.dir, name+".token"),
 		"--site-roots", filepath.Join(c.dir, "roots.pem"))
 	suite.Must(c.t, c.Start(name, append([]string{c.Hanse}, args...)...))
-	suite.Must(c.t, c.Await(c.t.Context(), name, health))
+	c.await("curl -sS --fail-with-body http://"+health+"/readyz", "")
 }
 
 // startGateway gives the Gateway's Deployment a pod, and its Service an address.

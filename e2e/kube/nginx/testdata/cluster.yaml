@@ -8,7 +8,7 @@ items:
   - apiVersion: v1
     kind: Node
     metadata: {name: node-1, labels: {topology.kubernetes.io/region: eu, topology.kubernetes.io/zone: eu-a}}
-  - {apiVersion: v1, kind: ServiceAccount, metadata: {name: hanse-ingress-controller, namespace: hanse-system}}
+  - {apiVersion: v1, kind: ServiceAccount, metadata: {name: ingress-controller, namespace: hanse-system}}
   - apiVersion: gateway.networking.k8s.io/v1
     kind: GatewayClass
     metadata: {name: hanse}

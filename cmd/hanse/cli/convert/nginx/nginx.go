@@ -37,7 +37,7 @@ type Result struct {
 	// Objects are for 'kubectl apply'.
 	Objects []any
 	Notes   []convert.Note
-	// Ingresses is the number of those in the class, and Alike that of those without a note of their own.
+	// Ingresses is the number of those in the class, and Alike that of those without a difference of their own.
 	Ingresses, Alike int
 }
 
@@ -143,13 +143,16 @@ func (m *move) judgeIngresses() {
 		if len(m.Notes) == before {
 			m.Alike++
 		}
+		for _, text := range s.Unknown {
+			m.note(s.Ingress, convert.Omitted, "%s", text)
+		}
 	}
 }
 
 // judge notes the Events that an Ingress would get, and what an agent cannot know.
 func (m *move) judge(s *ingressv1.Served) {
-	if s.Closed != "" {
-		m.note(s.Ingress, convert.Stricter, "requests fail, because %s", s.Closed)
+	for _, reason := range s.Reasons {
+		m.note(s.Ingress, convert.Stricter, "requests fail, because %s", reason)
 	}
 	for _, host := range slices.Sorted(maps.Keys(s.ClosedHosts)) {
 		m.note(s.Ingress, convert.Stricter, "requests for host %s fail, because %s", host, s.ClosedHosts[host])
