@@ -178,7 +178,7 @@ e2e-relay: #: Test sites without an inbound address: relays, and an HTTP proxy
 e2e-faults e2e-ingress e2e-vm e2e-relay: build
 	@$(call E2E,) ./$(subst -,/,$@)
 
-e2e-nginx: build #: Run the guide for moving from ingress-nginx forwards and back under load; needs etcd, kubectl and curl
+e2e-nginx: build #: Run the guide for moving from ingress-nginx forwards and back under load; needs etcd, kubectl, openssl and curl
 	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)") ./e2e/kube/nginx
 
 e2e-browser: build #: Use an application behind an ingress in Chromium: a login, a websocket, events, an upload and gRPC-Web (CHROMIUM=PATH)

@@ -13,8 +13,9 @@ import (
 
 var (
 	// loginURL matches the scheme, the host with its port, and the rest of a URL that has nothing but printable ASCII.
-	loginURL    = regexp.MustCompile(`^(https?|\$scheme)://(\$host|\$http_host|[-a-z0-9.]+(?::[0-9]{1,5})?)([/?][!-~]*)?$`)
-	variables   = regexp.MustCompile(`\$(scheme|host|http_host|request_method|remote_addr|request_uri|escaped_request_uri)\b`)
+	loginURL = regexp.MustCompile(`^(https?|\$scheme)://(\$host|\$http_host|[-a-z0-9.]+(?::[0-9]{1,5})?)` +
+		`([/?][!-~]*)?$`)
+	variables   = regexp.MustCompile(`\$(scheme|(http_)?host|request_method|remote_addr|(escaped_)?request_uri)\b`)
 	serviceHost = regexp.MustCompile(`^([-a-z0-9]+)[.]([-a-z0-9]+)[.]svc(?:[.]cluster[.]local[.]?)?(?::([0-9]+))?$`)
 	plainValue  = regexp.MustCompile(`^[ -#%-~]*$`)
 	headerName  = regexp.MustCompile(`^[a-z0-9-]+$`)

@@ -14,9 +14,9 @@ var (
 	unescape = strings.NewReplacer(`\"`, `"`, `\'`, `'`, `\\`, `\`)
 	// tuningDirective matches the directives that change neither who is served nor what a response means.
 	tuningDirective = regexp.MustCompile(`^(proxy_(http_version|cache_bypass|(request_)?buffering|buffers|` +
-		`(buffer|busy_buffers|max_temp_file)_size|connect_timeout)|gzip\w*|client_(body|header)_(buffer_size|timeout)|` +
+		`(buffer|busy_buffers|max_temp_file)_size|connect_timeout)|client_(body|header)_(buffer_size|timeout)|` +
 		`large_client_header_buffers|chunked_transfer_encoding|(keepalive|send)_timeout|server_tokens|access_log|` +
-		`underscores_in_headers)$`)
+		`gzip\w*|underscores_in_headers)$`)
 )
 
 // parseSnippet returns the words of each directive. Blocks are an error, because they are conditions or locations.

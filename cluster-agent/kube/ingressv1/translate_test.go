@@ -60,8 +60,10 @@ func TestAGuardThatIsNotUnderstoodClosesItsIngress(t *testing.T) {
 		"configuration-snippet=more_clear_input_headers X-*;":        "closed",
 		"configuration-snippet=more_set_headers -s 404 'A: b';":      "closed",
 		"server-snippet=more_clear_input_headers X-User;":            "closed",
-		"auth-snippet=return 200;":                                   "closed", "custom-headers=other/headers": "warned",
-		"ssl-passthrough=true":                "closed",
+		"auth-snippet=return 200;":                                   "closed",
+		"custom-headers=other/headers":                               "warned",
+		"ssl-passthrough=true":                                       "closed",
+
 		"whitelist-source-range=10.0.0.0/8;}": "closed", "whitelist-source-range=": "closed", "backend-protocol=FCGI": "closed", "proxy-ssl-verify=on": "closed",
 		"auth-url=https://login.example/auth": "closed", "auth-url=http://a.b.svc/$cookie_x": "closed", "auth-url=false": "closed", "auth-response-headers=Host": "closed",
 		"auth-tls-secret=other/clients": "closed", "auth-tls-secret=missing": "closed", "auth-tls-verify-client=optional": "closed",

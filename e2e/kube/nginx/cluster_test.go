@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -20,7 +19,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/gateway/keypair/keypairtest"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/kubeclient/kubetest"
 )
@@ -96,15 +94,15 @@ func (c *cluster) await(script, want string) {
 	c.t.Helper()
 	suite.Until(c.t, func() error {
 		out, err := c.try(script)
-		return suite.Expect(err == nil && strings.Contains(out, want), "%s: %q is not in: %s", script, want, out)
+		return suite.Expect(err == nil && strings.Contains(out, want), "%s: want success and %q: %s", script, want, out)
 	})
 }
 
 func (c *cluster) certificate(name string) tls.Certificate {
-	pair := keypairtest.New(c.t, name+".example.org", time.Hour)
-	c.write(name+".crt", pair.Chain)
-	c.write(name+".key", pair.Key)
-	return fixture.Must(tls.X509KeyPair(pair.Chain, pair.Key))
+	c.sh(fmt.Sprintf("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=%[1]s "+
+		"-addext subjectAltName=DNS:%[1]s.example.org -out %[1]s.crt -keyout %[1]s.key", name))
+	path := filepath.Join(c.dir, name)
+	return fixture.Must(tls.LoadX509KeyPair(path+".crt", path+".key"))
 }
 
 func (c *cluster) serve(address string, handler http.HandlerFunc, certificates ...tls.Certificate) {
