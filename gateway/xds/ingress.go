@@ -22,6 +22,7 @@ import (
 // ingress adds the resources of a proxy that serves a Gateway.
 func ingress(b *builder, w *snapshot.Workload, c client) {
 	c.consumer, c.routeFilters = "", w.Bootstrap >= bootstrapWithRouteFilters
+	c.routeLimits = w.Bootstrap >= bootstrapWithRouteLimits
 	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, c})
 }
 
@@ -142,7 +143,7 @@ func (c clientRoots) build(b *builder) string {
 
 func (p ingressPort) httpChains(b *builder, g *policy.GatewayObject, routes ingressRoutes, chain *listenerv3.FilterChain) []*listenerv3.FilterChain {
 	return byPeer(use(b, routes).complete(chain), g.Clients, func(trusted bool) *listenerv3.Filter {
-		m := edgeManager(routes.name(), p.routeFilters)
+		m := edgeManager(routes.name(), p.client)
 		m.NormalizePath = wrapperspb.Bool(!g.VerbatimPaths)
 		if trusted && !g.Clients.ProxyProtocol {
 			behindBalancer(m, g.Clients)

@@ -34,8 +34,7 @@ function envoy_on_request(request)
   local settings, headers = request:filterContext(), request:headers()
   local scheme, host, uri = headers:get("x-forwarded-proto") or "http", headers:get(":authority"), headers:get(":path")
   local values = {scheme = scheme, http_host = host, host = host:gsub(":%d+$", ""), request_uri = uri, escaped_request_uri = escaped(uri)}
-  local function expand(text) return (text:gsub("%$([%a_]+)", values)) end
-  local function expanded(name) return expand(settings:get(name)) end
+  local function expanded(name) return (settings:get(name):gsub("%$([%a_]+)", values)) end
   local vouched, check, forged = settings:get("headers"), {}, {}
   for name, value in pairs(headers) do
     if vouched[name:gsub("[_.]", "-")] then forged[#forged + 1] = name end
@@ -44,13 +43,11 @@ function envoy_on_request(request)
     end
   end
   local address = request:streamInfo():downstreamRemoteAddress():gsub(":%d+$", ""):gsub("[%[%]]", "")
-  values.request_method, values.remote_addr = headers:get(":method"), address
   check[":method"], check[":authority"], check[":path"] = "GET", expanded("host"), expanded("path")
   check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
   check["x-original-uri"], check["x-scheme"] = uri, scheme
   check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
-  for name, value in pairs(settings:get("sent") or {}) do check[name] = expand(value) end
-  local signIn = expanded("signIn")
+` + loginAdditions + `  local signIn = expanded("signIn")
   local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
   local status = tonumber(answer[":status"])
   if status == 401 and signIn ~= "" then
@@ -73,21 +70,44 @@ function envoy_on_response(response)
   for cookie in (login and login.cookies or ""):gmatch("[^\n]+") do response:headers():add("set-cookie", cookie) end
 end`
 
+// loginAdditions is the part of loginScript that needs bootstrapWithRouteLimits.
+const loginAdditions = `  values.request_method, values.remote_addr = headers:get(":method"), address
+  check[":path"] = expanded("path")
+  for name, value in pairs(settings:get("sent") or {}) do check[name] = value:gsub("%$([%a_]+)", values) end
+`
+
+// enforces reports whether an ingress's Envoy has the filters for the guards of an Ingress, which may be nil.
+func (c client) enforces(s *policy.IngressSettings) bool {
+	if c.routeLimits || s == nil {
+		return true
+	}
+	login := cmp.Or(s.Login, &policy.Login{})
+	urls := login.Path + login.SignIn
+	return c.routeFilters && len(s.Limits)+len(login.Sent) == 0 &&
+		!strings.Contains(urls, "$request_method") && !strings.Contains(urls, "$remote_addr")
+}
+
 // loginPassed follows loginFilter, because Envoy lets a request go on when its script fails.
 const loginPassed = "hanse.route_login_passed"
 
 // routeGuardFilters returns the filters that withRouteGuards and reservePaths turn on.
-func routeGuardFilters() []*hcmv3.HttpFilter {
+func routeGuardFilters(c client) []*hcmv3.HttpFilter {
 	script := func(name, text string) *hcmv3.HttpFilter {
 		return conf.HTTPFilter(name, &luav3.Lua{
 			DefaultSourceCode: conf.InlineString(text), ClearRouteCache: wrapperspb.Bool(false),
 		})
 	}
 	denying := func(name string) *hcmv3.HttpFilter { return conf.HTTPFilter(name, &rbacfilterv3.RBAC{}) }
-	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), routeLimitsFilter(),
-		script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
+	out := []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter)}
+	login := loginScript
+	if c.routeLimits {
+		out = append(out, routeLimitsFilter())
+	} else {
+		login = strings.Replace(login, loginAdditions, "", 1)
+	}
+	return append(out, script(loginFilter, login), script(loginPassed, `function envoy_on_request(request)
   if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
-end`)}
+end`))
 }
 
 // withRouteGuards applies the guards of an Ingress to a route of one of its rules. Where Envoy could skip them, it closes the route.

@@ -218,9 +218,14 @@ func TestAnIngressReportsTheVerifiedCertificate(t *testing.T) {
 }
 
 func TestAnOlderEnvoyClosesGuardedIngresses(t *testing.T) {
+	wantClosedBefore(t, bootstrapWithRouteFilters, "whitelist-source-range: 192.0.2.1")
+	wantClosedBefore(t, bootstrapWithRouteLimits, "limit-rps: '1'")
+}
+
+func wantClosedBefore(t *testing.T, bootstrap uint32, guard string) {
 	e := startEdge(t, gatewayWith("", plainListener))
-	e.serveIngresses(ingressObject("shop.example", "whitelist-source-range: 192.0.2.1", "", "Prefix / cart"))
-	e.in.Workloads[0].Bootstrap = bootstrapWithRouteFilters - 1
+	e.serveIngresses(ingressObject("shop.example", guard, "", "Prefix / cart"))
+	e.in.Workloads[0].Bootstrap = bootstrap - 1
 	set, _ := Generate(snapshot.Build(e.in), Target{Workload: "edge"})
 	set[resource.SecretType] = append(set[resource.SecretType], e.secrets[""])
 	e.envoy.Set(set)

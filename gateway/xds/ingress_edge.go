@@ -47,7 +47,7 @@ func edgeListener(name string, at address, chains []*listenerv3.FilterChain, enc
 }
 
 // edgeManager returns the settings of an ingress's HTTP listeners. It has all filters, disabled until a route configures them.
-func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager {
+func edgeManager(routes string, c client) *hcmv3.HttpConnectionManager {
 	// Not callsManager: its custom methods are outside Envoy's threat model.
 	m := withSteering(httpManager(resource.EdgeStat))
 	m.RouteSpecifier = rds(routes)
@@ -66,8 +66,8 @@ func edgeManager(routes string, routeFilters bool) *hcmv3.HttpConnectionManager 
 	}}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(conf.RBACFilter, &rbacfilterv3.RBAC{}))
 	policyFilters{true, true, true}.add(m)
-	if routeFilters {
-		m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters()...)
+	if c.routeFilters {
+		m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters(c)...)
 		// This one comes before the policies, whose denials it then translates too.
 		m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
 	}

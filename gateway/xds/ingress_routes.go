@@ -124,6 +124,7 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 		host.Routes = append(host.Routes, dotSegmentRoutes(use(b, h.host).Rules)...)
 	}
 	for _, rule := range use(b, h.host).Rules {
+		enforceable := h.enforces(rule.Ingress) && !h.rerouted
 		sp := b.rulePort(rule, h.certificate, h.client)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
 			sp.Port.Protocol = model.ProtocolHTTP
@@ -134,7 +135,7 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 				byClientAddress(route)
 			}
 			annotate(route, rule, h.encrypted)
-			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, h.routeFilters && !h.rerouted))
+			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, enforceable))
 		}
 	}
 	if !h.forwarded && slices.ContainsFunc(use(b, h.host).Rules, func(r snapshot.CallRule) bool { return r.Ingress != nil }) {
@@ -142,6 +143,8 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 	}
 	if h.routeFilters {
 		reservePaths(host, use(b, h.host).Reserved())
+	}
+	if h.routeLimits {
 		limitHost(host, use(b, h.host).Rules)
 	}
 	if h.rerouted {

@@ -58,6 +58,8 @@ type client struct {
 	transparent bool
 	// routeFilters is set for an ingress, from bootstrapWithRouteFilters on.
 	routeFilters bool
+	// routeLimits is the same for bootstrapWithRouteLimits.
+	routeLimits bool
 }
 
 // bootstrapTransparent is the version of the bootstrap from which on a captured pod keeps its streams when Services come and go, has the session affinity of
