@@ -19,6 +19,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/e2e/wan"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/internal/kubeclient/kubetest"
 )
@@ -37,8 +38,9 @@ type cluster struct {
 
 func startCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, dir: t.TempDir()}
+	suite.Must(t, wan.Alone())
 	// The API server takes its own address from the default route.
-	c.sh("ip link set lo up; ip address add 203.0.113.1/24 dev lo; ip route add default dev lo")
+	c.sh("ip address add 203.0.113.1/24 dev lo; ip route add default dev lo")
 	c.api = kubetest.Start(t)
 	c.kubeconfig = c.api.Kubeconfig()
 	c.api.Define(crd.ServiceExportCRD, "v1beta1")

@@ -108,6 +108,7 @@ func TestTheGuideFailsNoRequest(t *testing.T) {
 	moved.Stop()
 	c.checkGuards(steps[2])
 	c.sh(steps[5])
+	suite.Must(t, c.Stop("public-hanse"))
 	old.Advance(rounds)
 	old.Stop()
 	t.Logf("%d requests at ingress-nginx, and %d at the Gateway", atNginx.Load(), atGateway.Load())
