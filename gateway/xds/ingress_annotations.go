@@ -3,6 +3,7 @@ package xds
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"strings"
 
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
@@ -14,9 +15,11 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/trust/authz"
 )
 
@@ -44,7 +47,7 @@ function envoy_on_request(request)
   check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
   check["x-original-uri"], check["x-scheme"] = uri, scheme
   check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
-  local signIn = expanded("signIn")
+` + loginAdditions + `  local signIn = expanded("signIn")
   local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
   local status = tonumber(answer[":status"])
   if status == 401 and signIn ~= "" then
@@ -67,20 +70,44 @@ function envoy_on_response(response)
   for cookie in (login and login.cookies or ""):gmatch("[^\n]+") do response:headers():add("set-cookie", cookie) end
 end`
 
+// loginAdditions is the part of loginScript that needs bootstrapWithRouteLimits.
+const loginAdditions = `  values.request_method, values.remote_addr = headers:get(":method"), address
+  check[":path"] = expanded("path")
+  for name, value in pairs(settings:get("sent") or {}) do check[name] = value:gsub("%$([%a_]+)", values) end
+`
+
+// enforces reports whether an ingress's Envoy has the filters for the guards of an Ingress, which may be nil.
+func (c client) enforces(s *policy.IngressSettings) bool {
+	if c.routeLimits || s == nil {
+		return true
+	}
+	login := cmp.Or(s.Login, &policy.Login{})
+	urls := login.Path + login.SignIn
+	return c.routeFilters && len(s.Limits)+len(login.Sent) == 0 &&
+		!strings.Contains(urls, "$request_method") && !strings.Contains(urls, "$remote_addr")
+}
+
 // loginPassed follows loginFilter, because Envoy lets a request go on when its script fails.
 const loginPassed = "hanse.route_login_passed"
 
 // routeGuardFilters returns the filters that withRouteGuards and reservePaths turn on.
-func routeGuardFilters() []*hcmv3.HttpFilter {
+func routeGuardFilters(c client) []*hcmv3.HttpFilter {
 	script := func(name, text string) *hcmv3.HttpFilter {
 		return conf.HTTPFilter(name, &luav3.Lua{
 			DefaultSourceCode: conf.InlineString(text), ClearRouteCache: wrapperspb.Bool(false),
 		})
 	}
 	denying := func(name string) *hcmv3.HttpFilter { return conf.HTTPFilter(name, &rbacfilterv3.RBAC{}) }
-	return []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
+	out := []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter)}
+	login := loginScript
+	if c.routeLimits {
+		out = append(out, routeLimitsFilter())
+	} else {
+		login = strings.Replace(login, loginAdditions, "", 1)
+	}
+	return append(out, script(loginFilter, login), script(loginPassed, `function envoy_on_request(request)
   if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
-end`)}
+end`))
 }
 
 // withRouteGuards applies the guards of an Ingress to a route of one of its rules. Where Envoy could skip them, it closes the route.
@@ -94,13 +121,11 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 				"or move routes that match an authorizer's headers to another host\n")
 	}
 	filters := map[string]*anypb.Any{}
-	if len(s.Allowed)+len(s.Denied) > 0 {
-		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
-		filters[sourcesFilter] = conf.Pack(&rbacfilterv3.RBACPerRoute{
-			Rbac: &rbacfilterv3.RBAC{
-				Matcher: conf.FirstOf([]*conf.FieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY)),
-			},
-		})
+	if len(s.Allowed)+len(s.Denied)+len(s.Unlimited) > 0 {
+		filters[sourcesFilter] = conf.Pack(&rbacfilterv3.RBACPerRoute{Rbac: sourceRules(s)})
+	}
+	if len(s.Limits) > 0 && r.GetRoute() != nil {
+		markLimited(r, rule.Route)
 	}
 	// Redirects to HTTPS and responses to preflight requests need no login.
 	if s.Login != nil && r.GetRoute() != nil {
@@ -110,6 +135,19 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 	maps.Copy(filters, r.GetTypedPerFilterConfig())
 	r.TypedPerFilterConfig = filters
 	return r
+}
+
+// sourceRules denies clients by their address, and notes those that rate limits do not count.
+func sourceRules(s *policy.IngressSettings) *rbacfilterv3.RBAC {
+	out := &rbacfilterv3.RBAC{}
+	if len(s.Unlimited) > 0 {
+		out = selection(exemptionNotes, authz.Rule{Sources: []authz.Source{{In: s.Unlimited}}})
+	}
+	if len(s.Allowed)+len(s.Denied) > 0 {
+		allowed := decision(sourceMatches(authz.Source{In: s.Allowed, NotIn: s.Denied}), admitted, rbacv3.RBAC_ALLOW)
+		out.Matcher = conf.FirstOf([]*conf.FieldRule{allowed}, rbacAction("source-range", rbacv3.RBAC_DENY))
+	}
+	return out
 }
 
 // guardHeaders keeps clients from setting the headers that applications behind ingress-nginx trust. verified is set if they have certificates.
@@ -143,21 +181,38 @@ func loginSettings(l *policy.Login, at snapshot.Backend) *structpb.Struct {
 	for name, value := range map[string]string{"cluster": clusterOf(at), "host": l.Host, "path": l.Path, "signIn": l.SignIn} {
 		out.Fields[name] = structpb.NewStringValue(value)
 	}
+	sent := &structpb.Struct{Fields: map[string]*structpb.Value{}}
+	for _, h := range l.Sent {
+		sent.Fields[h.Name] = structpb.NewStringValue(h.Value)
+	}
+	out.Fields["sent"] = structpb.NewStructValue(sent)
+	if l.Passwords != "" {
+		query := url.Values{"file": {l.Passwords}, "realm": {l.Realm}}
+		out.Fields["cluster"] = structpb.NewStringValue(passwordsCluster)
+		out.Fields["path"] = structpb.NewStringValue("/?" + query.Encode())
+	}
 	return out
+}
+
+// passwordsCluster is the proxy's own login proxy for basic authentication. Envoy's filter for that accepts only SHA-1
+// hashes, and needs them in the configuration, which the agent writes.
+const passwordsCluster = "hanse_passwords"
+
+// PasswordResources returns what an ingress's proxy adds to the agent's resources: the cluster of its Unix socket.
+func PasswordResources(socket string) resource.Set {
+	return socketCluster(passwordsCluster, socket, model.ProtocolHTTP)
 }
 
 // annotatedTraffic returns a backend's traffic policy with the limits of an Ingress. Both may be nil.
 func annotatedTraffic(t *policy.TrafficPolicySpec, s *policy.IngressSettings) *policy.TrafficPolicySpec {
-	if s == nil || s.Idle == "" && s.MaxBody == 0 {
+	if s == nil || s.Traffic.Timeouts == nil && s.Traffic.Body == nil {
 		return t
 	}
 	out := *cmp.Or(t, &policy.TrafficPolicySpec{})
-	if s.Idle != "" {
+	if s.Traffic.Timeouts != nil {
 		out.Timeouts = new(*cmp.Or(out.Timeouts, &policy.TrafficTimeouts{}))
-		out.Timeouts.Idle = s.Idle
+		out.Timeouts.Idle = s.Traffic.Timeouts.Idle
 	}
-	if s.MaxBody > 0 {
-		out.Body = &policy.TrafficBody{MaxBytes: s.MaxBody}
-	}
+	out.Body = cmp.Or(s.Traffic.Body, out.Body)
 	return &out
 }

@@ -31,7 +31,10 @@ func ingressObject(host, annotations, spec string, paths ...string) string {
 }
 
 // serveIngresses replaces the Gateway with an object that has some Ingresses. Their backends are the edge's services, and the ConfigMap clients has its CA.
-func (e *edge) serveIngresses(texts ...string) {
+func (e *edge) serveIngresses(texts ...string) { e.serveConfigured(nil, texts...) }
+
+// serveConfigured is serveIngresses for a class with ingress-nginx's ConfigMap, unless that is nil.
+func (e *edge) serveConfigured(config ingressv1.Config, texts ...string) {
 	var all []*networkingv1.Ingress
 	for i, text := range texts {
 		in := &networkingv1.Ingress{}
@@ -53,6 +56,12 @@ func (e *edge) serveIngresses(texts ...string) {
 		{GatewayListener: policy.GatewayListener{Name: "http", Protocol: policy.ListenerHTTP, Port: int32(e.plain)}, Namespaces: []string{policy.Any}},
 	}}
 	t.Declared = snapshot.DistinctListeners(g.Listeners)
+	if config != nil {
+		class := &networkingv1.IngressClass{}
+		class.Annotations = map[string]string{ingressv1.AnnotationConfig: "edge/nginx"}
+		t.Classes = map[string]*networkingv1.IngressClass{ingressv1.NoClass: class}
+		t.ConfigMap = func(model.ServiceKey) (map[string]string, error) { return config, nil }
+	}
 	t.Translate(all)
 	for _, l := range t.Listeners {
 		l.Port = int32(e.secure)
@@ -209,9 +218,14 @@ func TestAnIngressReportsTheVerifiedCertificate(t *testing.T) {
 }
 
 func TestAnOlderEnvoyClosesGuardedIngresses(t *testing.T) {
+	wantClosedBefore(t, bootstrapWithRouteFilters, "whitelist-source-range: 192.0.2.1")
+	wantClosedBefore(t, bootstrapWithRouteLimits, "limit-rps: '1'")
+}
+
+func wantClosedBefore(t *testing.T, bootstrap uint32, guard string) {
 	e := startEdge(t, gatewayWith("", plainListener))
-	e.serveIngresses(ingressObject("shop.example", "whitelist-source-range: 192.0.2.1", "", "Prefix / cart"))
-	e.in.Workloads[0].Bootstrap = bootstrapWithRouteFilters - 1
+	e.serveIngresses(ingressObject("shop.example", guard, "", "Prefix / cart"))
+	e.in.Workloads[0].Bootstrap = bootstrap - 1
 	set, _ := Generate(snapshot.Build(e.in), Target{Workload: "edge"})
 	set[resource.SecretType] = append(set[resource.SecretType], e.secrets[""])
 	e.envoy.Set(set)
