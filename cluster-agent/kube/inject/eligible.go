@@ -26,6 +26,8 @@ func skipReason(pod *corev1.Pod, namespace string) string {
 	switch {
 	case capture.Mode(pod.Labels[capture.LabelMesh]) == capture.ModeDisabled:
 		return "it has the label " + capture.LabelMesh + "=" + string(capture.ModeDisabled)
+	case !hasSidecar(pod) && capture.OptsOutOfIstio(pod.Labels, pod.Annotations):
+		return "it has " + capture.IstioInject + "=false, and no label " + capture.LabelMesh + " of its own"
 	case slices.Contains(SystemNamespaces, namespace):
 		return namespace + " is a system namespace"
 	case pod.Spec.HostNetwork:

@@ -104,7 +104,10 @@ func Pod(pod *corev1.Pod, c Config) (Result, error) {
 	if err := conflict(pod); err != nil {
 		return Result{}, err
 	}
-	annotations := with(pod.Annotations, capture.AnnotationSkipped, "")
+	annotations, err := capture.WithIstioExclusions(with(pod.Annotations, capture.AnnotationSkipped, ""))
+	if err != nil {
+		return Result{}, err
+	}
 	if len(c.ServiceCIDRs) > 0 {
 		annotations[capture.AnnotationServiceCIDRs] = strings.Join(c.ServiceCIDRs, ",")
 	}
