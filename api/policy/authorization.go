@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // AuthorizationPolicy says who may make which calls to service ports. Where no policy selects a port, everybody to whom the service is exported may
@@ -38,6 +40,27 @@ type AuthorizationPolicySpec struct {
 	Rules []AuthorizationRule `json:"rules,omitempty" maxItems:"64" unit:"rules" doc:"A request matches the policy if it matches any rule"`
 	// CloseSessions ends open TCP sessions and HTTP streams to the target when the policy changes; Envoy cannot end those of single callers.
 	CloseSessions bool `json:"closeSessions,omitempty" doc:"Close all open TCP connections and HTTP streams to the target within a minute of a policy change, so that clients are authorized again. By default, a change applies only to new connections and requests"`
+	// Except is only for Deny policies, which are stricter without it at older agents.
+	Except []Exemption `json:"except,omitempty" maxItems:"1000" doc:"Parts of the target that a Deny policy does not apply to"`
+}
+
+// Exemption is a namespace, a service or a port that a policy does not apply to.
+type Exemption struct {
+	Namespace string `json:"namespace" maxLength:"63" pattern:"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" example:"shop" doc:"The namespace"`
+	Service   string `json:"service,omitempty" maxLength:"63" pattern:"^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$" unset:"every service" doc:"The service. Default: all services in the namespace"`
+	Port      int32  `json:"port,omitempty" minimum:"1" maximum:"65535" invalid:": {value} is not a port: specify {min} to {max}" doc:"The service's port number. Default: all ports"`
+}
+
+// Covers reports whether the exemption includes a port of a service.
+func (e Exemption) Covers(service model.ServiceKey, port int32) bool {
+	return e.Namespace == service.Namespace && (e.Service == "" || e.Service == service.Name) &&
+		(e.Port == 0 || e.Port == port)
+}
+
+// Selects reports whether the policy applies to a port of a service in a cluster.
+func (s AuthorizationPolicySpec) Selects(cluster model.ClusterName, service model.ServiceKey, port model.Port) bool {
+	exempts := func(e Exemption) bool { return e.Covers(service, int32(port.Number)) }
+	return s.Target.Selects(cluster, service, port) && !slices.ContainsFunc(s.Except, exempts)
 }
 
 // AuthorizationRule matches calls by the caller and by the request.
@@ -74,7 +97,13 @@ type CallerMatch struct {
 
 	Addresses    []string `json:"addresses,omitempty" maxItems:"1000" maxLength:"64" omitted:"every address" doc:"IP addresses or CIDR ranges of clients. Requires target.gateways"`
 	NotAddresses []string `json:"notAddresses,omitempty" maxItems:"1000" maxLength:"64" omitted:"every address" doc:"IP addresses or CIDR ranges that the client must not have. Requires target.gateways"`
+
+	// Anonymous is nil if the other fields decide.
+	Anonymous *bool `json:"anonymous,omitempty" nullable:"false" doc:"If true, matches the clients without an identity of their own: those that send plain text, and pods behind their cluster's egress gateway. If false, never matches them"`
 }
+
+// OnlyAnonymous reports whether the match is for the clients without an identity of their own.
+func (m CallerMatch) OnlyAnonymous() bool { return m.Anonymous != nil && *m.Anonymous }
 
 // Excluded returns the negated fields as a match of their own. A caller that matches any one of them is excluded.
 func (m CallerMatch) Excluded() CallerMatch {
@@ -100,6 +129,8 @@ func (s AuthorizationPolicySpec) check(c *checker) {
 	c.failIf(custom && s.Authorizer == "", ".authorizer is missing: specify the name of an ExternalAuthorizer ('hanse get externalauthorizers')")
 	c.failIf(custom && len(s.Rules) == 0, ".rules is empty, so the authorizer is never used: add rules, or use rules: [{}] to send it every request")
 	c.failIf(s.Action == ActionDeny && len(s.Rules) == 0, ".rules is empty, so the policy denies nothing: add rules. To deny all requests, use action Allow without rules")
+	c.failIf(len(s.Except) > 0 && (s.Action != ActionDeny || s.Target.AtIngress()),
+		".except requires action %s and a target of services", ActionDeny)
 	for i, r := range s.Rules {
 		for j, m := range r.From {
 			c.failIf(s.Target.AtIngress() && m.byIdentity(), ".rules[%d].from[%d]: the clients of a Gateway have no identity: use addresses or tokens", i, j)
@@ -108,8 +139,10 @@ func (s AuthorizationPolicySpec) check(c *checker) {
 	}
 }
 
-func (m CallerMatch) byIdentity() bool { return m.named()+m.Excluded().named() > 0 }
-func (m CallerMatch) byAddress() bool  { return len(m.Addresses)+len(m.NotAddresses) > 0 }
+func (m CallerMatch) byIdentity() bool {
+	return m.named()+m.Excluded().named() > 0 || m.Anonymous != nil
+}
+func (m CallerMatch) byAddress() bool { return len(m.Addresses)+len(m.NotAddresses) > 0 }
 
 func (m CallerMatch) check(c *checker) {
 	for i, id := range m.ForeignIdentities {
@@ -119,6 +152,8 @@ func (m CallerMatch) check(c *checker) {
 		c.failIf(len(parts) > 4 && parts[3] == "ns" && (len(parts) != 7 || parts[5] != "sa"), "%s: a path that starts with /ns/ must be /ns/NAMESPACE/sa/SERVICE-ACCOUNT", field)
 		c.failIf(m.named() > len(m.ForeignIdentities), ".foreignIdentities cannot be combined with identities, clusters, namespaces or trustDomains: use separate entries")
 	}
+	c.failIf(m.OnlyAnonymous() && m.named()+m.Excluded().named() > 0,
+		".anonymous: true cannot be combined with other fields: use separate entries")
 	checkAddresses(c, "addresses", m.Addresses)
 	checkAddresses(c, "notAddresses", m.NotAddresses)
 	c.skip = c.failIf(!m.byIdentity() && !m.byAddress(), " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")

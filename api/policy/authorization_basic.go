@@ -14,12 +14,13 @@ const ExtendedAuthorization = "AuthorizationPolicy/extended"
 
 // Extended reports whether the policy uses what ExtendedAuthorization stands for.
 func (s AuthorizationPolicySpec) Extended() bool {
-	return slices.ContainsFunc(s.Rules, AuthorizationRule.extended)
+	return s.NeedsProtocol8() || slices.ContainsFunc(s.Rules, AuthorizationRule.extended)
 }
 
 // Basic returns a policy that is not Extended and admits no request that this one rejects. It is for agents of earlier releases, which would ignore a
 // policy that they cannot read. An Allow policy loses its extended rules; the rules of other policies lose their extended conditions.
 func (s AuthorizationPolicySpec) Basic() AuthorizationPolicySpec {
+	s = s.ForProtocol7()
 	if s.Action == ActionAllow {
 		s.Rules = slices.DeleteFunc(slices.Clone(s.Rules), AuthorizationRule.extended)
 	} else {
@@ -34,7 +35,8 @@ const Stricter = "denies more requests than the policy specifies: its agent runs
 // StricterIn reports whether a cluster enforces the Basic form of an Extended policy; enforces is what its agent lists.
 func (s AuthorizationPolicySpec) StricterIn(cluster model.ClusterName, enforces []string) bool {
 	return EnforcedAt(s.EnforcedIn(), cluster) && slices.Contains(enforces, string(KindAuthorizationPolicy)) &&
-		!slices.Contains(enforces, ExtendedAuthorization) && s.Extended()
+		(!slices.Contains(enforces, ExtendedAuthorization) && s.Extended() ||
+			!slices.Contains(enforces, featureAnonymous) && s.NeedsProtocol8())
 }
 
 func (r AuthorizationRule) extended() bool {

@@ -13,16 +13,19 @@ import (
 type RequestMatch struct {
 	Methods []string `json:"methods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" example:"GET" invalid:": {value} is not a method: use upper case, such as GET" unset:"every method" doc:"Methods"`
 	// Paths are exact, or prefixes if they end with "*". A segment may be AnySegment.
-	Paths   []string      `json:"paths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][}])*[*]?$" example:"/v1/*" unset:"every path" doc:"Request paths, without the query string. A trailing * matches any suffix, and {*} matches one segment. Percent-encode non-ASCII characters. A request is denied if the rule's decision depends on how the application normalizes its path, as with //admin or /a/%2e%2e/admin"`
+	Paths   []string      `json:"paths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][*]?[}])*[*]?$" example:"/v1/*" unset:"every path" doc:"Request paths, without the query string. A trailing * matches any suffix, {*} one segment, and {**} all segments before a suffix, as in /{**}/info or /{**}.js. Percent-encode non-ASCII characters. A request is denied if the rule's decision depends on how the application normalizes its path, as with //admin or /a/%2e%2e/admin"`
 	Headers []HeaderMatch `json:"headers,omitempty" maxItems:"16" unset:"any headers" doc:"Headers, all of which must match"`
 
 	NotMethods []string      `json:"notMethods,omitempty" maxItems:"32" maxLength:"32" pattern:"^[A-Z]+$" omitted:"every method" invalid:": {value} is not a method: use upper case, such as GET" doc:"Methods that the request must not have"`
-	NotPaths   []string      `json:"notPaths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][}])*[*]?$" omitted:"every path" doc:"Paths that the request must not have, in the same syntax as paths"`
+	NotPaths   []string      `json:"notPaths,omitempty" maxItems:"64" maxLength:"1024" pattern:"^/([^?#*\\\\\\s]|[{][*][*]?[}])*[*]?$" omitted:"every path" doc:"Paths that the request must not have, in the same syntax as paths"`
 	NotHeaders []HeaderMatch `json:"notHeaders,omitempty" maxItems:"16" omitted:"all headers" doc:"Headers, none of which may match"`
 }
 
 // AnySegment stands for one segment of a path that is not empty.
 const AnySegment = "{*}"
+
+// AnySegments stands for one or more segments before a suffix. The suffix may begin within the last of them.
+const AnySegments = "{**}"
 
 // PathPattern returns an entry of RequestMatch.Paths as a regular expression for the path as it is written. open is set if any suffix may follow.
 func PathPattern(path string) (pattern string, open bool) {
@@ -32,13 +35,22 @@ func PathPattern(path string) (pattern string, open bool) {
 		letter  = `(?:[^/\\?%]|%(?i:[146-9a-f][[:xdigit:]]|0[1-9a-f]|2[0-246-9a-e]|3[0-9a-e]|5[0-9abd-f]))`
 		solid   = `(?:[^/\\?%.;]|%(?i:[46-9a-f][[:xdigit:]]|2[1246-9a-d]|3[0-9ac-e]|5[0-9abd-f]))`
 		segment = `\.*` + solid + letter + `*`
+		// stem precedes a suffix in its segment. It has no semicolon, with which a server would drop the suffix.
+		stem = `(?:\.|%20|` + solid + `)*`
 	)
 	path, open = strings.CutSuffix(path, Any)
 	return strings.Join(mapped(strings.Split(path, "/"), func(s string) string {
-		if s == AnySegment {
+		text, several := strings.CutPrefix(s, AnySegments)
+		literal := escapePattern.ReplaceAllString(regexp.QuoteMeta(text), `(?i:$0)`)
+		switch {
+		case s == AnySegment:
 			return segment
+		case s == AnySegments:
+			return `(?:` + segment + `/)*` + segment
+		case several:
+			return `(?:` + segment + `/)*` + stem + literal
 		}
-		return escapePattern.ReplaceAllString(regexp.QuoteMeta(s), `(?i:$0)`)
+		return literal
 	}), "/"), open
 }
 
@@ -145,7 +157,13 @@ func eachOf[T any](field string, list []T, check func(at string, entry T) error)
 }
 
 func validatePath(at, path string) error {
-	segments := strings.Split(path, "/")
+	before, suffix, several := strings.Cut(path, AnySegments)
+	literal := strings.Trim(suffix, "/.") != "" && !strings.Contains(suffix, Any)
+	if several && (!strings.HasSuffix(before, "/") || !literal) {
+		return fmt.Errorf("%s: %q is not a path: %s must follow a slash, and precede a suffix without wildcards",
+			at, path, AnySegments)
+	}
+	segments := strings.Split(strings.Replace(path, AnySegments, "any", 1), "/")
 	for i, s := range segments {
 		if s == AnySegment {
 			segments[i] = "any"

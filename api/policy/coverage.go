@@ -32,6 +32,7 @@ type guard struct {
 	effect any
 	// allows is set for an Allow policy, which admits requests that the other Allow policies of its target deny.
 	allows bool
+	except []Exemption
 }
 
 // guarding is a policy with a target that acts where a request arrives.
@@ -42,7 +43,8 @@ type guarding interface {
 
 func (p AuthorizationPolicy) guard() (guard, bool) {
 	s := p.Spec
-	return guard{target: s.Target, effect: AuthorizationPolicySpec{Action: s.Action, Authorizer: s.Authorizer, Rules: s.Rules}, allows: s.Action == ActionAllow}, s.Enforced()
+	effect := AuthorizationPolicySpec{Action: s.Action, Authorizer: s.Authorizer, Rules: s.Rules}
+	return guard{target: s.Target, effect: effect, allows: s.Action == ActionAllow, except: s.Except}, s.Enforced()
 }
 
 func (p RateLimit) guard() (guard, bool) {
@@ -91,6 +93,7 @@ func (c *Coverage) at(b BackendReference) []guard {
 	}
 	return slices.DeleteFunc(guards, func(g guard) bool {
 		return !g.target.Covers(b.Service()) || !g.target.Overlaps(Target{Clusters: b.Clusters}) ||
+			slices.ContainsFunc(g.except, func(e Exemption) bool { return e.Covers(b.Service(), b.Port) }) ||
 			b.Port != 0 && len(g.target.Ports) > 0 && !slices.ContainsFunc(g.target.Ports, mayBePort)
 	})
 }

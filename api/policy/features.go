@@ -17,15 +17,26 @@ const (
 	featureVouched  = "ExternalAuthorizer/grpc"
 	featureWriter   = "FailoverPolicy/active"
 	featureIngress  = "Gateway/requests-names"
+	featureDirect   = "HTTPRoute/direct-variables"
+	featureCiphers  = "Gateway/versions-ciphers"
+	featurePaths    = "RateLimit/path-suffixes"
+	// featureAnonymous is required by no document, because other agents get AuthorizationPolicySpec.ForProtocol7.
+	featureAnonymous = "AuthorizationPolicy/anonymous-suffixes"
 )
 
 // Features returns the entries that agents of this release announce for such fields.
 func Features() []string {
-	return []string{featureTokens, featureKeys, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched, featureWriter, featureIngress}
+	return []string{
+		featureTokens, featureKeys, featureLimits, featureExternal, featureRoutes, featureBalance, featureVouched,
+		featureWriter, featureIngress, featureDirect, featureCiphers, featurePaths, featureAnonymous,
+	}
 }
 
 // Requires returns the entry in SiteStatus.Enforces of the agents that enforce the document: its kind, or one of Features.
 func (d Document) Requires() string {
+	if p, ok := d.Policy.(*RateLimit); ok && denial(p.Spec.Limits).NeedsProtocol8() {
+		return featurePaths
+	}
 	if t, _ := d.Target(); t.AtIngress() {
 		return string(KindGateway)
 	}
@@ -35,6 +46,9 @@ func (d Document) Requires() string {
 			return featureWriter
 		}
 	case *Gateway:
+		if slices.ContainsFunc(p.Spec.Listeners, func(l GatewayListener) bool { return len(l.TLS.Options()) > 0 }) {
+			return featureCiphers
+		}
 		if p.Spec.Requests != nil || slices.ContainsFunc(p.Spec.Listeners, func(l GatewayListener) bool { return l.clientCA() != "" || beyondLabel(l.Name) }) {
 			return featureIngress
 		}
@@ -70,6 +84,9 @@ func (d Document) Requires() string {
 		}
 	case interface{ HTTP() HTTPRoute }:
 		s := p.HTTP().Spec
+		if s.needsDirect() {
+			return featureDirect
+		}
 		if slices.ContainsFunc(s.Rules, HTTPRouteRule.forIngresses) || slices.ContainsFunc(s.ParentRefs, func(r ParentReference) bool { return beyondLabel(r.SectionName) }) {
 			return featureIngress
 		}
@@ -81,6 +98,20 @@ func (d Document) Requires() string {
 		}
 	}
 	return string(d.Kind)
+}
+
+// needsDirect reports whether the route has a field or a value that agents without featureDirect reject.
+func (s HTTPRouteSpec) needsDirect() bool {
+	newer := func(f HTTPRouteFilter) bool {
+		return f.CORS != nil && len(f.CORS.AllowOriginPatterns) > 0 || f.headers() != nil && f.headers().Variables
+	}
+	for _, r := range s.Rules {
+		ofBackends := mapped(r.BackendRefs, func(b HTTPBackendRef) []HTTPRouteFilter { return b.Filters })
+		if r.DirectResponse != nil || slices.ContainsFunc(slices.Concat(append(ofBackends, r.Filters)...), newer) {
+			return true
+		}
+	}
+	return false
 }
 
 func beyondLabel(name string) bool { return len(name) > maxLabelValue || strings.Contains(name, ".") }

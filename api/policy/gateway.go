@@ -65,6 +65,10 @@ type GatewayListenerTLS struct {
 	Mode            string                 `json:"mode,omitempty" enum:"Terminate,Passthrough" doc:"Default Terminate. Passthrough requires protocol TLS"`
 	CertificateRefs []CertificateReference `json:"certificateRefs,omitempty" maxItems:"64" doc:"The certificates for Terminate, each in NAMESPACE/NAME/tls.crt and tls.key of the proxy's --tls-dir"`
 	ClientCA        string                 `json:"clientCA,omitempty" maxLength:"262144" unset:"that clients need no certificate" doc:"PEM-encoded CA certificates. If set, clients must present a certificate that one of them has issued"`
+
+	MinVersion   string   `json:"minVersion,omitempty" enum:"TLSv1.0,TLSv1.1,TLSv1.2,TLSv1.3" doc:"The lowest TLS version to accept. Default TLSv1.2"`
+	MaxVersion   string   `json:"maxVersion,omitempty" enum:"TLSv1.2,TLSv1.3" doc:"The highest TLS version to accept. Default TLSv1.3"`
+	CipherSuites []string `json:"cipherSuites,omitempty" maxItems:"16" maxLength:"64" example:"ECDHE-ECDSA-AES256-GCM-SHA384" omitted:"the default cipher suites" doc:"The cipher suites for TLS 1.2 and lower, by their names in OpenSSL, the preferred one first. Default: those with ECDHE and either AES-GCM or ChaCha20"`
 }
 
 // CertificateReference is the name of a certificate with its key. Only proxies have the content.

@@ -80,7 +80,7 @@ type BackendTLS struct {
 	DNSNames, URIs []string
 	// CA holds PEM roots; empty for the system's.
 	CA string
-	// Unverified accepts any certificate. Only an Ingress leads to it.
+	// Unverified accepts any certificate.
 	Unverified bool
 	// Invalid is the reason why the policy cannot be applied. Requests to the port then fail.
 	Invalid string

@@ -58,6 +58,8 @@ type HTTPRouteRule struct {
 	// Fault is an extension of Gateway API.
 	Fault              *TrafficFault       `json:"fault,omitempty" doc:"Fault injection for matching requests. It replaces the fault of traffic policies; an empty one turns that off"`
 	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty" doc:"Keeps each client with one of the backends. When the weights of two backends change, only as many clients move as necessary"`
+	// DirectResponse is an extension of Gateway API.
+	DirectResponse *HTTPDirectResponse `json:"directResponse,omitempty" doc:"A fixed response that the proxy sends itself, instead of backendRefs"`
 }
 
 // HTTPRouteRetry sets the further attempts of a rule's calls. Only GET and HEAD calls that have reached an application are tried again.
@@ -124,6 +126,8 @@ type HTTPHeaderFilter struct {
 	Set    []HTTPHeader `json:"set,omitempty" maxItems:"16" doc:"Headers to set, replacing existing values. Setting a request's Host rewrites it"`
 	Add    []HTTPHeader `json:"add,omitempty" maxItems:"16" doc:"Headers to add, keeping existing values"`
 	Remove []string     `json:"remove,omitempty" maxItems:"16" maxLength:"256" doc:"Names of headers to remove"`
+	// Variables is an extension of Gateway API.
+	Variables bool `json:"variables,omitempty" doc:"Expands variables such as %DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT% and %REQ(NAME)% in the values. A literal % is then written as %%"`
 }
 
 // HTTPHeader is a header with its value.

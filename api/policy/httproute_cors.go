@@ -10,6 +10,8 @@ type HTTPCORSFilter struct {
 	AllowHeaders     []string `json:"allowHeaders,omitempty" maxItems:"64" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"authorization" invalid:": {value} is not a valid header name" doc:"Allowed request headers, or * for all"`
 	ExposeHeaders    []string `json:"exposeHeaders,omitempty" maxItems:"64" maxLength:"256" pattern:"^[A-Za-z0-9!#$&'*+.^_|~-]+$" example:"x-total" invalid:": {value} is not a valid header name" doc:"Response headers that scripts may read. Browsers ignore * for requests with credentials"`
 	MaxAge           int32    `json:"maxAge,omitempty" minimum:"1" doc:"Seconds for which browsers may cache a preflight response. Default 5"`
+	// AllowOriginPatterns is an extension of Gateway API.
+	AllowOriginPatterns []string `json:"allowOriginPatterns,omitempty" maxItems:"16" minLength:"1" maxLength:"1024" example:"https://pr-[0-9]+[.]shop[.]example" doc:"Further allowed origins, as regular expressions in RE2 syntax that must match the whole origin"`
 }
 
 // maxOriginBytes is the limit of a filter's origins together, which become one regular expression.
@@ -21,6 +23,7 @@ func (f HTTPCORSFilter) check(c *checker) {
 		size += len(origin)
 	}
 	c.failIf(size > maxOriginBytes, ".allowOrigins has %d characters: at most %d are allowed", size, maxOriginBytes)
-	c.warnIf(size == 0, ".allowOrigins is empty: no origin is allowed")
+	c.add(eachOf(".allowOriginPatterns", f.AllowOriginPatterns, checkExpression))
+	c.warnIf(size+len(f.AllowOriginPatterns) == 0, ".allowOrigins is empty: no origin is allowed")
 	c.warnIf(f.AllowCredentials && slices.Contains(f.AllowOrigins, Any), ": any website can read responses with its visitors' credentials: list the origins instead of *")
 }

@@ -151,6 +151,7 @@ func (h *HTTPHeaderFilter) check(c *checker) {
 		c.failIf(one.Value == "" || strings.ContainsFunc(one.Value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }),
 			": the value of header %q is empty or has control characters", one.Name)
 	}
+	h.checkVariables(c)
 	c.skip = len(c.Errors) > before
 }
 

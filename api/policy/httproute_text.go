@@ -84,6 +84,9 @@ func (r HTTPRouteRule) TargetText() string {
 	if f := r.Filter(FilterRedirect); f != nil {
 		return "redirected"
 	}
+	if r.DirectResponse != nil {
+		return fmt.Sprint("status ", r.DirectResponse.Status)
+	}
 	total := uint32(0)
 	for _, b := range r.BackendRefs {
 		total += b.Share()

@@ -34,8 +34,10 @@ func (s HTTPRouteSpec) check(c *checker) {
 
 func (r HTTPRouteRule) check(c *checker) {
 	r.checkFilters(c)
+	r.checkDirectResponse(c)
 	redirects := r.Filter(FilterRedirect) != nil
-	c.warnIf(!redirects && !slices.ContainsFunc(r.BackendRefs, func(b HTTPBackendRef) bool { return b.Share() > 0 }),
+	weighted := func(b HTTPBackendRef) bool { return b.Share() > 0 }
+	c.warnIf(!r.Responds() && !slices.ContainsFunc(r.BackendRefs, weighted),
 		" has no backend with a weight above 0: its requests get status 500")
 	c.warnIf(redirects && r.Retry != nil, ".retry has no effect: the client's proxy sends the redirect itself")
 	c.warnIf(redirects && r.Fault != nil, ".fault has no effect on redirected requests")

@@ -66,7 +66,7 @@ func pathAsMeant(path string) string {
 	var out strings.Builder
 	for _, s := range strings.Split(path, "/")[1:] {
 		out.WriteByte('/')
-		if placeholder.MatchString(s) {
+		if placeholder.MatchString(strings.TrimPrefix(s, AnySegments)) {
 			out.WriteString(AnySegment)
 			continue
 		}

@@ -103,7 +103,7 @@ func (c clause) examples(m HTTPRouteMatch) []string {
 		own, _ = expression.LiteralPrefix()
 		below, routed = own, func(path string) bool { return path != "" && expression.FindString(path) == path }
 	}
-	paths := mapped(c.Paths, strings.NewReplacer(AnySegment, "x", Any, "x").Replace)
+	paths := mapped(c.Paths, strings.NewReplacer(AnySegments, "x", AnySegment, "x", Any, "x").Replace)
 	return slices.DeleteFunc(append(paths, own, below+"x"), func(path string) bool { return !routed(path) || !c.hasPath(path) })
 }
 

@@ -56,3 +56,16 @@ func checkHostnames(c *checker, parents []ParentReference, names []string) {
 		c.failIf(!validHostname(name), ".hostnames[%d]: %q "+notHostname, i, name)
 	}
 }
+
+// Services returns the services that the route names for one of its parents: the backends, and the parent if it is one.
+func (s HTTPRouteSpec) Services(parent ParentReference) (out []model.ServiceKey) {
+	if !parent.IsGateway() {
+		out = append(out, parent.Service())
+	}
+	for _, r := range s.Rules {
+		for _, b := range r.backends() {
+			out = append(out, b.in(parent.Namespace).Service())
+		}
+	}
+	return out
+}

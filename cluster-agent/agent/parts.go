@@ -118,11 +118,13 @@ func (a *agentParts) openSite(ctx context.Context) error {
 // assemble makes and connects the parts. State on disk is loaded before anything runs.
 func (a *agentParts) assemble(ctx context.Context) error {
 	sources := []site.Source{site.FromProxies}
+	var policies func(*policy.Enforced)
 	if a.kube != nil {
 		sources = append(sources, site.FromKubernetes)
+		policies = a.kube.SetPolicies
 	}
 	a.core = site.New(site.Config{
-		Member: a.member, Sources: sources, Disk: a.files, Clock: a.clock, Logger: a.logger,
+		Member: a.member, Sources: sources, Disk: a.files, Clock: a.clock, Logger: a.logger, Policies: policies,
 		SystemRoots: snapshot.SystemRoots(systemRoots(rootFiles())), TrustConfirmations: a.opts.TrustConfirmations,
 	})
 	if err := a.core.Load(); err != nil {

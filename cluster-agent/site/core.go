@@ -138,6 +138,8 @@ type Config struct {
 	Disk    Disk
 	Clock   clock.Clock
 	Logger  *slog.Logger
+	// Policies, if set, is called with each new version of the policies, the stored one first. It must not block.
+	Policies func(*policy.Enforced)
 	// SystemRoots are the certificate authorities that the agent's machine trusts.
 	SystemRoots snapshot.SystemRoots
 	// TrustConfirmations accepts the CA that an admin has confirmed in place of a compromised one.

@@ -140,6 +140,9 @@ func (c *Core) readPolicies(before *state.View) {
 	c.wantKeys()
 	c.provideKeys()
 	c.readForeign()
+	if c.cfg.Policies != nil {
+		c.cfg.Policies(c.policies)
+	}
 }
 
 // passOn tells others of a state that was put in force.

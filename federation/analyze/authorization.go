@@ -75,7 +75,9 @@ func (a *analysis) requestless(p *policy.AuthorizationPolicy) {
 			continue
 		}
 		for _, port := range s.ports {
-			selected := slices.ContainsFunc(s.offers, func(o view.Offer) bool { return p.Spec.Target.Selects(o.Cluster, s.key, port) })
+			selected := slices.ContainsFunc(s.offers, func(o view.Offer) bool {
+				return p.Spec.Selects(o.Cluster, s.key, port)
+			})
 			if selected && !port.Protocol.IsHTTP() {
 				a.add(noEffect, authorizationRef(p.Name), "spec.rules: the target selects ports that are not HTTP or gRPC: on those, "+does, s.at(port))
 			}

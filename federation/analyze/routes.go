@@ -50,7 +50,7 @@ func (a *analysis) weights(r routed, i int, rule policy.HTTPRouteRule) {
 	for _, b := range rule.BackendRefs {
 		total += b.Share()
 	}
-	if total == 0 && rule.Filter(policy.FilterRedirect) == nil {
+	if total == 0 && !rule.Responds() {
 		end := "its requests get status 500"
 		if r.sessions() {
 			end = "its connections are closed"

@@ -126,6 +126,10 @@ func (t trip) doubtMatches(rules []snapshot.CallRule) {
 
 // throughRule follows the requests that a rule takes. namespace is the default for its backends.
 func (t trip) throughRule(rule policy.HTTPRouteRule, by model.Ref, namespace string) {
+	if d := rule.DirectResponse; d != nil {
+		t.doubt(*d, cause{code: Route, policy: by, text: "the route responds itself, with " + rule.TargetText()})
+		return
+	}
 	t.doubt(filtersOf(rule), cause{
 		code:   Route,
 		policy: by,

@@ -154,7 +154,8 @@ func (w *writer) stateMessage(view *state.View, own model.Cluster) *hansev1.Sess
 	reselected := w.reselect(view, own)
 	// Changes carry policies as they are stored.
 	rewritten := func(v *state.View) bool {
-		return v.RewritesFailover(w.protocol) || w.protocol < model.ClusterLabelsProtocol && v.RulesHaveLabels()
+		return v.RewritesFailover(w.protocol) || v.RewritesAuthorization(w.protocol) ||
+			w.protocol < model.ClusterLabelsProtocol && v.RulesHaveLabels()
 	}
 	continues := w.view != nil && !reselected
 	if continues && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {

@@ -1,8 +1,11 @@
 package state
 
 import (
+	"bytes"
 	"encoding/json"
+	"iter"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
@@ -28,4 +31,37 @@ func (v *View) basicDocuments() RefMap[json.RawMessage] {
 		}
 	}
 	return out
+}
+
+// anonymousRules is the first command version, and the first protocol, with AuthorizationPolicySpec.NeedsProtocol8.
+const anonymousRules = 8
+
+// RewritesAuthorization reports whether ProtoFor replaces a policy that needs anonymousRules.
+func (v *View) RewritesAuthorization(protocol uint32) bool {
+	for range v.stricterDocuments(protocol) {
+		return true
+	}
+	return false
+}
+
+// stricterDocuments yields a replacement for each policy that needs anonymousRules, if the protocol is older.
+func (v *View) stricterDocuments(protocol uint32) iter.Seq2[model.Ref, json.RawMessage] {
+	return func(yield func(model.Ref, json.RawMessage) bool) {
+		if protocol >= anonymousRules {
+			return
+		}
+		for ref, text := range v.Documents.All() {
+			// This runs for each change and older agent, so most documents must not be decoded.
+			has := func(word string) bool { return bytes.Contains(text, []byte(word)) }
+			if !has(`"anonymous":`) && !has(`"except":`) && !has(policy.AnySegments) {
+				continue
+			}
+			if d, _ := extendedAuthorization(PutPolicy{Kind: ref.Kind, JSON: text}); d.Spec.NeedsProtocol8() {
+				d.Spec = d.Spec.ForProtocol7()
+				if !yield(ref, encode(d)) {
+					return
+				}
+			}
+		}
+	}
 }

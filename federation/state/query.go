@@ -166,10 +166,14 @@ func versionOfPolicy(c PutPolicy) uint32 {
 	if policy.Kind(c.Kind) == policy.KindImportRule {
 		return 4
 	}
+	authorization, extended := extendedAuthorization(c)
+	if authorization.Spec.NeedsProtocol8() {
+		return anonymousRules
+	}
 	if namesForeign(c) {
 		return foreignDomains
 	}
-	if _, extended := extendedAuthorization(c); extended {
+	if extended {
 		return extendedRules
 	}
 	if policy.Kind(c.Kind) == policy.KindRollout {

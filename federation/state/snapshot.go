@@ -83,6 +83,9 @@ func (v *View) ProtoFor(protocol uint32) *hansev1.State {
 	if protocol < model.ImportRuleProtocol {
 		old.Imports = Map[policy.ImportRule]{}
 	}
+	for ref, text := range v.stricterDocuments(protocol) {
+		old.Documents = old.Documents.With(ref, text)
+	}
 	if protocol < model.DocumentsProtocol {
 		old.Documents = RefMap[json.RawMessage]{}
 	} else if protocol < model.ExtendedAuthorizationProtocol {

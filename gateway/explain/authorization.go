@@ -29,7 +29,8 @@ func (x *explainer) authorization(cluster model.ClusterName) *Authorization {
 	a := &Authorization{Allowed: true}
 	var tried []string
 	for _, p := range policies {
-		if !slices.ContainsFunc(sharing, func(s servicePort) bool { return p.Spec.Target.Selects(cluster, s.service, s.Port) }) {
+		selected := func(s servicePort) bool { return p.Spec.Selects(cluster, s.service, s.Port) }
+		if !slices.ContainsFunc(sharing, selected) {
 			continue
 		}
 		a.Policies = append(a.Policies, p.Name)

@@ -98,7 +98,7 @@ func (b *builder) reaches() map[string]*reach {
 		}
 		for _, p := range about[policy.AuthorizationPolicy](b, k) {
 			for _, port := range d.served {
-				if p.Spec.Target.Selects(b.in.Cluster, k, port.Port) {
+				if p.Spec.Selects(b.in.Cluster, k, port.Port) {
 					if m.reached[p.Name] == nil {
 						m.reached[p.Name] = &reach{AuthorizationPolicy: p}
 					}

@@ -142,6 +142,10 @@ func (d *digester) extensions(r authz.Rule) {
 	// No text has this length, so the marker is not mistaken for one.
 	d.num(math.MaxUint64)
 	for _, c := range r.Callers {
+		if c.Anonymous != nil {
+			count(1)
+			d.flag(*c.Anonymous)
+		}
 		count(len(c.Except))
 		for _, e := range c.Except {
 			d.strs(e.Domains)

@@ -66,7 +66,7 @@ func (b *builder) unenforced(k model.ServiceKey, port model.Port, closed bool) {
 		note(policy.KindFailoverPolicy, f.Policy, "they get no requests")
 	}
 	for _, p := range about[policy.AuthorizationPolicy](b, k) {
-		if closed && p.Spec.Enforced() && p.Spec.Target.Selects(b.in.Cluster, k, port) {
+		if closed && p.Spec.Enforced() && p.Spec.Selects(b.in.Cluster, k, port) {
 			note(policy.KindAuthorizationPolicy, p.Name, "they get no requests")
 		}
 	}

@@ -276,7 +276,7 @@ func (r *router) backend(ref policy.BackendReference, parent *ServicePort, other
 	}
 	service := model.ServiceKey{Namespace: cmp.Or(ref.Namespace, parent.Service.Namespace), Name: ref.Name}
 	number := uint16(cmp.Or(ref.Port, int32(parent.Port.Number)))
-	ports := PortsOfName(r.served(r.callable(service)), parent.Local)
+	ports := PortsOfName(r.served(r.callable(service)), parent.Local || r.originatesTLS(service, number))
 	for _, sp := range ports {
 		if (sp.Port.Number == number || number == 0 && len(ports) == 1) && r.carries(sp.Port) {
 			if sp.External != nil && len(ref.Clusters) > 0 {

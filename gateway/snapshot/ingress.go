@@ -172,11 +172,24 @@ func (r *router) attachDocument(spec policy.HTTPRouteSpec) {
 			for at, rule := range spec.Rules {
 				rules = append(rules, r.ingressRule(at, rule, p.Service())...)
 			}
-			if _, why := r.attach(p, spec.Hostnames, rules, attached); why != "" {
+			if _, why := r.attach(d.ownerOf(p), spec.Hostnames, rules, attached); why != "" {
 				r.problem(p.Service(), "%s", why)
 			}
 		}
 	}
+}
+
+// ownerOf returns the parent that has the listener which a document names. A Gateway object holds only 64 listeners,
+// so a name that it lacks is looked up in the ListenerSets of its own namespace.
+func (d *ingressDraft) ownerOf(p policy.ParentReference) policy.ParentReference {
+	i := slices.IndexFunc(d.Listeners, func(l *IngressListener) bool {
+		return l.Name == p.SectionName && (l.Set.IsZero() || l.Set.Namespace == p.Namespace)
+	})
+	if i >= 0 && !d.Listeners[i].Set.IsZero() {
+		p.Kind = policy.RefListenerSet
+		p.Name = d.Listeners[i].Set.Name
+	}
+	return p
 }
 
 // rejections are the reasons of Gateway API's condition Accepted, by the number of tests that a route has passed at some listener.

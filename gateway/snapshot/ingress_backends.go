@@ -28,6 +28,14 @@ func (r *router) ingressRule(at int, rule policy.HTTPRouteRule, gateway model.Se
 	return r.ranked(one, parent)
 }
 
+// originatesTLS reports whether an ingress has a BackendTLS for a port of the cluster's own Service; 0 is any port.
+// A route document then refers to that Service, because the federation's of the same name would get plain text.
+func (r *router) originatesTLS(service model.ServiceKey, number uint16) bool {
+	return r.atIngress && slices.ContainsFunc(r.callable(service), func(sp *ServicePort) bool {
+		return sp.Local && (number == 0 || number == sp.Port.Number) && r.objects.TLSFor(service, sp.Port.Name) != nil
+	})
+}
+
 // keepTLSLocal confines a backend with the application's own TLS to this cluster, because others require mTLS.
 func (r *router) keepTLSLocal(to *Backend, parent *ServicePort) {
 	if to.TLS != nil {

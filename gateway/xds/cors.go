@@ -36,9 +36,9 @@ func withCORS(routes []*routev3.Route, r *snapshot.CallRule) []*routev3.Route {
 		// The application's own headers would allow origins that the filter does not.
 		other.ResponseHeadersToRemove = slices.Concat(other.GetResponseHeadersToRemove(), []string{corsOrigin, corsCredentials})
 		other.ResponseHeadersToAdd = append(other.ResponseHeadersToAdd, conf.AddHeader("vary", "Origin"))
-		if len(f.AllowOrigins) > 0 {
+		for _, origin := range allowedOrigins(f) {
 			allowed := proto.CloneOf(other)
-			allowed.Match.Headers = append(allowed.Match.Headers, originIn(f.AllowOrigins))
+			allowed.Match.Headers = append(allowed.Match.Headers, origin)
 			allowed.ResponseHeadersToAdd = append(allowed.ResponseHeadersToAdd, corsHeaders(f, other == first)...)
 			out = append(out, allowed)
 		}
@@ -61,6 +61,19 @@ func preflight(m policy.HTTPRouteMatch) *routev3.Route {
 		Match:  matchOf(pathCase{kind: kind, path: path}, m),
 		Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: 200}},
 	}
+}
+
+// allowedOrigins returns the alternatives for a request's origin. Patterns are not joined, because only the size of
+// each one has been validated.
+func allowedOrigins(f *policy.HTTPCORSFilter) (out []*routev3.HeaderMatcher) {
+	if len(f.AllowOrigins) > 0 {
+		out = append(out, originIn(f.AllowOrigins))
+	}
+	for _, pattern := range f.AllowOriginPatterns {
+		match := policy.HTTPValueMatch{Name: "origin", Type: policy.MatchRegularExpression, Value: pattern}
+		out = append(out, headerIs(match))
+	}
+	return out
 }
 
 // originIn matches origins as browsers send them: in lower case, and without the default port.

@@ -168,9 +168,10 @@ func permits(policies []policy.AuthorizationPolicy, op operation) bool {
 }
 
 func (op operation) matches(m policy.RequestMatch) bool {
+	wildcards := strings.NewReplacer(`\{\*\*\}`, ".*", `\{\*\}`, "[^/]+", `\*`, ".*")
 	like := func(value string) func(string) bool {
 		return func(pattern string) bool {
-			pattern = strings.NewReplacer(`\{\*\}`, "[^/]+", `\*`, ".*").Replace(regexp.QuoteMeta(pattern))
+			pattern = wildcards.Replace(regexp.QuoteMeta(pattern))
 			return regexp.MustCompile("^" + pattern + "/?$").MatchString(value)
 		}
 	}
@@ -193,6 +194,7 @@ func requestPolicy(action string, to ...policy.RequestMatch) policy.Authorizatio
 
 func drawPolicies(t *testing.T, random *rand.Rand) (out []policy.AuthorizationPolicy) {
 	paths := append([]string{"/admin/*", "/admin*", "/public/*", "/public/@me/*", "/users/{*}/admin", "/users/{*}/profile", "/users/*", "/files/*", "/b%C3%BCcher/*"}, operations[:6]...)
+	paths = append(paths, "/{**}/admin", "/users/{**}/profile", "/{**}min", "/{**}file")
 	headers := []policy.HeaderMatch{
 		{Name: "x-tenant", Values: []string{"blocked"}}, {Name: "x-tenant", Values: []string{"acme"}}, {Name: "host", Values: []string{"internal.shop"}},
 		{Name: "x-tenant", Values: []string{"team-*", "*cked"}, Wildcards: new(true)}, {Name: "host", Values: []string{"*.example"}, Wildcards: new(true)},

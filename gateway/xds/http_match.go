@@ -118,9 +118,16 @@ func changeOf(f *policy.HTTPHeaderFilter) headerChange {
 			if h.IsHost() {
 				continue // Envoy rejects it here: see forward and sharesOf.
 			}
-			// A single % would begin one of Envoy's variables.
-			value := strings.ReplaceAll(h.Value, "%", "%%")
-			c.add = append(c.add, &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: h.Name, Value: value}, AppendAction: how})
+			if !f.Variables {
+				// A single % would begin one of Envoy's variables.
+				h.Value = strings.ReplaceAll(h.Value, "%", "%%")
+			}
+			c.add = append(c.add, &corev3.HeaderValueOption{
+				Header:       &corev3.HeaderValue{Key: h.Name, Value: h.Value},
+				AppendAction: how,
+				// Otherwise a variable without a value would leave the client's own header in place.
+				KeepEmptyValue: f.Variables && how == corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
+			})
 		}
 	}
 	add(f.Set, corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD)

@@ -86,6 +86,8 @@ func ruleRoutes(sp *snapshot.ServicePort, r *snapshot.CallRule) []*routev3.Route
 		switch {
 		case r.Rule.Filter(policy.FilterRedirect) != nil:
 			out = append(out, redirect(sp, r, path, match()))
+		case r.Rule.DirectResponse != nil:
+			out = append(out, directResponse(r.Rule, match()))
 		case len(shares) == 0:
 			out = append(out,
 				conf.DirectResponse(match(), 500,
@@ -189,6 +191,16 @@ func limitTime(to *routev3.Route, r policy.HTTPRouteRule) {
 	}
 }
 
+// outlastSilence keeps the idle timeout of an ingress from ending a request that its route gives more time. The idle
+// timeout of a TrafficPolicy takes precedence.
+func outlastSilence(to *routev3.RouteAction, r policy.HTTPRouteRule) {
+	longest := max(to.GetTimeout().AsDuration(), to.GetRetryPolicy().GetPerTryTimeout().AsDuration())
+	unlimited := longest == 0 && r.Timeouts != nil && r.Timeouts.Request != ""
+	if to != nil && to.GetIdleTimeout() == nil && (unlimited || longest > edgeStreamIdle) {
+		to.IdleTimeout = duration(longest)
+	}
+}
+
 // sharesOf returns the backends that get a part of a rule's calls. What cannot be called keeps its share, so that the others get no more than theirs.
 func sharesOf(r *snapshot.CallRule) []*routev3.WeightedCluster_ClusterWeight {
 	var out []*routev3.WeightedCluster_ClusterWeight
@@ -221,6 +233,18 @@ func mirrors(r *snapshot.CallRule) []*routev3.RouteAction_RequestMirrorPolicy {
 			RuntimeFraction: &corev3.RuntimeFractionalPercent{DefaultValue: millionths(part)},
 		})
 	}
+	return out
+}
+
+// directResponse returns the route of a rule with a fixed response.
+func directResponse(r policy.HTTPRouteRule, match *routev3.RouteMatch) *routev3.Route {
+	out := conf.DirectResponse(match, uint32(r.DirectResponse.Status), r.DirectResponse.Body)
+	if r.DirectResponse.Body == "" {
+		out.GetDirectResponse().Body = nil
+	}
+	_, responses := headerChanges(r.Filters)
+	out.ResponseHeadersToAdd = responses.add
+	out.ResponseHeadersToRemove = responses.remove
 	return out
 }
 

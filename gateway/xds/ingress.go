@@ -105,7 +105,7 @@ func (p ingressPort) terminating(b *builder, l *snapshot.IngressListener, host s
 	if !l.Terminates() {
 		return chain
 	}
-	common := &tlsv3.CommonTlsContext{TlsParams: publicTLS()}
+	common := &tlsv3.CommonTlsContext{TlsParams: listenerTLS(&l.ListenerObject)}
 	for _, name := range slices.Compact(l.Certificates(p.gateway.Namespace)) {
 		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, clientSecretRef(name))
 	}

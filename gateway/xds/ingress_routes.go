@@ -122,6 +122,7 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 			sp.Port.Protocol = model.ProtocolHTTP
 		}
 		for _, route := range compact(steerRoutes(ruleRoutes(sp, &rule), sp, rule.Rule), sp) {
+			outlastSilence(route.GetRoute(), rule.Rule)
 			// Logs and counters attribute a request to the service that its route is named after.
 			if route.Name = sp.ServerName(); sp.Affinity && route.GetRoute() != nil {
 				byClientAddress(route)

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"cmp"
 	"regexp"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
@@ -109,6 +111,25 @@ func altNames(kind tlsv3.SubjectAltNameMatcher_SanType, names []string) (out []*
 // publicTLS returns the protocol versions for peers outside the federation.
 func publicTLS() *tlsv3.TlsParameters {
 	return &tlsv3.TlsParameters{TlsMinimumProtocolVersion: tlsv3.TlsParameters_TLSv1_2, TlsMaximumProtocolVersion: tlsv3.TlsParameters_TLSv1_3}
+}
+
+var tlsVersions = map[string]tlsv3.TlsParameters_TlsProtocol{
+	"TLSv1.0": tlsv3.TlsParameters_TLSv1_0,
+	"TLSv1.1": tlsv3.TlsParameters_TLSv1_1,
+	"TLSv1.2": tlsv3.TlsParameters_TLSv1_2,
+	"TLSv1.3": tlsv3.TlsParameters_TLSv1_3,
+}
+
+// listenerTLS returns the versions and cipher suites of a Gateway's listener. One that an Ingress has added for its
+// certificate has those of the listener that it replaces.
+func listenerTLS(l *policy.ListenerObject) *tlsv3.TlsParameters {
+	out := publicTLS()
+	if t := cmp.Or(l.Base, l).TLS; t != nil {
+		out.TlsMinimumProtocolVersion = cmp.Or(tlsVersions[t.MinVersion], out.GetTlsMinimumProtocolVersion())
+		out.TlsMaximumProtocolVersion = cmp.Or(tlsVersions[t.MaxVersion], out.GetTlsMaximumProtocolVersion())
+		out.CipherSuites = t.CipherSuites
+	}
+	return out
 }
 
 // foreignServer holds the settings for TLS to a server that has no identity of the federation.

@@ -54,6 +54,13 @@ type Caller struct {
 	Domains, Namespaces, Accounts []string
 	// Except are patterns of which none may match.
 	Except []Exception
+	// Anonymous says whether plain text matches, which has no SPIFFE ID. If it is nil, ForPlainText decides.
+	Anonymous *bool
+}
+
+// clusterEgress is the pattern of the identities that the pods without a sidecar in a cluster share.
+func clusterEgress() Exception {
+	return Exception{Namespaces: []string{model.SystemNamespace}, Accounts: []string{model.EgressServiceAccount}}
 }
 
 // Exception is a pattern of SPIFFE IDs as in Caller.
@@ -73,7 +80,7 @@ func GuardFor(all *policy.Enforced, members map[model.ClusterName]model.Cluster,
 	var g Guard
 	for i := range all.Authorization {
 		p := &all.Authorization[i]
-		if !p.Spec.Enforced() && !dryRun || !p.Spec.Target.Selects(cluster, service, port) {
+		if !p.Spec.Enforced() && !dryRun || !p.Spec.Selects(cluster, service, port) {
 			continue
 		}
 		rules := RulesOf(p, all, members)
@@ -99,7 +106,7 @@ func GuardFor(all *policy.Enforced, members map[model.ClusterName]model.Cluster,
 // Tried reports whether a policy in dry-run mode selects a service port.
 func Tried(policies []policy.AuthorizationPolicy, cluster model.ClusterName, service model.ServiceKey, port model.Port) bool {
 	return slices.ContainsFunc(policies, func(p policy.AuthorizationPolicy) bool {
-		return !p.Spec.Enforced() && p.Spec.Target.Selects(cluster, service, port)
+		return !p.Spec.Enforced() && p.Spec.Selects(cluster, service, port)
 	})
 }
 
@@ -136,6 +143,7 @@ func RulesOf(p *policy.AuthorizationPolicy, all *policy.Enforced, members map[mo
 			except := excluded(from, allows, members)
 			for _, c := range callersOf(from, members) {
 				c.Except = except
+				c.Anonymous = from.Anonymous
 				rule.Callers = append(rule.Callers, c)
 			}
 		}
@@ -149,6 +157,9 @@ func RulesOf(p *policy.AuthorizationPolicy, all *policy.Enforced, members map[mo
 
 // callersOf returns the patterns for one entry of a rule: one, or one for each identity.
 func callersOf(m policy.CallerMatch, members map[model.ClusterName]model.Cluster) []Caller {
+	if m.OnlyAnonymous() {
+		return []Caller{clusterEgress().Caller()}
+	}
 	c := Caller{Domains: slices.Clone(m.TrustDomains), Namespaces: m.Namespaces}
 	if len(m.Clusters) > 0 {
 		var domains []string
@@ -186,6 +197,9 @@ func excluded(m policy.CallerMatch, allows bool, members map[model.ClusterName]m
 				out = append(out, Exception{Domains: c.Domains, Namespaces: c.Namespaces, Accounts: c.Accounts})
 			}
 		}
+	}
+	if m.Anonymous != nil && !*m.Anonymous {
+		out = append(out, clusterEgress())
 	}
 	if !allows {
 		return out
@@ -361,6 +375,9 @@ func (r Rule) CoversCallers(o Rule) bool {
 func (c Caller) covers(o Caller) bool {
 	all := func(list, others []string) bool {
 		return len(list) == 0 || len(others) > 0 && !slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(list, name) })
+	}
+	if o.Anonymous != nil && *o.Anonymous && c.Anonymous == nil {
+		return false
 	}
 	return len(c.Except) == 0 && all(c.Domains, o.Domains) && all(c.Namespaces, o.Namespaces) && all(c.Accounts, o.Accounts)
 }

@@ -38,12 +38,20 @@ func withNew[T any](list, more []T, policy func(T) string) []T {
 
 // ForPlainText returns the guard for clients without a certificate, in the cluster of a trust domain. Such a client might be any workload of that
 // cluster, and is certainly none: every rule that could deny one of them denies it, and only a rule that names no clients allows it.
+// Caller.Anonymous overrides both.
 func (g Guard) ForPlainText(domain string) Guard {
-	possibly := func(r Rule) bool {
-		return len(r.Callers) == 0 || slices.ContainsFunc(r.Callers, func(c Caller) bool { return len(c.Domains) == 0 || slices.Contains(c.Domains, domain) })
+	matches := func(r Rule, inDoubt bool) bool {
+		return len(r.Callers) == 0 || slices.ContainsFunc(r.Callers, func(c Caller) bool {
+			if c.Anonymous != nil {
+				return *c.Anonymous
+			}
+			return inDoubt && (len(c.Domains) == 0 || slices.Contains(c.Domains, domain))
+		})
 	}
+	possibly := func(r Rule) bool { return matches(r, true) }
 	g.PlainText, g.Asks = true, g.asked(possibly)
-	g.Deny, g.Allow = forEveryone(g.Deny, possibly), forEveryone(g.Allow, func(r Rule) bool { return len(r.Callers) == 0 })
+	g.Deny = forEveryone(g.Deny, possibly)
+	g.Allow = forEveryone(g.Allow, func(r Rule) bool { return matches(r, false) })
 	for i := range g.Asks {
 		g.Asks[i].Rules = forEveryone(g.Asks[i].Rules, possibly)
 	}

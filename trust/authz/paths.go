@@ -81,6 +81,9 @@ func possibleSegment(s string) string {
 	if s == policy.AnySegment {
 		return `[^/?]+`
 	}
+	if suffix, several := strings.CutPrefix(s, policy.AnySegments); several {
+		return `[^?]*` + possibleSegment(suffix)
+	}
 	if plain, err := url.PathUnescape(s); err == nil {
 		s = plain
 	}

@@ -64,6 +64,7 @@ func (o Objects) backendTLS(policies []*BackendPolicy) (resolved []resolvedPolic
 func (o Objects) validation(p *resolvedPolicy, self reference) policy.BackendTLS {
 	v := p.Spec.Validation
 	out := policy.BackendTLS{Hostname: string(v.Hostname)}
+	out.Unverified = p.Spec.Options[policy.OptionSkipVerify] == "true"
 	for _, name := range v.SubjectAltNames {
 		if name.Type == gatewayv1.URISubjectAltNameType {
 			out.URIs = append(out.URIs, string(name.URI))

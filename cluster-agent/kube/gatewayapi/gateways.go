@@ -105,6 +105,7 @@ func (o Objects) gateway(class *gatewayv1.GatewayClass, source *gatewayv1.Gatewa
 	}
 	o.addSets(g)
 	o.addIngresses(g)
+	splitGroups(g.Object.Listeners)
 	return g
 }
 

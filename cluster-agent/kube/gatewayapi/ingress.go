@@ -100,3 +100,10 @@ func (in *Ingress) ownParents(r *Route) []policy.RouteParent {
 	}
 	return slices.DeleteFunc(slices.Clone(r.Object.Parents), in.foreign)
 }
+
+// TakesDocuments reports whether a parent is one of the cluster's Gateways, and route documents may attach to it.
+func (in *Ingress) TakesDocuments(p policy.ParentReference) bool {
+	return p.IsGateway() && slices.ContainsFunc(in.objects, func(g *policy.GatewayObject) bool {
+		return g.Key == p.Service() && g.Documents
+	})
+}

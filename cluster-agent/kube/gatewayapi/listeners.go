@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -42,11 +43,34 @@ func (o Objects) addListener(g *Gateway, owner reference, source gatewayv1.Liste
 		l.TLS = &policy.GatewayListenerTLS{Mode: string(ptr.Deref(tls.Mode, ""))}
 	}
 	if l.Terminates() {
+		l.readOptions(tls)
 		o.validateClients(&l, g)
 		o.terminate(&l, tls.CertificateRefs)
 	}
 	l.Invalid = cmp.Or(l.rejected.Message, l.Invalid)
 	g.Object.Listeners, g.faults = append(g.Object.Listeners, l.ListenerObject), append(g.faults, l.listenerFaults)
+}
+
+// readOptions sets the TLS versions and cipher suites. If they are invalid, the listener is rejected, and those that
+// Ingresses derive from it accept only the newest version.
+func (l *listenerDraft) readOptions(tls gatewayv1.ListenerTLSConfig) {
+	options := map[string]string{}
+	for key, value := range tls.Options {
+		options[string(key)] = string(value)
+	}
+	if err := l.TLS.SetOptions(options); err != nil {
+		l.TLS = &policy.GatewayListenerTLS{MinVersion: "TLSv1.3"}
+		l.rejected = fault(gatewayv1.ListenerReasonUnsupportedValue, "Connections are closed: %v", err)
+	}
+}
+
+// splitGroups keeps the listeners of Ingresses that inherit different tls.options from sharing connections.
+func splitGroups(listeners []policy.ListenerObject) {
+	for i, l := range listeners {
+		if l.Group != "" && l.Base != nil && len(l.Base.TLS.Options()) > 0 {
+			listeners[i].Group += fmt.Sprint("|", l.Base.TLS.Options())
+		}
+	}
 }
 
 func (o Objects) allowRoutes(l *listenerDraft, allowed gatewayv1.AllowedRoutes) {

@@ -16,7 +16,7 @@ import (
 )
 
 // mesh is the part of the index that injected sidecars need. It stays empty, and costs nothing, until the cluster has a captured pod, or a route
-// object that names a Service.
+// that names a Service.
 type mesh struct {
 	active bool
 	// dedicated is Config.DedicatedPort.
@@ -262,7 +262,10 @@ func (x *index) settleService(k model.ServiceKey) bool {
 		}
 	}
 	var is *capture.Service
-	if exists && invalid(&s) == "" && (exported || x.routes.services[k] || m.cluster.Services.At(k.Path()) != nil || x.modeOf(name, pod{}).Meshed() || x.hasCaptured(k)) {
+	routed := x.routes.services[k] || x.routes.documents.services[k]
+	handled := m.cluster.Services.At(k.Path()) != nil
+	if exists && invalid(&s) == "" &&
+		(exported || routed || handled || x.modeOf(name, pod{}).Meshed() || x.hasCaptured(k)) {
 		is = &capture.Service{
 			Key: k, Ports: s.ports, Exported: exported, Failover: exported && !s.headless && s.failover != "false",
 			Affinity: s.affinity == string(corev1.ServiceAffinityClientIP), PreferZone: s.distribution != "", NodeLocal: a.NodeLocal,

@@ -29,6 +29,7 @@ type routes struct {
 	services map[model.ServiceKey]bool
 	// sorted has the routes of all tables, and listed caches a copy of it.
 	sorted, listed []*gatewayapi.Route
+	documents      routeDocuments
 }
 
 func newRoutes() *routes {

@@ -162,6 +162,7 @@ func (s *Source) take(ctx context.Context, full bool) (source.Update, bool) {
 		return source.Update{}, false
 	}
 	s.index.advance(s.cfg.Clock.Now())
+	s.index.settleDocuments()
 	s.checkIsolationInputs()
 	var u source.Update
 	if full {

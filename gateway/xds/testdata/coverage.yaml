@@ -18,7 +18,7 @@ ingress:
   HTTPRoute: {parentRefs: [{$PARENT}], rules: [{backendRefs: [{name: cart, port: 8080}, {name: far, port: 8080}]}]}
   TCPRoute: {parentRefs: [{$PARENT}], rules: [{backendRefs: [{name: cart, port: 5432}]}]}
 backendFilters: &own
-- {type: RequestHeaderModifier, requestHeaderModifier: &other {set: [{name: v, value: b}], add: [{name: w, value: b}], remove: [x]}}
+- {type: RequestHeaderModifier, requestHeaderModifier: &other {set: [{name: v, value: b}], add: [{name: w, value: b}], remove: [x], variables: true}}
 - {type: ResponseHeaderModifier, responseHeaderModifier: *other}
 sections:
 - kind: AuthorizationPolicy
@@ -32,6 +32,8 @@ sections:
   - {target: *target, action: Allow, rules: [{from: [{clusters: [alpha], namespaces: [a], notIdentities: ["spiffe://alpha.acme/ns/a/sa/b"]}, {trustDomains: [beta.acme], notNamespaces: [a]}]}]}
   - {target: *target, action: Allow, rules: [{from: [{identities: ["spiffe://alpha.acme/ns/a/sa/b"]}, {foreignIdentities: ["spiffe://partner.example/a"]}]}]}
   - {target: *target, action: Allow, rules: [{from: [{notClusters: [alpha], notTrustDomains: [beta.acme]}]}]}
+  - {target: *target, action: Allow, rules: [{from: [{anonymous: true}]}]}
+  - {target: *target, action: Deny, rules: [{}], except: [{namespace: shop, service: cart, port: 8080}, {namespace: shop, service: cart, port: 5432}]}
   - &requests
     target: *target
     action: Deny
@@ -90,7 +92,7 @@ sections:
     rules:
     - matches: [{path: {type: Exact, value: /a}, method: GET, headers: &pairs [{type: RegularExpression, name: a, value: b}], queryParams: *pairs}]
       filters: &filters
-      - {type: RequestHeaderModifier, requestHeaderModifier: &modifier {set: [{name: s, value: b}], add: [{name: t, value: b}], remove: [u]}}
+      - {type: RequestHeaderModifier, requestHeaderModifier: &modifier {set: [{name: s, value: b}], add: [{name: t, value: b}], remove: [u], variables: true}}
       - {type: ResponseHeaderModifier, responseHeaderModifier: *modifier}
       - {type: RequestMirror, requestMirror: {backendRef: &next {namespace: shop, name: next, port: 8080, clusters: [beta]}, percent: 5}}
       - {type: RequestMirror, requestMirror: {backendRef: *next, fraction: {numerator: 1, denominator: 2}}}
@@ -101,6 +103,7 @@ sections:
       sessionPersistence: {sessionName: a, absoluteTimeout: 1h, cookieConfig: {lifetimeType: Permanent}}
   - {parentRefs: *parent, hostnames: [a.example.org], rules: [{backendRefs: [*next]}]}
   - {parentRefs: *parent, rules: [{backendRefs: *backends, sessionPersistence: {type: Header}}]}
+  - {parentRefs: *parent, rules: [{directResponse: {status: 200, body: a}}]}
   - &rewrites
     parentRefs: *parent
     rules:
@@ -112,7 +115,7 @@ sections:
     parentRefs: *parent
     rules:
     - backendRefs: [*next]
-      filters: [&e {type: CORS, cors: {allowOrigins: ["https://a.example"], allowMethods: [PUT], allowHeaders: [a], exposeHeaders: [b], allowCredentials: true, maxAge: 9}}]
+      filters: [&e {type: CORS, cors: {allowOrigins: ["https://a.example"], allowMethods: [PUT], allowHeaders: [a], exposeHeaders: [b], allowOriginPatterns: [a+], allowCredentials: true, maxAge: 9}}]
   - &nested {parentRefs: *parent, rules: [{backendRefs: [{<<: *next, filters: *filters}, {<<: *next, filters: [*a, *b, *c, *d, *e]}]}]}
   elsewhere: &labels
     A type or label from Gateway API: >-
@@ -145,7 +148,7 @@ sections:
   - {namespace: shop, listeners: [{name: http, protocol: HTTP, port: 8080, hostname: a.example.org, allowedRoutes: {kinds: [{kind: HTTPRoute}]}}]}
   - namespace: shop
     requests: {mergeSlashes: true, forwardClientCertificate: true}
-    listeners: [{name: https, protocol: HTTPS, port: 8080, tls: {certificateRefs: [{name: a}], clientCA: $ROOTS}}]
+    listeners: [{name: https, protocol: HTTPS, port: 8080, tls: {certificateRefs: [{name: a}], clientCA: $ROOTS, minVersion: TLSv1.1, maxVersion: TLSv1.2, cipherSuites: [AES128-SHA]}}]
   - {<<: *gateway, gatewayClassName: a}
   - {namespace: shop, listeners: [{name: http, protocol: HTTP, port: 8080, allowedRoutes: {namespaces: {from: Same}}}]}
   elsewhere:
