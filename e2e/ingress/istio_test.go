@@ -22,10 +22,9 @@ import (
 	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
-// The notes of 'hanse convert' that excuse a difference: of who has access, and of anything. Other notes change no request that is sent here.
+// The notes of 'hanse convert' that excuse a difference. Other notes change no request that is sent here.
 var (
 	changesAccess = regexp.MustCompile(`: (looser|stricter): `)
-	changesRoutes = regexp.MustCompile(`: (looser|stricter): |competes with`)
 	// unknownService is about the test's ports, and excuses nothing.
 	unknownService = regexp.MustCompile(`.*: becomes a public port.*\n`)
 )
@@ -47,7 +46,7 @@ func TestConvertedIstioGateway(t *testing.T) {
 		c, dir := generateIstio(rand.New(rand.NewPCG(uint64(round), 0)), ports), t.TempDir()
 		notes := s.convertAndApply(t, c, dir)
 		must(t, s.Await(t.Context(), "edge", ready))
-		if changesRoutes.MatchString(notes) {
+		if changesAccess.MatchString(notes) {
 			listed++
 		}
 		if err := c.compare(ports, notes); err != nil {
@@ -120,13 +119,11 @@ func (c istio) excused(q istioRequest, got, want, notes string) bool {
 	case want == "403":
 		c.policies = nil
 		return got == "404" && c.evaluate(q) == "404" && strings.Contains(notes, "404 instead of 403")
-	case got == "301" && want == "404" && strings.Contains(notes, "wildcard server"):
-		return true
 	case got == "403":
 		respelled := func(path string) bool { other := q; other.path = path; return path != "" && !c.allows(other) }
 		return strings.Contains(notes, "other spellings") && slices.ContainsFunc([]string{strings.ToLower(q.path), strings.TrimSuffix(q.path, "/"), q.path + "/"}, respelled)
 	}
-	return changesRoutes.MatchString(notes)
+	return false
 }
 
 func (q istioRequest) send() string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,10 +26,11 @@ import (
 // convertOptions holds the flags of "hanse convert".
 type convertOptions struct {
 	convert.Options
-	files     documentFiles
-	manifests string
-	faultsFor time.Duration
-	force     bool
+	files          documentFiles
+	manifests      string
+	istioManifests string
+	faultsFor      time.Duration
+	force          bool
 }
 
 // NewConvertCommand returns 'hanse convert'.
@@ -39,10 +41,14 @@ func NewConvertCommand() *cobra.Command {
 		Short: "Translate Istio's configuration to Hanse's policies",
 		Long: `Translates Gateway, VirtualService, DestinationRule, ServiceEntry, AuthorizationPolicy, RequestAuthentication and
 PeerAuthentication, and prints policies for 'hanse apply'. It contacts neither a cluster nor the federation, so pass the
-Services, workloads and Namespaces too: subsets and selectors are resolved with them.
+Services and workloads too: subsets and selectors are resolved with them.
 
-Each field that is not carried over as it is gets a line on standard error: omitted, differs, stricter or looser. The
-last two change who has access; then nothing is written and the exit code is 7, unless you pass --force.`,
+Each field that is not carried over as it is gets a line on standard error: omitted, differs, broken, stricter or
+looser. The last three make requests fail or change who has access; then nothing is written and the exit code is 7,
+unless you pass --force.
+
+The result moves no namespace out of Istio. Requests between the two meshes are plain text: list the namespaces that
+receive such requests in --permissive, and apply the file of --istio-manifests too.`,
 		Example: `  hanse convert -f istio.yaml --trust-domain eu.example.org --manifests services.yaml`,
 		Args:    daemon.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -53,7 +59,13 @@ last two change who has access; then nothing is written and the exit code is 7, 
 	f.StringSliceVar(&o.TrustDomains, "trust-domain", nil, "trust domain of each cluster, CLUSTER.FEDERATION, to replace cluster.local in principals (repeatable)")
 	f.StringVar(&o.RootNamespace, "root-namespace", "istio-system", "namespace whose policies Istio applies to the whole mesh")
 	f.DurationVar(&o.faultsFor, "faults-for", 24*time.Hour, "time from now after which injected faults end")
-	f.BoolVar(&o.force, "force", false, "write the result even if it changes who has access")
+	f.StringSliceVar(&o.Permissive, "permissive", nil,
+		"namespaces that accept plain text in both meshes, without rules about the client's identity (repeatable)")
+	f.StringVar(&o.istioManifests, "istio-manifests", "",
+		"file to write Istio's own objects to, changed for the namespaces of --permissive and unchanged for others")
+	f.BoolVar(&o.IstioIdentities, "istio-identities", true,
+		"rules also match clients with Istio's certificates, once its trust domain is a ForeignTrustDomain")
+	f.BoolVar(&o.force, "force", false, "write the result even if it makes requests fail or changes who has access")
 	return cmd
 }
 
@@ -66,12 +78,32 @@ func (o *convertOptions) validate() error {
 	if o.faultsFor <= 0 {
 		return errors.New("--faults-for must be positive")
 	}
+	if err := o.validateMove(); err != nil {
+		return err
+	}
 	for _, domain := range o.TrustDomains {
 		if !trustDomainPattern.MatchString(domain) {
 			return fmt.Errorf("--trust-domain: %q is not a trust domain, such as eu.example.org", domain)
 		}
 	}
 	return errors.Join(model.ValidateLabel("--namespace", o.files.namespace), model.ValidateLabel("--root-namespace", o.RootNamespace))
+}
+
+func (o *convertOptions) validateMove() error {
+	for _, namespace := range o.Permissive {
+		if err := model.ValidateLabel("--permissive", namespace); err != nil {
+			return err
+		}
+	}
+	switch {
+	case slices.Contains(o.Permissive, o.RootNamespace):
+		return fmt.Errorf("--permissive: %s stands for the whole mesh: list single namespaces", o.RootNamespace)
+	case len(o.Permissive) > 0 && o.istioManifests == "":
+		return errors.New("--permissive changes Istio's objects too: specify --istio-manifests FILE")
+	case o.istioManifests != "" && filepath.Clean(o.istioManifests) == filepath.Clean(o.manifests):
+		return errors.New("--manifests and --istio-manifests name the same file: choose another")
+	}
+	return nil
 }
 
 func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
@@ -82,6 +114,9 @@ func (o *convertOptions) translate(cmd *cobra.Command) (convert.Result, error) {
 	warnings, err := o.files.eachText(cmd.InOrStdin(), func(path, text string) error {
 		if sameFile(path, o.manifests) {
 			return errors.New("--manifests would overwrite this input: choose another file")
+		}
+		if sameFile(path, o.istioManifests) {
+			return errors.New("--istio-manifests would overwrite this input: choose another file")
 		}
 		files = append(files, convert.File{Name: inputName(path), Text: text})
 		return nil
@@ -110,9 +145,11 @@ func (o *convertOptions) run(cmd *cobra.Command) error {
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), strings.Map(output.Printable, n.String()))
 	}
 	switch {
-	case !o.force && slices.ContainsFunc(result.Notes, convert.Note.ChangesAccess):
-		return process.WithCode(process.ExitDifferences, errors.New("nothing is written, because the lines marked stricter or looser change who has access: resolve them, or pass --force"))
-	case len(result.Policies)+len(result.Manifests) == 0:
+	case !o.force && slices.ContainsFunc(result.Notes, convert.Note.NeedsReview):
+		return process.WithCode(process.ExitDifferences, errors.New("nothing is written, because the lines marked "+
+			"broken, stricter or looser make requests fail or change who has access: resolve them, or pass --force"))
+	case len(result.Policies)+len(result.Manifests) == 0 &&
+		(o.istioManifests == "" || result.IstioManifests == nil):
 		return process.UsageError("convert: the input has nothing that can be converted")
 	case len(result.Manifests) > 0 && o.manifests == "":
 		first := result.Manifests[0]
@@ -124,14 +161,25 @@ func (o *convertOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	objects, err := yamlStream(result.Manifests, func(m convert.Manifest) ([]byte, error) { return json.Marshal(m) })
-	if err == nil && o.manifests != "" {
-		err = saveFile(o.manifests, objects)
+	if len(policies) == 0 && o.istioManifests != "" {
+		// This lets 'hanse apply --prune' delete the policies of the previous run.
+		policies = []byte("[]\n")
 	}
+	err = errors.Join(
+		saveManifests(o.manifests, result.Manifests), saveManifests(o.istioManifests, result.IstioManifests))
 	if err == nil {
 		_, err = cmd.OutOrStdout().Write(policies)
 	}
 	return err
+}
+
+// saveManifests writes objects to a file, unless its name is empty.
+func saveManifests(name string, list []convert.Manifest) error {
+	objects, err := yamlStream(list, func(m convert.Manifest) ([]byte, error) { return json.Marshal(m) })
+	if err != nil || name == "" {
+		return err
+	}
+	return saveFile(name, objects)
 }
 
 // yamlStream returns a YAML document for each value.

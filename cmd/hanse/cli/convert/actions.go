@@ -2,11 +2,14 @@ package convert
 
 import (
 	"cmp"
+	"encoding/base64"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -36,20 +39,25 @@ func (r router) addFilter(rule *policy.HTTPRouteRule, n *node, lost Effect, filt
 
 // action returns what a route does with its requests. A route that cannot be converted keeps them, so that they never reach a later one.
 func (r router) action(n *node) (rule policy.HTTPRouteRule) {
-	set := func(field string, change func(*policy.HTTPRouteRule, *node)) {
-		r.try(&rule, n.get(field), Omitted, func(to *policy.HTTPRouteRule) { change(to, n.get(field)) })
+	set := func(field string, lost Effect, change func(*policy.HTTPRouteRule, *node)) {
+		r.try(&rule, n.get(field), lost, func(to *policy.HTTPRouteRule) { change(to, n.get(field)) })
 	}
-	set("name", func(to *policy.HTTPRouteRule, n *node) { to.Name = asName(n.text()) })
-	set("route", func(to *policy.HTTPRouteRule, n *node) { to.BackendRefs = r.backends(n) })
-	set("timeout", func(to *policy.HTTPRouteRule, n *node) {
+	set("name", Omitted, func(to *policy.HTTPRouteRule, n *node) { to.Name = asName(n.text()) })
+	set("directResponse", Broken, setDirectResponse)
+	set("route", Broken, func(to *policy.HTTPRouteRule, n *node) { to.BackendRefs = r.backends(n) })
+	set("timeout", Omitted, func(to *policy.HTTPRouteRule, n *node) {
 		to.Timeouts = &policy.HTTPRouteTimeouts{Request: string(n.duration())}
 	})
-	set("retries", setRetries)
-	set("fault", func(to *policy.HTTPRouteRule, n *node) { to.Fault = r.fault(n) })
-	r.addFilter(&rule, n.get("redirect"), Omitted, r.redirect(n.get("redirect")))
-	r.addFilter(&rule, n.get("corsPolicy"), Omitted, cors(n.get("corsPolicy")))
+	set("retries", Omitted, setRetries)
+	set("fault", Omitted, func(to *policy.HTTPRouteRule, n *node) { to.Fault = r.fault(n) })
+	r.addFilter(&rule, n.get("redirect"), Broken, r.redirect(n.get("redirect")))
+	r.addFilter(&rule, n.get("corsPolicy"), Broken, cors(n.get("corsPolicy")))
+	if rule.Responds() {
+		n.get("headers").ignore("in a route without destinations", "request")
+	}
+	effective := func(f policy.HTTPRouteFilter) bool { return !rule.Responds() || f.RequestHeaderModifier == nil }
 	// Headers are also set or removed so that clients cannot forge them.
-	r.addFilter(&rule, n.get("headers"), Looser, headerFilters(n.get("headers"))...)
+	r.addFilter(&rule, n.get("headers"), Looser, filter(headerFilters(n.get("headers")), effective)...)
 	for i := range rule.BackendRefs {
 		headers := n.get("route").items()[i].get("headers")
 		r.try(&rule, headers, Looser, func(to *policy.HTTPRouteRule) { to.BackendRefs[i].Filters = headerFilters(headers) })
@@ -60,10 +68,22 @@ func (r router) action(n *node) (rule policy.HTTPRouteRule) {
 	for _, m := range n.get("mirrors").items() {
 		r.addFilter(&rule, m, Omitted, r.mirror(m.get("destination"), percentOf(100, m.get("percentage"))))
 	}
-	if len(rule.BackendRefs) == 0 && rule.Filter(policy.FilterRedirect) == nil {
-		n.note(Differs, "has no destination that can be converted, so its requests get status 500")
+	if len(rule.BackendRefs) == 0 && !rule.Responds() {
+		n.note(Broken, "has no destination that can be converted, so its requests get status 500")
 	}
 	return rule
+}
+
+func setDirectResponse(rule *policy.HTTPRouteRule, n *node) {
+	body := n.get("body", "string").text()
+	if encoded := n.get("body", "bytes"); encoded.given() {
+		if raw, err := base64.StdEncoding.DecodeString(encoded.text()); err == nil && utf8.Valid(raw) {
+			body = string(raw)
+		} else {
+			encoded.note(Broken, "the response is empty, because a body must be text in UTF-8")
+		}
+	}
+	rule.DirectResponse = &policy.HTTPDirectResponse{Status: n.get("status").integer(), Body: body}
 }
 
 // percentOf reads a percentage, or the plain number that older releases of Istio have in its place.
@@ -165,23 +185,50 @@ func (r router) redirect(n *node) policy.HTTPRouteFilter {
 
 func cors(n *node) policy.HTTPRouteFilter {
 	f := &policy.HTTPCORSFilter{
-		AllowOrigins: n.get("allowOrigin").texts(), AllowMethods: n.get("allowMethods").texts(), AllowHeaders: n.get("allowHeaders").texts(),
-		ExposeHeaders: n.get("exposeHeaders").texts(), AllowCredentials: n.get("allowCredentials").truth(), MaxAge: int32(n.get("maxAge").duration().Length().Seconds()),
+		AllowMethods:     listed(n.get("allowMethods")),
+		AllowHeaders:     listed(n.get("allowHeaders")),
+		ExposeHeaders:    listed(n.get("exposeHeaders")),
+		AllowCredentials: n.get("allowCredentials").truth(),
+		MaxAge:           int32(n.get("maxAge").duration().Length().Seconds()),
 	}
 	if age := n.get("maxAge"); age.given() && f.MaxAge == 0 {
 		f.MaxAge = 1
 		age.note(Differs, "is raised to one second")
 	}
+	for _, origin := range n.get("allowOrigin").texts() {
+		allowOrigin(f, policy.HTTPValueMatch{Type: policy.MatchExact, Value: origin})
+	}
 	for _, origin := range n.get("allowOrigins").items() {
-		if exact := origin.get("exact").text(); exact == policy.Any || origin.get("regex").text() == ".*" {
-			f.AllowOrigins = append(f.AllowOrigins, policy.Any)
-		} else if exact != "" && !strings.Contains(exact, policy.Any) {
-			f.AllowOrigins = append(f.AllowOrigins, exact)
+		if m := valueMatch(origin); len(origin.unread()) > 0 || len(filter(origin.fields(), (*node).given)) == 0 {
+			origin.fail("needs one of exact, prefix and regex")
 		} else {
-			origin.drop(Omitted, "only exact origins are converted: add one such as https://*.shop.example to the filter")
+			allowOrigin(f, m)
 		}
 	}
 	return policy.HTTPRouteFilter{Type: policy.FilterCORS, CORS: f}
+}
+
+// listed returns the entries of a list that Istio joins with commas, so that each may hold several.
+func listed(n *node) []string {
+	return strings.Fields(strings.ReplaceAll(strings.Join(n.texts(), " "), ",", " "))
+}
+
+var webOrigin = regexp.MustCompile(`^https?://[a-z0-9-]+([.][a-z0-9-]+)*(:[0-9]{1,5})?$`)
+
+func allowOrigin(f *policy.HTTPCORSFilter, m policy.HTTPValueMatch) {
+	pattern := m.Value
+	if m.Type == policy.MatchExact {
+		pattern = regexp.QuoteMeta(m.Value)
+	}
+	// Envoy allows all origins if an entry matches the text *.
+	switch all, _ := regexp.MatchString("^(?:"+pattern+")$", policy.Any); {
+	case all:
+		f.AllowOrigins = append(f.AllowOrigins, policy.Any)
+	case m.Type == policy.MatchExact && webOrigin.MatchString(m.Value):
+		f.AllowOrigins = append(f.AllowOrigins, m.Value)
+	default:
+		f.AllowOriginPatterns = append(f.AllowOriginPatterns, pattern)
+	}
 }
 
 func headerFilters(n *node) (out []policy.HTTPRouteFilter) {
@@ -195,11 +242,20 @@ func headerFilters(n *node) (out []policy.HTTPRouteFilter) {
 }
 
 func headerChanges(n *node) *policy.HTTPHeaderFilter {
+	// Envoy skips a header without a value.
+	hasValue := func(h *node) bool { return h.text() != "" }
+	set, add := filter(n.get("set").fields(), hasValue), filter(n.get("add").fields(), hasValue)
+	f := policy.HTTPHeaderFilter{Remove: n.get("remove").texts()}
+	f.Variables = slices.ContainsFunc(slices.Concat(set, add), func(h *node) bool {
+		return strings.Contains(strings.ReplaceAll(h.text(), "%%", ""), "%")
+	})
 	header := func(h *node) policy.HTTPHeader {
-		if strings.Contains(strings.ReplaceAll(h.text(), "%%", ""), "%") {
-			h.note(Differs, "Envoy's variables are not expanded")
+		if f.Variables {
+			return policy.HTTPHeader{Name: h.name(), Value: h.text()}
 		}
 		return policy.HTTPHeader{Name: h.name(), Value: strings.ReplaceAll(h.text(), "%%", "%")}
 	}
-	return block(policy.HTTPHeaderFilter{Set: mapped(n.get("set").fields(), header), Add: mapped(n.get("add").fields(), header), Remove: n.get("remove").texts()})
+	f.Set = mapped(set, header)
+	f.Add = mapped(add, header)
+	return block(f)
 }

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -107,6 +108,7 @@ func (g guard) write(part string, rules []policy.AuthorizationRule) {
 		part = g.spec.Target.Gateways[0] + part
 		g.of.spec.note(Differs, "a denied request that matches no route gets 404 instead of 403")
 	}
+	rules = mapped(rules, g.withIstioClients)
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.RequestMatch { return &r.To })
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.CallerMatch { return &r.From })
 	if slices.ContainsFunc(rules, policy.AuthorizationRule.AsksRequests) {
@@ -223,6 +225,9 @@ func (g guard) clause(conditions []condition) (k clause, ok bool) {
 		switch {
 		case err == nil:
 			k = next
+		case errors.Is(err, errNoClient), errors.Is(err, errLiteralPath):
+			one.note(Omitted, "%v; the rule is left out", err)
+			ok = false
 		case g.allows():
 			one.note(Stricter, "%v; the requests that need this condition are not allowed", err)
 			ok = false
@@ -247,7 +252,11 @@ func (g guard) usable(one condition) []string {
 		return one.texts()
 	}
 	for _, v := range filter(one.values, func(v *node) bool { return errs[v] != nil }) {
-		v.note(Stricter, "%v; this value is left out", errs[v])
+		effect := Stricter
+		if errors.Is(errs[v], errLiteralPath) {
+			effect = Omitted
+		}
+		v.note(effect, "%v; this value is left out", errs[v])
 	}
 	return mapped(good, (*node).text)
 }

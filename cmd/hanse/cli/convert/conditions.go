@@ -33,7 +33,25 @@ func unlessZero[T any](v T) []T {
 	return []T{v}
 }
 
-var errNoEquivalent = errors.New("has no equivalent")
+// withIstioClients extends an Allow rule about namespaces to Istio's trust domain, which only its name admits.
+func (g guard) withIstioClients(r policy.AuthorizationRule) policy.AuthorizationRule {
+	if !g.IstioIdentities || !g.allows() || g.spec.Target.AtIngress() {
+		return r
+	}
+	for _, from := range r.From {
+		if from.Identities == nil && !from.OnlyAnonymous() {
+			from.TrustDomains = []string{g.istioDomain()}
+			r.From = append(r.From, from)
+		}
+	}
+	return r
+}
+
+var (
+	errNoEquivalent = errors.New("has no equivalent")
+	errNoClient     = errors.New("no client is both with and without an identity")
+	errLiteralPath  = errors.New("matches no ordinary path in Istio either, which takes it literally")
+)
 
 // with returns a clause with a further condition.
 func (g guard) with(k clause, one condition, values []string) (clause, error) {
@@ -52,7 +70,11 @@ func (g guard) with(k clause, one condition, values []string) (clause, error) {
 		if !g.admits(one) {
 			one.note(Differs, "also covers other spellings of these paths, such as in upper case")
 		}
-		err = one.restrict(&k.to.Paths, &k.to.NotPaths, distinct(mapped(values, one.pathPattern)))
+		patterns := distinct(slices.Concat(mapped(values, one.pathPatterns)...))
+		err = one.restrict(&k.to.Paths, &k.to.NotPaths, patterns)
+		if g.admits(one) && !one.negated && len(filter(values, isLiteralPath)) == len(values) {
+			err = errLiteralPath
+		}
 	case "request.headers":
 		h := policy.HeaderMatch{Name: key, Values: values}
 		if h.Wildcards, err = wildcards(values); one.negated {
@@ -89,17 +111,35 @@ func (one condition) restrict(field, negation *[]string, values []string) error 
 	return nil
 }
 
-func (one condition) pathPattern(path string) string {
+// pathPatterns returns the entries of paths that together match what one of Istio's does.
+func (one condition) pathPatterns(path string) []string {
 	// In Istio, /a/** matches paths that start with a literal /a/*, so it adds nothing to the prefix /a/*.
 	if stem, doubled := strings.CutSuffix(path, "**"); doubled && slices.Contains(one.texts(), stem+"*") {
-		return stem + "*"
+		return []string{stem + "*"}
 	}
 	if stem, open := strings.CutSuffix(path, "/{**}"); open {
-		return stem + "/*"
-	} else if path == policy.Any {
-		return "/*"
+		return []string{stem + "/*"}
 	}
-	return path
+	switch suffix, isSuffix := strings.CutPrefix(path, policy.Any); {
+	case !isSuffix:
+		return []string{path}
+	case suffix == "":
+		return []string{"/*"}
+	case suffix[0] == '/':
+		return []string{suffix, "/" + policy.AnySegments + suffix}
+	default:
+		return []string{"/" + policy.AnySegments + suffix}
+	}
+}
+
+// isLiteralPath reports whether a path has a * that is no wildcard in Istio, or lacks its first slash.
+func isLiteralPath(path string) bool {
+	rest, isSuffix := strings.CutPrefix(path, policy.Any)
+	if !isSuffix {
+		rest = strings.TrimSuffix(path, policy.Any)
+	}
+	return !strings.Contains(path, "{*") &&
+		(strings.Contains(rest, policy.Any) || !isSuffix && !strings.HasPrefix(path, "/"))
 }
 
 // wildcards returns the field of that name for Istio's values, in which one star at the start or the end is a wildcard.
@@ -144,7 +184,11 @@ func (g guard) withClients(from *policy.CallerMatch, one condition, values []str
 		from.NotNamespaces = append(slices.Clone(from.NotNamespaces), model.SystemNamespace)
 		return nil
 	case slices.Contains(values, policy.Any):
-		return errors.New("* has no equivalent here: to require mTLS, label the namespace hanse.dev/mesh=strict")
+		if from.Anonymous != nil && *from.Anonymous != one.negated {
+			return errNoClient
+		}
+		from.Anonymous = new(one.negated)
+		return nil
 	case one.attribute == "source.namespace":
 		return one.restrict(&from.Namespaces, &from.NotNamespaces, values)
 	case one.attribute == "source.serviceAccount":
@@ -158,18 +202,25 @@ func (g guard) withClients(from *policy.CallerMatch, one condition, values []str
 }
 
 func (g guard) principals(one condition, values []string) (identities, namespaces []string, err error) {
+	domains := slices.Clone(g.TrustDomains)
+	if g.IstioIdentities {
+		domains = append(domains, g.istioDomain())
+	}
 	for _, v := range values {
 		switch m := principal.FindStringSubmatch(v); {
 		case m == nil || m[1] == policy.Any && m[3] == "":
 			return nil, nil, fmt.Errorf("the pattern %q has no equivalent", v)
-		case m[1] != "cluster.local" && m[1] != policy.Any:
-			return nil, nil, fmt.Errorf("%q is in another trust domain: if that is the mesh's own, replace it with cluster.local", v)
+		case !g.isOwnDomain(m[1]) && m[1] != policy.Any:
+			return nil, nil, fmt.Errorf("%q is in another trust domain: if that is the mesh's own, "+
+				"add Istio's ConfigMap to the input", v)
 		case m[3] == "":
 			namespaces = append(namespaces, m[2])
 		case len(g.TrustDomains) == 0:
 			one.fail("needs the trust domain of each cluster: specify --trust-domain CLUSTER.FEDERATION")
 		default:
-			identities = append(identities, mapped(g.TrustDomains, func(d string) string { return "spiffe://" + d + "/ns/" + m[2] + "/sa/" + m[3] })...)
+			for _, domain := range domains {
+				identities = append(identities, model.WorkloadID(domain, m[2], m[3]))
+			}
 		}
 	}
 	return identities, namespaces, nil

@@ -28,15 +28,20 @@ type Options struct {
 	FaultsUntil time.Time
 	// WithoutGateways leaves Gateways out. A command line without a file for their objects must not fail, because it did not in 0.3.0.
 	WithoutGateways bool
+	// IstioIdentities keeps the identities of Istio's trust domain in rules, for clients that have not moved yet.
+	IstioIdentities bool
+	// Permissive are the namespaces that both meshes send requests to: see permit.
+	Permissive []string
 }
 
 // Effect is the consequence of a note.
 type Effect string
 
-// The effects. Stricter and Looser change who has access.
+// The effects. Stricter and Looser change who has access, and Broken makes requests fail or go astray.
 const (
 	Omitted  Effect = "omitted"
 	Differs  Effect = "differs"
+	Broken   Effect = "broken"
 	Stricter Effect = "stricter"
 	Looser   Effect = "looser"
 )
@@ -58,12 +63,17 @@ func (n Note) String() string {
 // ChangesAccess reports whether a guard differs from Istio's.
 func (n Note) ChangesAccess() bool { return n.Effect == Stricter || n.Effect == Looser }
 
+// NeedsReview reports whether the result must not be applied before somebody has read the note.
+func (n Note) NeedsReview() bool { return n.ChangesAccess() || n.Effect == Broken }
+
 // Result is a translation. All of its policies are valid.
 type Result struct {
 	Policies []policy.Document
 	// Manifests are the Kubernetes objects that the policies need.
 	Manifests []Manifest
-	Notes     []Note
+	// IstioManifests are those of Istio's objects that can reject plain text, as Options.Permissive needs them.
+	IstioManifests []Manifest
+	Notes          []Note
 }
 
 // converter is the state of one translation.
@@ -78,8 +88,9 @@ type converter struct {
 	located, ingresses []*ingress
 	// mesh is Istio's mesh configuration; nil if the input lacks it.
 	mesh *node
-	// bound are the VirtualServices that were converted for HTTP listeners, and applied their routes and matches that apply anywhere.
-	bound   []*binding
+	// tables are the VirtualServices for HTTP listeners, the oldest first.
+	tables []*routeTable
+	// applied has the routes and matches that apply anywhere.
 	applied map[*node]bool
 	// external has the ExternalService of each ServiceEntry host.
 	external  map[string]*policy.ExternalService
@@ -101,6 +112,7 @@ var translations = []translation{
 	{"Gateway", (*converter).gateway, Omitted},
 	{"DestinationRule", (*converter).destinationRule, Omitted},
 	{"VirtualService", (*converter).virtualService, Omitted},
+	{kind: "Sidecar", convert: (*converter).sidecar, unread: Looser},
 	{"RequestAuthentication", (*converter).requestAuthentication, Looser},
 	{"AuthorizationPolicy", (*converter).authorizationPolicy, Looser},
 	{"PeerAuthentication", (*converter).peerAuthentication, Looser},
@@ -114,13 +126,16 @@ func Istio(files []File, options Options) (Result, error) {
 			return Result{}, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
+	c.sortByAge()
 	c.istioGateways = c.gatewayPods()
+	c.permit()
 	for _, t := range translations {
 		for _, o := range c.ofKind(t.kind) {
 			t.convert(c, o)
 			o.root.dropRest(t.unread)
 		}
 	}
+	c.writeTables()
 	for _, p := range c.providers {
 		c.verifyTokens(p)
 	}
@@ -128,6 +143,7 @@ func Istio(files []File, options Options) (Result, error) {
 		c.writeIngress(in)
 	}
 	c.noteDefaults()
+	c.noteExclusions()
 	if len(c.errs) > 0 {
 		const shown = 20
 		return Result{}, errors.Join(c.errs[:min(len(c.errs), shown)]...)
@@ -161,7 +177,7 @@ func invalid[P policy.Policy](p P) error {
 	return nil
 }
 
-// claim reports whether an object is the first of its kind for a service. Istio would go by their age, which files do not have.
+// claim reports whether an object is the first of its kind for a service. Istio ignores the others too.
 func (c *converter) claim(n *node, key model.ServiceKey) bool {
 	id := n.of.kind + " " + key.String()
 	first, taken := c.claimed[id]

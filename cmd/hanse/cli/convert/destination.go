@@ -21,6 +21,7 @@ func (c *converter) destinationRule(o *object) {
 	for _, subset := range subsets {
 		c.subset(subset, key)
 	}
+	c.backendTLS(o, key)
 	own := filter(subsets, func(s *node) bool { return s.get("trafficPolicy").given() })
 	settings := filter(append(mapped(own, func(s *node) *node { return s.get("trafficPolicy") }), general), (*node).given)
 	// Istio looks for a DestinationRule in the client's namespace, the service's, and the root namespace.
@@ -195,21 +196,32 @@ func outlier(n *node) *policy.TrafficOutlier {
 
 // noteLostTLS lists a DestinationRule's TLS settings that were not used, also within parts that were dropped: traffic may be plain text without them.
 func noteLostTLS(o *object) {
+	for _, level := range tlsLevels(o) {
+		tls := level.get("tls")
+		if mode := tls.get("mode"); mode.given() && !mode.used {
+			switch mode.text() {
+			case "ISTIO_MUTUAL":
+				mode.note(Differs,
+					"mTLS is automatic for pods with a sidecar; others get plain text instead of failing")
+				if sni := tls.get("sni"); sni.given() {
+					sni.drop(Omitted, "proxies choose the server name themselves")
+				}
+			case "DISABLE":
+				mode.note(Differs, "sidecars always use mTLS with each other")
+				tls.ignore("in mode DISABLE", "sni", "insecureSkipVerify", "caCertificates", "subjectAltNames")
+			default:
+				tls.drop(Looser, "TLS is not originated, so the application's traffic is sent as it is")
+			}
+		}
+		tls.dropRest(Looser)
+	}
+}
+
+// tlsLevels returns the parts of a DestinationRule that can have TLS settings.
+func tlsLevels(o *object) (out []*node) {
 	for _, owner := range append(o.spec.get("subsets").items(), o.spec) {
 		settings := owner.get("trafficPolicy")
-		for _, level := range append(portLevels(settings), settings) {
-			tls := level.get("tls")
-			if mode := tls.get("mode"); mode.given() && !mode.used {
-				switch mode.text() {
-				case "ISTIO_MUTUAL":
-					mode.note(Differs, "mTLS is automatic for pods with a sidecar; others get plain text instead of failing")
-				case "DISABLE":
-					mode.note(Differs, "sidecars always use mTLS with each other")
-				default:
-					tls.drop(Looser, "TLS is not originated, so the application's traffic is sent as it is")
-				}
-			}
-			tls.dropRest(Looser)
-		}
+		out = slices.Concat(out, portLevels(settings), []*node{settings})
 	}
+	return out
 }

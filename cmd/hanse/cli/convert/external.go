@@ -26,7 +26,7 @@ func externalName(host string) string {
 // serviceEntry writes an ExternalService for each host.
 func (c *converter) serviceEntry(o *object) {
 	if o.spec.get("location").text() == "MESH_INTERNAL" || o.spec.get("workloadSelector").given() {
-		o.spec.drop(Omitted, "workloads of the mesh register themselves: run 'hanse proxy' on their machines")
+		o.spec.drop(Broken, "workloads of the mesh register themselves: run 'hanse proxy' on their machines")
 		return
 	}
 	if names := o.spec.get("subjectAltNames"); names.given() {
@@ -66,7 +66,16 @@ func noteReach(spec *policy.ExternalServiceSpec, host *node) {
 		host.note(Differs, "applies only to pods in namespace %s, and to public addresses only with their annotation hanse.dev/capture", spec.Namespace)
 		return
 	}
-	host.note(Differs, "clients must request %s: connections to %s do not use the ExternalService", meshName(spec), host.text())
+	// Connections pass through to the host's own addresses, which serves only if Istio has no other endpoints for it.
+	elsewhere := func(endpoint *node) bool { return endpoint.get("address").text() != host.text() }
+	same := func(to *node) bool { return to.value == host.text() }
+	effect := Differs
+	if slices.ContainsFunc(host.of.spec.get("endpoints").items(), elsewhere) &&
+		!slices.ContainsFunc(host.of.converter.gatewayDestinations(), same) {
+		effect = Broken
+	}
+	host.note(effect, "clients must request %s: connections to %s do not use the ExternalService",
+		meshName(spec), host.text())
 }
 
 func meshName(spec *policy.ExternalServiceSpec) string {

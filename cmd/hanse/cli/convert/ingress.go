@@ -69,6 +69,9 @@ func (c *converter) gateway(o *object) {
 	for _, in := range ingresses {
 		if len(in.sources) == 0 {
 			in.Name = c.ingressName(o, in)
+			if err := model.ValidateLabel("its Gateway", in.Name); err != nil {
+				o.spec.fail("%v", err)
+			}
 			c.ingresses = append(c.ingresses, in)
 		}
 		in.sources = append(in.sources, o)
@@ -176,13 +179,19 @@ func (in *ingress) parent(listener string) policy.ParentReference {
 
 type fields = map[string]any
 
+const (
+	gatewayAPI = "gateway.networking.k8s.io/v1"
+	// maxListeners is the limit of a Gateway, and of each of its ListenerSets.
+	maxListeners = 64
+)
+
 // writeIngress adds the objects of an ingress, and the routes that redirect to HTTPS.
 func (c *converter) writeIngress(in *ingress) {
-	from := in.sources[0].spec
-	if err := invalid(policy.Gateway{Name: in.Name, Spec: policy.GatewaySpec{Namespace: in.Namespace, Listeners: in.listeners}}); err != nil {
-		from.fail("the Gateway %s would be invalid: %v", in.Path(), err)
+	lists := slices.Collect(slices.Chunk(mapped(in.listeners, listenerManifest), maxListeners))
+	spec := fields{"gatewayClassName": "hanse", "listeners": lists[0]}
+	if len(lists) > 1 {
+		spec["allowedListeners"] = fields{"namespaces": fields{"from": "Same"}}
 	}
-	spec := fields{"gatewayClassName": "hanse", "listeners": in.listeners}
 	if infrastructure := c.infrastructure(in); len(infrastructure) > 0 {
 		spec["infrastructure"] = infrastructure
 	}
@@ -194,9 +203,17 @@ func (c *converter) writeIngress(in *ingress) {
 		spec["tls"] = fields{"frontend": fields{"default": fields{}, "perPort": perPort}}
 	}
 	c.Manifests = append(c.Manifests, Manifest{
-		APIVersion: "gateway.networking.k8s.io/v1", Kind: policy.RefGateway, Spec: spec,
+		APIVersion: gatewayAPI, Kind: policy.RefGateway, Spec: spec,
 		Metadata: metadata{Name: in.Name, Namespace: in.Namespace, Annotations: labels{policy.AnnotationRouteDocuments: "true"}},
 	})
+	for i, listeners := range lists[1:] {
+		c.Manifests = append(c.Manifests, Manifest{
+			APIVersion: gatewayAPI,
+			Kind:       policy.RefListenerSet,
+			Metadata:   metadata{Name: in.Name + "--" + ordinal(i+1), Namespace: in.Namespace},
+			Spec:       fields{"parentRef": fields{"name": in.Name}, "listeners": listeners},
+		})
+	}
 	c.writeRedirects(in)
 }
 

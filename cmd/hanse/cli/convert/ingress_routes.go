@@ -22,8 +22,6 @@ type binding struct {
 	gateways []model.ServiceKey
 	// numbers are the servers' ports, as matches name them.
 	numbers []int32
-	// entries are set once its HTTP routes are converted.
-	entries []entry
 }
 
 // gatewayKey returns the Gateway that an entry of gateways names.
@@ -56,7 +54,7 @@ func (c *converter) ingressRoutes(o *object) bool {
 	for i, key := range order {
 		r := router{converter: c, of: o, parent: groups[key][0].in.ServiceKey, part: strings.TrimSuffix("ingress-"+ordinal(i), "-"), bindings: groups[key]}
 		if p := r.bindings[0].protocol; p == policy.ListenerHTTP || p == policy.ListenerHTTPS {
-			r.ingressHTTPRoutes(o.spec.get("http"))
+			c.tables = append(c.tables, r.table())
 		} else {
 			r.connectionRoutes()
 		}
@@ -142,64 +140,6 @@ func hostnameLists(hosts []string) [][]string {
 	return lists
 }
 
-func (r router) ingressHTTPRoutes(list *node) {
-	entries := slices.Concat(mapped(list.items(), r.entries)...)
-	for i := range entries {
-		entries[i].port = 0 // The binding has the only port that is left.
-	}
-	entries = inOrder(entries)
-	for i, hostnames := range hostnameLists(r.bindings[0].hosts) {
-		own := r
-		own.part = strings.TrimSuffix(r.part+"-"+strings.Repeat("h", i), "-")
-		own.writeRoutes(list, 0, hostnames, entries)
-	}
-	for _, b := range r.bindings {
-		b.entries = entries
-		wider := func(s server) bool {
-			return s.redirects && s.port == b.port && slices.ContainsFunc(b.hosts, func(host string) bool { return model.CoversHost(s.host, host) })
-		}
-		if slices.ContainsFunc(b.in.servers, wider) && !slices.ContainsFunc(entries, entry.takesAll) {
-			list.note(Differs, "requests that match no route get the redirect to HTTPS of a wildcard server instead of 404")
-		}
-		for _, earlier := range filter(r.bound, func(o *binding) bool { return o.in == b.in && o.port == b.port }) {
-			noteMerged(earlier, b)
-			noteFallback(earlier, b)
-			noteFallback(b, earlier)
-		}
-	}
-	r.bound = append(r.bound, r.bindings...)
-}
-
-func (e entry) takesAll() bool { return unlessZero(e.match) == nil }
-
-// noteMerged lists the matches of two VirtualServices for one host that compete. Istio orders them by the objects' age, and a catch-all last.
-func noteMerged(earlier, b *binding) {
-	if earlier.listener != b.listener || !slices.ContainsFunc(b.hosts, func(host string) bool { return slices.Contains(earlier.hosts, host) }) {
-		return
-	}
-	for _, e := range b.entries {
-		for _, o := range filter(earlier.entries, func(o entry) bool { return o.of != e.of && e.takesAll() == o.takesAll() && e.overlaps(o) }) {
-			effect := Differs
-			if e.guards || o.guards {
-				effect = Looser
-			}
-			e.note(effect, "competes with a match of %s, and the more specific one wins instead of the older: merge the two", o.of)
-		}
-	}
-}
-
-// noteFallback lists a host whose unmatched requests get 404 in Istio, but here the routes of a wildcard.
-func noteFallback(narrow, wide *binding) {
-	if narrow.listener != wide.listener || len(wide.entries) == 0 || len(narrow.entries) == 0 || slices.ContainsFunc(narrow.entries, entry.takesAll) {
-		return
-	}
-	for _, host := range narrow.hosts {
-		if !slices.Contains(wide.hosts, host) && slices.ContainsFunc(wide.hosts, func(w string) bool { return model.CoversHost(w, host) }) {
-			narrow.entries[0].of.spec.get("hosts").note(Looser, "requests for %s that match no route go to those of %s instead of getting 404: add a last route without a match", host, wide.entries[0].of)
-		}
-	}
-}
-
 // connectionRoutes converts the routes for a TCP or TLS listener. The first one for a server name takes its connections.
 func (r router) connectionRoutes() {
 	b, list, taken := r.bindings[0], r.of.spec.get("tcp"), []string{}
@@ -210,19 +150,21 @@ func (r router) connectionRoutes() {
 		for _, m := range filter(matchesOf(n), r.takes) {
 			hosts := slices.Concat(mapped(b.hosts, func(host string) []string { return model.CommonHosts(host, m.get("sniHosts").texts()) })...)
 			hosts = filter(hosts, func(host string) bool { return !slices.Contains(taken, host) })
-			if r.applied[n] = true; !r.expressible(m, Omitted) || len(hosts) == 0 {
+			r.applied[n] = true
+			if !r.expressible(m, Broken) || len(hosts) == 0 {
 				continue
 			}
 			name, rules := r.of.policyName(r.part, ordinal(len(taken))), r.tcpRules(n)
 			if taken = append(taken, hosts...); b.protocol == policy.ListenerTCP {
-				r.emit(n, Omitted, policy.DocumentOf(policy.TCPRoute{Name: name, Labels: r.of.labels(), Spec: policy.TCPRouteSpec{ParentRefs: r.parents(0), Rules: rules}}))
+				spec := policy.TCPRouteSpec{ParentRefs: r.parents(0), Rules: rules}
+				r.emit(n, Broken, policy.DocumentOf(policy.TCPRoute{Name: name, Labels: r.of.labels(), Spec: spec}))
 				return
 			}
 			if slices.Contains(hosts, policy.Any) {
 				hosts = nil
 			}
 			spec := policy.TLSRouteSpec{ParentRefs: r.parents(0), Hostnames: distinct(hosts), Rules: rules}
-			r.emit(n, Omitted, policy.DocumentOf(policy.TLSRoute{Name: name, Labels: r.of.labels(), Spec: spec}))
+			r.emit(n, Broken, policy.DocumentOf(policy.TLSRoute{Name: name, Labels: r.of.labels(), Spec: spec}))
 		}
 	}
 }

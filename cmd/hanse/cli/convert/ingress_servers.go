@@ -2,6 +2,7 @@ package convert
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"reflect"
@@ -40,7 +41,7 @@ func (c *converter) addServer(n *node, ingresses []*ingress) {
 	n.get("port", "targetPort").text()
 	number, exposed := n.get("port", "number").port(), false
 	if bind := n.get("bind").text(); !slices.Contains([]string{"", "0.0.0.0", "::"}, bind) {
-		n.drop(Omitted, "is bound to %s, but a listener would accept connections at every address", bind)
+		n.drop(Broken, "is bound to %s, but a listener would accept connections at every address", bind)
 		return
 	}
 	for _, in := range ingresses {
@@ -96,9 +97,14 @@ func (in *ingress) addServer(s server) {
 	tls := s.get("tls")
 	l := policy.GatewayListener{Port: s.port, Protocol: listenerProtocols[strings.ToUpper(s.get("port", "protocol").text())]}
 	s.redirects = tls.get("httpsRedirect").truth() && l.Protocol == policy.ListenerHTTP
-	unsupported := l.Protocol == "" || l.Encrypted() && !in.secure(&l, tls) || !l.Encrypted() && tls.get("mode").given()
+	if l.Protocol == policy.ListenerHTTP {
+		tls.ignore("for protocol HTTP", serverTLSFields...)
+		tls.ignore("for protocol HTTP", "mode")
+	}
+	unsupported := l.Protocol == "" || l.Encrypted() && !in.secure(&l, tls) ||
+		l.Protocol == policy.ListenerTCP && tls.get("mode").given()
 	if s.protocol = l.Protocol; unsupported {
-		s.drop(Omitted, "its protocol or TLS mode has no equivalent")
+		s.drop(Broken, "its protocol or TLS mode has no equivalent")
 	}
 	for _, host := range s.get("hosts").items() {
 		s.namespace, s.host = policy.Any, strings.ToLower(host.text())
@@ -108,15 +114,27 @@ func (in *ingress) addServer(s server) {
 		if l.Name, l.Hostname = fmt.Sprint(strings.ToLower(l.Protocol), "-", l.Port), ""; l.Encrypted() && s.host != policy.Any {
 			l.Name, l.Hostname = l.Name+"-"+asName(strings.Replace(s.host, policy.Any, "any", 1)), s.host
 		}
-		if s.listener = l.Name; unsupported {
-			in.lose(s)
-		} else if err := in.addListener(l); err != nil {
-			host.drop(Omitted, "%v", err)
+		if unsupported {
 			in.lose(s)
 		} else {
-			in.servers = append(in.servers, s)
+			in.addHost(s, host, l)
 		}
 	}
+}
+
+func (in *ingress) addHost(s server, host *node, l policy.GatewayListener) {
+	var err error
+	s.listener, err = in.addListener(l)
+	switch {
+	case err == nil:
+		in.servers = append(in.servers, s)
+		return
+	case errors.Is(err, errConflict):
+		host.drop(Omitted, "%v", err)
+	default:
+		host.drop(Broken, "%v", err)
+	}
+	in.lose(s)
 }
 
 // lose records a host that is not converted, unless it has no TLS settings, or Istio ignores it in favor of an earlier TLS server.
@@ -155,17 +173,30 @@ func (in *ingress) podPorts() map[string]string {
 	return out
 }
 
-// addListener adds a listener unless the ingress has it. Like Istio, it keeps the first of two that conflict.
-func (in *ingress) addListener(l policy.GatewayListener) error {
-	if slices.ContainsFunc(in.listeners, func(o policy.GatewayListener) bool { return reflect.DeepEqual(o, l) }) {
-		return nil
+// errConflict is the reason for a listener that Istio ignores too, in favor of an earlier one.
+var errConflict = errors.New("an earlier server has this port with another protocol, or this host")
+
+// addListener adds a listener unless the ingress has it, and returns its name.
+func (in *ingress) addListener(l policy.GatewayListener) (string, error) {
+	name := l.Name
+	for _, o := range in.listeners {
+		if l.Protocol == o.Protocol && l.Port == o.Port && l.Hostname == o.Hostname && reflect.DeepEqual(l.TLS, o.TLS) {
+			return o.Name, nil
+		}
+		if l.Conflict(o) != "" {
+			return "", errConflict
+		}
+		if o.Name == name {
+			// The hosts a-b.test and a.b.test lead to the same name.
+			l.Name = fmt.Sprint(name, "--", len(in.listeners))
+		}
 	}
-	all := append(slices.Clone(in.listeners), l)
-	err := invalid(policy.Gateway{Name: "trial", Spec: policy.GatewaySpec{Namespace: in.Namespace, Listeners: all}})
-	if err == nil {
-		in.listeners = all
+	trial := policy.GatewaySpec{Namespace: in.Namespace, Listeners: []policy.GatewayListener{l}}
+	if err := invalid(policy.Gateway{Name: "trial", Spec: trial}); err != nil {
+		return "", err
 	}
-	return err
+	in.listeners = append(in.listeners, l)
+	return l.Name, nil
 }
 
 // secure completes a listener that clients connect to with TLS; false if its mode cannot be converted.
@@ -175,8 +206,10 @@ func (in *ingress) secure(l *policy.GatewayListener, tls *node) bool {
 	switch mode {
 	case "PASSTHROUGH":
 		l.Protocol, l.TLS = policy.ListenerTLS, &policy.GatewayListenerTLS{Mode: policy.TLSPassthrough}
+		tls.ignore("in mode PASSTHROUGH", serverTLSFields...)
 		return true
 	case "SIMPLE":
+		tls.ignore("in mode SIMPLE", "caCertificates", "caCrl", "subjectAltNames")
 	case "MUTUAL":
 		if first := in.clientCAs[l.Port]; first != nil && first.text() != credential.text() {
 			credential.note(Looser, "the port also accepts the clients of %s, because it has one list of CAs", first.text())
@@ -191,12 +224,11 @@ func (in *ingress) secure(l *policy.GatewayListener, tls *node) bool {
 		names = []string{"istio-" + asName(path.Base(path.Dir(file.text())))}
 		tls.get("privateKey").text()
 		file.note(Differs, "files are not mounted: the listener uses the Secret %s/%s", in.Namespace, names[0])
+	} else {
+		tls.ignore("beside a credentialName", "serverCertificate", "privateKey", "caCertificates")
 	}
 	l.TLS = &policy.GatewayListenerTLS{CertificateRefs: mapped(names, func(name string) policy.CertificateReference { return policy.CertificateReference{Name: name} })}
-	// Hanse accepts TLS 1.2 and 1.3.
-	if least := tls.get("minProtocolVersion"); !slices.Contains([]string{"", "TLS_AUTO", "TLSV1_2"}, least.text()) {
-		least.note(map[bool]Effect{true: Looser, false: Differs}[least.text() == "TLSV1_3"], "the listener accepts TLS 1.2 and 1.3")
-	}
+	readVersions(l.TLS, tls)
 	tls.dropRest(Looser)
 	return true
 }

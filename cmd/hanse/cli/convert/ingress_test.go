@@ -18,7 +18,8 @@ func exposed(r Result) string {
 		if spec, ok := m.Spec.(fields); m.Kind == "ConfigMap" {
 			kind = m.Data["serviceType"]
 		} else if ok && m.Kind == policy.RefGateway {
-			line := fmt.Sprint(m.Metadata.Namespace, "/", m.Metadata.Name, " ", kind, mapped(spec["listeners"].([]policy.GatewayListener), func(l policy.GatewayListener) int32 { return l.Port }))
+			ports := mapped(spec["listeners"].([]listenerObject), func(l listenerObject) int32 { return l.Port })
+			line := fmt.Sprint(m.Metadata.Namespace, "/", m.Metadata.Name, " ", kind, ports)
 			if addresses, _ := json.Marshal(spec["addresses"]); spec["addresses"] != nil {
 				line += string(addresses)
 			}
@@ -81,7 +82,8 @@ func TestIngressExposesNoMoreThanIstio(t *testing.T) {
 		"two public ports": {text: inner("{port: 80, targetPort: 8080}, {port: 81, targetPort: 8080}") + gateway(web), want: "shop/g ClusterIP[80 81]"},
 		"second Service": {
 			text: public + inner("{port: 9090}") + gateway(web, plain(9090, "")) + route("a.test", 9090) + closed,
-			want: "shop/g LoadBalancer[80]; shop/inner ClusterIP[9090]; [a.test] [inner:http-9090]; Allow[g] [] 0; Allow[inner] [] 0",
+			want: "shop/g LoadBalancer[80]; shop/inner ClusterIP[9090]; " +
+				"Allow[g] [] 0; Allow[inner] [] 0; [a.test] [inner:http-9090]",
 		},
 		"redirect at two Services": {
 			text: public + inner("{port: 80, targetPort: 8080}") + gateway(plain(80, "tls: {httpsRedirect: true}")),

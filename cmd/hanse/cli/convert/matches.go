@@ -21,6 +21,15 @@ type entry struct {
 	open bool
 	// guards is set if the route keeps requests from a service, or clients from setting a header.
 	guards bool
+	// table is nil for the routes of a service.
+	table *routeTable
+}
+
+// takesAll reports whether Istio regards the entry as the last one of its host.
+func (e entry) takesAll() bool {
+	rest := e.match
+	rest.Path = nil
+	return unlessZero(rest) == nil && (e.open && e.prefix() == "/" || e.expression() == ".*")
 }
 
 // matchesOf returns a route's matches, or an empty one for a route that takes everything.
@@ -52,7 +61,7 @@ func lossOf(routes ...*node) Effect {
 			return Looser
 		}
 	}
-	return Omitted
+	return Broken
 }
 
 // entries translates a route.
@@ -68,6 +77,11 @@ func (r router) entries(route *node) (out []entry) {
 		e.readPath(route.get("rewrite", "uri").text())
 		e.match.Method = m.get("method", "exact").text()
 		e.match.Headers, e.match.QueryParams = mapped(m.get("headers").fields(), valueMatch), mapped(m.get("queryParams").fields(), valueMatch)
+		if authority := m.get("authority"); authority.given() {
+			host := valueMatch(authority)
+			host.Name = "host"
+			e.match.Headers = append(e.match.Headers, host)
+		}
 		for _, label := range filter([]*node{m.get("name"), m.get("statPrefix")}, (*node).given) {
 			label.drop(Omitted, "matches have no names")
 		}
@@ -149,24 +163,28 @@ func (r router) rewrite(e *entry, n *node) {
 	}
 	if host := f.Hostname; strings.Contains(host, ":") {
 		f.Hostname = ""
-		r.try(&e.action, n.get("authority"), Omitted, func(to *policy.HTTPRouteRule) { setHost(to, host) })
+		r.try(&e.action, n.get("authority"), Broken, func(to *policy.HTTPRouteRule) { setHost(to, host) })
 	}
 	if block(f) != nil {
 		e.action.Matches = unlessZero(e.match)
-		r.addFilter(&e.action, n, Omitted, policy.HTTPRouteFilter{Type: policy.FilterRewrite, URLRewrite: &f})
+		r.addFilter(&e.action, n, Broken, policy.HTTPRouteFilter{Type: policy.FilterRewrite, URLRewrite: &f})
 		e.action.Matches = nil
 	}
 }
 
 // rewrittenPath returns the ReplaceFullPath for a rewrite; empty if the path stays.
-func (e entry) rewrittenPath(n *node) string {
+// It may add a group to the match.
+func (e *entry) rewrittenPath(n *node) string {
 	uri, byExpression, own := n.get("uri").text(), n.get("uriRegexRewrite"), e.get("uri", "regex")
 	bare := func(n *node) string { return strings.TrimSuffix(strings.TrimPrefix(n.text(), "^"), "$") }
 	switch {
 	case byExpression.given() && own.given() && bare(own) == bare(byExpression.get("match")):
 		return byExpression.get("rewrite").text()
+	case byExpression.given() && e.open && bare(byExpression.get("match")) == regexp.QuoteMeta(e.prefix())+"(.*)":
+		e.setPath(policy.MatchRegularExpression, bare(byExpression.get("match")))
+		return byExpression.get("rewrite").text()
 	case byExpression.given():
-		byExpression.drop(Omitted, "is converted only if its match is the route's uri.regex")
+		byExpression.drop(Broken, "is converted only if its match is the route's uri.regex, or its prefix and (.*)")
 	case e.rewritesPrefix(uri):
 		return uri + `\1`
 	case e.get("uri", "exact").given() || own.given():

@@ -34,6 +34,19 @@ func (c *converter) meshSetting(names ...string) *node {
 	return cmp.Or(c.mesh, &node{}).get(names...)
 }
 
+// istioDomain returns the trust domain in the certificates of Istio's workloads.
+func (c *converter) istioDomain() string {
+	return cmp.Or(c.meshSetting("trustDomain").text(), localDomain)
+}
+
+// localDomain stands for the mesh's trust domain in a principal, whatever that is.
+const localDomain = "cluster.local"
+
+func (c *converter) isOwnDomain(domain string) bool {
+	aliases := c.meshSetting("trustDomainAliases").texts()
+	return domain == localDomain || domain == c.istioDomain() || slices.Contains(aliases, domain)
+}
+
 // mergesSlashes reports whether Istio's policies and routes see paths without adjacent slashes.
 func (c *converter) mergesSlashes() bool {
 	n := c.meshSetting("pathNormalization", "normalization")

@@ -172,6 +172,15 @@ func (n *node) drop(effect Effect, format string, args ...any) {
 	n.note(effect, format, args...)
 }
 
+// ignore lists those of some fields that are set, although Istio does not use them there.
+func (n *node) ignore(where string, names ...string) {
+	for _, name := range names {
+		if f := n.get(name); f.given() {
+			f.drop(Omitted, "Istio ignores it %s", where)
+		}
+	}
+}
+
 // dropRest lists the values that nothing has used.
 func (n *node) dropRest(effect Effect) {
 	for _, rest := range n.unread() {

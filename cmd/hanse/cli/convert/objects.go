@@ -53,6 +53,19 @@ func (o *object) exportedTo(namespace string) bool {
 	return o.forAllClients() || slices.Contains(to, namespace) || o.namespace == namespace && slices.Contains(to, ".")
 }
 
+// created returns the time of creation, which only exported objects have, in a form that sorts.
+func (o *object) created() string { return o.root.get("metadata", "creationTimestamp").text() }
+
+// sortByAge puts the objects into Istio's order of precedence. Those without an age follow in the order of the input.
+func (c *converter) sortByAge() {
+	slices.SortStableFunc(c.objects, func(a, b *object) int {
+		if a.created() == "" || b.created() == "" {
+			return strings.Compare(b.created(), a.created())
+		}
+		return slices.Compare([]string{a.created(), a.name, a.namespace}, []string{b.created(), b.name, b.namespace})
+	})
+}
+
 func (c *converter) read(f File) error {
 	for _, part := range textfile.Split(f.Text) {
 		document, err := part.Parse()
@@ -102,7 +115,6 @@ func (c *converter) add(place object, content any) {
 
 // untranslated has the notes about Istio's kinds that are not converted.
 var untranslated = map[string]Note{
-	"Sidecar":       {Effect: Looser, Text: "sidecars find their destinations themselves, and do not restrict egress"},
 	"WorkloadEntry": {Effect: Omitted, Text: "run 'hanse proxy' on the machine"},
 	"WorkloadGroup": {Effect: Omitted, Text: "run 'hanse proxy' on the machines"},
 	"Telemetry":     {Effect: Omitted, Text: "use log and trace in a TrafficPolicy"},

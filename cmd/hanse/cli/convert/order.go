@@ -13,7 +13,18 @@ const padding = "(?:)"
 
 // inOrder returns entries for which the most specific match, which wins in Hanse, is always the first one, which wins in Istio. Where the two would
 // differ, paths become regular expressions, of which the longer one takes precedence.
-func inOrder(entries []entry) (out []entry) {
+func inOrder(entries []entry) []entry {
+	out := reachable(entries)
+	var order []*entry
+	for i := range out {
+		order = append(order, &out[i])
+	}
+	prioritize(order)
+	return out
+}
+
+// reachable returns the entries for which the earlier ones leave requests.
+func reachable(entries []entry) (out []entry) {
 	for _, e := range entries {
 		if slices.ContainsFunc(out, e.within) {
 			if slices.ContainsFunc(out, func(o entry) bool { return (o.port == 0 || o.port == e.port) && e.within(o) }) {
@@ -21,17 +32,24 @@ func inOrder(entries []entry) (out []entry) {
 			}
 			continue
 		}
-		if kind, _ := e.match.PathMatch(); kind == policy.MatchExact && slices.ContainsFunc(out, e.overtakes) {
-			e.setPath(policy.MatchRegularExpression, e.expression())
-		}
 		out = append(out, e)
 	}
-	for i := len(out) - 1; i >= 0; i-- {
-		for _, later := range out[i+1:] {
-			out[i].precede(later)
+	return out
+}
+
+// prioritize changes the paths of entries so that none overtakes an earlier one.
+func prioritize(order []*entry) {
+	for i, e := range order {
+		overtaken := func(earlier *entry) bool { return e.overtakes(*earlier) }
+		if kind, _ := e.match.PathMatch(); kind == policy.MatchExact && slices.ContainsFunc(order[:i], overtaken) {
+			e.setPath(policy.MatchRegularExpression, e.expression())
 		}
 	}
-	return out
+	for i, e := range slices.Backward(order) {
+		for _, later := range order[i+1:] {
+			e.precede(*later)
+		}
+	}
 }
 
 func (e *entry) precede(later entry) {
@@ -42,7 +60,13 @@ func (e *entry) precede(later entry) {
 
 // overtakes reports whether the entry may get requests that an earlier one matches.
 func (e entry) overtakes(earlier entry) bool {
-	return slices.Compare(e.rank(), earlier.rank()) > 0 && e.overlaps(earlier)
+	// Between equal matches of two routes, their age in the federation would decide.
+	order := slices.Compare(e.rank(), earlier.rank())
+	return (order > 0 || order == 0 && e.table != earlier.table) && e.competesWith(earlier)
+}
+
+func (e entry) competesWith(o entry) bool {
+	return (e.table == o.table || e.table.mergesWith(o.table)) && e.overlaps(o)
 }
 
 // rank is the precedence of HTTPRoute matches: the greater one wins.
@@ -99,6 +123,7 @@ func (e entry) within(o entry) bool {
 	has := func(own, required []policy.HTTPValueMatch) bool {
 		return !slices.ContainsFunc(required, func(m policy.HTTPValueMatch) bool { return !slices.Contains(own, m) })
 	}
-	path := e.expression() == o.expression() || o.open && strings.HasPrefix(e.stem, o.stem) || e.onlyPath() && o.matchesPath(e.stem)
+	path := o.takesAll() || e.expression() == o.expression() || o.open && strings.HasPrefix(e.stem, o.stem) ||
+		e.onlyPath() && o.matchesPath(e.stem)
 	return path && (o.match.Method == "" || o.match.Method == e.match.Method) && has(e.match.Headers, o.match.Headers) && has(e.match.QueryParams, o.match.QueryParams)
 }

@@ -12,9 +12,17 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
+// selector returns the labels of the pods that a security policy applies to; none for all pods.
+func (o *object) selector() labels { return o.spec.get("selector", "matchLabels").labels() }
+
+// selects reports whether a security policy applies to a workload.
+func (o *object) selects(w workload) bool {
+	return (o.namespace == w.namespace || o.namespace == o.converter.RootNamespace) && o.selector().selects(w.podLabels)
+}
+
 // targets returns what a security policy applies to, with one target for each namespace and ingress; none if that cannot be expressed.
 func (c *converter) targets(o *object) []policy.Target {
-	wanted := o.spec.get("selector", "matchLabels").labels()
+	wanted := o.selector()
 	var ingresses []*ingress
 	if !o.spec.get("targetRefs").given() && !o.spec.get("targetRef").given() {
 		ingresses = filter(c.ingresses, func(in *ingress) bool {

@@ -90,17 +90,19 @@ type service struct {
 type workload struct {
 	*object
 	podLabels labels
-	ports     []servicePort
-	account   string
+	// annotations is nil if only the labels are known.
+	annotations *node
+	ports       []servicePort
+	account     string
 	// proxyOnly is set if istio-proxy is the only container, as in a gateway.
 	proxyOnly bool
 }
 
 // inventory holds the input's objects that are not Istio's.
 type inventory struct {
-	services            []*service
-	workloads           []workload
-	exports, namespaces []*object
+	services  []*service
+	workloads []workload
+	exports   []*object
 	// gateways are the Gateways of both Istio and Gateway API.
 	gateways []*object
 }
@@ -111,8 +113,6 @@ func (v *inventory) record(o *object) {
 		v.services = append(slices.DeleteFunc(v.services, func(s *service) bool { return s.ServiceKey == o.key() }), readService(o))
 	case "ServiceExport":
 		v.exports = append(v.exports, o)
-	case "Namespace":
-		v.namespaces = append(v.namespaces, o)
 	case "Pod":
 		v.workloads = append(v.workloads, readWorkload(o.root))
 	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet":
@@ -129,6 +129,7 @@ func readService(o *object) *service {
 
 func readWorkload(pod *node) workload {
 	w := workload{object: pod.of, podLabels: pod.get("metadata", "labels").labels()}
+	w.annotations = pod.get("metadata", "annotations")
 	containers := pod.get("spec", "containers").items()
 	own := filter(containers, func(n *node) bool { return n.get("name").text() != "istio-proxy" })
 	w.account, w.proxyOnly = cmp.Or(pod.get("spec", "serviceAccountName").text(), "default"), len(containers) > 0 && len(own) == 0

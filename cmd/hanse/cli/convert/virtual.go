@@ -44,6 +44,11 @@ func (c *converter) virtualService(o *object) {
 // meshRoutes converts a VirtualService for sidecars, and reports whether that has succeeded for any host.
 func (c *converter) meshRoutes(o *object) bool {
 	lost := lossOf(o.spec.get("http").items()...)
+	// A sidecar's request for a public name goes to the gateway, which has the same routes.
+	if !slices.ContainsFunc(o.spec.get("hosts").items(), c.resolves) && forGateways(o) {
+		o.spec.get("hosts").note(Omitted, "has no service, so only gateways get the routes")
+		return false
+	}
 	if !o.forAllClients() {
 		o.spec.note(lost, "exportTo limits it to some clients, but a route would apply to all: write a consumer HTTPRoute for 'kubectl apply'")
 		return false
@@ -64,10 +69,34 @@ func (c *converter) meshRoutes(o *object) bool {
 			r.tcpRoutes(o.spec.get("tcp"))
 		}
 	}
-	if converted == 0 {
+	// Of several VirtualServices for a service, Istio's sidecars use only the oldest.
+	superseded := o.created() != "" && slices.ContainsFunc(o.spec.get("hosts").items(), c.resolves)
+	if converted == 0 && !superseded {
 		o.spec.note(lost, "has no host that can be converted for sidecars")
 	}
 	return converted > 0
+}
+
+func (c *converter) resolves(host *node) bool {
+	_, ok := c.resolve(host)
+	return ok
+}
+
+// forGateways reports whether a VirtualService names a gateway.
+func forGateways(o *object) bool {
+	return slices.ContainsFunc(o.spec.get("gateways").texts(), func(name string) bool { return name != "mesh" })
+}
+
+// gatewayDestinations returns the hosts to which the VirtualServices of gateways send requests or connections.
+func (c *converter) gatewayDestinations() (hosts []*node) {
+	for _, o := range filter(c.ofKind("VirtualService"), forGateways) {
+		for _, route := range slices.Concat(o.spec.get("http").items(), o.spec.get("tcp").items()) {
+			for _, to := range route.get("route").items() {
+				hosts = append(hosts, to.get("destination", "host"))
+			}
+		}
+	}
+	return hosts
 }
 
 // takes reports whether a match applies to the router's parent.
@@ -155,7 +184,7 @@ func (r router) tcpRoutes(list *node) {
 	for _, n := range list.items() {
 		for _, m := range filter(matchesOf(n), r.takes) {
 			r.applied[n] = true
-			if port := m.get("port").integer(); r.expressible(m, Omitted) {
+			if port := m.get("port").integer(); r.expressible(m, Broken) {
 				ports, rules = append(ports, port), append(rules, n)
 			}
 		}
@@ -163,7 +192,8 @@ func (r router) tcpRoutes(list *node) {
 	for _, port := range r.routedPorts(list, ports, false) {
 		n := rules[slices.IndexFunc(ports, func(p int32) bool { return p == 0 || p == port })]
 		spec := policy.TCPRouteSpec{ParentRefs: r.parents(port), Rules: r.tcpRules(n)}
-		r.emit(n, Omitted, policy.DocumentOf(policy.TCPRoute{Name: r.routeName(port, 0), Labels: r.of.labels(), Spec: spec}))
+		route := policy.TCPRoute{Name: r.routeName(port, 0), Labels: r.of.labels(), Spec: spec}
+		r.emit(n, Broken, policy.DocumentOf(route))
 	}
 }
 
@@ -191,7 +221,10 @@ func (r router) backend(n *node) policy.BackendReference {
 	key, ok := r.resolve(host)
 	if !ok {
 		key = model.ServiceKey{Namespace: r.of.namespace, Name: externalName(host.text())}
-		host.note(Differs, unknownHost+": requests fail until the service %s exists", host.text(), key)
+		host.note(Broken, unknownHost+": requests fail until the service %s exists", host.text(), key)
+	}
+	if s := r.service(key); s != nil && s.of.spec.get("type").text() == "ExternalName" {
+		host.note(Broken, "a Service of type ExternalName cannot be a backend: name the host of a ServiceEntry")
 	}
 	out := policy.BackendReference{Port: portNumber(n)}
 	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && (key != r.parent || len(r.bindings) > 0) {
@@ -199,11 +232,15 @@ func (r router) backend(n *node) policy.BackendReference {
 	} else if out.Port == 0 && len(r.bindings) > 0 {
 		// Istio falls back on the server's port too.
 		out.Port = r.bindings[0].number
-		n.note(Differs, "names no port, so requests go to port %d: specify one, or add Service %s to the input", out.Port, key)
+		if !slices.ContainsFunc(ports, func(p servicePort) bool { return p.Port == out.Port }) {
+			n.note(Broken, "names no port, so requests go to port %d: specify one, or add Service %s to the input",
+				out.Port, key)
+		}
 	}
 	if subset.text() != "" {
 		if key = subsetKey(key, subset.text()); r.service(key) == nil {
-			subset.note(Differs, "requests fail until the Service %s exists: add the host's DestinationRule and Service to the input", key)
+			subset.note(Broken, "requests fail until the Service %s exists: "+
+				"add the host's DestinationRule and Service to the input", key)
 		}
 	}
 	if out.Name = key.Name; key.Namespace != r.parent.Namespace {
