@@ -299,6 +299,9 @@ e2e-kube-ingress: #: Run Gateway API's conformance suite for Gateways, and an in
 	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ sigs.k8s.io/gateway-api/conformance/echo-basic
 	@$(MAKE) --no-print-directory e2e-gateway-api RUN='$(or $(RUN),TestIngress)'
 
+e2e-istio: #: Run the guide from Istio forwards and back under load, in one real Kubernetes cluster with an imitated Istio, as root (needs kubectl)
+	@HANSE_ISTIO_GUIDE=1 $(MAKE) --no-print-directory e2e-kube RUN=TestMoveFromIstio
+
 # The absolute path of the directory in a variable, which holds another project's programs.
 addon = $(or $(realpath $($(1))),$(error set $(1) to the directory that docs/development/testing.md describes))
 

@@ -104,6 +104,9 @@ func raise(ctx context.Context) error {
 		return connect(strings.Split(files, ","))
 	}
 	clusters := 2
+	if os.Getenv(istioGuide) != "" {
+		clusters = 1
+	}
 	if text := os.Getenv("CLUSTERS"); text != "" {
 		if clusters, err = strconv.Atoi(text); err != nil || clusters < 2 {
 			return fmt.Errorf("CLUSTERS=%s: must be a number from 2 to %d", text, lab.MaxClusters)

@@ -22,3 +22,25 @@ func TestExtendedAuthorizationIsNotSentToOlderPeers(t *testing.T) {
 		}
 	}
 }
+
+func TestAgentsOfProtocol7GetAStricterPolicy(t *testing.T) {
+	const start = `{"name":"x","spec":{"target":{"namespaces":["*"]},"action":"Deny","rules":[`
+	for newer, older := range map[string]string{
+		`{"from":[{"anonymous":true}]}]}}`:     `{"from":[{"namespaces":["hanse-system"]}]}]}}`,
+		`{}],"except":[{"namespace":"a"}]}}`:   `{}]}}`,
+		`{"to":[{"paths":["/a/{**}.js"]}]}]}}`: `{"to":[{"paths":["/a/*"]}]}]}}`,
+	} {
+		put := PutPolicy{Kind: "AuthorizationPolicy", Name: "x", JSON: []byte(start + newer)}
+		if _, err := (Entry{Command: put}).Versioned(7); err == nil {
+			t.Errorf("nodes of version 7 are given %s", newer)
+		}
+		v := *New(nil).View()
+		v.Documents = v.Documents.With(model.Ref{Kind: put.Kind, Name: put.Name}, put.JSON)
+		for protocol, want := range map[uint32]string{5: older, 7: older, 8: newer} {
+			got := string(v.ProtoFor(protocol).GetPolicies()[0].GetJson())
+			if got != start+want || v.RewritesAuthorization(protocol) != (want == older) {
+				t.Errorf("agents of protocol %d get %s", protocol, got)
+			}
+		}
+	}
+}

@@ -57,3 +57,53 @@ func TestExcludedCallersDoNotPassAsAnEgressGateway(t *testing.T) {
 		}
 	}
 }
+
+func TestPathSuffixes(t *testing.T) {
+	rules := []policy.AuthorizationRule{{To: []policy.RequestMatch{{Paths: []string{"/{**}.js", "/a/{**}/info"}}}}}
+	allow := guardOf(policy.AuthorizationPolicySpec{Action: policy.ActionAllow, Rules: rules})
+	deny := guardOf(policy.AuthorizationPolicySpec{Action: policy.ActionDeny, Rules: rules})
+	// The keys tell whether each of the two admits the request.
+	for want, paths := range map[[2]bool][]string{
+		{true, false}:  {"/a.js", "/a/b.min.js?c", "/a/b/info", "/a/b/c/info"},
+		{false, true}:  {"/a.json", "/admin?.js", "/a/info", "/a/b/info/c"},
+		{false, false}: {"/admin;.js", "/admin%3b.js", "/admin%3f.js", "/a.JS", "/a.js;b", "/a//info", "/a/../info"},
+	} {
+		for _, path := range paths {
+			id, r := model.WorkloadID("eu.test", "shop", "web"), &authz.Request{Method: "GET", Path: path}
+			if got := [2]bool{allow.Judge(id, r).Allowed, deny.Judge(id, r).Allowed}; got != want {
+				t.Errorf("%s: got %v, want %v", path, got, want)
+			}
+		}
+	}
+}
+
+// Law: the policy for agents of protocol 7 is valid, and admits nothing that the whole one denies.
+func TestLawPoliciesForProtocol7AreStricter(t *testing.T) {
+	paths := rapid.SampledFrom([][]string{nil, {"/a/*"}, {"/{**}.js"}, {"/a/{**}/c", "/b"}})
+	from := rapid.SampledFrom([][]policy.CallerMatch{
+		nil, {{Anonymous: new(true)}}, {{Anonymous: new(false)}},
+		{{Anonymous: new(false), NotNamespaces: []string{"shop"}}},
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		to := policy.RequestMatch{Methods: []string{"GET"}, Paths: paths.Draw(t, "in"), NotPaths: paths.Draw(t, "not")}
+		whole := policy.AuthorizationPolicySpec{
+			Target: policy.Target{Namespaces: []string{"shop"}},
+			Action: rapid.SampledFrom([]string{policy.ActionAllow, policy.ActionDeny}).Draw(t, "action"),
+			Rules:  []policy.AuthorizationRule{{From: from.Draw(t, "from"), To: []policy.RequestMatch{to}}},
+		}
+		older := policy.AuthorizationPolicy{Name: "p", Spec: whole.ForProtocol7()}
+		if _, err := older.Validate(nil); err != nil || older.Spec.NeedsProtocol8() {
+			t.Fatalf("%+v: %v", older, err)
+		}
+		was, is := guardOf(older.Spec), guardOf(whole)
+		if rapid.Bool().Draw(t, "plain text") {
+			was, is = was.ForPlainText("eu.test"), is.ForPlainText("eu.test")
+		}
+		namespace := rapid.SampledFrom([]string{"shop", "bank", model.SystemNamespace}).Draw(t, "client")
+		id := model.WorkloadID("eu.test", namespace, model.EgressServiceAccount)
+		r := &authz.Request{Method: "GET", Path: rapid.SampledFrom([]string{"/b", "/a.js", "/a/b/c"}).Draw(t, "path")}
+		if was.Judge(id, r).Allowed && !is.Judge(id, r).Allowed {
+			t.Errorf("%+v admits more", older)
+		}
+	})
+}

@@ -35,3 +35,21 @@ func TestConvertWritesOnlyWhatIsCompleteAndAccepted(t *testing.T) {
 		}
 	}
 }
+
+func TestConvertRejectsAnIncompleteMove(t *testing.T) {
+	const input = "convert/testdata/application.yaml"
+	for flags, want := range map[string]string{
+		"--permissive=shop":                   "specify --istio-manifests",
+		"--permissive=istio-system":           "the whole mesh",
+		"--permissive=Shop!":                  "Shop!",
+		"--manifests=a --istio-manifests=./a": "the same file",
+		"--istio-manifests=" + input:          "would overwrite",
+	} {
+		cmd := NewConvertCommand()
+		cmd.SilenceUsage, cmd.SilenceErrors = true, true
+		cmd.SetArgs(append(strings.Fields(flags), "-f", input))
+		if err := cmd.Execute(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", flags, err, want)
+		}
+	}
+}
