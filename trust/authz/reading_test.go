@@ -92,7 +92,8 @@ func TestLawPoliciesForProtocol7AreStricter(t *testing.T) {
 			Rules:  []policy.AuthorizationRule{{From: from.Draw(t, "from"), To: []policy.RequestMatch{to}}},
 		}
 		older := policy.AuthorizationPolicy{Name: "p", Spec: whole.ForProtocol7()}
-		if _, err := older.Validate(nil); err != nil || older.Spec.NeedsProtocol8() {
+		sent, _ := policy.DocumentOf(older).CanonicalJSON()
+		if _, err := policy.ParseDocuments("sent", sent); err != nil || older.Spec.NeedsProtocol8() {
 			t.Fatalf("%+v: %v", older, err)
 		}
 		was, is := guardOf(older.Spec), guardOf(whole)

@@ -42,7 +42,7 @@ func TestPeerAuthenticationKeepsItsScope(t *testing.T) {
 	const strict, open = "mtls: {mode: STRICT}, ", "mtls: {mode: PERMISSIVE}, "
 	const excluded = `---
 {apiVersion: v1, kind: Pod, metadata: {name: cart, labels: {app: cart},
-  annotations: {traffic.sidecar.istio.io/excludeInboundPorts: "9090"}}}`
+  annotations: {traffic.sidecar.istio.io/excludeInboundPorts: "9090,15020"}}}`
 	mesh := istio(peerKind, "mesh, namespace: istio-system", strict)
 	cart := func(spec string) string { return istio(peerKind, "w", "selector: {matchLabels: {app: cart}}, "+spec) }
 	// The values tell whether ports 80 and 81 in shop, and port 80 in another namespace, accept plain text.

@@ -40,14 +40,10 @@ func (c *converter) permit() {
 
 // manifest keeps the labels and annotations, because 'kubectl apply' would remove them.
 func (o *object) manifest() Manifest {
-	annotations := o.root.get("metadata", "annotations").labels()
-	delete(annotations, "kubectl.kubernetes.io/last-applied-configuration")
-	return Manifest{
-		APIVersion: o.root.get("apiVersion").text(),
-		Kind:       o.kind,
-		Metadata:   metadata{Name: o.name, Namespace: o.namespace, Labels: labels(o.labels()), Annotations: annotations},
-		Spec:       o.spec.value,
-	}
+	m := metadata{Name: o.name, Namespace: o.namespace, Labels: labels(o.labels())}
+	m.Annotations = o.root.get("metadata", "annotations").labels()
+	delete(m.Annotations, "kubectl.kubernetes.io/last-applied-configuration")
+	return Manifest{APIVersion: o.root.get("apiVersion").text(), Kind: o.kind, Metadata: m, Spec: o.spec.value}
 }
 
 // addPeers adds a PeerAuthentication for a namespace. Its notes have the position of the mesh's.
@@ -117,8 +113,8 @@ func (c *converter) permitClients(o *object) bool {
 	switch {
 	case len(c.Permissive) == 0, !meshWide && !slices.Contains(c.Permissive, o.namespace):
 	case meshWide || slices.ContainsFunc(c.istioGateways, o.selects):
-		rules.note(Stricter, "may deny the other mesh's clients, but is not changed, because it can apply to a gateway "+
-			"too: replace it with policies for single namespaces or workloads")
+		rules.note(Stricter, "may deny the other mesh's clients, but is not changed, because it can apply to a "+
+			"gateway too: replace it with policies for single namespaces or workloads")
 	default:
 		// Further rules go last, so that notes keep their positions.
 		var first, further []any

@@ -37,6 +37,8 @@ func (w workload) excludedPorts() ([]string, *node) {
 	if err != nil {
 		n.fail("%v", err)
 	}
+	// These belong to the sidecar itself.
+	ports = filter(ports, func(port uint16) bool { return !slices.Contains([]uint16{15020, 15021, 15090}, port) })
 	return mapped(ports, func(port uint16) string { return fmt.Sprint(port) }), n
 }
 
