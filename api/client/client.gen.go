@@ -560,6 +560,48 @@ func (e GatewayListenerProtocol) Valid() bool {
 	}
 }
 
+// Defines values for GatewayListenerTLSMaxVersion.
+const (
+	GatewayListenerTLSMaxVersionTLSv12 GatewayListenerTLSMaxVersion = "TLSv1.2"
+	GatewayListenerTLSMaxVersionTLSv13 GatewayListenerTLSMaxVersion = "TLSv1.3"
+)
+
+// Valid indicates whether the value is a known member of the GatewayListenerTLSMaxVersion enum.
+func (e GatewayListenerTLSMaxVersion) Valid() bool {
+	switch e {
+	case GatewayListenerTLSMaxVersionTLSv12:
+		return true
+	case GatewayListenerTLSMaxVersionTLSv13:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for GatewayListenerTLSMinVersion.
+const (
+	GatewayListenerTLSMinVersionTLSv10 GatewayListenerTLSMinVersion = "TLSv1.0"
+	GatewayListenerTLSMinVersionTLSv11 GatewayListenerTLSMinVersion = "TLSv1.1"
+	GatewayListenerTLSMinVersionTLSv12 GatewayListenerTLSMinVersion = "TLSv1.2"
+	GatewayListenerTLSMinVersionTLSv13 GatewayListenerTLSMinVersion = "TLSv1.3"
+)
+
+// Valid indicates whether the value is a known member of the GatewayListenerTLSMinVersion enum.
+func (e GatewayListenerTLSMinVersion) Valid() bool {
+	switch e {
+	case GatewayListenerTLSMinVersionTLSv10:
+		return true
+	case GatewayListenerTLSMinVersionTLSv11:
+		return true
+	case GatewayListenerTLSMinVersionTLSv12:
+		return true
+	case GatewayListenerTLSMinVersionTLSv13:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for GatewayListenerTLSMode.
 const (
 	GatewayListenerTLSModePassthrough GatewayListenerTLSMode = "Passthrough"
@@ -2207,6 +2249,9 @@ type AuthorizationPolicySpec struct {
 	// CloseSessions Close all open TCP connections and HTTP streams to the target within a minute of a policy change, so that clients are authorized again. By default, a change applies only to new connections and requests
 	CloseSessions bool `json:"closeSessions,omitempty"`
 
+	// Except Parts of the target that a Deny policy does not apply to
+	Except []Exemption `json:"except,omitempty"`
+
 	// Mode DryRun denies nothing and counts the requests that would be denied
 	Mode AuthorizationPolicySpecMode `json:"mode,omitempty"`
 
@@ -2436,6 +2481,9 @@ type CallShare struct {
 type CallerMatch struct {
 	// Addresses IP addresses or CIDR ranges of clients. Requires target.gateways
 	Addresses []string `json:"addresses,omitempty"`
+
+	// Anonymous If true, matches the clients without an identity of their own: those that send plain text, and pods behind their cluster's egress gateway. If false, never matches them
+	Anonymous bool `json:"anonymous,omitempty"`
 
 	// Clusters Clusters, including all their workloads. Pods without a sidecar have only their cluster's identity, unless their namespace has its own egress gateway
 	Clusters []string `json:"clusters,omitempty"`
@@ -3069,6 +3117,20 @@ type EventPhase string
 
 // EventType defines model for Event.Type.
 type EventType string
+
+// Exemption defines model for Exemption.
+type Exemption struct {
+	// Namespace The namespace
+	//
+	// Example: shop
+	Namespace string `json:"namespace"`
+
+	// Port The service's port number. Default: all ports
+	Port int32 `json:"port,omitempty"`
+
+	// Service The service. Default: all services in the namespace
+	Service string `json:"service,omitempty"`
+}
 
 // ExplainedEndpoint defines model for ExplainedEndpoint.
 type ExplainedEndpoint struct {
@@ -3711,12 +3773,29 @@ type GatewayListenerTLS struct {
 	// CertificateRefs The certificates for Terminate, each in NAMESPACE/NAME/tls.crt and tls.key of the proxy's --tls-dir
 	CertificateRefs []CertificateReference `json:"certificateRefs,omitempty"`
 
+	// CipherSuites The cipher suites for TLS 1.2 and lower, by their names in OpenSSL, the preferred one first. Default: those with ECDHE and either AES-GCM or ChaCha20
+	//
+	// Example: ["ECDHE-ECDSA-AES256-GCM-SHA384"]
+	CipherSuites []string `json:"cipherSuites,omitempty"`
+
 	// ClientCA PEM-encoded CA certificates. If set, clients must present a certificate that one of them has issued
 	ClientCA string `json:"clientCA,omitempty"`
+
+	// MaxVersion The highest TLS version to accept. Default TLSv1.3
+	MaxVersion GatewayListenerTLSMaxVersion `json:"maxVersion,omitempty"`
+
+	// MinVersion The lowest TLS version to accept. Default TLSv1.2
+	MinVersion GatewayListenerTLSMinVersion `json:"minVersion,omitempty"`
 
 	// Mode Default Terminate. Passthrough requires protocol TLS
 	Mode GatewayListenerTLSMode `json:"mode,omitempty"`
 }
+
+// GatewayListenerTLSMaxVersion The highest TLS version to accept. Default TLSv1.3
+type GatewayListenerTLSMaxVersion string
+
+// GatewayListenerTLSMinVersion The lowest TLS version to accept. Default TLSv1.2
+type GatewayListenerTLSMinVersion string
 
 // GatewayListenerTLSMode Default Terminate. Passthrough requires protocol TLS
 type GatewayListenerTLSMode string
@@ -4194,6 +4273,11 @@ type HTTPCORSFilter struct {
 	// AllowMethods Allowed methods, or * for all. Browsers always allow GET, HEAD and POST
 	AllowMethods []HTTPCORSFilterAllowMethods `json:"allowMethods,omitempty"`
 
+	// AllowOriginPatterns Further allowed origins, as regular expressions in RE2 syntax that must match the whole origin
+	//
+	// Example: ["https://pr-[0-9]+[.]shop[.]example"]
+	AllowOriginPatterns []string `json:"allowOriginPatterns,omitempty"`
+
 	// AllowOrigins Allowed origins. A host may begin with *., and * alone allows all
 	//
 	// Example: ["https://shop.example"]
@@ -4210,6 +4294,17 @@ type HTTPCORSFilter struct {
 
 // HTTPCORSFilterAllowMethods defines model for HTTPCORSFilter.AllowMethods.
 type HTTPCORSFilterAllowMethods string
+
+// HTTPDirectResponse defines model for HTTPDirectResponse.
+type HTTPDirectResponse struct {
+	// Body The body. Its type is text/plain, unless a ResponseHeaderModifier sets Content-Type
+	Body string `json:"body,omitempty"`
+
+	// Status The status code
+	//
+	// Example: 200
+	Status int32 `json:"status"`
+}
 
 // HTTPHeader defines model for HTTPHeader.
 type HTTPHeader struct {
@@ -4232,6 +4327,9 @@ type HTTPHeaderFilter struct {
 
 	// Set Headers to set, replacing existing values. Setting a request's Host rewrites it
 	Set []HTTPHeader `json:"set,omitempty"`
+
+	// Variables Expands variables such as %DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT% and %REQ(NAME)% in the values. A literal % is then written as %%
+	Variables bool `json:"variables,omitempty"`
 }
 
 // HTTPPathMatch defines model for HTTPPathMatch.
@@ -4363,7 +4461,8 @@ type HTTPRouteRetry struct {
 // HTTPRouteRule defines model for HTTPRouteRule.
 type HTTPRouteRule struct {
 	// BackendRefs Backend services. Requests are split between them by weight. A backend's share fails with 500 if it is unknown or not accessible to the client, and with 503 if it has no endpoints
-	BackendRefs []HTTPBackendRef `json:"backendRefs,omitempty"`
+	BackendRefs    []HTTPBackendRef   `json:"backendRefs,omitempty"`
+	DirectResponse HTTPDirectResponse `json:"directResponse,omitempty"`
 
 	// Fault Fault injection for matching requests. It replaces the fault of traffic policies; an empty one turns that off
 	Fault *TrafficFault `json:"fault,omitempty"`
@@ -6040,7 +6139,7 @@ type RequestMatch struct {
 	// NotPaths Paths that the request must not have, in the same syntax as paths
 	NotPaths []string `json:"notPaths,omitempty"`
 
-	// Paths Request paths, without the query string. A trailing * matches any suffix, and {*} matches one segment. Percent-encode non-ASCII characters. A request is denied if the rule's decision depends on how the application normalizes its path, as with //admin or /a/%2e%2e/admin
+	// Paths Request paths, without the query string. A trailing * matches any suffix, {*} one segment, and {**} all segments before a suffix, as in /{**}/info or /{**}.js. Percent-encode non-ASCII characters. A request is denied if the rule's decision depends on how the application normalizes its path, as with //admin or /a/%2e%2e/admin
 	//
 	// Example: ["/v1/*"]
 	Paths []string `json:"paths,omitempty"`

@@ -33,7 +33,7 @@ sections:
   - {target: *target, action: Allow, rules: [{from: [{identities: ["spiffe://alpha.acme/ns/a/sa/b"]}, {foreignIdentities: ["spiffe://partner.example/a"]}]}]}
   - {target: *target, action: Allow, rules: [{from: [{notClusters: [alpha], notTrustDomains: [beta.acme]}]}]}
   - {target: *target, action: Allow, rules: [{from: [{anonymous: true}]}]}
-  - {target: *target, action: Deny, rules: [{}], except: [{namespace: shop, service: cart, port: 8080}, {namespace: shop, service: cart, port: 5432}]}
+  - {target: {namespaces: [shop], $TARGET}, action: Deny, rules: [{}], except: [{namespace: shop, service: cart, port: 8080}]}
   - &requests
     target: *target
     action: Deny

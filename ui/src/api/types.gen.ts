@@ -91,6 +91,7 @@ export interface AuthorizationPolicySpec {
   "action": "Allow" | "Deny" | "Custom"
   "authorizer"?: string
   "closeSessions"?: boolean
+  "except"?: Array<Exemption>
   "mode"?: "Enforce" | "DryRun"
   "rules"?: Array<AuthorizationRule>
   "target": Target
@@ -181,6 +182,7 @@ export interface CallShare {
 
 export interface CallerMatch {
   "addresses"?: Array<string>
+  "anonymous"?: boolean
   "clusters"?: Array<string>
   "foreignIdentities"?: Array<string>
   "identities"?: Array<string>
@@ -475,6 +477,12 @@ export interface Event {
   "sequence": number
   "subject": Ref
   "type": "ClusterJoined" | "ClusterLeft" | "NodeJoined" | "NodeLeft" | "LeaderChanged" | "CredentialRefused" | "RightsLacking" | "NoLeader" | "NodeDead" | "AgentConnected" | "FeedSilent" | "FeedStale" | "SlowedDown" | "Conflict" | "RecordRefused" | "RemovalsHeld" | "Dropped" | "Nack" | "GatewayUnreachable" | "GatewayMissing" | "ServiceDown" | "ClusterLost" | "WorkloadLost" | "RenewalDue" | "TrafficProblem"
+}
+
+export interface Exemption {
+  "namespace": string
+  "port"?: number
+  "service"?: string
 }
 
 export interface ExplainedEndpoint {
@@ -796,7 +804,10 @@ export interface GatewayListener {
 
 export interface GatewayListenerTLS {
   "certificateRefs"?: Array<CertificateReference>
+  "cipherSuites"?: Array<string>
   "clientCA"?: string
+  "maxVersion"?: "TLSv1.2" | "TLSv1.3"
+  "minVersion"?: "TLSv1.0" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3"
   "mode"?: "Terminate" | "Passthrough"
 }
 
@@ -1005,9 +1016,15 @@ export interface HTTPCORSFilter {
   "allowCredentials"?: boolean
   "allowHeaders"?: Array<string>
   "allowMethods"?: Array<"GET" | "HEAD" | "POST" | "PUT" | "DELETE" | "CONNECT" | "OPTIONS" | "TRACE" | "PATCH" | "*">
+  "allowOriginPatterns"?: Array<string>
   "allowOrigins"?: Array<string>
   "exposeHeaders"?: Array<string>
   "maxAge"?: number
+}
+
+export interface HTTPDirectResponse {
+  "body"?: string
+  "status": number
 }
 
 export interface HTTPHeader {
@@ -1019,6 +1036,7 @@ export interface HTTPHeaderFilter {
   "add"?: Array<HTTPHeader>
   "remove"?: Array<string>
   "set"?: Array<HTTPHeader>
+  "variables"?: boolean
 }
 
 export interface HTTPPathMatch {
@@ -1078,6 +1096,7 @@ export interface HTTPRouteRetry {
 
 export interface HTTPRouteRule {
   "backendRefs"?: Array<HTTPBackendRef>
+  "directResponse"?: HTTPDirectResponse
   "fault"?: TrafficFault
   "filters"?: Array<HTTPRouteFilter>
   "matches"?: Array<HTTPRouteMatch>

@@ -63,6 +63,33 @@ spec:
                   again. By default, a change applies only to new connections and
                   requests
                 type: boolean
+              except:
+                description: Parts of the target that a Deny policy does not apply
+                  to
+                items:
+                  properties:
+                    namespace:
+                      description: The namespace
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    port:
+                      description: 'The service''s port number. Default: all ports'
+                      format: int32
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    service:
+                      description: 'The service. Default: all services in the namespace'
+                      maxLength: 63
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                      type: string
+                  required:
+                  - namespace
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                maxItems: 1000
+                type: array
               mode:
                 description: DryRun denies nothing and counts the requests that would
                   be denied
@@ -87,6 +114,12 @@ spec:
                               type: string
                             maxItems: 1000
                             type: array
+                          anonymous:
+                            description: 'If true, matches the clients without an
+                              identity of their own: those that send plain text, and
+                              pods behind their cluster''s egress gateway. If false,
+                              never matches them'
+                            type: boolean
                           clusters:
                             description: Clusters, including all their workloads.
                               Pods without a sidecar have only their cluster's identity,
@@ -335,20 +368,21 @@ spec:
                               the same syntax as paths
                             items:
                               maxLength: 1024
-                              pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                              pattern: ^/([^?#*\\\s]|[{][*][*]?[}])*[*]?$
                               type: string
                             maxItems: 64
                             type: array
                           paths:
                             description: Request paths, without the query string.
-                              A trailing * matches any suffix, and {*} matches one
-                              segment. Percent-encode non-ASCII characters. A request
-                              is denied if the rule's decision depends on how the
-                              application normalizes its path, as with //admin or
-                              /a/%2e%2e/admin
+                              A trailing * matches any suffix, {*} one segment, and
+                              {**} all segments before a suffix, as in /{**}/info
+                              or /{**}.js. Percent-encode non-ASCII characters. A
+                              request is denied if the rule's decision depends on
+                              how the application normalizes its path, as with //admin
+                              or /a/%2e%2e/admin
                             items:
                               maxLength: 1024
-                              pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                              pattern: ^/([^?#*\\\s]|[{][*][*]?[}])*[*]?$
                               type: string
                             maxItems: 64
                             type: array

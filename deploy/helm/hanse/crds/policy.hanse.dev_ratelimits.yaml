@@ -262,20 +262,21 @@ spec:
                                   in the same syntax as paths
                                 items:
                                   maxLength: 1024
-                                  pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                                  pattern: ^/([^?#*\\\s]|[{][*][*]?[}])*[*]?$
                                   type: string
                                 maxItems: 64
                                 type: array
                               paths:
                                 description: Request paths, without the query string.
-                                  A trailing * matches any suffix, and {*} matches
-                                  one segment. Percent-encode non-ASCII characters.
+                                  A trailing * matches any suffix, {*} one segment,
+                                  and {**} all segments before a suffix, as in /{**}/info
+                                  or /{**}.js. Percent-encode non-ASCII characters.
                                   A request is denied if the rule's decision depends
                                   on how the application normalizes its path, as with
                                   //admin or /a/%2e%2e/admin
                                 items:
                                   maxLength: 1024
-                                  pattern: ^/([^?#*\\\s]|[{][*][}])*[*]?$
+                                  pattern: ^/([^?#*\\\s]|[{][*][*]?[}])*[*]?$
                                   type: string
                                 maxItems: 64
                                 type: array
