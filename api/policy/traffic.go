@@ -113,7 +113,7 @@ type TrafficCookie struct {
 
 // TrafficBody limits request bodies.
 type TrafficBody struct {
-	MaxBytes int32 `json:"maxBytes,omitempty" minimum:"0" maximum:"1073741824" doc:"Maximum request body size; larger requests get 413. 0 means no limit. The proxy buffers a body of unknown length in memory until it is complete"`
+	MaxBytes int32 `json:"maxBytes,omitempty" minimum:"0" maximum:"1073741824" doc:"Maximum request body size; larger requests get 413. 0 means no limit. A body of unknown length is counted while it streams; Envoy before 1.40 holds it in memory"`
 }
 
 // TrafficTCP sets how TCP sessions are held.
