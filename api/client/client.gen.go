@@ -7048,7 +7048,7 @@ type TrafficBalanceAlgorithm string
 
 // TrafficBody defines model for TrafficBody.
 type TrafficBody struct {
-	// MaxBytes Maximum request body size; larger requests get 413. 0 means no limit. The proxy buffers a body of unknown length in memory until it is complete
+	// MaxBytes Maximum request body size; larger requests get 413. 0 means no limit. A body of unknown length is counted while it streams; Envoy before 1.40 holds it in memory
 	MaxBytes int32 `json:"maxBytes,omitempty"`
 }
 

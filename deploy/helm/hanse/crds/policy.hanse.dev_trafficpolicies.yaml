@@ -73,8 +73,8 @@ spec:
                 properties:
                   maxBytes:
                     description: Maximum request body size; larger requests get 413.
-                      0 means no limit. The proxy buffers a body of unknown length
-                      in memory until it is complete
+                      0 means no limit. A body of unknown length is counted while
+                      it streams; Envoy before 1.40 holds it in memory
                     format: int32
                     maximum: 1073741824
                     minimum: 0
