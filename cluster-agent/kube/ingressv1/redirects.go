@@ -3,7 +3,6 @@ package ingressv1
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -67,8 +66,8 @@ func (s *Served) readRedirects(own unread) {
 			s.report(name, target, err)
 		}
 	}
-	read("permanent-redirect", http.StatusMovedPermanently)
-	read("temporal-redirect", http.StatusFound)
+	read("permanent-redirect", 301)
+	read("temporal-redirect", 302)
 }
 
 // readRewrite reads rewrite-target. For a URL, nginx redirects, and keeps the request's query.
@@ -85,7 +84,7 @@ func (s *Served) readRewrite(target string) (err error) {
 		filter.Path = cmp.Or(filter.Path, root)
 		s.redirect = &redirect{filter: filter}
 	default:
-		s.redirect, err = redirectTo(strings.TrimSuffix(target, "?"), http.StatusFound)
+		s.redirect, err = redirectTo(strings.TrimSuffix(target, "?"), 302)
 	}
 	return err
 }
@@ -94,7 +93,7 @@ func (s *Served) readAppRoot(path string) (err error) {
 	if path == "/" || !strings.HasPrefix(path, "/") {
 		return errors.New("must be a path other than /")
 	}
-	s.appRoot, err = redirectTo("$scheme://$http_host"+path, http.StatusFound)
+	s.appRoot, err = redirectTo("$scheme://$http_host"+path, 302)
 	return err
 }
 
@@ -129,7 +128,7 @@ func (s *Served) addWWW(routed map[string]bool) {
 		}
 		if !isWildcard(host) && !routed[other] {
 			// A host name makes a valid target.
-			s.www[other], _ = redirectTo("$scheme://"+host+"$request_uri", http.StatusPermanentRedirect)
+			s.www[other], _ = redirectTo("$scheme://"+host+"$request_uri", 308)
 		}
 	}
 }
