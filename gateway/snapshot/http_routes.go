@@ -42,6 +42,8 @@ type Backend struct {
 	TLS      *policy.BackendTLS
 	// Sticky is set if the route of an Ingress selects the endpoint by a hash.
 	Sticky bool
+	// Canary is set for the backend of a canary Ingress.
+	Canary bool
 }
 
 // Port returns the backend's service and port number; false if it does not resolve.

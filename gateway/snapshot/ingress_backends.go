@@ -58,7 +58,9 @@ func (r *router) resolveAtIngress(at int, rule policy.HTTPRouteRule, parent *Ser
 	one.Ingress = s
 	if len(rule.BackendRefs) > 1 {
 		a.portName = s.Rules[at].CanaryPortName
-		one.Backends = append(one.Backends, r.share(rule.BackendRefs[1], parent))
+		canary := r.share(rule.BackendRefs[1], parent)
+		canary.Canary = true
+		one.Backends = append(one.Backends, canary)
 	}
 	if s.Login != nil && s.Login.Passwords == "" && len(rule.BackendRefs) > 0 {
 		kind := r.kind

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -128,6 +129,22 @@ func TestNginxCanariesKeepTheMainGuards(t *testing.T) {
 			e.want(e.get, visit{from: "127.0.0.2", headers: strings.Split(headers, "|")}, "403")
 		}
 	}
+}
+
+func TestNginxCanariesWithoutPodsGetNoRequests(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	serve := func(canary string) {
+		e.serveIngresses(ingressObject("shop.example", "", "", "Prefix / cart"),
+			ingressObject("shop.example", "canary: 'true', canary-weight: '100'", "", "Prefix / "+canary))
+	}
+	serve("missing")
+	e.want(e.get, visit{}, "200 cart")
+	serve("next")
+	e.want(e.get, visit{}, "200 next")
+	e.in.Workloads = slices.Clone(e.in.Workloads)
+	e.in.Workloads[len(e.in.Workloads)-1].Health.Ready = false
+	e.apply()
+	e.want(e.get, visit{}, "200 cart")
 }
 
 func TestNginxAffinityKeepsThePodAndTheSide(t *testing.T) {

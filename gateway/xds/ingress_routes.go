@@ -126,6 +126,8 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 	for _, rule := range use(b, h.host).Rules {
 		enforceable := h.enforces(rule.Ingress) && !h.rerouted
 		sp := b.rulePort(rule, h.certificate, h.client)
+		// A canary keeps its cluster, so that no route arrives before it.
+		rule = b.withReadyCanary(rule)
 		if sp.Port.Number = uint16(h.port); !sp.Port.Protocol.IsHTTP() {
 			sp.Port.Protocol = model.ProtocolHTTP
 		}
