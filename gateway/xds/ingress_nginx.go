@@ -24,6 +24,14 @@ func annotate(r *routev3.Route, rule snapshot.CallRule, encrypted bool) {
 	if f := rule.Rule.Filter(policy.FilterRequestHeaders); f != nil {
 		r.RequestHeadersToRemove = append(slices.Clip(r.RequestHeadersToRemove), replaced(f.RequestHeaderModifier)...)
 	}
+	if f := rule.Rule.Filter(policy.FilterResponseHeaders); f != nil {
+		// A value that turns out empty would leave the backend's header in place.
+		for _, h := range f.ResponseHeaderModifier.Set {
+			if slices.Contains(s.SuccessHeaders, h.Name) {
+				r.ResponseHeadersToRemove = append(slices.Clip(r.ResponseHeadersToRemove), h.Name)
+			}
+		}
+	}
 	r.RequestHeadersToAdd = withVariables(r.GetRequestHeadersToAdd(), nil)
 	r.ResponseHeadersToAdd = withVariables(r.GetResponseHeadersToAdd(), s.SuccessHeaders)
 	if encrypted && s.HSTS != "" {
@@ -86,8 +94,9 @@ func withVariables(headers []*corev3.HeaderValueOption, successOnly []string) (o
 	for _, shared := range headers {
 		h := proto.CloneOf(shared)
 		value := h.GetHeader().GetValue()
-		added := h.GetAppendAction() == corev3.HeaderValueOption_APPEND_IF_EXISTS_OR_ADD
-		if added && slices.Contains(successOnly, h.GetHeader().GetKey()) {
+		// The CORS filter may set the same header to a format.
+		literal := !strings.Contains(strings.ReplaceAll(value, "%%", ""), "%")
+		if literal && slices.Contains(successOnly, h.GetHeader().GetKey()) {
 			h.Header.Value = onSuccess(strings.ReplaceAll(value, "%%", "%"))
 		} else {
 			h.Header.Value = policy.IngressVariable.ReplaceAllStringFunc(value, formatOf)
@@ -98,11 +107,18 @@ func withVariables(headers []*corev3.HeaderValueOption, successOnly []string) (o
 }
 
 // onSuccess returns a format that is a text for responses below 400, and otherwise empty. Every character is escaped,
-// so that none has a meaning in CEL or in the format.
+// so that none has a meaning in CEL or in the format. That takes at most four bytes for each of the text.
 func onSuccess(text string) string {
 	var escaped strings.Builder
 	for _, c := range text {
-		fmt.Fprintf(&escaped, `\U%08x`, c)
+		switch {
+		case c <= 0xff:
+			fmt.Fprintf(&escaped, `\x%02x`, c)
+		case c <= 0xffff:
+			fmt.Fprintf(&escaped, `\u%04x`, c)
+		default:
+			fmt.Fprintf(&escaped, `\U%08x`, c)
+		}
 	}
 	return "%CEL(response.headers[':status'] < '400' ? '" + escaped.String() + "' : '')%"
 }

@@ -69,6 +69,42 @@ func TestNginxSnippetsChangeHeaders(t *testing.T) {
 	e.lacks(got, "Cache-Control")
 }
 
+func withSnippet(host, annotations, snippet string) string {
+	return ingressObject(host, fmt.Sprintf("configuration-snippet: %q, %s", snippet, annotations), "", "Prefix / echo")
+}
+
+func TestNginxLongHeadersAffectOnlyTheirIngress(t *testing.T) {
+	e := startEchoEdge(t)
+	longest := strings.Repeat("%", 3998) + "é"
+	e.serveIngresses(withSnippet("a.example", "", "add_header X-A "+longest+";"),
+		withSnippet("b.example", "", "add_header X-A "+strings.Repeat("a", 4096)+";"),
+		withSnippet("c.example", "", "add_header X-A "+strings.Repeat("$host", 400)+";"))
+	e.want(e.whole, visit{host: "a.example"}, "X-A: "+longest)
+	e.want(e.get, visit{host: "b.example"}, "500")
+	e.want(e.get, visit{host: "c.example"}, "500")
+}
+
+func TestNginxHidesOnlyTheBackendsHeader(t *testing.T) {
+	e := startEchoEdge(t)
+	const add, hide = "add_header X-Powered-By us;", "proxy_hide_header X-Powered-By;"
+	e.serveIngresses(withSnippet("a.example", "", add+hide), withSnippet("b.example", "", hide+add))
+	for _, host := range []string{"a.example", "b.example"} {
+		e.lacks(e.want(e.whole, visit{host: host}, "X-Powered-By: us"), "X-Powered-By: echo")
+		e.lacks(e.want(e.whole, visit{host: host, path: "/denied"}, "403"), "X-Powered-By")
+	}
+}
+
+func TestNginxCORSWithSnippetsAndBodyLimits(t *testing.T) {
+	e := startEchoEdge(t)
+	e.serveIngresses(withSnippet("shop.example", "enable-cors: 'true', proxy-body-size: '3'",
+		`more_set_headers "Access-Control-Allow-Credentials: true";`))
+	const origin, allowed = "Origin: https://a.example", "Access-Control-Allow-Origin"
+	e.lacks(e.want(e.whole, visit{headers: []string{origin}}, "200", allowed), "Credentials")
+	e.want(e.whole, visit{headers: []string{origin, "Content-Length: 5", "", "a"}}, "413", allowed)
+	disguised := []string{"Content-Type: application/grpc-no", "Transfer-Encoding: chunked", "", "4", "abcd", "0"}
+	e.want(e.get, visit{headers: disguised}, "413")
+}
+
 func TestNginxRedirects(t *testing.T) {
 	e := startEdge(t, gatewayWith("", plainListener))
 	const exactly = "permanent-redirect: 'https://new.example/a?b#c', permanent-redirect-code: '308'"
@@ -145,6 +181,14 @@ func TestNginxCanariesWithoutPodsGetNoRequests(t *testing.T) {
 	e.in.Workloads[len(e.in.Workloads)-1].Health.Ready = false
 	e.apply()
 	e.want(e.get, visit{}, "200 cart")
+}
+
+func TestNginxCanariesTakeNoOlderSessions(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	e.serveIngresses(ingressObject("shop.example", "affinity: cookie", "", "Prefix / cart"),
+		ingressObject("shop.example", "canary: 'true', canary-weight: '100'", "", "Prefix / next"))
+	e.want(e.get, visit{}, "200 next")
+	e.want(e.get, visit{headers: []string{"Cookie: INGRESSCOOKIE=older"}}, "200 cart")
 }
 
 func TestNginxAffinityKeepsThePodAndTheSide(t *testing.T) {

@@ -119,7 +119,7 @@ func steerRoutes(routes []*routev3.Route, sp *snapshot.ServicePort, rule policy.
 				inject(r, f)
 			}
 			if limitsBody(sp) {
-				out = append(out, tooLarge(r, t.Body.MaxBytes), heldBack(r, t.Body.MaxBytes))
+				out = append(out, tooLarge(r, t.Body.MaxBytes), heldBack(r, t.Body.MaxBytes, mayCarryGRPC(sp)))
 			}
 		}
 		out = append(out, r)
@@ -199,22 +199,32 @@ func tooLarge(r *routev3.Route, most int32) *routev3.Route {
 	match.Headers = append(match.Headers, &routev3.HeaderMatcher{Name: "content-length", HeaderMatchSpecifier: &routev3.HeaderMatcher_RangeMatch{
 		RangeMatch: &typev3.Int64Range{Start: int64(most) + 1, End: math.MaxInt64},
 	}})
-	return &routev3.Route{Match: match, Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{
-		Status: 413,
-		Body:   conf.InlineString(fmt.Sprintf("hanse: a traffic policy allows request bodies of %d bytes\n", most)),
-	}}}
+	text := fmt.Sprintf("hanse: a traffic policy allows request bodies of %d bytes\n", most)
+	out := conf.DirectResponse(match, 413, text)
+	// Without the CORS headers, a browser hides the status from its script.
+	out.ResponseHeadersToAdd = slices.Clip(r.GetResponseHeadersToAdd())
+	return out
+}
+
+// mayCarryGRPC is false for the rule of an Ingress whose backend is not declared to speak gRPC or HTTP/2.
+func mayCarryGRPC(sp *snapshot.ServicePort) bool {
+	plain := func(r snapshot.CallRule) bool { return r.Ingress != nil && r.Kind != policy.KindGRPCRoute }
+	return sp.Port.Protocol != model.ProtocolHTTP || !slices.ContainsFunc(sp.Rules, plain)
 }
 
 // heldBack returns the route for those requests of another one whose length is unknown, except gRPC streams and
 // upgrades. See conf.BufferFilter.
-func heldBack(r *routev3.Route, most int32) *routev3.Route {
+func heldBack(r *routev3.Route, most int32, grpc bool) *routev3.Route {
 	held := proto.CloneOf(r)
-	held.Match.Headers = append(held.Match.Headers, isAbsent("content-length"), isAbsent("upgrade"), &routev3.HeaderMatcher{
-		Name: "content-type", InvertMatch: true, TreatMissingHeaderAsEmpty: true,
-		HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: &matcherv3.StringMatcher{
-			MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "application/grpc"},
-		}},
-	})
+	held.Match.Headers = append(held.Match.Headers, isAbsent("content-length"), isAbsent("upgrade"))
+	if grpc {
+		held.Match.Headers = append(held.Match.Headers, &routev3.HeaderMatcher{
+			Name: "content-type", InvertMatch: true, TreatMissingHeaderAsEmpty: true,
+			HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: &matcherv3.StringMatcher{
+				MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "application/grpc"},
+			}},
+		})
+	}
 	limit := &bufferv3.BufferPerRoute_Buffer{Buffer: &bufferv3.Buffer{MaxRequestBytes: u32(uint32(most))}}
 	turnOn(held, conf.BufferFilter, &bufferv3.BufferPerRoute{Override: limit})
 	return held

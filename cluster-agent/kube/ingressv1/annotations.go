@@ -26,13 +26,15 @@ type annotations struct {
 	passthrough, fromWWW             bool
 	rewrite, forwardedPrefix         string
 	redirect, appRoot                *redirect
-	requests, responses              headerChanges
+	requests, responses, hidden      headerChanges
 	canary                           *canary
 	cors                             *policy.HTTPCORSFilter
 	authSent                         []policy.HTTPHeader
 	returnParameter, realm           string
 	authURL, signIn                  string
 	authHeaders                      []string
+	// forwardsPassword is set if a snippet passes Authorization on.
+	forwardsPassword bool
 	// clientCA is the ConfigMap with the roots for client certificates.
 	clientCA model.ServiceKey
 }
@@ -88,6 +90,7 @@ func (t *Translation) readAnnotations(s *Served) {
 	}
 	s.requests = headerChanges{}
 	s.responses = headerChanges{}
+	s.hidden = headerChanges{}
 	s.readProtocol(own)
 	t.readClass(s)
 	if isTrue(own["canary"]) {
@@ -110,9 +113,7 @@ func (t *Translation) readAnnotations(s *Served) {
 			s.report(name, own[name], s.read(name, own[name]))
 		}
 	}
-	if _, own := s.responses["strict-transport-security"]; own {
-		s.settings.HSTS = ""
-	}
+	s.settleResponses()
 }
 
 func (s *Served) closeForForeignGuards(own unread) {

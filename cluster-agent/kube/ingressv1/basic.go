@@ -52,9 +52,11 @@ func (s *Served) ownObject(reference string) (model.ServiceKey, error) {
 
 func (s *Served) hasLogin() bool { return s.authURL != "" || !s.Passwords.Secret.IsZero() }
 
-// basicLogin returns the Login for the Passwords. As in ingress-nginx, backends do not get the password.
+// basicLogin returns the Login for the Passwords. As in ingress-nginx, backends get the password only on request.
 func (s *Served) basicLogin() *policy.Login {
-	return &policy.Login{
-		Passwords: s.Passwords.File(), Realm: s.realm, Host: "localhost", Headers: []string{"authorization"},
+	login := &policy.Login{Passwords: s.Passwords.File(), Realm: s.realm, Host: "localhost"}
+	if !s.forwardsPassword {
+		login.Headers = []string{"authorization"}
 	}
+	return login
 }

@@ -105,14 +105,26 @@ func (l *location) withCanary(rule policy.HTTPRouteRule) (out []policy.HTTPRoute
 		if choice.toCanary {
 			chosen = split(c.total)
 		}
-		match := rule.Matches[0]
-		match.Headers = append(slices.Clone(match.Headers), choice.header)
-		chosen.Matches = []policy.HTTPRouteMatch{match}
-		out = append(out, chosen)
+		out = append(out, withHeader(chosen, choice.header))
 	}
 	rest := split(c.weight)
 	if session := l.of.settings.Traffic.Session; session != nil && session.Cookie != nil {
-		rest.SessionPersistence = &policy.SessionPersistence{}
+		side := "hanse-" + rule.BackendRefs[0].Name
+		rest.SessionPersistence = &policy.SessionPersistence{SessionName: side}
+		// A session without a side is older than the canary, and stays where it is.
+		out = append(out, withHeader(rest, hasCookie(side)), withHeader(split(0), hasCookie(session.Cookie.Name)))
 	}
 	return append(out, rest)
+}
+
+func withHeader(rule policy.HTTPRouteRule, header policy.HTTPValueMatch) policy.HTTPRouteRule {
+	match := rule.Matches[0]
+	match.Headers = append(slices.Clone(match.Headers), header)
+	rule.Matches = []policy.HTTPRouteMatch{match}
+	return rule
+}
+
+func hasCookie(name string) policy.HTTPValueMatch {
+	pattern := `(?:.*; *)?` + regexp.QuoteMeta(name) + "=.*"
+	return policy.HTTPValueMatch{Name: "cookie", Type: policy.MatchRegularExpression, Value: pattern}
 }

@@ -126,7 +126,7 @@ func (t *Translation) readKey(s *Served, key, value string) error {
 	case "block-cidrs":
 		return s.readGuard("denylist-source-range", value)
 	case "hide-headers":
-		return each(list(value), func(name string) error { return s.responses.set(name, "") })
+		return each(list(value), s.hide)
 	case "add-headers":
 		return t.readHeaders(value, s.responses.set)
 	case "proxy-set-headers":

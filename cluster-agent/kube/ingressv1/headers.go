@@ -34,8 +34,18 @@ var (
 	settable = regexp.MustCompile(`^\w[\w.-]*$`)
 )
 
+// These limits keep a header's value within the 16 KiB that Envoy accepts after escapes and variables are written out.
+// A longer one would make it reject the routes of all hosts on the port.
+const (
+	maxValueBytes = 4000
+	maxVariables  = 32
+)
+
 // canonical returns a text in which every variable is a policy.IngressVariable or a locationVariable.
 func canonical(text string) (out string, err error) {
+	if len(text) > maxValueBytes || strings.Count(text, "$") > maxVariables {
+		return "", fmt.Errorf("has a value with more than %d bytes or %d variables", maxValueBytes, maxVariables)
+	}
 	out = anyVariable.ReplaceAllStringFunc(text, func(written string) string {
 		name := strings.ToLower(strings.Trim(written, "${}"))
 		variable := "${" + cmp.Or(synonyms[name], name) + "}"
@@ -105,6 +115,7 @@ func (s *Served) setRequestHeader(name, value string) error {
 	value = s.requests[name].value
 	if value == "${http_"+strings.ReplaceAll(name, "-", "_")+"}" || slices.Contains(usualHeaders[name], value) {
 		delete(s.requests, name)
+		s.forwardsPassword = s.forwardsPassword || name == "authorization"
 	}
 	return err
 }
@@ -132,6 +143,24 @@ func (s *Served) addResponseHeader(name, value string, always bool) error {
 		*conditional = append(*conditional, name)
 	}
 	return nil
+}
+
+// hide is nginx's proxy_hide_header. It removes only the backend's own header.
+func (s *Served) hide(name string) error { return s.hidden.set(name, "") }
+
+// settleResponses combines the changes of response headers, whose order does not matter in nginx.
+func (s *Served) settleResponses() {
+	if _, own := s.responses["strict-transport-security"]; own {
+		s.settings.HSTS = ""
+	}
+	replaced := func(name string) bool { return !s.responses[name].added }
+	s.settings.SuccessHeaders = slices.DeleteFunc(s.settings.SuccessHeaders, replaced)
+	for name := range s.hidden {
+		s.responses[name] = headerChange{value: s.responses[name].value}
+	}
+	if s.cors != nil && slices.Contains(s.cors.AllowOrigins, policy.Any) {
+		delete(s.responses, "access-control-allow-credentials") // See readCORS.
+	}
 }
 
 // readHeaders passes the entries of the ConfigMap NAMESPACE/NAME to a setter.

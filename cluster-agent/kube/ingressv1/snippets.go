@@ -63,7 +63,9 @@ func (s *Served) serverDirective(name string, args []string) error {
 		return s.addResponseHeader(args[0], args[1], len(args) == 3)
 	case name == "more_set_headers":
 		return each(args, headerLine(s.responses.set))
-	case name == "more_clear_headers", name == "proxy_hide_header":
+	case name == "proxy_hide_header":
+		return each(args, s.hide)
+	case name == "more_clear_headers":
 		return each(args, func(name string) error { return s.responses.set(strings.TrimSuffix(name, ":"), "") })
 	case (name == "grpc_read_timeout" || name == "grpc_send_timeout") && len(args) == 1:
 		return s.readTimeout(args[0])
