@@ -49,9 +49,11 @@ func (b *builder) guard(s *service) {
 			continue
 		}
 		a := b.access(s.key, c.port)
-		c.guarded = !a.Open() || a.Fence.On() || b.canEnforce() && (a.Trial != nil || b.limited(s.key, c.port))
+		// Anonymous clients reach an ordinary name without any proxy, so a detour would stop none of them.
+		closed := !a.Open() && (!c.local || !a.DeniesOnlyAnonymous())
+		c.guarded = closed || a.Fence.On() || b.canEnforce() && (a.Trial != nil || b.limited(s.key, c.port))
 		if !b.canEnforce() {
-			b.unenforced(s.key, c.port, !a.Open())
+			b.unenforced(s.key, c.port, closed)
 		}
 	}
 }

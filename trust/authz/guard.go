@@ -58,6 +58,8 @@ type Caller struct {
 	Anonymous *bool
 }
 
+func (c Caller) onlyAnonymous() bool { return c.Anonymous != nil && *c.Anonymous }
+
 // clusterEgress is the pattern of the identities that the pods without a sidecar in a cluster share.
 func clusterEgress() Exception {
 	return Exception{Namespaces: []string{model.SystemNamespace}, Accounts: []string{model.EgressServiceAccount}}
@@ -73,6 +75,14 @@ func (e Exception) Caller() Caller {
 
 // Open reports whether the guard lets everybody in.
 func (g Guard) Open() bool { return !g.Closed && len(g.Deny)+len(g.Asks) == 0 }
+
+// DeniesOnlyAnonymous reports whether the guard admits all requests of the clients with an identity of their own.
+func (g Guard) DeniesOnlyAnonymous() bool {
+	identified := func(c Caller) bool { return !c.onlyAnonymous() }
+	return !g.Closed && len(g.Asks)+len(g.Providers) == 0 && !slices.ContainsFunc(g.Deny, func(r Rule) bool {
+		return len(r.Callers) == 0 || slices.ContainsFunc(r.Callers, identified)
+	})
+}
 
 // GuardFor returns the guard of a service port in a cluster: of the policies that are enforced, or with dryRun of those and of the ones that are only
 // tried.
@@ -376,7 +386,7 @@ func (c Caller) covers(o Caller) bool {
 	all := func(list, others []string) bool {
 		return len(list) == 0 || len(others) > 0 && !slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(list, name) })
 	}
-	if o.Anonymous != nil && *o.Anonymous && c.Anonymous == nil {
+	if o.onlyAnonymous() && !c.onlyAnonymous() {
 		return false
 	}
 	return len(c.Except) == 0 && all(c.Domains, o.Domains) && all(c.Namespaces, o.Namespaces) && all(c.Accounts, o.Accounts)

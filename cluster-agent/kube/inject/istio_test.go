@@ -8,7 +8,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
-func podWith(labels, annotations string) []byte {
+func istioPod(labels, annotations string) []byte {
 	const form = "{metadata: {labels: {%s}, annotations: {%s}}, spec: {containers: [{name: web}]}}"
 	return fmt.Appendf(nil, form, labels, annotations)
 }
@@ -18,7 +18,7 @@ func TestIstioOptOuts(t *testing.T) {
 	for metadata, skipped := range map[[2]string]bool{
 		{off, ""}: true, {"", off}: true, {on, off}: false, {off + ", hanse.dev/mesh: enabled", ""}: false,
 	} {
-		result, err := Pod(podOf(podWith(metadata[0], metadata[1])), config())
+		result, err := Pod(podOf(istioPod(metadata[0], metadata[1])), config())
 		if err != nil || (result.Skipped != "") != skipped {
 			t.Errorf("%q: skipped %q, error %v", metadata, result.Skipped, err)
 		}
@@ -32,13 +32,13 @@ func TestIstioExclusions(t *testing.T) {
 		"": {"9090", `"--exclude=10.1.0.0/16,5432,6379"`},
 		`hanse.dev/plain-ports: "", hanse.dev/capture-exclude: "25"`: {"", `"--exclude=25"`},
 	} {
-		got := injected(t, podWith("", istio+own), config())
+		got := injected(t, istioPod("", istio+own), config())
 		if podOf(got).Annotations[capture.AnnotationPlainPorts] != want[0] || !strings.Contains(string(got), want[1]) {
 			t.Errorf("want %q in %s", want, got)
 		}
 	}
 	for _, key := range []string{capture.IstioInboundPorts, capture.IstioOutboundPorts} {
-		if _, err := Pod(podOf(podWith("", key+": http")), config()); !strings.Contains(fmt.Sprint(err), key) {
+		if _, err := Pod(podOf(istioPod("", key+": http")), config()); !strings.Contains(fmt.Sprint(err), key) {
 			t.Errorf("an invalid %s: %v", key, err)
 		}
 	}

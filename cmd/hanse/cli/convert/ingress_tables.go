@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 
@@ -90,7 +89,7 @@ func (c *converter) endHosts() {
 		for _, b := range t.bindings {
 			open := filter(t.hosts(), func(host string) bool { return t.mustEnd(b, host) })
 			for i, hostnames := range hostnameLists(open) {
-				notFound := &policy.HTTPDirectResponse{Status: http.StatusNotFound}
+				notFound := &policy.HTTPDirectResponse{Status: 404}
 				c.emit(t.of.spec, Looser, policy.DocumentOf(policy.HTTPRoute{
 					Name:   t.of.policyName(t.part, "end", b.listener, ordinal(i)),
 					Labels: t.of.labels(),

@@ -91,3 +91,11 @@ func TestFailingRequestsNeedReview(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuardedBackendWithTLSNeedsReview(t *testing.T) {
+	r, err := translate(t, httpsGateway("g", "a.test", "")+atGateway("v", toCart)+istio("AuthorizationPolicy", "a", "")+
+		istio("DestinationRule", "d", "host: cart, trafficPolicy: {tls: {mode: SIMPLE, insecureSkipVerify: true}}"))
+	if err != nil || !slices.ContainsFunc(r.Notes, func(n Note) bool { return n.Effect == Broken }) {
+		t.Error(err, r.Notes)
+	}
+}
