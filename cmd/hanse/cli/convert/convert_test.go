@@ -138,6 +138,7 @@ func TestLostProtectionsChangeAccess(t *testing.T) {
 	const to = "route: [{destination: {host: cart}}]"
 	for _, text := range []string{
 		istio("AuthorizationPolicy", "x", `action: DENY, rules: [{from: [{source: {namespaces: [a, dev-a]}}], when: [{key: source.namespace, values: [a, "dev-*"]}]}]`),
+		istio("VirtualService", "x", "hosts: ['*.local'], gateways: [mesh, g], http: [{redirect: {uri: /}}]"),
 		istio("VirtualService", "x", "hosts: [cart], exportTo: [.], http: [{directResponse: {status: 403}}]"),
 		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {httpStatus: 403, percentage: {value: 100}}}, "+to+"}]"),
 		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {grpcStatus: PERMISSION_DENIED, percentage: {value: 100}}}, "+to+"}]"),

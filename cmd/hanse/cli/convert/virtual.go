@@ -45,7 +45,11 @@ func (c *converter) virtualService(o *object) {
 func (c *converter) meshRoutes(o *object) bool {
 	lost := lossOf(o.spec.get("http").items()...)
 	// A sidecar's request for a public name goes to the gateway, which has the same routes.
-	if !slices.ContainsFunc(o.spec.get("hosts").items(), c.resolves) && forGateways(o) {
+	internal := func(host *node) bool {
+		_, known := c.destination(host)
+		return known
+	}
+	if !slices.ContainsFunc(o.spec.get("hosts").items(), internal) && forGateways(o) {
 		o.spec.get("hosts").note(Omitted, "has no service, so only gateways get the routes")
 		return false
 	}
