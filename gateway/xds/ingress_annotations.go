@@ -152,7 +152,8 @@ func sourceRules(s *policy.IngressSettings) *rbacfilterv3.RBAC {
 
 // guardHeaders keeps clients from setting the headers that applications behind ingress-nginx trust. verified is set if they have certificates.
 func guardHeaders(host *routev3.VirtualHost, verified bool) {
-	host.RequestHeadersToRemove = []string{"proxy"}
+	host.RequestHeadersToRemove = []string{"proxy", "x_scheme"}
+	host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, conf.SetHeader("x-scheme", variableFormats["scheme"]))
 	for i, h := range clientCertificateHeaders() {
 		host.RequestHeadersToRemove = append(host.RequestHeadersToRemove, policy.HeaderSpellings(h.GetHeader().GetKey())...)
 		if verified && i > 0 { // The first one is the whole certificate.

@@ -193,6 +193,8 @@ func TestNoRouteOutranksAGuard(t *testing.T) {
 		{regex, "", "/(.*)", guard, "ImplementationSpecific /api/v[0-9]+/internal", "/api/v1/internal", "403"},
 		{regex, "", "/(.*)", guard, "Prefix /admin", "/ADMIN/x", "403"},
 		{regex, "", "/(.*)", guard, "Exact /metrics", "/metrics/", "403"},
+		{open: regex, openPath: "/", guarded: guard, guardedPath: "Prefix /admin", path: "/admin.php", want: "403"},
+		{open: regex, openPath: "/", guarded: guard, guardedPath: "Exact /ex", path: "/ex/1", want: "403"},
 		{regex, "", "/admin(.*)", regex, "ImplementationSpecific /admin/(?!health).*", "/admin/x", "500"},
 		{"", fallback, "/other", guard, "Prefix /", "/secret", "403"},
 		// The login proxy's path is rewritten, and the application at / must not be asked instead.

@@ -60,7 +60,7 @@ func TestNginxSnippetsChangeHeaders(t *testing.T) {
 		proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection "upgrade"; proxy_http_version 1.1;`
 	annotations := fmt.Sprintf("rewrite-target: /$1, configuration-snippet: %q", snippet)
 	e.serveIngresses(ingressObject("shop.example", annotations, "", "Prefix /a/(.*) echo"))
-	forged := []string{"X-User: forged", "X_To: forged"}
+	forged := []string{"X-User: forged", "X_To: forged", "X-Scheme: forged"}
 	got := e.want(e.whole, visit{host: "shop.example:80", path: "/a/b?c", headers: forged},
 		"X-Frame-Options: DENY", "Cache-Control: a='1%)', %REQ(b)%", "X-Seen: 5%http://shop.example/a/b?c",
 		"GET /b?c", "X-To: echo.shop/a/b?c")

@@ -122,6 +122,24 @@ func (all server) settle(s *Served) (out server) {
 			out = append(out, l)
 		}
 	}
+	return append(out, all.widenedGuards()...)
+}
+
+// widenedGuards returns a copy of each guarded location as an expression, if any location asks for expressions.
+// ingress-nginx then reads all paths of the host as such, so that a guard for /admin also covers /admin.php.
+func (all server) widenedGuards() (out server) {
+	if !slices.ContainsFunc(all, func(l *location) bool { return l.of.expressions || l.rewrites() }) {
+		return nil
+	}
+	for _, l := range all {
+		s := l.of
+		guarded := s.settings.Guards() || s.closedAt(l.host) != "" || s.hasLogin() && !s.config.needsNoLogin(l.path)
+		if guarded && l.kind != expression && l.path != "/" && !l.isChallenge() {
+			wide := *l
+			wide.kind = expression
+			out = append(out, &wide)
+		}
+	}
 	return out
 }
 

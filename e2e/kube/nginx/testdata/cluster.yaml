@@ -24,7 +24,19 @@ items:
   - apiVersion: v1
     kind: Service
     metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
-    spec: {type: LoadBalancer, ports: [{port: 443}]}
+    spec: {type: LoadBalancer, ports: [{name: http, port: 80}, {name: https, port: 443}]}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
+    spec:
+      selector: {matchLabels: {app: ingress-nginx}}
+      template:
+        metadata: {labels: {app: ingress-nginx}}
+        spec:
+          containers:
+            - name: controller
+              image: none
+              args: [/nginx-ingress-controller, --configmap=ingress-nginx/ingress-nginx-controller]
   - apiVersion: v1
     kind: Service
     metadata: {name: web, namespace: shop}

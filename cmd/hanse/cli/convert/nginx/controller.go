@@ -96,6 +96,18 @@ var lostFlags = map[string]convert.Note{
 }
 
 func (m *move) checkFlags() {
+	if m.workload == nil {
+		m.note(m.ingresses[0], convert.Omitted, "the input lacks ingress-nginx's Deployment or DaemonSet, "+
+			"so its flags are not checked: pass it too")
+		return
+	}
+	for _, container := range m.workload.Spec.Template.Spec.Containers {
+		for _, mount := range container.VolumeMounts {
+			if strings.HasPrefix(mount.MountPath, "/etc/nginx/template") {
+				m.note(m.workload, convert.Looser, "its own template may have guards, which are not carried over")
+			}
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(lostFlags)) {
 		value := m.flags[name]
 		ports := find(m.configMaps, value)
@@ -128,6 +140,10 @@ func (m *move) readConfig() {
 			m.note(m.config, convert.Looser, "ssl-protocols: the Gateway also accepts TLS 1.2")
 		case key == "forwarded-for-header" && !strings.EqualFold(value, "x-forwarded-for"):
 			m.note(m.config, convert.Looser, "forwarded-for-header: addresses are read from X-Forwarded-For")
+		case key == "ssl-ciphers":
+			m.note(m.config, convert.Looser, "ssl-ciphers: set %s on an HTTPS listener", policy.OptionCipherSuites)
+		case key == "no-tls-redirect-locations", key == "stream-snippet":
+			m.note(m.config, convert.Stricter, "%s is not supported", key)
 		case strings.HasPrefix(key, "bind-address"):
 			m.note(m.config, convert.Looser, "%s: the Gateway listens on all addresses of its pods", key)
 		case !slices.Contains(clientKeys, key):
@@ -168,10 +184,8 @@ func (m *move) service() *corev1.Service {
 		return published
 	}
 	for _, s := range m.services {
-		selects := m.workload != nil && s.Namespace == m.workload.Namespace && len(s.Spec.Selector) > 0 &&
-			labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(m.workload.Spec.Template.Labels))
 		servesHTTP := slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == 80 })
-		if selects && servesHTTP || m.config != nil && keyOf(s) == keyOf(m.config) {
+		if m.selectsController(s) && servesHTTP || m.config != nil && keyOf(s) == keyOf(m.config) {
 			return s
 		}
 	}
@@ -203,12 +217,37 @@ func (m *move) readService() {
 		m.note(s, convert.Differs, "its annotations are copied to the Gateway: "+
 			"remove those that name an address, a port or an existing load balancer")
 	}
+	m.checkPorts(s)
+	if len(s.Spec.LoadBalancerSourceRanges) > 0 {
+		m.note(s, convert.Looser, "loadBalancerSourceRanges: write an AuthorizationPolicy for the Gateway")
+	}
+}
+
+func (m *move) selectsController(s *corev1.Service) bool {
+	return m.workload != nil && s.Namespace == m.workload.Namespace && len(s.Spec.Selector) > 0 &&
+		labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(m.workload.Spec.Template.Labels))
+}
+
+// checkPorts notes the addresses and ports that differ: the Gateway has one Service, with ports 80 and 443.
+func (m *move) checkPorts(s *corev1.Service) {
+	plain := false
 	for _, p := range s.Spec.Ports {
-		if p.Port == ingressv1.HTTPSPort && slices.Contains([]string{"http", "80"}, p.TargetPort.String()) {
+		switch {
+		case p.Port == 80:
+			plain = true
+		case p.Port != ingressv1.HTTPSPort:
+			m.note(s, convert.Stricter, "port %d is not served: add a listener to the Gateway", p.Port)
+		case slices.Contains([]string{"http", "80"}, p.TargetPort.String()):
 			m.note(s, convert.Stricter, "its load balancer terminates TLS: add an HTTP listener on port 443")
 		}
 	}
-	if len(s.Spec.LoadBalancerSourceRanges) > 0 {
-		m.note(s, convert.Looser, "loadBalancerSourceRanges: write an AuthorizationPolicy for the Gateway")
+	if !plain {
+		m.note(s, convert.Looser, "the Gateway also serves port 80: replace its listener with an HTTPS one")
+	}
+	for _, other := range m.services {
+		exposed := other.Spec.Type == corev1.ServiceTypeLoadBalancer || other.Spec.Type == corev1.ServiceTypeNodePort
+		if other != s && exposed && m.selectsController(other) {
+			m.note(other, convert.Stricter, "it is not carried over: add a Service that selects the Gateway's pods")
+		}
 	}
 }

@@ -169,12 +169,23 @@ func (m *move) judge(s *ingressv1.Served) {
 			m.note(s.Ingress, convert.Stricter, "ssl-passthrough takes effect, but is off in ingress-nginx: remove it")
 		}
 		for _, b := range o.Backends() {
-			if found := find(m.services, b.Service().Path()); found != nil &&
-				found.Spec.Type == corev1.ServiceTypeExternalName {
-				m.note(s.Ingress, convert.Stricter, "requests fail, because Service %s has the type ExternalName: "+
-					"use an HTTPRoute to an ExternalService", b.Name)
+			if found := find(m.services, b.Service().Path()); found != nil {
+				m.judgeBackend(s, found, b.Port)
 			}
 		}
+	}
+}
+
+// judgeBackend notes a backend that only ingress-nginx can reach. A named port has the number 0.
+func (m *move) judgeBackend(s *ingressv1.Served, backend *corev1.Service, port int32) {
+	numbered := func(p corev1.ServicePort) bool { return p.Port == port }
+	switch {
+	case backend.Spec.Type == corev1.ServiceTypeExternalName:
+		m.note(s.Ingress, convert.Stricter, "requests fail, because Service %s has the type ExternalName: "+
+			"use an HTTPRoute to an ExternalService", backend.Name)
+	case port != 0 && !slices.ContainsFunc(backend.Spec.Ports, numbered):
+		m.note(s.Ingress, convert.Stricter, "requests fail, because Service %s has no port %d: "+
+			"name its port, not its targetPort", backend.Name, port)
 	}
 }
 

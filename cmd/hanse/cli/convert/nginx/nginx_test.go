@@ -34,6 +34,7 @@ func service(name, spec string) string {
 func TestConvertSaysWhatWouldDiffer(t *testing.T) {
 	plain := ingress("a", "limit-rps: '5'")
 	balancer := service("ingress-nginx-controller", "type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]")
+	own := deployment("--configmap=shop/ingress-nginx-controller")
 	for want, input := range map[string][]string{
 		"1 of 1":                    {plain, config("")},
 		`"serviceType":"ClusterIP"`: {plain, config("")},
@@ -49,11 +50,16 @@ func TestConvertSaysWhatWouldDiffer(t *testing.T) {
 		"its load balancer terminates TLS": {
 			plain, config(""), service("ingress-nginx-controller", "ports: [{port: 443, targetPort: http}]"),
 		},
-		"1 of 1 [in.yaml:1: omitted": {ingress("a", "invented: a"), config(""), balancer},
-		"0 of 1 [in.yaml:1: differs": {ingress("a", "default-backend: a"), config(""), balancer},
+		"1 of 1 [in.yaml:1: omitted": {ingress("a", "invented: a"), config(""), balancer, own},
+		"0 of 1 [in.yaml:1: differs": {ingress("a", "default-backend: a"), config(""), balancer, own},
 		"ConfigMap other/ca is not in the input": {
 			ingress("a", "auth-tls-secret: other/ca"), config("allow-cross-namespace-resources: 'true'"),
 		},
+		"not its targetPort":      {plain, service("cart", "ports: [{port: 8, targetPort: 80}]")},
+		"also serves port 80":     {plain, config(""), balancer},
+		"port 8080 is not served": {plain, config(""), service("ingress-nginx-controller", "ports: [{port: 8080}]")},
+		"flags are not checked":   {plain},
+
 		"has the type ExternalName":              {plain, service("cart", "type: ExternalName")},
 		"Ingress shop/b closes a host":           {plain, ingress("b", "server-snippet: deny all;")},
 		"stricter: Ingress shop/a: Requests for": {ingress("a", "rewrite-target: '/a?b'")},
