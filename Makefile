@@ -66,7 +66,7 @@ test-envoys: #: Run the tests of Envoy's configuration with each supported Envoy
 test-apiserver: build #: Run the tests against a real Kubernetes API server: what join writes, clouds' DNS, imports, permissions
 	@server="$$(deploy/scripts/apiserver.sh)" && envoy="$$(deploy/scripts/envoy.sh)" && \
 	HANSE_KUBE_APISERVER="$$server" HANSE_ENVOY="$$envoy" HANSE_BINARY=$(abspath $(BIN)) $(TESTS) -count=1 -timeout 30m -run RealAPIServer \
-	$$(grep -rl --exclude-dir=.cache --include='*_test.go' kubetest.Start . | xargs -n 1 dirname | sort -u)
+	$$(grep -rl --exclude-dir=.cache --include='*_test.go' '^func Test.*RealAPIServer' . | xargs -n 1 dirname | sort -u)
 
 test-differential: #: Send spellings of requests through Envoy to Tomcat, Flask, Express, Go's mux and nginx, and odd policies to Envoy (SHORT=1 as in CI, SEED=2)
 	@envoy="$$(deploy/scripts/envoy.sh)" && servers="$$(deploy/scripts/servers.sh)" && HANSE_ENVOY="$$envoy" HANSE_SERVERS="$$servers" \
