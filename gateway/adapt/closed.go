@@ -51,8 +51,11 @@ func (a *Adapter) Closures() []model.Nack {
 	var out []model.Nack
 	for _, r := range slices.SortedFunc(maps.Keys(a.rejected), byName) {
 		if r.isSharedRoutes() {
-			// They have no replacement, so the xDS server still reports them.
+			// Until their last trial closes them, they have no replacement, so the xDS server still reports them.
 			continue
+		}
+		if subject, shared := r.tried(); subject == lastTrial {
+			r = shared
 		}
 		nack := a.rejected[r].nack
 		nack.Reason = r.effectOfClosing() + ": " + nack.Reason
@@ -81,16 +84,17 @@ func (c rejections) close(set resource.Set) {
 	if len(c) == 0 {
 		return
 	}
-	isolated := c.isolate(set)
+	var isolated []ref
+	for shared := range c.sharedRoutes() {
+		isolated = append(isolated, c.isolate(set, shared)...)
+	}
 	for r, rejected := range c {
 		if slices.Contains(isolated, r) {
 			continue
 		}
 		list := set[r.typeURL]
 		i, found := resource.Index(list, r.name)
-		current := found && list[i].Version == rejected.version
-		// An ingress without policies keeps its previous routes.
-		if !current || r.purpose == resource.ForIngress && !hasPolicies(list[i]) {
+		if !found || list[i].Version != rejected.version {
 			delete(c, r)
 			continue
 		}
@@ -98,18 +102,11 @@ func (c rejections) close(set resource.Set) {
 	}
 }
 
-// hasPolicies reports whether an ingress's route configuration may enforce policies of its Gateway.
-func hasPolicies(r *resource.Resource) bool {
-	var routes routev3.RouteConfiguration
-	err := r.Body.UnmarshalTo(&routes)
-	return err != nil || routes.GetTypedPerFilterConfig()[conf.RBACFilter] != nil
-}
-
 func (r ref) effectOfClosing() string {
 	switch {
 	case r.purpose == resource.ForTrial:
-		sni := strings.TrimPrefix(r.name, resource.TrialPrefix)
-		return "requests to " + sni + " get 503, because a route or traffic policy of that service is invalid"
+		subject, _ := r.tried()
+		return "requests to " + subject + " get 503, because one of its routes or traffic policies is invalid"
 	case r.typeURL == resource.ListenerType:
 		return "the " + r.name + " listener is closed"
 	case r.typeURL == resource.RouteType:

@@ -35,7 +35,7 @@ var (
 )
 
 // These limits keep a header's value within the 16 KiB that Envoy accepts after escapes and variables are written out.
-// A longer one would make it reject the routes of all hosts on the port.
+// A longer one would make it reject the routes of all Ingresses for the host.
 const (
 	maxValueBytes = 4000
 	maxVariables  = 32

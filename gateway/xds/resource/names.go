@@ -26,7 +26,7 @@ const (
 	EgressPrefix = "egress|"
 	// LearnedPrefix begins the names of the listeners for a captured application's destinations.
 	LearnedPrefix = "to|"
-	// TrialPrefix begins the name of a trial listener; the SNI of its service port follows.
+	// TrialPrefix begins the name of a trial listener.
 	TrialPrefix = "trial|"
 	// AuthorizerPrefix begins the names of the clusters for external authorizers. A gateway has other clusters for the
 	// same services.
