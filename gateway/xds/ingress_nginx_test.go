@@ -129,6 +129,18 @@ func TestNginxRedirects(t *testing.T) {
 	e.want(e.get, visit{host: "c.example", path: "/app"}, "200 cart")
 }
 
+func TestNginxAliasesKeepTheGuardsOfTheirHost(t *testing.T) {
+	e := startEdge(t, gatewayWith("", plainListener))
+	const aliases, secure = "server-alias: 'A.example, b.example'", "tls: [{hosts: [shop.example], secretName: site}]"
+	e.serveIngresses(ingressObject("shop.example", aliases, secure, "Prefix / cart"),
+		ingressObject("shop.example", "allowlist-source-range: 127.0.0.2", "", "Prefix /admin cart"),
+		ingressObject("b.example", "", "", "Prefix / next"))
+	e.want(e.get, visit{sni: "a.example"}, "200 cart")
+	e.want(e.get, visit{sni: "a.example", path: "/admin"}, "403")
+	e.want(e.get, visit{host: "a.example"}, "308")
+	e.want(e.get, visit{host: "b.example"}, "200 next")
+}
+
 func TestNginxLimitsCountAllPathsOfOneIngress(t *testing.T) {
 	e := startEdge(t, gatewayWith("", plainListener))
 	const limit = "limit-rpm: '1', limit-burst-multiplier: '2', limit-whitelist: 127.0.0.3"

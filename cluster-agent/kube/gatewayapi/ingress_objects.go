@@ -135,8 +135,8 @@ func (g gatewayPass) ingressObjectUpdates() (out []update) {
 		if !s.Shared && !reflect.DeepEqual(addresses, s.Status.LoadBalancer.Ingress) {
 			out = append(out, update{identity{IngressResource, "Ingress", s.Namespace, s.Name, s.ResourceVersion}, map[string]any{"loadBalancer": map[string]any{"ingress": addresses}}})
 		}
-		if s.Closed != "" {
-			out = append(out, event(s, "Closed", "Requests fail, because "+s.Closed))
+		if s.Closed() != "" {
+			out = append(out, event(s, "Closed", "Requests fail, because "+s.Closed()))
 		}
 		for _, host := range slices.Sorted(maps.Keys(s.ClosedHosts)) {
 			text := fmt.Sprintf("Requests for host %s fail, because %s", cmp.Or(host, policy.Any), s.ClosedHosts[host])

@@ -32,7 +32,7 @@ type annotations struct {
 	authSent                         []policy.HTTPHeader
 	returnParameter, realm           string
 	authURL, signIn                  string
-	authHeaders                      []string
+	authHeaders, aliases             []string
 	// forwardsPassword is set if a snippet passes Authorization on.
 	forwardsPassword bool
 	// clientCA is the ConfigMap with the roots for client certificates.
@@ -94,7 +94,7 @@ func (t *Translation) readAnnotations(s *Served) {
 	s.readProtocol(own)
 	t.readClass(s)
 	if isTrue(own["canary"]) {
-		s.Closed, s.Reasons = "", nil // Only the main Ingress has routes.
+		s.Reasons = nil // Only the main Ingress has routes.
 		s.readCanary(own)
 		return
 	}
@@ -190,7 +190,7 @@ func (s *Served) read(name, value string) (err error) {
 	case "x-forwarded-prefix":
 		s.forwardedPrefix, err = canonical(value)
 	case "server-alias":
-		s.fail("The hosts in annotation %s%s are not served: add rules for them", nginxPrefix, name)
+		s.aliases = list(strings.ToLower(value))
 	case "app-root":
 		err = s.readAppRoot(value)
 	case "from-to-www-redirect":

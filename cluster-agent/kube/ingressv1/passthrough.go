@@ -8,7 +8,7 @@ import (
 
 // addPassthrough adds a TLS listener and a TLSRoute for each host of an Ingress with ssl-passthrough, or closes it.
 func (t *Translation) addPassthrough(s *Served) {
-	if !s.passthrough || s.Closed != "" {
+	if !s.passthrough || s.Closed() != "" {
 		return
 	}
 	for _, host := range s.hosts {
@@ -35,7 +35,7 @@ func (t *Translation) addPassthrough(s *Served) {
 func (t *Translation) passthroughObstacle(s *Served, l *policy.ListenerObject, all server) string {
 	conflicts := func(other *policy.ListenerObject) bool { return l.Conflict(other.GatewayListener) != "" }
 	guarded := func(at *location) bool {
-		return at.of.Closed != "" || at.of.settings.Guards() || at.of.hasLogin() || !at.of.clientCA.IsZero()
+		return at.of.Closed() != "" || at.of.settings.Guards() || at.of.hasLogin() || !at.of.clientCA.IsZero()
 	}
 	switch {
 	case isWildcard(l.Hostname):

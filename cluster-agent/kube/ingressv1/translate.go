@@ -25,13 +25,12 @@ const httpPort = 80
 // Served is an Ingress with its translation.
 type Served struct {
 	*networkingv1.Ingress
+	// Spec is that of the Ingress, with rules for the aliases of its hosts.
+	Spec networkingv1.IngressSpec
 	// Routes has one route for each host, and one for the default backend.
 	Routes []*policy.RouteObject
-	// Closed is the reason why its requests fail; empty if they do not. Warnings are about what has no effect.
-	Closed   string
-	Warnings []string
-	// Reasons has Closed and all further reasons.
-	Reasons []string
+	// Reasons say why its requests fail; empty if they do not. Warnings are about what has no effect.
+	Reasons, Warnings []string
 	// Failures are those of the Warnings that make some requests fail.
 	Failures []string
 	// Unknown are further warnings, about annotations that ingress-nginx does not have either.
@@ -90,12 +89,15 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 	t.certified = map[string][]string{}
 	routed := map[string]bool{}
 	for _, in := range ingresses {
-		s := &Served{Ingress: in, ClosedHosts: map[string]string{}}
+		s := &Served{Ingress: in, Spec: in.Spec, ClosedHosts: map[string]string{}}
 		t.Served = append(t.Served, s)
 		t.readAnnotations(s)
 		for _, host := range s.ruleHosts() {
 			routed[host] = routed[host] || len(t.attachments(s, host)) > 0
 		}
+	}
+	for _, s := range t.Served {
+		t.addAliases(s, routed)
 	}
 	var active, canaries []*Served
 	for _, s := range t.Served {
@@ -103,7 +105,7 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 		t.admit(s)
 		switch {
 		case s.Denied:
-			s.Closed, s.Reasons = "", nil // It gets no requests that could fail.
+			s.Reasons = nil // It gets no requests that could fail.
 		case s.canary != nil:
 			canaries = append(canaries, s)
 		default:
@@ -139,8 +141,10 @@ func (s *Served) fail(format string, args ...any) {
 
 func (s *Served) close(format string, args ...any) {
 	s.Reasons = append(s.Reasons, fmt.Sprintf(format, args...))
-	s.Closed = s.Reasons[0]
 }
+
+// Closed returns the first reason why the requests of the Ingress fail; empty if they do not.
+func (s *Served) Closed() string { return cmp.Or(s.Reasons...) }
 
 // closeHost closes one host. A reason that depends on other Ingresses must not close the hosts that they do not share.
 func (s *Served) closeHost(host, reason string) {
@@ -148,7 +152,7 @@ func (s *Served) closeHost(host, reason string) {
 }
 
 // closedAt returns the reason why the requests for a host fail; empty if they do not.
-func (s *Served) closedAt(host string) string { return cmp.Or(s.Closed, s.ClosedHosts[host]) }
+func (s *Served) closedAt(host string) string { return cmp.Or(s.Closed(), s.ClosedHosts[host]) }
 
 func (s *Served) ruleHosts() (out []string) {
 	for _, rule := range s.Spec.Rules {

@@ -79,8 +79,19 @@ func TestAGuardThatIsNotUnderstoodClosesItsIngress(t *testing.T) {
 		s := all[0]
 		got := map[[3]bool]string{{true, false, false}: "closed", {false, true, true}: "warned", {false, true, false}: "failing", {false, false, true}: "served"}[[3]bool{s.closedAt("shop.example") != "", len(s.Warnings) > 0, forwards(s)}]
 		if got != want || !forwards(all[1]) {
-			t.Errorf("%s is %s, want %s: %q, %q", annotation, got, want, s.Closed, s.Warnings)
+			t.Errorf("%s is %s, want %s: %q, %q", annotation, got, want, s.Closed(), s.Warnings)
 		}
+	}
+}
+
+func TestAnAliasGetsNoPathsOfAnotherNamespace(t *testing.T) {
+	in := annotated("a", "server-alias", "alias.example")
+	all := translated(in, annotated("b", "ssl-redirect", "true")).Served
+	if len(all[0].Routes)+len(all[1].Routes) != 2 || len(all[0].Failures) != 1 {
+		t.Errorf("%+v, %+v", all[0], all[1])
+	}
+	if alone := translated(in); len(alone.Listeners) != 2 || len(in.Spec.Rules)+len(in.Spec.TLS[0].Hosts) != 2 {
+		t.Errorf("the listeners are %+v, and the informer's object has become %+v", alone.Listeners, in.Spec)
 	}
 }
 
@@ -92,7 +103,7 @@ func TestGuardsOfOtherControllersClose(t *testing.T) {
 		in := annotated("a", "whitelist-source-range", "192.0.2.1")
 		in.Annotations[key] = "x"
 		if s := translated(in).Served[0]; forwards(s) == closed {
-			t.Errorf("%s: %q", key, s.Closed)
+			t.Errorf("%s: %q", key, s.Closed())
 		}
 	}
 }
