@@ -21,15 +21,15 @@ var SystemNamespaces = []string{metav1.NamespaceSystem, model.SystemNamespace, "
 const optOut = "or label the pod " + capture.LabelMesh + "=" + string(capture.ModeDisabled)
 
 // skipReason returns why a pod runs without a sidecar; empty if it gets one.
-func skipReason(pod *corev1.Pod, namespace string) string {
+func (c Config) skipReason(pod *corev1.Pod) string {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	switch {
 	case capture.Mode(pod.Labels[capture.LabelMesh]) == capture.ModeDisabled:
 		return "it has the label " + capture.LabelMesh + "=" + string(capture.ModeDisabled)
-	case !hasSidecar(pod) && capture.OptsOutOfIstio(pod.Labels, pod.Annotations):
+	case c.IstioSettings && !hasSidecar(pod) && capture.OptsOutOfIstio(pod.Labels, pod.Annotations):
 		return "it has " + capture.IstioInject + "=false, and no label " + capture.LabelMesh + " of its own"
-	case slices.Contains(SystemNamespaces, namespace):
-		return namespace + " is a system namespace"
+	case slices.Contains(SystemNamespaces, c.Namespace):
+		return c.Namespace + " is a system namespace"
 	case pod.Spec.HostNetwork:
 		return "it uses hostNetwork, so its rules would capture the node's traffic"
 	case mirror:

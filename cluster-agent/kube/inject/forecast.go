@@ -14,15 +14,20 @@ import (
 type replacement struct{ before, after corev1.PodSpec }
 
 // Forecast returns the reasons for which a namespace would reject its pods once they are recreated with sidecars.
+// It also warns of the settings of Istio that would have no effect.
 func Forecast(pods []corev1.Pod, quotas []corev1.ResourceQuota, c Config) (warnings []string) {
 	if _, err := Pod(&corev1.Pod{}, c); err != nil {
 		return []string{"all new pods will be rejected: " + err.Error()}
 	}
 	var replacements []replacement
+	var ignored []string
 	rejected := map[string][]string{}
 	for _, pod := range pods {
-		if hasSidecar(&pod) || skipReason(&pod, c.Namespace) != "" {
+		if hasSidecar(&pod) || c.skipReason(&pod) != "" {
 			continue
+		}
+		if c.ignoresIstio(&pod) {
+			ignored = append(ignored, pod.Name)
 		}
 		_, denied := Pod(&pod, c)
 		added, err := c.containers(&pod, pod.Annotations, "")
@@ -36,6 +41,10 @@ func Forecast(pods []corev1.Pod, quotas []corev1.ResourceQuota, c Config) (warni
 	}
 	for reason, names := range rejected {
 		warnings = append(warnings, fmt.Sprintf("pods like %s will be rejected: %s", model.Few(names, 1), reason))
+	}
+	if len(ignored) > 0 {
+		const format = "pods like %s have Istio's opt-out or exclusions: to keep them, label the namespace %s=true"
+		warnings = append(warnings, fmt.Sprintf(format, model.Few(ignored, 1), LabelIstioSettings))
 	}
 	for _, quota := range quotas {
 		warnings = append(warnings, quotaWarnings(quota, replacements)...)

@@ -68,6 +68,8 @@ type Config struct {
 	Version string
 	// Namespace is the pod's, and PodSecurity the level that it enforces; empty if it has none or is not known.
 	Namespace, PodSecurity string
+	// IstioSettings is set if the namespace has LabelIstioSettings.
+	IstioSettings bool
 	// LimitRanges are those of the namespace.
 	LimitRanges []corev1.LimitRange
 	// ServiceCIDRs are the ranges of the cluster's Services, which need not be private ones.
@@ -98,13 +100,13 @@ type Result struct {
 // It accepts its own result, because Kubernetes calls a webhook again after others have changed the pod: the sidecar then moves in front of their init
 // containers, and their probes are rewritten.
 func Pod(pod *corev1.Pod, c Config) (Result, error) {
-	if reason := skipReason(pod, c.Namespace); reason != "" {
+	if reason := c.skipReason(pod); reason != "" {
 		return Result{Skipped: reason}, nil
 	}
 	if err := conflict(pod); err != nil {
 		return Result{}, err
 	}
-	annotations, err := capture.WithIstioExclusions(with(pod.Annotations, capture.AnnotationSkipped, ""))
+	annotations, err := c.annotationsOf(pod)
 	if err != nil {
 		return Result{}, err
 	}

@@ -19,7 +19,10 @@ const keyPrefix = "hanse.dev/"
 
 // knownKeys are the keys that Hanse reads or sets on namespaces, pods and Services.
 var knownKeys = map[string][]string{
-	"label": {capture.LabelMesh, capture.LabelSidecar, policy.LabelNamespace, gatewayapi.LabelIngress},
+	"label": {
+		capture.LabelMesh, capture.LabelSidecar, policy.LabelNamespace, gatewayapi.LabelIngress,
+		inject.LabelIstioSettings,
+	},
 	"annotation": {
 		capture.AnnotationPlainPorts, capture.AnnotationSkipped, capture.AnnotationFailover, capture.AnnotationDetect, capture.AnnotationInclude, capture.AnnotationExclude,
 		capture.AnnotationServiceCIDRs, inject.AnnotationResources, inject.AnnotationClientCertificates, inject.AnnotationWorkloadAPI, inject.AnnotationJWTSVIDs,

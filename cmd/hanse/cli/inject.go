@@ -27,6 +27,7 @@ type injectOptions struct {
 	join           clusterJoin
 	capture, agent string
 	serviceCIDRs   []string
+	istioSettings  bool
 }
 
 // NewInjectCommand returns 'hanse inject'.
@@ -53,12 +54,14 @@ workload cannot have a sidecar, nothing is printed.`,
 	f.StringVar(&o.capture, "capture", "", "who writes the pods' nftables rules: init (an init container) or node (the DaemonSet) (default: the value injection.capture)")
 	f.StringSliceVar(&o.serviceCIDRs, "service-cidr", nil, "range of the cluster's Service addresses, needed only if it is not a private one (repeatable)")
 	f.StringVar(&o.agent, "agent", "", "IP:7710 of the Service hanse-agent, needed only for pods with dnsPolicy Default or None")
+	f.BoolVar(&o.istioSettings, "istio-settings", false, "honor Istio's opt-outs and excluded ports on the pods")
 	return cmd
 }
 
 // config takes the settings from the chart, as the agents do.
 func (o *injectOptions) config() (inject.Config, error) {
 	c := inject.Config{Version: process.Version, ServiceCIDRs: o.serviceCIDRs, Agent: o.agent, Replace: true}
+	c.IstioSettings = o.istioSettings
 	if err := new(capture.Scope).AddIncluded(strings.Join(o.serviceCIDRs, ",")); err != nil {
 		return c, fmt.Errorf("--service-cidr: %w", err)
 	}

@@ -43,8 +43,7 @@ func (s *Server) forecast(ctx context.Context, object []byte) ([]string, error) 
 	if err := cmp.Or(podsErr, quotasErr, err); err != nil {
 		return nil, err
 	}
-	config := s.baseConfig(namespace.Name)
-	config.PodSecurity = namespace.Labels[labelPodSecurity]
+	config := s.configOf(&namespace)
 	config.LimitRanges = ranges.Items
 	warnings := inject.Forecast(pods.Items, quotas.Items, config)
 	if pods.Continue != "" {

@@ -170,28 +170,25 @@ func (s *Server) admit(ctx context.Context, request *admissionv1.AdmissionReques
 
 // configFor reads the namespace for each pod: a cache would miss the labels of one that the same manifest has just created.
 func (s *Server) configFor(ctx context.Context, name string) (inject.Config, error) {
-	config := s.baseConfig(name)
-	if config.Capture == inject.CaptureNode {
-		return config, nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	namespace, err := s.cfg.Client.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
-		return config, fmt.Errorf("read the Pod Security level of namespace %s: %w", name, err)
+		return inject.Config{}, fmt.Errorf("read the labels of namespace %s: %w", name, err)
 	}
-	config.PodSecurity = namespace.Labels[labelPodSecurity]
-	return config, nil
+	return s.configOf(namespace), nil
 }
 
-// baseConfig returns the settings that need no request to the API server.
-func (s *Server) baseConfig(namespace string) inject.Config {
+// configOf returns the settings for the pods of a namespace, except its LimitRanges.
+func (s *Server) configOf(namespace *corev1.Namespace) inject.Config {
 	c := s.cluster.Load()
 	return inject.Config{
-		Settings:     s.cfg.Settings,
-		Version:      process.Version,
-		Namespace:    namespace,
-		ServiceCIDRs: c.serviceCIDRs,
-		Agent:        c.agent,
+		Settings:      s.cfg.Settings,
+		Version:       process.Version,
+		Namespace:     namespace.Name,
+		PodSecurity:   namespace.Labels[labelPodSecurity],
+		IstioSettings: namespace.Labels[inject.LabelIstioSettings] == "true",
+		ServiceCIDRs:  c.serviceCIDRs,
+		Agent:         c.agent,
 	}
 }
