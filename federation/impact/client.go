@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -137,7 +138,8 @@ func (t trip) throughTimeout(to timeout, rule policy.HTTPRouteRule, share float6
 // wasTimedAt reports whether the demand's response times include those of a rule's backends.
 func (d *demand) wasTimedAt(rule policy.HTTPRouteRule) bool {
 	for _, backend := range rule.BackendRefs {
-		if slices.ContainsFunc(d.flows, func(f *Flow) bool { return f.Service.Name == backend.Name }) {
+		service := model.ServiceKey{Namespace: cmp.Or(backend.Namespace, d.service.Namespace), Name: backend.Name}
+		if slices.ContainsFunc(d.flows, func(f *Flow) bool { return f.Service == service }) {
 			return true
 		}
 	}

@@ -107,6 +107,10 @@ var previews = map[string]struct {
 		change: cartRoute("[{backendRefs: [{name: next}], timeouts: {request: 10ms}}]"),
 		want:   "timeout cart ?, route cart ?",
 	},
+	"a short timeout at its namesake in another namespace": {
+		change: cartRoute("[{backendRefs: [{namespace: other, name: cart}], timeouts: {request: 10ms}}]"),
+		want:   "timeout cart ?, route cart ?",
+	},
 	"a circuit breaker": {change: at("TrafficPolicy", "cart", "circuit: {maxRequests: 1}"), want: "settings cart ?"},
 	"aborts": {
 		change: at("TrafficPolicy", "cart",
