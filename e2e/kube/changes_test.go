@@ -42,7 +42,7 @@ func TestObjectsArePreviewed(t *testing.T) {
 	var last rest.List[rest.PolicyChange]
 	o.decode(&last, "changes", "--limit", "1")
 	out, err := o.run("", "undo", fmt.Sprint(last.Items[0].Index))
-	manifest, _, _ := strings.Cut(out, "hanse: undo:")
+	manifest, _, _ := strings.Cut(out, "\nhanse: ")
 	if suite.ExitCode(err) != process.ExitConflict {
 		t.Fatalf("undo: %v\n%s", err, out)
 	}

@@ -86,6 +86,9 @@ func (s suspects) name(f diagnose.Finding, began time.Time) diagnose.Finding {
 			what += " (by " + c.Actor.Name + ")"
 			undo = fmt.Sprintf("run 'hanse undo %d'", c.Index)
 		}
+		if c.Actor.Credential == ClusterCredential {
+			undo += " to get the objects' previous manifests for kubectl"
+		}
 		f.Evidence = append(slices.Clip(f.Evidence), what+" just before, at "+c.At.UTC().Format("15:04:05 UTC"))
 		if named == 0 {
 			f.Message += "; began after " + what
