@@ -29,6 +29,14 @@ if grep hanse verify; then fail "systemd complains of the units"; fi
 echo >>/usr/lib/hanse/envoy
 step "installed $(hanse version --help >/dev/null && hanse --version), nothing started, units are valid"
 
+demo_responds() { curl -sf "$(grep -o 'http://.*/cart' demo.log)" | grep -F '"region":"eu"'; }
+setpriv --reuid nobody --regid nogroup --clear-groups env -C / HOME=/nonexistent hanse demo >demo.log &
+demo=$!
+eventually demo_responds
+kill "$demo"
+wait "$demo" || fail "the demo ends with an error: $(cat demo.log)"
+step "hanse demo runs with the package's Envoy, without root"
+
 # Without settings a node must say what it lacks, and not start again and again.
 systemctl start hanse-server || true
 eventually systemctl is-failed hanse-server
