@@ -32,6 +32,8 @@ type istioServer struct {
 type virtualService struct {
 	host   string
 	routes []istioRoute
+	// delegates is set if the routes are in another VirtualService.
+	delegates bool
 }
 
 // istioRoute has one match, whose zero fields match everything. It redirects if backend is 0.
@@ -40,6 +42,8 @@ type istioRoute struct {
 	anyCase                  bool
 	port, backend            int
 	rewrite, authority       string
+	// notUser is a prefix in withoutHeaders, or * for any value.
+	notUser, scheme string
 }
 
 // istioPolicy has one rule, whose zero fields match everything.
@@ -58,11 +62,17 @@ func generateIstio(r *rand.Rand, ports []int) (c istio) {
 		c.servers = append(c.servers, istioServer{port, host(), r.IntN(6) == 0})
 	}
 	for range pick(r, 1, 1, 2) {
-		s := virtualService{host: host()}
+		s := virtualService{host: host(), delegates: r.IntN(3) == 0}
 		for range 1 + r.IntN(6) {
 			s.routes = append(s.routes, generateRoute(r, ports))
 		}
 		c.services = append(c.services, s)
+	}
+	// withoutHeaders is not converted for a host that VirtualServices share.
+	if len(c.services) == 1 {
+		for i := range c.services[0].routes {
+			c.services[0].routes[i].notUser = pick(r, "", "", "y", "*")
+		}
 	}
 	for range r.IntN(3) {
 		c.policies = append(c.policies, istioPolicy{
@@ -76,6 +86,8 @@ func generateRoute(r *rand.Rand, ports []int) istioRoute {
 	route := istioRoute{
 		kind: pick(r, "", "exact", "prefix", "prefix", "regex"), method: pick(r, "", "", "PUT"), user: pick(r, "", "", "x"), port: pick(r, 0, 0, 0, ports[1]), backend: pick(r, 0, 81, 81, 82, 82, 83, 83),
 	}
+	route.method = pick(r, route.method, route.method, route.method, "GET|HEAD")
+	route.scheme = pick(r, "", "", "", "", "http", "https")
 	if route.kind != "" {
 		route.path, route.anyCase = pick(r, "/", "/a", "/a/", "/ab", "/a/b", "/b"), route.kind != "regex" && r.IntN(5) == 0
 	}
@@ -102,6 +114,15 @@ func (r istioRoute) manifest() object {
 	match := given(object{
 		"uri": given(object{r.kind: r.path}), "ignoreUriCase": r.anyCase, "port": r.port, "method": given(object{"exact": r.method}), "headers": given(object{"user": given(object{"exact": r.user})}),
 	})
+	if strings.Contains(r.method, "|") {
+		match["method"] = object{"regex": r.method}
+	}
+	if r.scheme != "" {
+		match["scheme"] = object{"exact": r.scheme}
+	}
+	if r.notUser != "" {
+		match["withoutHeaders"] = object{"user": given(object{"prefix": strings.Trim(r.notUser, "*")})}
+	}
 	out := given(object{"match": []object{match}, "rewrite": given(object{"uri": r.rewrite, "authority": r.authority})})
 	if r.backend == 0 {
 		out["redirect"] = object{"uri": "/moved", "redirectCode": 302}
@@ -135,6 +156,10 @@ func (c istio) String() (out string) {
 		var routes []object
 		for _, r := range s.routes {
 			routes = append(routes, r.manifest())
+		}
+		if s.delegates {
+			add("VirtualService", fmt.Sprint("d", i), object{"http": routes})
+			routes = []object{{"delegate": object{"name": fmt.Sprint("d", i)}}}
 		}
 		add("VirtualService", fmt.Sprint("v", i), object{"hosts": []string{s.host}, "gateways": []string{"istio"}, "http": routes})
 	}
@@ -191,7 +216,7 @@ func (v virtualService) at(port int) (routes, last []istioRoute) {
 	for _, r := range v.routes {
 		switch {
 		case cmp.Or(r.port, port) != port:
-		case r.method+r.user == "" && (r.kind == "" || r.kind == "prefix" && r.path == "/"):
+		case r.method+r.user+r.notUser+r.scheme == "" && (r.kind == "" || r.kind == "prefix" && r.path == "/"):
 			return routes, []istioRoute{r}
 		default:
 			routes = append(routes, r)
@@ -207,7 +232,9 @@ func (r istioRoute) rest(q istioRequest) (string, bool) {
 		path = strings.ToLower(path)
 	}
 	switch {
-	case cmp.Or(r.method, q.method) != q.method, cmp.Or(r.user, q.user) != q.user:
+	case r.scheme == "https", r.notUser != "" && q.user != "" && like(strings.Trim(r.notUser, "*")+"*", q.user):
+		return "", false
+	case !strings.Contains(cmp.Or(r.method, q.method), q.method), cmp.Or(r.user, q.user) != q.user:
 		return "", false
 	case r.kind == "exact":
 		return "", path == r.path

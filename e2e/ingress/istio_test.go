@@ -99,7 +99,7 @@ func (c istio) compare(ports []int, notes string) error {
 	for _, port := range ports {
 		for _, host := range []string{"a.example", "b.example", "c.test"} {
 			for _, path := range []string{"/", "/a", "/A", "/a/", "/ab", "/abb", "/a/b", "/a/bc", "/b"} {
-				for _, by := range [][2]string{{"GET", "x"}, {"PUT", "x"}, {"GET", "yes"}} {
+				for _, by := range [][2]string{{"GET", "x"}, {"PUT", "x"}, {"GET", "yes"}, {"GET"}} {
 					q := istioRequest{port, by[0], host, path, by[1]}
 					if got, want := q.send(), c.evaluate(q); got != want && !c.excused(q, got, want, notes) {
 						return fmt.Errorf("%+v: got %q, want %q", q, got, want)
@@ -128,7 +128,12 @@ func (c istio) excused(q istioRequest, got, want, notes string) bool {
 
 func (q istioRequest) send() string {
 	request, _ := http.NewRequest(q.method, fmt.Sprint("http://127.0.0.1:", q.port, q.path), nil)
-	request.Host, request.Header["User"] = q.host, []string{q.user}
+	request.Host = q.host
+	// A client must not be able to choose the scheme that routes match.
+	request.Header.Set("X-Forwarded-Proto", "https")
+	if q.user != "" {
+		request.Header.Set("User", q.user)
+	}
 	response, err := http.DefaultTransport.RoundTrip(request)
 	if err != nil {
 		return err.Error()

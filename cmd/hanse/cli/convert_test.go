@@ -44,6 +44,8 @@ func TestConvertRejectsAnIncompleteMove(t *testing.T) {
 		"--permissive=Shop!":                  "Shop!",
 		"--manifests=a --istio-manifests=./a": "the same file",
 		"--istio-manifests=" + input:          "would overwrite",
+
+		"-n shop --permissive=shop,shpo --istio-manifests=a": `no object in namespace "shpo"`,
 	} {
 		cmd := NewConvertCommand()
 		cmd.SilenceUsage, cmd.SilenceErrors = true, true

@@ -43,6 +43,12 @@ func (r router) action(n *node) (rule policy.HTTPRouteRule) {
 		r.try(&rule, n.get(field), lost, func(to *policy.HTTPRouteRule) { change(to, n.get(field)) })
 	}
 	set("name", Omitted, func(to *policy.HTTPRouteRule, n *node) { to.Name = asName(n.text()) })
+	if blocks(n) {
+		n.get("route").drop(Omitted, "is not needed: the fault aborts every request")
+		status := n.get("fault", "abort", "httpStatus").integer()
+		rule.DirectResponse = &policy.HTTPDirectResponse{Status: status, Body: "fault filter abort"}
+		return rule
+	}
 	set("directResponse", Broken, setDirectResponse)
 	set("route", Broken, func(to *policy.HTTPRouteRule, n *node) { to.BackendRefs = r.backends(n) })
 	set("timeout", Omitted, func(to *policy.HTTPRouteRule, n *node) {
@@ -72,6 +78,16 @@ func (r router) action(n *node) (rule policy.HTTPRouteRule) {
 		n.note(Broken, "has no destination that can be converted, so its requests get status 500")
 	}
 	return rule
+}
+
+// blocks reports whether all that a route does is to deny every request by a fault, which must therefore never end.
+func blocks(route *node) bool {
+	other := func(n *node) bool {
+		return n.given() && !slices.Contains([]string{"name", "match", "route", "fault", "delegate"}, n.name())
+	}
+	abort := route.get("fault", "abort")
+	return abort.get("httpStatus").integer()/100 == 4 && faultPercent(abort) == 100 &&
+		!route.get("fault", "delay").given() && !slices.ContainsFunc(route.fields(), other)
 }
 
 func setDirectResponse(rule *policy.HTTPRouteRule, n *node) {

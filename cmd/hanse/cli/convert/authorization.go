@@ -48,6 +48,9 @@ func (c *converter) authorizationPolicy(o *object) {
 	}
 	targets := c.targets(o)
 	o.spec.used = len(targets) == 0
+	if g.spec.Enforced() {
+		g.noteOptOuts()
+	}
 	for _, g.spec.Target = range targets {
 		g.convert()
 	}
@@ -84,7 +87,7 @@ func (g guard) podPorts() map[string]string {
 		return in.podPorts()
 	}
 	out := map[string]string{}
-	for _, name := range g.spec.Target.Services {
+	for _, name := range g.targetServices() {
 		s := g.service(model.ServiceKey{Namespace: g.spec.Target.Namespaces[0], Name: name})
 		if s == nil {
 			return nil
@@ -97,6 +100,17 @@ func (g guard) podPorts() map[string]string {
 		}
 	}
 	return out
+}
+
+// targetServices returns the names of the target's Services. For a whole namespace, only an Allow policy may rely on
+// those of the input, because a Deny policy would miss later ones.
+func (g guard) targetServices() []string {
+	t := g.spec.Target
+	if len(t.Services) > 0 || !g.allows() {
+		return t.Services
+	}
+	own := filter(g.services, func(s *service) bool { return s.Namespace == t.Namespaces[0] })
+	return mapped(own, func(s *service) string { return s.Name })
 }
 
 func (g guard) write(part string, rules []policy.AuthorizationRule) {
@@ -112,8 +126,8 @@ func (g guard) write(part string, rules []policy.AuthorizationRule) {
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.RequestMatch { return &r.To })
 	rules = merged(rules, func(r *policy.AuthorizationRule) *[]policy.CallerMatch { return &r.From })
 	if slices.ContainsFunc(rules, policy.AuthorizationRule.AsksRequests) {
-		for _, s := range filter(g.services, func(s *service) bool { return s.parent == nil && g.spec.Target.Covers(s.ServiceKey) }) {
-			g.noteUndeclared(g.of.spec.get("rules"), Stricter, s.ServiceKey)
+		for _, s := range filter(g.services, func(s *service) bool { return g.spec.Target.Covers(s.ServiceKey) }) {
+			g.noteUndeclared(g.of.spec.get("rules"), Stricter, cmp.Or(s.parent, s).ServiceKey)
 		}
 	}
 	chunks := slices.Collect(slices.Chunk(rules, maxGuardRules))

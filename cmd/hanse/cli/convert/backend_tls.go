@@ -14,17 +14,17 @@ import (
 // backendTLS writes the BackendTLSPolicies for a DestinationRule whose Service is the backend of a gateway.
 func (c *converter) backendTLS(o *object, key model.ServiceKey) {
 	isBackend := func(host *node) bool {
-		to, _ := c.resolve(host)
+		to, _ := c.resolve(c.unaliased(host))
 		return to == key
 	}
 	if len(c.ingresses) == 0 || c.external[o.spec.get("host").text()] != nil || !c.appliesAtGateways(o, key) ||
-		!slices.ContainsFunc(c.gatewayDestinations(), isBackend) {
+		!slices.ContainsFunc(c.gatewayHosts, isBackend) {
 		return
 	}
 	general := o.spec.get("trafficPolicy")
 	c.serviceTLS(key, layers{general})
 	for _, subset := range o.spec.get("subsets").items() {
-		c.serviceTLS(subsetKey(key, subset.get("name").text()), layers{subset.get("trafficPolicy"), general})
+		c.serviceTLS(c.subsetKey(key, subset.get("name").text()), layers{subset.get("trafficPolicy"), general})
 	}
 }
 

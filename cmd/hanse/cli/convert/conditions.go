@@ -160,6 +160,10 @@ func (g guard) withPorts(k *clause, one condition, values []string) error {
 	if len(known) == 0 {
 		return errors.New("ports can be converted only with a selector, and with its Services and their workloads in the input")
 	}
+	if t := g.spec.Target; len(t.Services) == 0 && !t.AtIngress() {
+		g.noteNamespacePorts(one, values, known)
+		return one.restrict(&k.ports, &k.notPorts, values)
+	}
 	for _, v := range filter(values, func(v string) bool { return !slices.Contains(known, v) }) {
 		effect := Looser
 		if g.admits(one) {
@@ -172,6 +176,21 @@ func (g guard) withPorts(k *clause, one condition, values []string) error {
 		}
 	}
 	return one.restrict(&k.ports, &k.notPorts, values)
+}
+
+// noteNamespacePorts lists what a rule about ports allows in a whole namespace, other than the ports of its Services.
+func (g guard) noteNamespacePorts(one condition, values, known []string) {
+	one.note(Differs, "allows these ports only for the Services of the input: convert again when you add one")
+	for _, v := range filter(values, func(v string) bool { return !one.negated && !slices.Contains(known, v) }) {
+		one.note(Stricter, "port %s is not allowed, because no Service leads to it: add one", v)
+	}
+	for _, w := range filter(g.workloads, g.of.selects) {
+		for _, p := range g.unserved(w, g.services) {
+			if slices.Contains(values, fmt.Sprint(p.Port)) != one.negated {
+				one.note(Stricter, "port %d of %s is not allowed, because it is in no Service", p.Port, w.object)
+			}
+		}
+	}
 }
 
 // principal matches an identity, or all identities of a namespace.

@@ -84,6 +84,10 @@ type converter struct {
 	objects []*object
 	inventory
 	istioGateways []workload
+	// gatewayHosts are the destinations of the gateways' VirtualServices.
+	gatewayHosts []*node
+	// namespaces has the namespace of every object of the input.
+	namespaces []string
 	// located are the ingresses that Gateways select, and ingresses those of them that have servers.
 	located, ingresses []*ingress
 	// mesh is Istio's mesh configuration; nil if the input lacks it.
@@ -126,7 +130,12 @@ func Istio(files []File, options Options) (Result, error) {
 			return Result{}, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
+	if err := c.checkPermissive(); err != nil {
+		return Result{}, err
+	}
 	c.sortByAge()
+	c.mergeDelegates()
+	c.gatewayHosts = c.gatewayDestinations()
 	c.istioGateways = c.gatewayPods()
 	c.permit()
 	for _, t := range translations {

@@ -103,16 +103,16 @@ func TestNoUnknownFieldGoesUnnoticed(t *testing.T) {
 func TestBadInput(t *testing.T) {
 	guard := func(spec string) string { return istio("AuthorizationPolicy", "a", spec) }
 	for text, want := range map[string]string{
-		"{kind: VirtualService}":       "is not a Kubernetes manifest",
-		"a: [":                         "f: line 1",
-		guard("") + guard(""):          "is also defined in f",
-		guard("action: Deny"):          "f:2: AuthorizationPolicy shop/a: spec.action: must be ALLOW",
-		guard("rules: [{form: [a]}]"):  "spec.rules[0].form: unknown field",
-		guard("rules: [{from: []}]"):   "is an empty list",
-		guard("rules: [null]"):         "spec.rules[0]: is empty",
-		guard("selector: {app: cart}"): "supports only matchLabels",
-		guard("rules: [{from: [{source: {namespaces: []}}]}]"):                                       "source: is empty",
-		istio("VirtualService", "a", "hosts: cart"):                                                  "spec.hosts: must be a list",
+		"{kind: VirtualService}":                               "is not a Kubernetes manifest",
+		"a: [":                                                 "f: line 1",
+		guard("") + guard("rules: []"):                         "is also defined in f",
+		guard("action: Deny"):                                  "f:2: AuthorizationPolicy shop/a: spec.action: must be ALLOW",
+		guard("rules: [{form: [a]}]"):                          "spec.rules[0].form: unknown field",
+		guard("rules: [{from: []}]"):                           "is an empty list",
+		guard("rules: [null]"):                                 "spec.rules[0]: is empty",
+		guard("selector: {app: cart}"):                         "supports only matchLabels",
+		guard("rules: [{from: [{source: {namespaces: []}}]}]"): "source: is empty",
+		istio("VirtualService", "a", "hosts: cart"):            "spec.hosts: must be a list",
 		istio("VirtualService", "a", "hosts: [cart], http: [{timeout: 5}]"):                          "must be a duration",
 		istio("PeerAuthentication", "a", "mtls: {mode: strict}"):                                     "must be STRICT",
 		istio("DestinationRule", "a", "host: cart, subsets: [{name: a}, {name: a, labels: {b: c}}]"): "selects other pods",
@@ -140,7 +140,6 @@ func TestLostProtectionsChangeAccess(t *testing.T) {
 		istio("AuthorizationPolicy", "x", `action: DENY, rules: [{from: [{source: {namespaces: [a, dev-a]}}], when: [{key: source.namespace, values: [a, "dev-*"]}]}]`),
 		istio("VirtualService", "x", "hosts: ['*.local'], gateways: [mesh, g], http: [{redirect: {uri: /}}]"),
 		istio("VirtualService", "x", "hosts: [cart], exportTo: [.], http: [{directResponse: {status: 403}}]"),
-		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {httpStatus: 403, percentage: {value: 100}}}, "+to+"}]"),
 		istio("VirtualService", "x", "hosts: [cart], http: [{fault: {abort: {grpcStatus: PERMISSION_DENIED, percentage: {value: 100}}}, "+to+"}]"),
 		istio("VirtualService", "x", "hosts: [cart], http: [{match: [{sourceLabels: {a: b}}], headers: {request: {remove: [x-admin]}}, "+to+"}]"),
 	} {
@@ -151,7 +150,8 @@ func TestLostProtectionsChangeAccess(t *testing.T) {
 }
 
 func TestAGuardCoversASubsetWhoseServiceExists(t *testing.T) {
-	r, err := translate(t, "{apiVersion: v1, kind: Service, metadata: {name: cart-v2}, spec: {selector: {app: cart, version: v2}, ports: [{name: http, port: 80}]}}\n"+
+	const ports = "ports: [{name: http, port: 80, targetPort: web}, {name: http-admin, port: 81, targetPort: 9090}]"
+	r, err := translate(t, core("Service", "cart-v2", "selector: {app: cart, version: v2}, "+ports)+
 		istio("DestinationRule", "x", "host: cart, subsets: [{name: v2, labels: {version: v2}}]")+istio("AuthorizationPolicy", "x", "targetRefs: [{kind: Service, name: cart}]"))
 	if err != nil || len(r.Policies) != 1 || !slices.Contains(r.Policies[0].Targets()[0].Services, "cart-v2") {
 		t.Errorf("%+v, %v", r, err)

@@ -28,16 +28,19 @@ func (c *converter) destinationRule(o *object) {
 	forAll := o.forAllClients() && !o.spec.get("workloadSelector").given() && (o.namespace == key.Namespace || o.namespace == c.RootNamespace)
 	if !forAll || len(settings) == 0 || !c.claim(host, key) {
 		for _, n := range settings {
-			n.drop(Omitted, "Istio does not apply it to all clients, as a TrafficPolicy would")
+			// noteLostTLS lists these settings, whichever clients they are for.
+			if len(n.fields()) != 1 || !n.get("tls").given() {
+				n.drop(Omitted, "Istio does not apply it to all clients, as a TrafficPolicy would")
+			}
 		}
 		return
 	}
 	target := policy.TargetOf(key)
 	for _, subset := range subsets {
 		if name := subset.get("name").text(); slices.Contains(own, subset) {
-			c.trafficPolicies(policy.TargetOf(subsetKey(key, name)), name, subset.get("trafficPolicy"), general)
+			c.trafficPolicies(policy.TargetOf(c.subsetKey(key, name)), name, subset.get("trafficPolicy"), general)
 		} else if key.Name != policy.Any {
-			target.Services = append(target.Services, subsetKey(key, name).Name)
+			target.Services = append(target.Services, c.subsetKey(key, name).Name)
 		}
 	}
 	c.trafficPolicies(target, "", general)
@@ -59,7 +62,13 @@ func (c *converter) subset(n *node, of model.ServiceKey) {
 	} else if _, different := wanted.compare(parent.Selector); different > 0 {
 		n.note(Omitted, "its labels contradict the selector of Service %s", of)
 	} else {
-		c.exportLike(parent, c.derive(n, parent, name, wanted))
+		s := c.derive(n, parent, name, wanted)
+		if held := parent.subsets[name]; held != nil && held != s {
+			n.fail("another subset of that name selects other pods of %s: rename one of them", of)
+		} else if held == nil {
+			parent.subsets[name] = s
+			c.exportLike(parent, s)
+		}
 	}
 }
 

@@ -34,7 +34,12 @@ func (c *converter) serviceEntry(o *object) {
 	}
 	from := []string{policy.Any}
 	if !o.forAllClients() {
-		from = mapped(o.spec.get("exportTo").texts(), func(to string) string { return cmp.Or(strings.TrimPrefix(to, "."), o.namespace) })
+		from = o.exportTo()
+	}
+	// Without the ExternalService, connections go to the host's own addresses.
+	lost := Omitted
+	if o.spec.get("endpoints").given() {
+		lost = Broken
 	}
 	for _, host := range o.spec.get("hosts").items() {
 		name := externalName(host.text())
@@ -54,7 +59,7 @@ func (c *converter) serviceEntry(o *object) {
 			host.used = true
 		} else if len(e.Spec.Ports) == 0 {
 			host.drop(Omitted, "has no port that can be converted")
-		} else if c.emit(host, Omitted, policy.Document{Kind: policy.KindExternalService, Policy: e}) {
+		} else if c.emit(host, lost, policy.Document{Kind: policy.KindExternalService, Policy: e}) {
 			c.external[host.text()] = e
 			noteReach(&e.Spec, host)
 		}
@@ -71,7 +76,7 @@ func noteReach(spec *policy.ExternalServiceSpec, host *node) {
 	same := func(to *node) bool { return to.value == host.text() }
 	effect := Differs
 	if slices.ContainsFunc(host.of.spec.get("endpoints").items(), elsewhere) &&
-		!slices.ContainsFunc(host.of.converter.gatewayDestinations(), same) {
+		!slices.ContainsFunc(host.of.converter.gatewayHosts, same) {
 		effect = Broken
 	}
 	host.note(effect, "clients must request %s: connections to %s do not use the ExternalService",

@@ -33,14 +33,22 @@ func (c *converter) gatewayLabels(l labels) bool {
 
 // gatewayPods returns the gateways that the input shows. Of some, only a Service's selector or the namespace is known.
 func (c *converter) gatewayPods() []workload {
-	out := filter(c.workloads, func(w workload) bool { return w.proxyOnly || c.gatewayLabels(w.podLabels) })
-	for _, s := range filter(c.services, func(s *service) bool { return c.gatewayLabels(s.Selector) }) {
+	out := filter(c.workloads, func(w workload) bool {
+		return w.proxyOnly || !w.application && c.gatewayLabels(w.podLabels)
+	})
+	for _, s := range filter(c.services, c.leadsToGateway) {
 		out = append(out, workload{object: &object{namespace: s.Namespace}, podLabels: s.Selector})
 	}
 	for _, o := range filter(c.gateways, func(o *object) bool { return o.spec.get("gatewayClassName").text() == "istio" }) {
 		out = append(out, workload{object: o})
 	}
 	return out
+}
+
+// leadsToGateway reports whether a Service has a gateway's selector, and the input does not show other pods behind it.
+func (c *converter) leadsToGateway(s *service) bool {
+	application := func(w workload) bool { return w.application && s.serves(w) }
+	return c.gatewayLabels(s.Selector) && !slices.ContainsFunc(c.workloads, application)
 }
 
 // isIngress reports whether a converted Gateway replaces some pods.

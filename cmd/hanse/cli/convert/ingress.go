@@ -17,6 +17,8 @@ type ingress struct {
 	model.ServiceKey
 	// selector is that of the Istio Gateways, and pods has all that is known of the pods' labels.
 	selector, pods labels
+	// workloads are those of the pods that the input has.
+	workloads []workload
 	// accounts are the pods' service accounts, as far as they are known.
 	accounts []string
 	// isDefault is set for one of defaultGateways.
@@ -131,6 +133,7 @@ func (c *converter) locate(selector labels) (found []*ingress) {
 	}
 	add := func(namespace string, s *service, pods []workload) {
 		in := guess
+		in.workloads = pods
 		in.Namespace, in.service, in.guessed, in.isDefault = namespace, s, false, guess.isDefault && namespace == guess.Namespace
 		if len(pods) > 0 {
 			in.pods, in.accounts = pods[0].podLabels, mapped(pods, func(w workload) string { return w.account })
@@ -243,14 +246,32 @@ func (c *converter) infrastructure(in *ingress) fields {
 	if c.mergesSlashes() {
 		parameters["mergeSlashes"] = "true"
 	}
-	if hops := c.meshSetting("defaultConfig", "gatewayTopology"); hops.given() {
-		hops.note(Omitted, "list the load balancers in the Gateway's parameter trustedAddresses, and set proxyProtocol if they use it")
-	}
+	c.noteTopology(in)
 	if name := model.IngressAccount(in.Name); len(parameters) > 0 {
 		out["parametersRef"] = fields{"group": "", "kind": "ConfigMap", "name": name}
 		c.Manifests = append(c.Manifests, Manifest{APIVersion: "v1", Kind: "ConfigMap", Metadata: metadata{Name: name, Namespace: in.Namespace}, Data: parameters})
 	}
 	return out
+}
+
+// noteTopology lists the settings about load balancers in front of the gateway. Without them, an ingress rejects
+// PROXY headers, and takes requests whose TLS has ended at the load balancer for plain HTTP.
+func (c *converter) noteTopology(in *ingress) {
+	n := c.meshSetting("defaultConfig", "gatewayTopology")
+	if !n.given() {
+		return
+	}
+	asksScheme := func(t *routeTable) bool {
+		return t.bindings[0].in == in && slices.ContainsFunc(t.list, func(e entry) bool {
+			return e.get("scheme").given() || e.get("headers", "x-forwarded-proto").given()
+		})
+	}
+	effect := Omitted
+	if n.get("proxyProtocol").given() || slices.ContainsFunc(c.tables, asksScheme) {
+		effect = Broken
+	}
+	n.note(effect, "list the load balancers in the parameter trustedAddresses of the Gateway %s, "+
+		"and set proxyProtocol if they use it", in.Path())
 }
 
 // exposure returns what keeps the pods' Service private, and what lets them see their clients' addresses.

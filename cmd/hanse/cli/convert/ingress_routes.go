@@ -125,9 +125,20 @@ func (in *ingress) redirects(o *object, port int32, host string) bool {
 
 // takes reports whether a match applies at the listener.
 func (b *binding) takes(match *node) bool {
+	pods, namespace := sourceOf(match)
+	if b.in.decides(match) && (!pods.selects(b.in.pods) || cmp.Or(namespace, b.in.Namespace) != b.in.Namespace) {
+		return false
+	}
 	gateways := match.get("gateways").items()
 	named := func(n *node) bool { return n.text() != "mesh" && slices.Contains(b.gateways, gatewayKey(n)) }
 	return slices.Contains(b.numbers, cmp.Or(match.get("port").integer(), b.number)) && (len(gateways) == 0 || len(filter(gateways, named)) > 0)
+}
+
+// decides reports whether the input tells if the gateway's pods are the source that an HTTP match asks for.
+func (in *ingress) decides(match *node) bool {
+	pods, _ := sourceOf(match)
+	disagrees := func(w workload) bool { return pods.selects(w.podLabels) != pods.selects(in.pods) }
+	return slices.Contains(match.path, "http") && len(in.workloads) > 0 && !slices.ContainsFunc(in.workloads, disagrees)
 }
 
 // hostnameLists returns the host names of the routes that together have some hosts.

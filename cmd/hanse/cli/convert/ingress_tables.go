@@ -45,6 +45,7 @@ func (c *converter) writeTables() {
 	// Istio orders the routes of a host by the age of their objects, and moves those that take everything to the end.
 	var specific, last []*entry
 	for _, t := range c.tables {
+		t.addDetours()
 		for i, e := range t.list {
 			if e.takesAll() {
 				last = append(last, &t.list[i])
@@ -70,7 +71,7 @@ func (c *converter) writeTables() {
 func noteUnknownOrder(entries []*entry) {
 	for i, e := range entries {
 		for _, o := range entries[:i] {
-			if o.of == e.of || !e.competesWith(*o) || e.of.created() != "" {
+			if o.table.of == e.table.of || !e.competesWith(*o) || e.table.of.created() != "" {
 				continue
 			}
 			effect := Differs
@@ -83,20 +84,23 @@ func noteUnknownOrder(entries []*entry) {
 	}
 }
 
+func notFound() policy.HTTPRouteRule {
+	return policy.HTTPRouteRule{DirectResponse: &policy.HTTPDirectResponse{Status: 404}}
+}
+
 // endHosts adds a last route with status 404 to the hosts whose other requests would fall to a wildcard.
 func (c *converter) endHosts() {
 	for _, t := range c.tables {
 		for _, b := range t.bindings {
 			open := filter(t.hosts(), func(host string) bool { return t.mustEnd(b, host) })
 			for i, hostnames := range hostnameLists(open) {
-				notFound := &policy.HTTPDirectResponse{Status: 404}
 				c.emit(t.of.spec, Looser, policy.DocumentOf(policy.HTTPRoute{
 					Name:   t.of.policyName(t.part, "end", b.listener, ordinal(i)),
 					Labels: t.of.labels(),
 					Spec: policy.HTTPRouteSpec{
 						ParentRefs: []policy.ParentReference{b.in.parent(b.listener)},
 						Hostnames:  hostnames,
-						Rules:      []policy.HTTPRouteRule{{DirectResponse: notFound}},
+						Rules:      []policy.HTTPRouteRule{notFound()},
 					},
 				}))
 			}

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type entry struct {
 	*node
 	match  policy.HTTPRouteMatch
 	action policy.HTTPRouteRule
+	// excluded are the headers of withoutHeaders.
+	excluded []policy.HTTPValueMatch
 	// port is 0 for all ports.
 	port int32
 	// Every path that matches begins with stem; if open is set, every such path matches.
@@ -44,12 +47,38 @@ func matchesOf(route *node) []*node {
 func (r router) expressible(match *node, lost Effect) bool {
 	// A match is read again for each parent.
 	r.applied[match], match.used = true, false
-	rest := match.unread()
+	rest := r.unknowable(match)
+	rest = append(rest, match.unread()...)
 	for _, n := range rest {
 		n.note(lost, "has no equivalent, so the whole match is left out and its requests go to later rules")
 	}
 	match.used = true
 	return len(rest) == 0
+}
+
+// unknowable returns the conditions of a match that can be converted only for a gateway, or one whose pods are known.
+func (r router) unknowable(match *node) []*node {
+	var out []*node
+	if len(r.bindings) == 0 {
+		out = append(out, match.get("scheme"))
+	}
+	if pods, namespace := sourceOf(match); len(pods) > 0 || namespace != "" {
+		if len(r.bindings) == 0 || !r.bindings[0].in.decides(match) {
+			out = append(out, match.get("sourceLabels"), match.get("sourceNamespace"))
+		}
+	}
+	return filter(out, (*node).given)
+}
+
+// sourceOf returns the labels and the namespace of the proxies that get a match.
+func sourceOf(match *node) (pods labels, namespace string) {
+	pods = match.get("sourceLabels").labels()
+	namespace = match.get("sourceNamespace").text()
+	if slices.Contains(match.path, "http") && len(match.get("gateways").items()) > 0 {
+		match.ignore("beside gateways", "sourceLabels", "sourceNamespace")
+		return nil, ""
+	}
+	return pods, namespace
 }
 
 // lossOf returns the effect of leaving out HTTP routes. Some keep requests from the service, or keep clients from setting a header.
@@ -75,25 +104,65 @@ func (r router) entries(route *node) (out []entry) {
 	for _, m := range matches {
 		e := entry{node: m, action: action, port: m.get("port").integer(), guards: lost == Looser}
 		e.readPath(route.get("rewrite", "uri").text())
-		e.match.Method = m.get("method", "exact").text()
-		e.match.Headers, e.match.QueryParams = mapped(m.get("headers").fields(), valueMatch), mapped(m.get("queryParams").fields(), valueMatch)
-		if authority := m.get("authority"); authority.given() {
-			host := valueMatch(authority)
-			host.Name = "host"
-			e.match.Headers = append(e.match.Headers, host)
-		}
+		e.readValues()
 		for _, label := range filter([]*node{m.get("name"), m.get("statPrefix")}, (*node).given) {
 			label.drop(Omitted, "matches have no names")
 		}
 		r.rewrite(&e, route.get("rewrite"))
-		if err := r.invalid(policy.HTTPRouteRule{Matches: unlessZero(e.match)}); err != nil {
+		methods, err := r.methods(m.get("method"))
+		err = cmp.Or(err, r.readExclusions(&e), r.invalid(policy.HTTPRouteRule{Matches: unlessZero(e.match)}))
+		if err != nil {
 			r.applied[m] = true
-			m.drop(lost, "%v; its requests go to later rules", err)
+			e.leaveOut(err)
 		} else if r.expressible(m, lost) {
-			out = append(out, e)
+			for _, e.match.Method = range methods {
+				out = append(out, e)
+			}
 		}
 	}
 	return out
+}
+
+// leaveOut lists an entry that is not converted.
+func (e entry) leaveOut(reason error) {
+	effect := Broken
+	if e.guards {
+		effect = Looser
+	}
+	e.drop(effect, "%v; its requests go to later rules", reason)
+}
+
+// readValues sets the conditions on headers and query parameters.
+func (e *entry) readValues() {
+	e.match.Headers = mapped(e.get("headers").fields(), valueMatch)
+	e.match.QueryParams = mapped(e.get("queryParams").fields(), valueMatch)
+	asHeader := func(n *node, name string) {
+		if n.given() {
+			m := valueMatch(n)
+			m.Name = name
+			e.match.Headers = append(e.match.Headers, m)
+		}
+	}
+	asHeader(e.get("authority"), "host")
+	// An ingress overwrites this header, unless it comes from a trusted load balancer.
+	asHeader(e.get("scheme"), "x-forwarded-proto")
+}
+
+// methodList matches an expression such as GET|HEAD or ^(GET|HEAD)$.
+var methodList = regexp.MustCompile(`^\^?(?:\((?:\?:)?)?([A-Z]+(?:\|[A-Z]+)*)\)?\$?$`)
+
+// methods returns the methods that a condition lists; an empty one without a condition.
+func (r router) methods(n *node) ([]string, error) {
+	list := []string{n.get("exact").text()}
+	if expression := n.get("regex"); expression.given() {
+		m := methodList.FindStringSubmatch(expression.text())
+		if m == nil {
+			return nil, errors.New("method.regex is converted only if it lists methods, such as GET|HEAD")
+		}
+		list = strings.Split(m[1], "|")
+	}
+	matches := mapped(list, func(method string) policy.HTTPRouteMatch { return policy.HTTPRouteMatch{Method: method} })
+	return list, r.invalid(policy.HTTPRouteRule{Matches: matches})
 }
 
 func (e *entry) setPath(kind, value string) {

@@ -92,7 +92,7 @@ var onlyWeb = []string{
 func TestPermissiveSuspendsOnlyIdentities(t *testing.T) {
 	for _, spec := range onlyWeb {
 		text := istio(peerKind, "mesh, namespace: istio-system", "mtls: {mode: STRICT}") +
-			istio("AuthorizationPolicy", "a", spec)
+			istio("AuthorizationPolicy", "a", spec) + "---\n{apiVersion: v1, kind: Namespace, metadata: {name: web}}"
 		for _, open := range []string{"shop", "web"} {
 			r := duringMove(t, text, open)
 			for client, want := range map[string]bool{

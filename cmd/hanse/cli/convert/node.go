@@ -66,13 +66,37 @@ func (n *node) fields() []*node {
 
 func (n *node) items() (out []*node) {
 	for i, value := range opened[[]any](n, "a list") {
-		item := n.child("["+strconv.Itoa(i)+"]", value)
+		item := n.child(itemName(i), value)
 		if out = append(out, item); value == nil {
 			item.fail("is empty: specify a value or remove it")
 		}
 	}
 	return out
 }
+
+// withFields returns an object at the node's position that consists of other nodes. Of one name, the last counts.
+func (n *node) withFields(list []*node) *node {
+	values := fields{}
+	out := &node{of: n.of, path: n.path, value: values, inner: map[string]*node{}}
+	for _, f := range list {
+		if f.given() || values[f.name()] == nil {
+			values[f.name()] = f.value
+			out.inner[f.name()] = f
+		}
+	}
+	return out
+}
+
+// withItems returns a list at the node's position that consists of other nodes.
+func (n *node) withItems(list []*node) *node {
+	out := &node{of: n.of, path: n.path, value: valuesOf(list), inner: map[string]*node{}}
+	for i, item := range list {
+		out.inner[itemName(i)] = item
+	}
+	return out
+}
+
+func itemName(i int) string { return "[" + strconv.Itoa(i) + "]" }
 
 // text also reads numbers, as in ports: [8080].
 func (n *node) text() string {

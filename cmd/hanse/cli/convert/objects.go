@@ -2,6 +2,7 @@ package convert
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -42,15 +43,38 @@ func (o *object) labels() policy.Labels {
 	return policy.Labels(o.root.get("metadata", "labels").labels())
 }
 
+// exportDefaults has the mesh's setting that applies to each kind without exportTo.
+var exportDefaults = map[string]string{
+	"VirtualService":  "defaultVirtualServiceExportTo",
+	"DestinationRule": "defaultDestinationRuleExportTo",
+	"ServiceEntry":    "defaultServiceExportTo",
+}
+
+// exportTo returns the namespaces in which the object is visible; none or * for all.
+func (o *object) exportTo() []string {
+	list := o.spec.get("exportTo").texts()
+	if len(list) == 0 {
+		list = o.converter.meshSetting(exportDefaults[o.kind]).texts()
+	}
+	return mapped(list, func(to string) string { return cmp.Or(strings.TrimPrefix(to, "."), o.namespace) })
+}
+
 // forAllClients reports whether exportTo leaves the object visible in every namespace.
 func (o *object) forAllClients() bool {
-	to := o.spec.get("exportTo").texts()
+	to := o.exportTo()
 	return len(to) == 0 || slices.Contains(to, policy.Any)
 }
 
 func (o *object) exportedTo(namespace string) bool {
-	to := o.spec.get("exportTo").texts()
-	return o.forAllClients() || slices.Contains(to, namespace) || o.namespace == namespace && slices.Contains(to, ".")
+	return o.forAllClients() || slices.Contains(o.exportTo(), namespace)
+}
+
+// repeats reports whether the object says the same as an earlier one, so that applying it would change nothing.
+func (o *object) repeats(earlier *object) bool {
+	content := func(o *object) []any {
+		return []any{o.spec.value, o.labels(), o.root.get("metadata", "annotations").value}
+	}
+	return reflect.DeepEqual(content(o), content(earlier))
 }
 
 // created returns the time of creation, which only exported objects have, in a form that sorts.
@@ -94,6 +118,10 @@ func (c *converter) add(place object, content any) {
 	}
 	metadata := o.root.get("metadata")
 	o.kind, o.name, o.namespace = o.root.get("kind").text(), metadata.get("name").text(), cmp.Or(metadata.get("namespace").text(), c.Namespace)
+	if o.kind == "Namespace" {
+		o.namespace = o.name
+	}
+	c.namespaces = append(c.namespaces, o.namespace)
 	if o.spec = o.root.get("spec"); o.kind == "Gateway" {
 		c.gateways = append(c.gateways, o)
 	}
@@ -104,7 +132,7 @@ func (c *converter) add(place object, content any) {
 		c.addIstio(o)
 	case o.kind == "ConfigMap":
 		c.readMesh(o)
-	case !strings.Contains(group, ".") || o.kind == "ServiceExport":
+	case !strings.Contains(group, ".") || o.kind == "ServiceExport" || group == "argoproj.io" && o.kind == "Rollout":
 		c.record(o)
 	case policy.Kind(o.kind).Known() && (group == policy.ObjectGroup || group == "gateway.networking.k8s.io"):
 		o.root.drop(Omitted, "needs no conversion: apply it as it is")
@@ -129,8 +157,10 @@ func (c *converter) addIstio(o *object) {
 		o.root.drop(note.Effect, "%s", note.Text)
 	case o.name == "":
 		o.root.get("metadata", "name").fail("is missing")
+	case twin >= 0 && o.repeats(c.objects[twin]):
+		c.gateways = filter(c.gateways, func(g *object) bool { return g != o })
 	case twin >= 0:
-		o.root.fail("is also defined in %s: remove one of them", c.objects[twin].file)
+		o.root.fail("is also defined in %s, with other content: remove one of them", c.objects[twin].file)
 	default:
 		o.root.get("status").used = true
 		for _, name := range policy.MetadataFields() {

@@ -14,7 +14,7 @@ const padding = "(?:)"
 // inOrder returns entries for which the most specific match, which wins in Hanse, is always the first one, which wins in Istio. Where the two would
 // differ, paths become regular expressions, of which the longer one takes precedence.
 func inOrder(entries []entry) []entry {
-	out := reachable(entries)
+	out := withDetours(reachable(entries))
 	var order []*entry
 	for i := range out {
 		order = append(order, &out[i])
@@ -120,6 +120,9 @@ func contradict(a, b []policy.HTTPValueMatch) bool {
 
 // within is true only if another entry matches all of the entry's requests.
 func (e entry) within(o entry) bool {
+	if len(o.excluded) > 0 {
+		return false
+	}
 	has := func(own, required []policy.HTTPValueMatch) bool {
 		return !slices.ContainsFunc(required, func(m policy.HTTPValueMatch) bool { return !slices.Contains(own, m) })
 	}

@@ -19,11 +19,20 @@ type istioMatch struct {
 	kind, path, method, user string
 	port                     int
 	anyCase                  bool
+	// notUser is the value of withoutHeaders, in which * is any.
+	notUser string
 }
 
 var genMatch = rapid.Custom(func(t *rapid.T) istioMatch {
 	one := func(of ...string) string { return rapid.SampledFrom(of).Draw(t, "") }
-	m := istioMatch{one("exact", "prefix", "regex"), one("/", "/a", "/a/", "/ab", "/a/b", "/b"), one("", "GET", "PUT"), one("", "x", "y"), rapid.SampledFrom([]int{0, 0, 80, 81}).Draw(t, "port"), false}
+	m := istioMatch{
+		kind:    one("exact", "prefix", "regex"),
+		path:    one("/", "/a", "/a/", "/ab", "/a/b", "/b"),
+		method:  one("", "GET", "PUT"),
+		user:    one("", "x", "y"),
+		port:    rapid.SampledFrom([]int{0, 0, 80, 81}).Draw(t, "port"),
+		notUser: one("", "", "", "x", "z", "*"),
+	}
 	if m.kind == "regex" {
 		m.path += one("", ".*", "[ab]+", "|/b")
 	} else {
@@ -40,10 +49,21 @@ func (m istioMatch) String() string {
 	if m.user != "" {
 		text += fmt.Sprintf(", headers: {user: {exact: %q}}", m.user)
 	}
+	if m.notUser == "*" {
+		text += ", withoutHeaders: {user: {}}"
+	} else if m.notUser != "" {
+		text += fmt.Sprintf(", withoutHeaders: {user: {exact: %q}}", m.notUser)
+	}
 	return text
 }
 
 func (m istioMatch) takes(path, method, user string) bool {
+	if user != "" && (m.notUser == "*" || m.notUser == user) {
+		return false
+	}
+	if user != "" && m.user == ".*" {
+		m.user = user
+	}
 	if m.anyCase {
 		path = strings.ToLower(path)
 	}
@@ -76,14 +96,18 @@ func TestTheFirstMatchStillWins(t *testing.T) {
 			t.Fatal(err)
 		}
 		rules := agentRules(r)
+		clients := [][2]string{{"GET", "x"}, {"GET", "y"}, {"PUT", "x"}, {"PUT", "z"}, {"HEAD", "z"}, {"GET"}}
 		for _, path := range []string{"/", "/a", "/A", "/a/", "/ab", "/abb", "/a/b", "/a/bc", "/b"} {
-			for _, q := range [][2]string{{"GET", "x"}, {"GET", "y"}, {"PUT", "x"}, {"PUT", "z"}, {"HEAD", "z"}} {
+			for _, q := range clients {
 				got, want := "b-1", fmt.Sprint("b", slices.IndexFunc(matches, func(m istioMatch) bool { return m.takes(path, q[0], q[1]) }))
 				for _, rule := range slices.Backward(rules) {
 					kind, value := rule.Match.PathMatch()
 					user := strings.Join(mapped(rule.Match.Headers, func(h policy.HTTPValueMatch) string { return h.Value }), "")
 					if (istioMatch{kind: kinds[kind], path: value, method: rule.Match.Method, user: user}).takes(path, q[0], q[1]) {
-						got = rule.Rule.BackendRefs[0].Name
+						got = "b-1"
+						for _, b := range rule.Rule.BackendRefs {
+							got = b.Name
+						}
 					}
 				}
 				if got != want {

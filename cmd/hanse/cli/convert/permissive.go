@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -13,6 +14,17 @@ import (
 
 // permissiveName is the name of the PeerAuthentication that exempts a namespace from a mesh-wide STRICT.
 const permissiveName = "hanse-permissive"
+
+// checkPermissive rejects unknown namespaces, because a mistyped one would leave the intended one closed.
+func (c *converter) checkPermissive() error {
+	for _, namespace := range c.Permissive {
+		if !slices.Contains(c.namespaces, namespace) {
+			return fmt.Errorf("--permissive: the input has no object in namespace %q: "+
+				"correct the name, or add the Namespace to the input", namespace)
+		}
+	}
+	return nil
+}
 
 // permit applies Options.Permissive, and fills Result.IstioManifests. These include the unchanged objects of the other
 // namespaces, so that applying them also undoes an earlier run.

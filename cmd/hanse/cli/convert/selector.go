@@ -90,7 +90,7 @@ func (c *converter) referenced(refs []*node) (keys []model.ServiceKey) {
 func (c *converter) selected(n *node, wanted labels) []model.ServiceKey {
 	inScope := func(namespace string) bool { return n.of.namespace == namespace || n.of.namespace == c.RootNamespace }
 	matches := func(w workload) bool { return inScope(w.namespace) && wanted.selects(w.podLabels) }
-	var found []*service
+	var found, unknown []*service
 	for _, s := range filter(c.services, func(s *service) bool {
 		return inScope(s.Namespace) && len(s.Selector) > 0 && len(s.Ports) > 0 && s.parent == nil
 	}) {
@@ -100,37 +100,71 @@ func (c *converter) selected(n *node, wanted labels) []model.ServiceKey {
 		case same == len(wanted):
 			found = append(found, s)
 		case same > 0 || slices.ContainsFunc(pods, matches):
-			found = append(found, c.derive(n, s, suffixOf(wanted, s.Selector), wanted))
-			n.note(Differs, "is enforced only in clusters that have the new Service %s, and only for pods with a sidecar", found[len(found)-1].ServiceKey)
+			found = append(found, c.narrowed(n, s, wanted))
 		case len(pods) == 0:
-			n.note(Looser, "the input does not tell whether Service %s leads to such pods: add its workloads", s.ServiceKey)
+			unknown = append(unknown, s)
 		}
+	}
+	for _, w := range filter(c.workloads, matches) {
+		found = append(found, c.serveRest(n, w, found)...)
 	}
 	if len(found) == 0 {
 		n.note(Looser, "selects no Service of the input, so the policy is not converted: add the Services and their workloads")
 		return nil
 	}
-	n.note(Differs, "covers the ports of Service %s, but no other ports of the pods", strings.Join(distinct(mapped(found, func(s *service) string { return s.Name })), ", "))
-	for _, w := range filter(c.workloads, matches) {
-		c.noteUnserved(n, w, filter(found, func(s *service) bool { return s.serves(w) }))
+	// The pods of these may have the labels too. If they do not, the new Services stay empty.
+	for _, s := range unknown {
+		found = append(found, c.narrowed(n, s, wanted))
 	}
+	names := distinct(mapped(found, func(s *service) string { return s.Name }))
+	n.note(Differs, "covers the ports of Service %s, but no other ports of the pods", strings.Join(names, ", "))
 	return mapped(found, func(s *service) model.ServiceKey { return s.ServiceKey })
 }
 
-// noteUnserved lists the declared ports of a workload that none of its Services has.
-func (c *converter) noteUnserved(n *node, w workload, services []*service) {
-	if len(services) == 0 {
+const needsService = "is enforced only in clusters that have the new Service %s, and only for pods with a sidecar"
+
+// narrowed returns the Service for those of another's pods that a policy selects.
+func (c *converter) narrowed(n *node, parent *service, wanted labels) *service {
+	s := c.derive(n, parent, suffixOf(wanted, parent.Selector), wanted)
+	n.note(Differs, needsService, s.ServiceKey)
+	return s
+}
+
+// serveRest returns a new Service for each declared port of a workload that none of its Services has, because a
+// policy reaches the ports of single workloads only through Services.
+func (c *converter) serveRest(n *node, w workload, services []*service) (out []*service) {
+	ports := c.unserved(w, services)
+	if len(ports) == 0 && !slices.ContainsFunc(services, func(s *service) bool { return s.serves(w) }) {
 		n.note(Looser, "%s has no Service, so the policy does not apply to it", w.object)
-		return
 	}
-	served := slices.Concat(mapped(services, func(s *service) []string {
-		return mapped(s.Ports, func(p servicePort) string { return c.podPort(s, p) })
-	})...)
-	for _, p := range w.ports {
-		if !slices.Contains(served, fmt.Sprint(p.Port)) {
+	for _, p := range ports {
+		if w.proxyOnly {
 			n.note(Looser, "port %d of %s is in no Service, so the policy does not apply to it", p.Port, w.object)
+			continue
+		}
+		name := fmt.Sprint("port-", p.Port, "-", suffixOf(n.of.selector(), nil))
+		s := c.provide(n, &service{
+			ServiceKey:  model.ServiceKey{Namespace: w.namespace, Name: name},
+			serviceSpec: serviceSpec{Selector: n.of.selector(), Ports: []servicePort{{Port: p.Port}}},
+			of:          w.object,
+		})
+		n.note(Differs, needsService, s.ServiceKey)
+		out = append(out, s)
+	}
+	return out
+}
+
+// unserved returns the declared TCP ports of a workload that none of some Services leads to.
+func (v *inventory) unserved(w workload, services []*service) []servicePort {
+	var served []string
+	for _, s := range filter(services, func(s *service) bool { return len(s.Selector) > 0 && s.serves(w) }) {
+		for _, p := range filter(s.Ports, servicePort.isTCP) {
+			served = append(served, v.podPort(s, p))
 		}
 	}
+	return filter(w.ports, func(p servicePort) bool {
+		return p.isTCP() && !slices.Contains(served, fmt.Sprint(p.Port))
+	})
 }
 
 // suffixOf names the labels that a selector lacks, such as v2 for version: v2.

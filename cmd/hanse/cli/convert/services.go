@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/api/policy"
 )
 
 // Manifest is a Kubernetes object.
@@ -82,6 +83,8 @@ type service struct {
 	model.ServiceKey
 	serviceSpec
 	parent *service
+	// subsets has the Service for each subset's name.
+	subsets map[string]*service
 	// of is the object of the Service, or of its parent.
 	of *object
 }
@@ -96,6 +99,8 @@ type workload struct {
 	account     string
 	// proxyOnly is set if istio-proxy is the only container, as in a gateway.
 	proxyOnly bool
+	// application is set if there are containers, and none is istio-proxy.
+	application bool
 }
 
 // inventory holds the input's objects that are not Istio's.
@@ -115,7 +120,7 @@ func (v *inventory) record(o *object) {
 		v.exports = append(v.exports, o)
 	case "Pod":
 		v.workloads = append(v.workloads, readWorkload(o.root))
-	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet":
+	case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Rollout":
 		v.workloads = append(v.workloads, readWorkload(o.spec.get("template")))
 	}
 }
@@ -124,7 +129,12 @@ func readService(o *object) *service {
 	ports := mapped(o.spec.get("ports").items(), func(p *node) servicePort {
 		return servicePort{p.get("name").text(), p.get("port").integer(), p.get("protocol").text(), p.get("appProtocol").text(), p.get("targetPort").value}
 	})
-	return &service{ServiceKey: o.key(), of: o, serviceSpec: serviceSpec{o.spec.get("selector").labels(), ports, o.spec.get("ipFamilyPolicy").text()}}
+	spec := serviceSpec{
+		Selector:       o.spec.get("selector").labels(),
+		Ports:          ports,
+		IPFamilyPolicy: o.spec.get("ipFamilyPolicy").text(),
+	}
+	return &service{ServiceKey: o.key(), of: o, serviceSpec: spec, subsets: map[string]*service{}}
 }
 
 func readWorkload(pod *node) workload {
@@ -133,12 +143,17 @@ func readWorkload(pod *node) workload {
 	containers := pod.get("spec", "containers").items()
 	own := filter(containers, func(n *node) bool { return n.get("name").text() != "istio-proxy" })
 	w.account, w.proxyOnly = cmp.Or(pod.get("spec", "serviceAccountName").text(), "default"), len(containers) > 0 && len(own) == 0
+	w.application = len(own) > 0 && len(own) == len(containers)
 	if w.proxyOnly {
 		own = containers
 	}
 	for _, container := range own {
 		for _, p := range container.get("ports").items() {
-			w.ports = append(w.ports, servicePort{Name: p.get("name").text(), Port: p.get("containerPort").integer()})
+			w.ports = append(w.ports, servicePort{
+				Name:     p.get("name").text(),
+				Port:     p.get("containerPort").integer(),
+				Protocol: p.get("protocol").text(),
+			})
 		}
 	}
 	return w
@@ -180,26 +195,51 @@ func (v *inventory) podPort(s *service, p servicePort) string {
 	return numbers[0]
 }
 
-func subsetKey(parent model.ServiceKey, subset string) model.ServiceKey {
+// subsetKey returns the Service of a subset, or its usual name if the input lacks the subset.
+func (v *inventory) subsetKey(parent model.ServiceKey, subset string) model.ServiceKey {
+	if s := v.service(parent); s != nil && s.subsets[subset] != nil {
+		return s.subsets[subset].ServiceKey
+	}
 	parent.Name += "-" + subset
 	return parent
 }
 
-// derive returns the Service for those of a parent's pods that have further labels, and adds its manifest unless it exists.
+// derive returns the Service for those of a parent's pods that have further labels.
 func (c *converter) derive(from *node, parent *service, suffix string, further labels) *service {
-	s := &service{subsetKey(parent.ServiceKey, suffix), parent.serviceSpec, parent, parent.of}
+	s := &service{ServiceKey: parent.ServiceKey, serviceSpec: parent.serviceSpec, of: parent.of}
+	s.Name += "-" + suffix
 	s.Selector = maps.Clone(parent.Selector)
 	maps.Copy(s.Selector, further)
+	s = c.provide(from, s)
+	s.parent = parent
+	return s
+}
+
+// replaces reports whether the Service has the same pods as another, and all of its ports.
+func (s *service) replaces(other *service) bool {
+	summary := func(p servicePort) string {
+		return fmt.Sprintln(p.Port, cmp.Or[any](p.TargetPort, p.Port), p.isHTTP(), p.isHTTP1())
+	}
+	lacks := func(p servicePort) bool { return !slices.Contains(mapped(s.Ports, summary), summary(p)) }
+	return maps.Equal(s.Selector, other.Selector) && !slices.ContainsFunc(other.Ports, lacks)
+}
+
+// provide returns a Service, and adds its manifest unless it exists. A name that is taken or too long gets a hash.
+func (c *converter) provide(from *node, s *service) *service {
+	const maxName = 63
+	if held := c.service(s.ServiceKey); len(s.Name) > maxName || held != nil && !held.replaces(s) {
+		s.Name = policy.ObjectDocument("", fmt.Sprint(s.Selector), s.Name)
+	}
 	if held := c.service(s.ServiceKey); held != nil {
-		if !maps.Equal(held.Selector, s.Selector) {
-			from.fail("needs the Service %s, but one of that name selects other pods: rename one of them", s.ServiceKey)
+		if !held.replaces(s) {
+			from.fail("needs the Service %s, but one of that name has other pods or ports: delete it", s.ServiceKey)
 		}
-		held.parent = parent
 		return held
 	}
 	if err := model.ValidateLabel("its Service", s.Name); err != nil {
 		from.fail("%v", err)
 	}
+	s.subsets = map[string]*service{}
 	c.services = append(c.services, s)
 	c.Manifests = append(c.Manifests, Manifest{APIVersion: "v1", Kind: "Service", Metadata: metadata{Name: s.Name, Namespace: s.Namespace}, Spec: &s.serviceSpec})
 	return s

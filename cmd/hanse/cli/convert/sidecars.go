@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -53,6 +54,27 @@ func (c *converter) noteExclusions() {
 			n.note(Stricter, "%s also applies to these ports: allow their clients", c.guardOf(w))
 		}
 	}
+}
+
+// noteOptOuts lists the Services for which Istio does not enforce a policy, because their pods have no sidecar.
+// Hanse's gateway enforces it for them.
+func (g guard) noteOptOuts() {
+	everything := func(rule *node) bool { return len(rule.fields()) == 0 }
+	if g.allows() && slices.ContainsFunc(g.of.spec.get("rules").items(), everything) ||
+		g.of.spec.get("targetRefs").given() || g.of.spec.get("targetRef").given() {
+		return
+	}
+	for _, w := range filter(g.workloads, g.of.selects) {
+		served := func(s *service) bool { return len(s.Selector) > 0 && s.serves(w) }
+		ofIstio := w.proxyOnly || w.podLabels["istio"] != ""
+		if !ofIstio && w.optsOut() && slices.ContainsFunc(g.services, served) {
+			g.of.spec.note(Stricter, "also applies to %s, which has no sidecar in Istio: allow its clients", w.object)
+		}
+	}
+}
+
+func (w workload) optsOut() bool {
+	return cmp.Or(w.podLabels[capture.IstioInject], w.annotations.get(capture.IstioInject).text()) == "false"
 }
 
 // guardOf names one of Istio's AuthorizationPolicies that selects a workload; empty if none does.

@@ -29,6 +29,10 @@ type router struct {
 }
 
 func (c *converter) virtualService(o *object) {
+	if isDelegate(o) {
+		noteOrphan(o)
+		return
+	}
 	atIngress := c.ingressRoutes(o)
 	if inMesh := forSidecars(o.spec.get("gateways")) && c.meshRoutes(o); !inMesh && !atIngress {
 		o.spec.used = true
@@ -71,6 +75,7 @@ func (c *converter) meshRoutes(o *object) bool {
 			}
 			r.httpRoutes(o.spec.get("http"))
 			r.tcpRoutes(o.spec.get("tcp"))
+			r.noteTLSRoutes(host)
 		}
 	}
 	// Of several VirtualServices for a service, Istio's sidecars use only the oldest.
@@ -153,8 +158,45 @@ func (r router) routeName(port int32, i int) string {
 func (r router) httpRoutes(list *node) {
 	entries := slices.Concat(mapped(list.items(), r.entries)...)
 	for _, port := range r.routedPorts(list, mapped(entries, func(e entry) int32 { return e.port }), true) {
-		r.noteUndeclared(list, Differs, r.parent)
+		r.noteUndeclared(list, r.lossAsTCP(entries, port), r.parent)
 		r.writeRoutes(list, port, nil, inOrder(filter(entries, func(e entry) bool { return e.port == 0 || e.port == port })))
+	}
+}
+
+// lossAsTCP returns the effect of undeclared protocols on the routes for a port. They do not apply to a TCP port,
+// which matters if they do more than forward requests to the service.
+func (r router) lossAsTCP(entries []entry, port int32) Effect {
+	routed := func(p servicePort) bool { return p.isHTTP() && cmp.Or(port, p.Port) == p.Port }
+	elsewhere := func(b policy.HTTPBackendRef) bool {
+		return b.Name != r.parent.Name || b.Namespace != "" || len(b.Filters) > 0
+	}
+	acts := func(e entry) bool {
+		return e.action.Responds() || len(e.action.Filters) > 0 || slices.ContainsFunc(e.action.BackendRefs, elsewhere)
+	}
+	if slices.ContainsFunc(r.portsOf(r.parent), routed) || !slices.ContainsFunc(entries, acts) {
+		return Differs
+	}
+	return lossOf(r.of.spec.get("http").items()...)
+}
+
+// noteTLSRoutes lists the TLS routes that send a sidecar's connections elsewhere than to the host that they are for.
+func (r router) noteTLSRoutes(host *node) {
+	elsewhere := func(to *node) bool {
+		key, _ := r.resolve(to.get("destination", "host"))
+		return key != r.parent || to.get("destination", "subset").given()
+	}
+	applies := func(m *node) bool {
+		return r.takes(m) && (r.external[host.text()] == nil ||
+			len(model.CommonHosts(host.text(), m.get("sniHosts").texts())) > 0)
+	}
+	for _, n := range r.of.spec.get("tls").items() {
+		switch {
+		case !slices.ContainsFunc(matchesOf(n), applies):
+		case slices.ContainsFunc(n.get("route").items(), elsewhere):
+			n.drop(Broken, "sidecars have no TLS routes, so connections go to %s itself", host.text())
+		default:
+			n.drop(Omitted, "is not needed: connections go to %s anyway", host.text())
+		}
 	}
 }
 
@@ -205,50 +247,4 @@ func (r router) tcpRules(route *node) []policy.TCPRouteRule {
 	return []policy.TCPRouteRule{{BackendRefs: mapped(r.backends(route.get("route")), func(b policy.HTTPBackendRef) policy.TCPBackendRef {
 		return policy.TCPBackendRef{Namespace: b.Namespace, Name: b.Name, Port: b.Port, Weight: b.Weight}
 	})}}
-}
-
-func (r router) backends(list *node) []policy.HTTPBackendRef {
-	return mapped(list.items(), func(n *node) policy.HTTPBackendRef {
-		to := r.backend(n.get("destination"))
-		b := policy.HTTPBackendRef{Namespace: to.Namespace, Name: to.Name, Port: to.Port}
-		// Istio ignores the weight of a single destination, and takes a missing one of several for 0.
-		if weight := n.get("weight").integer(); len(list.items()) > 1 {
-			b.Weight = &weight
-		}
-		return b
-	})
-}
-
-// backend returns a reference even for an unknown destination, so that its share fails instead of moving to the others.
-func (r router) backend(n *node) policy.BackendReference {
-	host, subset := n.get("host"), n.get("subset")
-	key, ok := r.resolve(host)
-	if !ok {
-		key = model.ServiceKey{Namespace: r.of.namespace, Name: externalName(host.text())}
-		host.note(Broken, unknownHost+": requests fail until the service %s exists", host.text(), key)
-	}
-	if s := r.service(key); s != nil && s.of.spec.get("type").text() == "ExternalName" {
-		host.note(Broken, "a Service of type ExternalName cannot be a backend: name the host of a ServiceEntry")
-	}
-	out := policy.BackendReference{Port: portNumber(n)}
-	if ports := r.portsOf(key); out.Port == 0 && len(ports) == 1 && (key != r.parent || len(r.bindings) > 0) {
-		out.Port = ports[0].Port
-	} else if out.Port == 0 && len(r.bindings) > 0 {
-		// Istio falls back on the server's port too.
-		out.Port = r.bindings[0].number
-		if !slices.ContainsFunc(ports, func(p servicePort) bool { return p.Port == out.Port }) {
-			n.note(Broken, "names no port, so requests go to port %d: specify one, or add Service %s to the input",
-				out.Port, key)
-		}
-	}
-	if subset.text() != "" {
-		if key = subsetKey(key, subset.text()); r.service(key) == nil {
-			subset.note(Broken, "requests fail until the Service %s exists: "+
-				"add the host's DestinationRule and Service to the input", key)
-		}
-	}
-	if out.Name = key.Name; key.Namespace != r.parent.Namespace {
-		out.Namespace = key.Namespace
-	}
-	return out
 }

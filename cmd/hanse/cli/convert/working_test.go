@@ -82,7 +82,7 @@ func TestFailingRequestsNeedReview(t *testing.T) {
 		"route: [{destination: {host: cart, subset: unknown, port: {number: 80}}}]",
 		"route: [{destination: {host: cart}}]",
 		"directResponse: {status: 200, body: {string: " + strings.Repeat("a", 5000) + "}}",
-		"match: [{withoutHeaders: {a: {}}}], " + toCart,
+		"match: [{withoutHeaders: {a: {exact: ''}}}], " + toCart,
 		"rewrite: {uriRegexRewrite: {match: a, rewrite: b}}, " + toCart,
 	} {
 		r, err := translate(t, httpsGateway("g", "a.test", "")+atGateway("v", route))
