@@ -133,6 +133,11 @@ func setRetries(rule *policy.HTTPRouteRule, n *node) {
 	if rule.Retry = retry; *retry.Attempts == 0 {
 		return
 	}
+	const most = 10
+	if *retry.Attempts > most {
+		*retry.Attempts = most
+		n.get("attempts").note(Differs, "is reduced to %d", most)
+	}
 	for _, word := range strings.Fields(strings.ReplaceAll(on.text(), ",", " ")) {
 		codes, known := retryCodes[word]
 		if code, err := strconv.ParseInt(word, 10, 32); err == nil {

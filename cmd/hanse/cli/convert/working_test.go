@@ -45,6 +45,7 @@ func TestWhatConvertsWithoutReview(t *testing.T) {
 
 		`{"status":200,"body":"hi"}`: g + atGateway("v", "directResponse: {status: 200, body: {bytes: aGk=}}"),
 		`"name":"host"`:              g + atGateway("v", "match: [{authority: {prefix: a}}], "+toCart),
+		`"attempts":10`:              g + atGateway("v", "retries: {attempts: 20}, "+toCart),
 		`"variables":true`:           g + atGateway("v", "headers: {request: {set: {a: '%PROTOCOL%'}}}, "+toCart),
 		`"value":"/a/(.*)"`: g + atGateway("v", toCart+
 			`, match: [{uri: {prefix: /a/}}], rewrite: {uriRegexRewrite: {match: '^/a/(.*)$', rewrite: '/\1'}}`),
