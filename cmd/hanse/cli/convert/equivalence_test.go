@@ -123,9 +123,12 @@ func TestInexactResultsNeedReview(t *testing.T) {
 		return gatewayPod + both.Replace(matching(match))
 	}
 	for want, text := range map[string]string{
-		"sourceNamespace":       matching("sourceNamespace: istio-system"),
-		"sourceLabels":          inMesh("sourceLabels: {istio: ingressgateway}"),
-		"scheme":                inMesh("scheme: {exact: http}"),
+		"sourceNamespace":   matching("sourceNamespace: istio-system"),
+		"sourceLabels":      inMesh("sourceLabels: {istio: ingressgateway}"),
+		"scheme":            inMesh("scheme: {exact: http}"),
+		"match is left out": gatewayPod + matching("sourceLabels: {service.istio.io/canonical-name: g}"),
+		"go to cart itself": istio("VirtualService", "v",
+			"hosts: [cart], tls: [{match: [{port: 81}], "+toCart+"}]"),
 		"lists methods":         matching("method: {regex: 'P.*'}"),
 		"another pattern":       matching("withoutHeaders: {a: {prefix: bc}}, headers: {a: {prefix: b}}"),
 		"in one VirtualService": matching("withoutHeaders: {a: {}}") + atGateway("w", toCart),

@@ -137,6 +137,12 @@ func (b *binding) takes(match *node) bool {
 // decides reports whether the input tells if the gateway's pods are the source that an HTTP match asks for.
 func (in *ingress) decides(match *node) bool {
 	pods, _ := sourceOf(match)
+	for name := range pods {
+		// Istio and Kubernetes add labels with a prefix, which the workload does not show.
+		if _, known := in.pods[name]; !known && strings.Contains(name, "/") {
+			return false
+		}
+	}
 	disagrees := func(w workload) bool { return pods.selects(w.podLabels) != pods.selects(in.pods) }
 	return slices.Contains(match.path, "http") && len(in.workloads) > 0 && !slices.ContainsFunc(in.workloads, disagrees)
 }

@@ -192,12 +192,21 @@ func (r router) noteTLSRoutes(host *node) {
 	for _, n := range r.of.spec.get("tls").items() {
 		switch {
 		case !slices.ContainsFunc(matchesOf(n), applies):
-		case slices.ContainsFunc(n.get("route").items(), elsewhere):
+		case slices.ContainsFunc(n.get("route").items(), elsewhere), changesPort(n):
 			n.drop(Broken, "sidecars have no TLS routes, so connections go to %s itself", host.text())
 		default:
 			n.drop(Omitted, "is not needed: connections go to %s anyway", host.text())
 		}
 	}
+}
+
+// changesPort reports whether a route's matches and destinations name different ports.
+func changesPort(route *node) bool {
+	ports := mapped(matchesOf(route), func(m *node) int32 { return m.get("port").integer() })
+	return slices.ContainsFunc(route.get("route").items(), func(to *node) bool {
+		port := portNumber(to.get("destination"))
+		return port != 0 && slices.ContainsFunc(ports, func(p int32) bool { return p != 0 && p != port })
+	})
 }
 
 func (r router) writeRoutes(list *node, port int32, hostnames []string, entries []entry) {
