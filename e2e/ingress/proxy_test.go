@@ -204,8 +204,11 @@ func (d *door) secrecy(t *testing.T) {
 		t.Error("the sysdump lacks Envoy's configuration")
 	}
 	must(t, os.WriteFile(archive, dump, 0o600))
-	must(t, filepath.WalkDir(d.Dir, func(path string, _ fs.DirEntry, _ error) error {
-		text, _ := os.ReadFile(path) // Sockets and directories have none.
+	must(t, filepath.WalkDir(d.Dir, func(path string, entry fs.DirEntry, _ error) error {
+		if !entry.Type().IsRegular() {
+			return nil // Reading a proxy's pipe would never end.
+		}
+		text, _ := os.ReadFile(path) // A temporary file may be gone.
 		for _, key := range d.keys {
 			if bytes.Contains(text, key) {
 				t.Errorf("%s has a key", path)
