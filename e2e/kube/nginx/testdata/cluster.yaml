@@ -36,7 +36,10 @@ items:
           containers:
             - name: controller
               image: none
-              args: [/nginx-ingress-controller, --configmap=ingress-nginx/ingress-nginx-controller]
+              args:
+                - /nginx-ingress-controller
+                - --configmap=ingress-nginx/ingress-nginx-controller
+                - --enable-ssl-passthrough
   - apiVersion: v1
     kind: Service
     metadata: {name: web, namespace: shop}
