@@ -129,6 +129,33 @@ func TestRecoveryRefusesToGuess(t *testing.T) {
 	}
 }
 
+func TestARebuiltClusterKeepsItsLabels(t *testing.T) {
+	w := installed(t, three...)
+	w.labels = map[string]map[string]string{"eu": {"env": "prod"}}
+	w.addCluster("eu")
+	w.members["eu"] = false
+	delete(w.nodes, "eu-0")
+	delete(w.pins, "eu")
+
+	// The first run ends while neither the old nor the new cluster is a member.
+	w.joined = func(topology.Record) error {
+		delete(w.members, "eu")
+		delete(w.labels, "eu")
+		return context.Canceled
+	}
+	if _, err := w.repair(topology.Request{}, three...); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	w.joined = nil
+	if _, err := w.repair(topology.Request{}, three...); err != nil || w.labels["eu"]["env"] != "prod" {
+		t.Fatalf("labels %v, error %v", w.labels, err)
+	}
+	delete(w.labels, "eu")
+	if _, err := w.repair(topology.Request{}, three...); err != nil || len(w.labels) > 0 {
+		t.Fatalf("after an admin has removed them: labels %v, error %v", w.labels, err)
+	}
+}
+
 func TestARebuiltClusterIsIntroducedAfterOneConfirmation(t *testing.T) {
 	w := installed(t, three...)
 	w.addCluster("eu")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -93,6 +94,11 @@ func (r *run) warnings() (lines []string) {
 		lines = append(lines, "These are removed from the federation as lost: "+strings.Join(r.request.Lost, ", ")+".")
 	}
 	for _, s := range r.sites {
+		// Only a federation's admin may set labels, and these come from the cluster.
+		if len(s.record.Labels) > 0 {
+			lines = append(lines, fmt.Sprintf("Cluster %s gets the labels %q, which an interrupted run has saved.",
+				s.record.Cluster, labelArguments(s.record.Labels)))
+		}
 		if !s.replaced {
 			continue
 		}
@@ -124,12 +130,37 @@ func (r *run) removeLost(ctx context.Context, state topology.State) error {
 		if !slices.Contains(state.Members, name) {
 			continue
 		}
+		if err := r.keepLabels(ctx, name, state.Labels[name]); err != nil {
+			return err
+		}
 		if err := r.federation.RemoveCluster(ctx, name); err != nil {
 			return fmt.Errorf("remove cluster %s: %w", name, err)
 		}
 		r.Say("  removed the lost cluster %s", name)
 	}
 	return nil
+}
+
+// keepLabels saves a member's labels in the cluster that succeeds it, so that they outlast an interrupted run.
+func (r *run) keepLabels(ctx context.Context, member string, labels map[string]string) error {
+	for _, s := range r.sites {
+		if s.record.Cluster == member {
+			s.record.Labels = labels
+			return s.save(ctx, s.record)
+		}
+	}
+	if len(labels) > 0 {
+		r.Say("  if a cluster replaces %s, run 'hanse cluster label NAME %s'", member, labelArguments(labels))
+	}
+	return nil
+}
+
+func labelArguments(labels map[string]string) string {
+	var out []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		out = append(out, key+"="+labels[key])
+	}
+	return strings.Join(out, " ")
 }
 
 // introduce has the other clusters accept a rebuilt cluster's CA. The fingerprint travels through the API servers,

@@ -110,7 +110,11 @@ func (r *run) joinCluster(ctx context.Context, s *site) error {
 	if err != nil {
 		return err
 	}
-	return r.awaitAgent(ctx, s)
+	if err := r.awaitAgent(ctx, s); err != nil || len(s.record.Labels) == 0 {
+		return err
+	}
+	s.record.Labels = nil
+	return s.save(ctx, s.record)
 }
 
 func (r *run) awaitTraffic(ctx context.Context, s *site) error {

@@ -43,6 +43,7 @@ type world struct {
 	nodes  map[string]topology.Node
 	// members is true for a cluster whose agent is connected.
 	members map[string]bool
+	labels  map[string]map[string]string
 	volumes map[string]node.Volume
 	// pins has the CA that each cluster's agent accepts for each cluster.
 	pins map[string]map[string]string
@@ -227,6 +228,7 @@ func (w *world) State(ctx context.Context) (s topology.State, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		s.Nodes = append(s.Nodes, w.nodes[name])
 	}
+	s.Labels = maps.Clone(w.labels)
 	s.Members = slices.Sorted(maps.Keys(w.members))
 	s.Connected = slices.DeleteFunc(slices.Clone(s.Members), func(name string) bool { return !w.members[name] })
 	return s, ctx.Err()
@@ -258,7 +260,10 @@ func (w *world) RemoveNode(_ context.Context, name string) error {
 }
 
 func (w *world) RemoveCluster(_ context.Context, name string) error {
-	return w.locked(func() { delete(w.members, name) })
+	return w.locked(func() {
+		delete(w.members, name)
+		delete(w.labels, name)
+	})
 }
 
 // Join gives a new member a CA, which the others pin unless they have one for its name.
@@ -268,6 +273,9 @@ func (w *world) Join(_ context.Context, _ *install.Installer, r topology.Record,
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.members[r.Cluster] = true
+	if r.Labels != nil {
+		w.labels[r.Cluster] = r.Labels
+	}
 	if w.pins[r.Cluster] == nil {
 		w.pins[r.Cluster] = map[string]string{r.Cluster: rand.Text()}
 	}

@@ -90,6 +90,8 @@ type Record struct {
 	// Shared is inherited by clusters that are added later. Values are chart values of this cluster alone, and take precedence.
 	Shared Settings       `json:"shared"`
 	Values map[string]any `json:"values,omitempty"`
+	// Labels are those of a rebuilt cluster's predecessor, from the end of its membership until the cluster has joined.
+	Labels map[string]string `json:"labels,omitempty"`
 	// Previous has the settings that last worked, until an update has finished in this cluster.
 	Previous *Revision `json:"previous,omitempty"`
 }

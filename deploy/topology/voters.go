@@ -15,6 +15,8 @@ type State struct {
 	Members []string
 	// Connected are the members whose agents were heard in the last seconds.
 	Connected []string
+	// Labels has those of each member.
+	Labels map[string]map[string]string
 }
 
 // Node is a federation node. Joining is set while a voter waits for its vote.

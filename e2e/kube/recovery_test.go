@@ -81,6 +81,7 @@ func TestRecovery(t *testing.T) {
 
 func (r *recovery) play(t *testing.T, l loss) {
 	witness := r.colleague(t)
+	witness.says("", "cluster", "label", r.firstName, "env=prod")
 	r.writePolicy(witness)
 	unharmed := r.members
 	if l.harmsFirst {
@@ -104,6 +105,8 @@ func (r *recovery) play(t *testing.T, l loss) {
 		t.Logf("'hanse %s' took %.0f s", strings.Join(command, " "), time.Since(began).Seconds())
 		if slices.Contains(command, "--lost") {
 			r.firstName += "b"
+		} else {
+			o.says("env=prod", "cluster", "list", "-o", "wide")
 		}
 		r.isWhole(t, o)
 	})

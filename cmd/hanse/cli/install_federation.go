@@ -30,7 +30,9 @@ func (f installedFederation) State(ctx context.Context) (s topology.State, _ err
 	for _, n := range status.Nodes {
 		s.Nodes = append(s.Nodes, topology.Node{Name: n.Name, Address: n.RESTAddress, Voter: !n.Replica, Joining: n.Joining, Alive: n.Alive})
 	}
+	s.Labels = map[string]map[string]string{}
 	for _, c := range status.Clusters {
+		s.Labels[string(c.Name)] = c.Labels
 		s.Members = append(s.Members, string(c.Name))
 		if c.Feed != nil && c.Feed.AgeSeconds <= view.SilentAfter.Seconds() {
 			s.Connected = append(s.Connected, string(c.Name))
@@ -71,7 +73,7 @@ func (f installedFederation) Join(
 ) ([]string, error) {
 	j := clusterJoin{
 		name: r.Cluster, region: r.Region, export: r.Shared.Export, image: r.Shared.Image, proxyImage: r.Shared.Image, keepCoreDNS: r.Shared.KeepCoreDNS,
-		wait: f.wait, recorded: values,
+		wait: f.wait, recorded: values, labels: r.Labels,
 	}
 	todo, err := j.makePlan(ctx, f.opts, i)
 	if err != nil {
