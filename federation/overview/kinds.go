@@ -22,6 +22,16 @@ type TroubleKind struct {
 	Next     string            `json:"next" doc:"Command that lists all of these problems with their evidence"`
 }
 
+// WithTextOf returns the kind with the message and the remedy that its first subject has in a list of problems.
+func (k TroubleKind) WithTextOf(problems []Trouble) TroubleKind {
+	i := slices.IndexFunc(problems, func(p Trouble) bool { return p.Code == k.Code && p.Subject == k.Subjects[0] })
+	if i >= 0 {
+		k.Message = problems[i].Message
+		k.Remedy = problems[i].Remedy
+	}
+	return k
+}
+
 // mostSubjects is the largest number of subjects that a kind names.
 const mostSubjects = 5
 

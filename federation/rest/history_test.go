@@ -170,6 +170,11 @@ func TestAFindingNamesTheChangeBeforeIt(t *testing.T) {
 			for _, p := range overview.Problems {
 				text += p.Message + p.Remedy
 			}
+			for _, k := range overview.Kinds {
+				if !strings.Contains(text, k.Message+k.Remedy) {
+					t.Errorf("'hanse status' shows %+v, but the problems are %s", k, text)
+				}
+			}
 			return text
 		}
 		undo := fmt.Sprintf("'hanse undo %d'", index)

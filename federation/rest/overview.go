@@ -58,6 +58,9 @@ func (s *service) overview(ctx context.Context) Overview {
 		p.Finding = recent.name(p.Finding, p.Since)
 		return p
 	})
+	joined.Kinds = mapped(joined.Kinds, func(k overview.TroubleKind) overview.TroubleKind {
+		return k.WithTextOf(joined.Problems)
+	})
 	v, now := s.Consensus.View(), s.Clock.Now()
 	leader, _, _ := s.Consensus.Leader()
 	out := Overview{
