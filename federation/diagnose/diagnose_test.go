@@ -384,6 +384,20 @@ func TestAnUnreachedGatewayExplainsWhyItIsOutOfRotation(t *testing.T) {
 	}
 }
 
+func TestASingleStackClusterIsNoFault(t *testing.T) {
+	const v4, v6 = "192.0.2.1:7722", "[2001:db8::1]:7722"
+	for address, want := range map[string]Severity{v4: Info, v6: Error} {
+		eu := cluster("eu", says(Path{To: "us", Gateway: "v4", Address: v4, State: Reached}),
+			says(Path{To: "us", Gateway: "v6", Address: v6, State: Unreached}),
+			says(Path{To: "ap", Gateway: "gw", Address: address, State: Reached}))
+		found := Diagnose(with(node("n1"), eu, cluster("us"), cluster("ap")))
+		found = slices.DeleteFunc(found, func(f Finding) bool { return f.Code != gatewayUnreachable.code })
+		if len(found) != 1 || found[0].Severity != want {
+			t.Errorf("if it also reaches %s: %+v", address, found)
+		}
+	}
+}
+
 func TestALostServiceIsNotMisspelt(t *testing.T) {
 	lost := model.SiteProblem{Code: model.ProblemWorkloadLost, Subject: "proxy/eu/cart-1", Related: "service/shop/cart", Text: "lost"}
 	r := with(cluster("eu", reports(lost)), cluster("us"), rule("cart", policy.ExportRuleSpec{From: []string{"eu"}, Namespaces: []string{"shop"}, Services: []string{"cart"}, To: []string{"us"}}))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -55,7 +56,7 @@ type way struct{ from, to model.ClusterName }
 // paths judges who reaches whom.
 func (d *diagnosis) paths() {
 	to, open, reached := map[gatewayName][]Path{}, map[way]bool{}, map[model.ClusterName]bool{}
-	for _, p := range withoutOutdated(Paths(d.report)) {
+	for _, p := range d.withoutMissingFamilies(withoutOutdated(Paths(d.report))) {
 		g := gatewayName{p.To, p.Gateway}
 		to[g] = append(to[g], p)
 		open[way{p.From, p.To}] = open[way{p.From, p.To}] || p.State != Unreached
@@ -84,6 +85,36 @@ func withoutOutdated(paths []Path) []Path {
 		return p.Unused && p.State == Reached && p.Probed.Before(lost[gatewayName{p.To, p.Gateway}])
 	})
 }
+
+// withoutMissingFamilies removes the paths of a single-stack cluster to the other IP family of a dual-stack one, and
+// reports them as information. Its requests use the addresses that it reaches, so nothing needs repair.
+func (d *diagnosis) withoutMissingFamilies(paths []Path) []Path {
+	type family struct {
+		way
+		ipv6 bool
+	}
+	// A way without a destination stands for any.
+	reached := map[family]bool{}
+	for _, p := range paths {
+		if p.State == Reached {
+			reached[family{way: way{from: p.From}, ipv6: p.isIPv6()}] = true
+			reached[family{way: way{from: p.From, to: p.To}, ipv6: p.isIPv6()}] = true
+		}
+	}
+	var rest []Path
+	for _, p := range paths {
+		byOther := reached[family{way: way{from: p.From, to: p.To}, ipv6: !p.isIPv6()}]
+		if p.State != Unreached || !byOther || reached[family{way: way{from: p.From}, ipv6: p.isIPv6()}] {
+			rest = append(rest, p)
+			continue
+		}
+		d.addAs(Info, gatewayUnreachable, fmt.Sprintf("path/%s/%s", p.From, p.To),
+			"works with only one IP family, which its requests use", []model.ClusterName{p.From, p.To}, p.text())
+	}
+	return rest
+}
+
+func (p Path) isIPv6() bool { return strings.HasPrefix(p.Address, "[") }
 
 // isolate finds the clusters that reach none of several others, though somebody does: the fault is theirs, and not that of all the others.
 func (d *diagnosis) isolate(open map[way]bool, reached map[model.ClusterName]bool) {
