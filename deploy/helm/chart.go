@@ -35,8 +35,8 @@ const folder = "hanse"
 //go:embed all:hanse
 var files embed.FS
 
-// ErrValues is what an error is when the values are not as the chart's schema wants them.
-var ErrValues = errors.New("these values do not match the chart's schema")
+// ErrValues is the error for values that do not fit the chart's schema, or the cluster.
+var ErrValues = errors.New("these chart values cannot be used")
 
 // Options are what a rendering depends on besides the chart.
 type Options struct {

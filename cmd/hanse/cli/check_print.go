@@ -137,6 +137,9 @@ func countText(r checkResult) string {
 		text = "incomplete"
 	} else if text == "" {
 		text = "no problems found"
+		if n := len(r.Findings) - unseen; n > 0 {
+			text += ", but see " + count(n, "informational finding")
+		}
 	}
 	if explained > 0 {
 		text += fmt.Sprintf(", %d caused by another finding", explained)

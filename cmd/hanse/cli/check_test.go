@@ -131,6 +131,13 @@ func (a *fakeAPI) checked(t *testing.T, o checkOptions) (checkResult, string) {
 	return result, text.String()
 }
 
+func TestCheckMentionsInformationalFindings(t *testing.T) {
+	result := checkResult{Findings: []diagnose.Finding{{Severity: diagnose.Info, Code: "plain-clients"}}}
+	if got := countText(result); got != "no problems found, but see 1 informational finding" {
+		t.Error(got)
+	}
+}
+
 func TestCheckOfAHealthyFederation(t *testing.T) {
 	result, text := fakeFederation().checked(t, checkOptions{})
 	if len(result.Findings) != 0 {

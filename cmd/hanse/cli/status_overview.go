@@ -12,6 +12,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/overview"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/view"
 )
 
 // printOverview answers the first questions of an incident: is it us, what is wrong, since when, how bad is it, what next. While all is well it has eight
@@ -170,6 +171,10 @@ func nodesLine(o rest.Overview) string {
 	}
 	text := fmt.Sprintf("%d of %d responding", alive, len(o.Nodes))
 	if o.Leader == "" {
+		if alive == len(o.Nodes) {
+			// A node that loses most of its peers at once suspects itself, and is slow to declare them dead.
+			text = fmt.Sprintf("%d, of which none is yet known to be down", alive)
+		}
 		return text + "; NO LEADER: traffic continues, but policies, members and tokens cannot be changed"
 	}
 	text += ", leader " + o.Leader
@@ -184,11 +189,17 @@ const leaderSilent = 10 * time.Second
 
 func clustersLine(clusters []overview.Cluster) string {
 	counts, regions := map[overview.ClusterState]int{}, map[string]bool{}
+	responding := 0
 	for _, c := range clusters {
+		// The state of an unreachable cluster does not tell whether its agent is silent too.
+		heard := c.Agent != nil && seconds(c.Agent.HeardSeconds) <= view.SilentAfter
+		if c.State == overview.ClusterOK || c.State == overview.ClusterUnreached && heard {
+			responding++
+		}
 		counts[c.State]++
 		regions[c.Region] = true
 	}
-	text := fmt.Sprintf("%d of %d responding, in %s", counts[overview.ClusterOK]+counts[overview.ClusterUnreached], len(clusters), count(len(regions), "region"))
+	text := fmt.Sprintf("%d of %d responding, in %s", responding, len(clusters), count(len(regions), "region"))
 	for _, s := range []struct {
 		state overview.ClusterState
 		words string

@@ -39,6 +39,18 @@ func TestStatusFitsTwelveLinesWhileAllIsWell(t *testing.T) {
 	}
 }
 
+func TestStatusCountsNothingLostAsResponding(t *testing.T) {
+	o := large()
+	o.Leader = ""
+	for i, heard := range []float64{1, 37} {
+		o.Clusters[i].State = overview.ClusterUnreached
+		o.Clusters[i].Agent = &overview.Agent{HeardSeconds: heard}
+	}
+	if text := printed(o); !strings.Contains(text, "999 of 1000 responding") || strings.Contains(text, "50 of 50") {
+		t.Error(text)
+	}
+}
+
 func TestStatusOfAnIncident(t *testing.T) {
 	o := large()
 	o.Leader, o.Errors, o.Warnings, o.Failing = "", 41, 1, 7.1
