@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -61,6 +62,12 @@ func run() (err error) {
 			if err := c.EnforcePolicies(*router); err != nil {
 				return err
 			}
+		}
+	}
+	// These are what 'hanse install' needs.
+	for _, c := range l.Clusters {
+		if err := errors.Join(c.ProvideVolumes(ctx), c.RouteBalancers(ctx)); err != nil {
+			return err
 		}
 	}
 	if *join && l.Federation != nil {
