@@ -96,7 +96,11 @@ func runDemo(ctx context.Context, out io.Writer, envoyBinary string) (err error)
 			err = fmt.Errorf("remove %s: %w", folder.Path, failed)
 		}
 	}()
-	f, err := local.New(local.Config{Name: "hanse.demo", Hanse: self, Envoy: envoyBinary, App: []string{self, "demo", "app"}, Dir: folder.Path})
+	f, err := local.New(local.Config{
+		Name: "hanse.demo", Hanse: self, Envoy: envoyBinary, App: []string{self, "demo", "app"}, Dir: folder.Path,
+		// The proxies end by SIGKILL, and would leave the shared memory for hot restarts behind.
+		ProxyFlags: []string{"--handover-time=0s"},
+	})
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -82,8 +83,8 @@ func (f *Federation) WorkloadToken(ctx context.Context, site string, flags ...st
 
 // StartProxy starts a proxy with its Envoy.
 func (f *Federation) StartProxy(name, health, token string, flags ...string) error {
-	return f.Start(name, append([]string{
+	return f.Start(name, slices.Concat([]string{
 		f.Hanse, "proxy", "--data-dir", f.Data(name), "--name", name, "--token", token,
 		"--envoy", f.Envoy, "--concurrency", "1", "--health-listen", health, "--address", f.host.address(),
-	}, flags...)...)
+	}, f.ProxyFlags, flags)...)
 }
