@@ -35,6 +35,12 @@
   what: Requests without `x-request-id` get one.
   why: The ID correlates access logs.
   instead: Ignore it if you do not need it.
+- fact: app header x-hanse-from
+  callers: [pod near]
+  without: ""
+  what: Requests to a pod without a sidecar in the client's own cluster carry `x-hanse-from`.
+  why: It tells a server's Envoy that the request can fail over, and this pod has no Envoy to remove it.
+  instead: Ignore it, or give the pod a sidecar.
 - fact: app header x-envoy-*
   what: Requests carry `x-envoy-*` headers.
   why: The client's Envoy counts attempts.

@@ -167,6 +167,8 @@ func (p *podSites) envoyOf(cluster, region, id, account string) error {
 		return err
 	}
 	facts := adapt.Facts{Bootstrap: model.BootstrapVersion, Cluster: model.ClusterName(cluster), Region: region}
+	// The gateway gets the routes of its gates. They stay open, because nothing reads their reports.
+	facts.Reports = os.DevNull
 	set, undecodable := new(adapt.Adapter).Apply(set, resource.Set{resource.SecretType: {secret}}, facts)
 	if len(undecodable) > 0 {
 		return fmt.Errorf("%s: %v", id, undecodable)
