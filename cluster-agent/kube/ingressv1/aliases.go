@@ -10,14 +10,18 @@ import (
 
 // addAliases applies server-alias. As in ingress-nginx, an alias gets the paths of all Ingresses for the host, with
 // their guards, unless it has rules of its own. With several hosts, it belongs to the first in the alphabet.
-func (t *Translation) addAliases(s *Served, routed map[string]bool) {
+//
+// declared has the Ingresses that are served at each host by their own rules.
+func (t *Translation) addAliases(s *Served, routed map[string]bool, declared map[string][]*Served) {
 	if len(s.aliases) == 0 || len(s.Spec.Rules) == 0 {
 		return
 	}
-	host := slices.Min(s.ruleHosts())
-	owners := slices.DeleteFunc(slices.Clone(t.Served), func(other *Served) bool {
-		return !slices.Contains(other.ruleHosts(), host) || len(t.attachments(other, host)) == 0
-	})
+	// s.Spec may already have the aliases of other Ingresses.
+	host := s.Ingress.Spec.Rules[0].Host
+	for _, rule := range s.Ingress.Spec.Rules {
+		host = min(host, rule.Host)
+	}
+	owners := declared[host]
 	// The alias may lead to other listeners and policies than another team has chosen for its paths.
 	shared := slices.ContainsFunc(owners, func(other *Served) bool { return other.Namespace != s.Namespace })
 	for _, alias := range s.aliases {

@@ -88,16 +88,20 @@ func (t *Translation) Translate(ingresses []*networkingv1.Ingress) {
 	t.servers = map[string]server{}
 	t.certified = map[string][]string{}
 	routed := map[string]bool{}
+	declared := map[string][]*Served{}
 	for _, in := range ingresses {
 		s := &Served{Ingress: in, Spec: in.Spec, ClosedHosts: map[string]string{}}
 		t.Served = append(t.Served, s)
 		t.readAnnotations(s)
 		for _, host := range s.ruleHosts() {
-			routed[host] = routed[host] || len(t.attachments(s, host)) > 0
+			if len(t.attachments(s, host)) > 0 {
+				routed[host] = true
+				declared[host] = append(declared[host], s)
+			}
 		}
 	}
 	for _, s := range t.Served {
-		t.addAliases(s, routed)
+		t.addAliases(s, routed, declared)
 	}
 	var active, canaries []*Served
 	for _, s := range t.Served {

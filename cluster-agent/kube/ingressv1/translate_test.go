@@ -95,6 +95,18 @@ func TestAnAliasGetsNoPathsOfAnotherNamespace(t *testing.T) {
 	}
 }
 
+func TestAnAliasIsNotTakenForTheFirstHost(t *testing.T) {
+	older := annotated("a", "server-alias", "alias.example")
+	newer := annotated("a", "server-alias", "other.example")
+	newer.Name = "newer"
+	newer.Spec.Rules = append(newer.Spec.Rules, newer.Spec.Rules[0])
+	newer.Spec.Rules[1].Host = "blog.example"
+	all := translated(older, newer).Served
+	if slices.Contains(all[0].hosts, "other.example") || !slices.Contains(all[1].hosts, "other.example") {
+		t.Errorf("the hosts are %q and %q, want other.example only with blog.example", all[0].hosts, all[1].hosts)
+	}
+}
+
 func TestGuardsOfOtherControllersClose(t *testing.T) {
 	for key, closed := range map[string]bool{
 		"ingress.kubernetes.io/auth-url": true, "haproxy.org/allow-list": true, "traefik.ingress.kubernetes.io/router.middlewares": true,
