@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/contexts"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 )
@@ -97,7 +97,7 @@ func (r *run) warnings() (lines []string) {
 		// Only a federation's admin may set labels, and these come from the cluster.
 		if len(s.record.Labels) > 0 {
 			lines = append(lines, fmt.Sprintf("Cluster %s gets the labels %q, which an interrupted run has saved.",
-				s.record.Cluster, labelArguments(s.record.Labels)))
+				s.record.Cluster, strings.Join(model.LabelPairs(s.record.Labels), " ")))
 		}
 		if !s.replaced {
 			continue
@@ -150,17 +150,10 @@ func (r *run) keepLabels(ctx context.Context, member string, labels map[string]s
 		}
 	}
 	if len(labels) > 0 {
-		r.Say("  if a cluster replaces %s, run 'hanse cluster label NAME %s'", member, labelArguments(labels))
+		r.Say("  if a cluster replaces %s, run 'hanse cluster label NAME %s'",
+			member, strings.Join(model.LabelPairs(labels), " "))
 	}
 	return nil
-}
-
-func labelArguments(labels map[string]string) string {
-	var out []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		out = append(out, key+"="+labels[key])
-	}
-	return strings.Join(out, " ")
 }
 
 // introduce has the other clusters accept a rebuilt cluster's CA. The fingerprint travels through the API servers,
