@@ -64,7 +64,7 @@ func run() (err error) {
 			}
 		}
 	}
-	// These are what 'hanse install' needs.
+	// 'hanse install' needs a default StorageClass, and routes to the load balancers.
 	for _, c := range l.Clusters {
 		if err := errors.Join(c.ProvideVolumes(ctx), c.RouteBalancers(ctx)); err != nil {
 			return err
