@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -28,6 +29,7 @@ import (
 // clusterSituations change the whole cluster or need its processors, and run one at a time.
 var clusterSituations = []situation{
 	{"a NetworkPolicy admits one port", mesh.networkPolicy},
+	{"a new Service selects a pod with a slow sidecar", mesh.slowSidecar},
 	{"1000 simultaneous first connections", mesh.firstConnections},
 	{"the label changes 100 times", mesh.flappingLabel},
 	{"all agents are killed", mesh.agentsKilled},
@@ -51,6 +53,22 @@ func (m mesh) networkPolicy(t *testing.T) {
 		m.plain.get(t, net.JoinHostPort(address, "8080"))
 	}
 	m.client.getByMTLS(t, "server:80")
+}
+
+// slowSidecar pauses the server's proxy, but not its Envoy, so that the client learns of a new Service first.
+func (m mesh) slowSidecar(t *testing.T) {
+	m.run(t, app{name: "slow"}.pod(), "slow")
+	pids, err := m.first.Processes(m.ctx, m.namespace, "slow", inject.ProxyContainer)
+	must(t, err)
+	proxy := slices.Min(pids)
+	must(t, syscall.Kill(proxy, syscall.SIGSTOP))
+	resumed := make(chan error, 1)
+	time.AfterFunc(4*time.Second, func() { resumed <- syscall.Kill(proxy, syscall.SIGCONT) })
+	m.run(t, httpService("slow", "slow"))
+	m.plain.awaitServed(t, "slow:80")
+	m.client.getByMTLS(t, "--timeout=1m", "slow:80")
+	must(t, <-resumed)
+	m.pod("slow").delete(t)
 }
 
 func (m mesh) firstConnections(t *testing.T) {

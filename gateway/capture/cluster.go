@@ -75,6 +75,8 @@ type Address struct {
 	Ports   []uint16
 	// Federated is set for the address of the service's name in clusterset.local, NodeLocal if only kube-proxy can pick its endpoints.
 	Federated, NodeLocal bool
+	// Warming is set for a new Service while the sidecars of its pods would still close its connections.
+	Warming bool
 	// Namespace and ServiceAccount are a pod's identity.
 	Namespace, ServiceAccount string
 	// CountedAs is the Service for which connections to a pod's address are counted; zero if none selects it.

@@ -66,6 +66,9 @@ func (d destination) build(b *builder) resource.DirectoryEntry {
 	switch a := use(b, addressInput{d.pod, capture.Key(d.to.Addr())}); {
 	case a == nil:
 		return d.forwarded(b)
+	case a.Warming:
+		// The proxy lets connections wait for the listener that an entry announces.
+		return resource.DirectoryEntry{Address: d.to, Listener: true}
 	case !a.Service.IsZero():
 		return d.service(b, a, d.to.Port())
 	default:

@@ -26,11 +26,16 @@ type handover struct {
 	services map[model.ServiceKey]*selection
 	// pods has the end of each pod's deselectGrace.
 	pods map[objectKey]time.Time
+	// used has the Services through which sidecars may have open connections: those that have had a pod, an export or
+	// a route.
+	used map[model.ServiceKey]bool
 }
 
 // selection is the delay of a Service's new endpoints.
 type selection struct {
 	began time.Time
+	// first is set for the first endpoints. There are no old ones to keep, so the clients' connections wait instead.
+	first bool
 	// awaited are the ports that sidecars do not serve yet, by workload ID.
 	awaited map[string][]capture.Port
 }
@@ -79,11 +84,15 @@ func (h *handover) pending() bool { return len(h.services)+len(h.pods) > 0 }
 // noteEndpoint delays the endpoints of a Service if a ready one has ports that its sidecar does not know. Further ones do not prolong the delay.
 func (x *index) noteEndpoint(k model.ServiceKey, e endpoint, ports []capture.Port) {
 	h, id := &x.mesh.handover, model.PodWorkloadID(k.Namespace, e.pod)
-	if was := x.mesh.cluster.Pods.At(id); was == nil || !e.open() || len(x.told[k].pods) == 0 || !lacksAny(was.Ports, ports) {
+	if was := x.mesh.cluster.Pods.At(id); was == nil || !e.open() || !lacksAny(was.Ports, ports) {
+		return
+	}
+	first := len(x.told[k].pods) == 0
+	if first && h.used[k] {
 		return
 	}
 	if h.services[k] == nil {
-		h.services[k] = &selection{began: h.now, awaited: map[string][]capture.Port{}}
+		h.services[k] = &selection{began: h.now, first: first, awaited: map[string][]capture.Port{}}
 	}
 	h.services[k].awaited[id] = ports
 }
@@ -91,10 +100,16 @@ func (x *index) noteEndpoint(k model.ServiceKey, e endpoint, ports []capture.Por
 // holds reports whether a Service keeps its old endpoints for now.
 func (h *handover) holds(k model.ServiceKey) bool {
 	if selected := h.services[k]; selected != nil && !selected.over(h.now) {
-		return true
+		return !selected.first
 	}
 	delete(h.services, k)
 	return false
+}
+
+// warming reports whether the sidecars of a Service's first endpoints may not serve it yet.
+func (h *handover) warming(k model.ServiceKey) bool {
+	selected := h.services[k]
+	return selected != nil && selected.first && !selected.over(h.now)
 }
 
 // announced returns a Service's old endpoints, and its new ones as not ready. Clients so learn the identities of the new pods ahead: Envoy uses a new

@@ -38,6 +38,7 @@ func (x *index) activateMesh() {
 		return
 	}
 	x.mesh.active, x.mesh.pods, x.mesh.claims = true, map[objectKey]bool{}, map[string][]string{}
+	x.mesh.handover.used = map[model.ServiceKey]bool{}
 	x.mesh.displaced = map[string][]*capture.Address{}
 	x.mesh.handover.services, x.mesh.handover.pods = map[model.ServiceKey]*selection{}, map[objectKey]time.Time{}
 	for name := range x.services.held {
@@ -278,6 +279,12 @@ func (x *index) settleService(k model.ServiceKey) bool {
 	if m.cluster.Services = withEntry(m.cluster.Services, k.Path(), is); is == nil && !a.Federated {
 		s.clusterIPs = nil
 	}
+	if is == nil {
+		delete(m.handover.used, k)
+	} else if exported || routed || len(x.told[k].pods) > 0 {
+		m.handover.used[k] = true
+	}
+	a.Warming = !a.Federated && m.handover.warming(k)
 	m.claim(k.Path(), s.clusterIPs, a)
 	return is != nil
 }

@@ -341,6 +341,33 @@ func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstEndpointsMakeConnectionsWait(t *testing.T) {
+	x := newIndex("eu", "hanse-system")
+	began := time.Now()
+	expect := func(after time.Duration, serves, warming bool) {
+		t.Helper()
+		(&Source{index: x, serves: func(string, []capture.Port) bool { return serves }}).pollSidecars()
+		x.advance(began.Add(after))
+		x.next()
+		if a := x.mesh.cluster.Addresses.At(capture.Key(netip.MustParseAddr("10.96.0.1"))); a.Warming != warming {
+			t.Errorf("after %v: %+v, want Warming %v", after, a, warming)
+		}
+	}
+	x.pods.replace([]*corev1.Pod{replica("blue", "10.1.0.1", "1"), replica("green", "10.1.0.2", "1")})
+	x.next()
+	x.services.put(serviceAt(reviews, "10.96.0.1"))
+	x.slices.put(sliceOf(reviews, "a", "10.1.0.1"))
+	expect(0, false, true)
+	expect(3*time.Second, false, true)
+	expect(4*time.Second, true, false)
+
+	// Clients may still have connections to blue, which would close with their listener.
+	x.slices.put(sliceOf(reviews, "a"))
+	expect(5*time.Second, false, false)
+	x.slices.put(sliceOf(reviews, "a", "10.1.0.2"))
+	expect(6*time.Second, false, false)
+}
+
 // testHandover moves a selector to a pod whose sidecar serves the Service after some time.
 func testHandover(t *testing.T, serves, moves time.Duration) {
 	x, began, pods := newIndex("eu", "hanse-system"), time.Now(), map[model.ServiceKey][]model.Workload{}
