@@ -30,7 +30,7 @@ var (
 		"service", "caller", "caller_cluster", "serving_cluster", "direction")
 	pairConnects = process.CounterFamily("pair_connect_failures_total", "failed connection attempts to endpoints; most requests are then retried on another endpoint",
 		"service", "caller", "caller_cluster", "serving_cluster")
-	pairOpen = process.GaugeFamily("pair_active", "requests and TCP connections in flight; absent if one of the client's proxies runs an older release",
+	pairOpen = process.GaugeFamily("pair_active", "requests and TCP connections in flight",
 		"service", "caller", "caller_cluster", "serving_cluster")
 )
 

@@ -158,7 +158,10 @@ var (
 	foreignOld            = kind{"foreign-bundle-old", Warning, Certificates, "fix the bundle endpoint before the foreign CA rotates; 'hanse keys status' shows each bundle's age"}
 	caInvalid             = kind{"ca-invalid", Error, Certificates, "follow the advice in the message; 'hanse keys status' shows the cluster's CA"}
 	caRotation            = kind{"ca-rotation", Warning, Certificates, "the present key keeps signing; 'hanse keys status' shows what the rotation or renewal waits for"}
-	bundleRefused         = kind{"bundle-refused", Error, Certificates, "if an operator replaced the CA, or its cluster left and rejoined, run 'hanse trust accept DOMAIN --fingerprint SHA256' on the agent of each listed cluster (older agents: 'hanse trust forget DOMAIN'); otherwise find out who publishes this CA"}
+	bundleRefused         = kind{"bundle-refused", Error, Certificates,
+		"if an operator replaced the CA, or its cluster left and rejoined, " +
+			"run 'hanse trust accept DOMAIN --fingerprint SHA256' on the agent of each listed cluster; " +
+			"otherwise find out who publishes this CA"}
 
 	regionLost      = kind{"region-lost", Error, Feeds, "check the region's power, network and cloud provider. Requests fail over to other regions that run the service, if policies allow it; 'hanse status' lists the services that cannot"}
 	clusterLost     = kind{"cluster-lost", Error, Feeds, "check the cluster's machines and network. Requests fail over to other clusters that run the service, if policies allow it. If the cluster is permanently gone, run 'hanse leave NAME'"}

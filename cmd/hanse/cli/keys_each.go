@@ -144,8 +144,7 @@ func newRotateClusterCommand(opts *client.Options) *cobra.Command {
 	}
 	cmd.Short = "Rotate the key of a cluster's agent"
 	cmd.Long = `The agent generates the key, and it never leaves the cluster. Both keys are valid until the agent has signed everything
-again, which takes about 15 seconds; after that, the old key is rejected. An agent on an older release rotates its key
-when it is upgraded.
+again, which takes about 15 seconds; after that, the old key is rejected.
 
 The key of the CA that signs the cluster's workload certificates does not change.
 

@@ -33,12 +33,12 @@ client cluster and serving cluster. Rates are averaged over the last ten seconds
 shows totals since the agents started.
 
   CALLER     The client's service or Deployment, NAMESPACE/ingress/GATEWAY, or else NAMESPACE/sa/SERVICE-ACCOUNT.
-  SERVED BY  The serving cluster. "-" means none, or unknown because an older release started the Envoy.
+  SERVED BY  The serving cluster. "-" means none or unknown.
   ERRORS     5xx responses, gRPC server errors and refused TCP connections.
   CANCELLED  Requests that the client cancelled before the response started (client timeout or disconnect).
              A high value means that the service responds too slowly or not at all.
   P50, P99   Median and 99th percentile latency.
-  OPEN       Requests and TCP connections in flight; empty for proxies on older releases.
+  OPEN       Requests and TCP connections in flight; empty if a proxy does not report them.
   REJECTED   401, 403 and 429 responses, whether a policy or the application decided so.
 
 -o wide adds the bytes transferred over TCP connections. Below the table are the reasons of failed and rejected requests, by

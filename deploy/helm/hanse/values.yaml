@@ -279,7 +279,7 @@ serviceMonitor:
   interval: 30s
   labels: {}
 
-# Federation nodes. A federation has three or five in total; most clusters have none.
+# Federation nodes. A federation needs three or five voters in total, so a cluster can do without.
 server:
   enabled: false
   replicas: 3
