@@ -57,6 +57,22 @@ func (p *pacer) collects(u *subscription) bool {
 	return collects
 }
 
+// awaitedRoutes returns the subscription of routes if it must be served before u; otherwise nil. A listener warms until
+// it has its routes, and Envoy discards it if its next version arrives first. During a series of changes, no version
+// would then become active, although Envoy acknowledges each.
+func (p *pacer) awaitedRoutes(u *subscription) *subscription {
+	routes := p.subscription(resource.RouteType)
+	if !p.paced || u.typeURL != resource.ListenerType || routes == nil {
+		return nil
+	}
+	for _, held := range routes.stale {
+		if held == unknown {
+			return routes
+		}
+	}
+	return nil
+}
+
 // waits reports whether a resource refers to a cluster that is still warming. Envoy acknowledges clusters only once all are warm, and
 // would fail the requests that it routes to a new one before that. A reference is found by the cluster's name among the bytes, whatever field holds it: a
 // route's, a mirror's, an authorizer's or a TCP proxy's. Other resources, such as the routes with a port's policies, do not wait.

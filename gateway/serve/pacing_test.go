@@ -58,6 +58,24 @@ func TestRouteChangesAreMergedWhileEnvoyLoadsOne(t *testing.T) {
 	c.expect("RouteConfiguration hosts=3")
 }
 
+func TestAWarmingListenerGetsItsRoutesBeforeItsNextVersion(t *testing.T) {
+	r := newEnvoyRig(t)
+	routes := set(rds, "a=1", "b=1")
+	r.cache.Set("w", resource.Set{lds: set(lds, "in=1"), rds: routes})
+	c := r.open(t, "w")
+	c.subscribe(rds, "a")
+	c.expectNoAck("RouteConfiguration a=1")
+	c.subscribe(lds)
+	c.expectNoAck("Listener in=1")
+	warming := c.last
+	r.cache.Set("w", resource.Set{lds: set(lds, "in=2"), rds: routes})
+	c.subscribe(rds, "b")
+	c.silent()
+	c.last = warming
+	c.ack()
+	c.expect("RouteConfiguration b=1", "Listener in=2")
+}
+
 func TestResourcesOfAnUnservedTypeAreNotRemoved(t *testing.T) {
 	r := newEnvoyRig(t)
 	r.cache.Set("w", nil)

@@ -104,10 +104,7 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 			out = append(out, r)
 		}
 	}
-	for _, u := range s.ordered {
-		if !u.pending() || p.collects(u) {
-			continue
-		}
+	add := func(u *subscription) {
 		warming := p.warming(u)
 		first, due := u.additions(s.class.set, func(r *resource.Resource) bool { return p.waits(u, r, warming) })
 		if due {
@@ -116,6 +113,15 @@ func (s *session) due(now time.Time) (out []response, again time.Time, err error
 		for _, r := range u.retries(s.class.set, first.resources) {
 			send(u, r)
 		}
+	}
+	for _, u := range s.ordered {
+		if !u.pending() || p.collects(u) {
+			continue
+		}
+		if routes := p.awaitedRoutes(u); routes != nil {
+			add(routes)
+		}
+		add(u)
 	}
 	for _, u := range slices.Backward(s.ordered) {
 		if len(u.stale) > 0 {
