@@ -86,6 +86,8 @@ func (w *world) heal() {
 	}
 	w.undo = nil
 	w.net.loss = min(w.net.loss, 0.005)
+	// Two lost probes just before the last check would make a healthy gateway bad, and correctly so.
+	w.after(35*time.Second, func() { w.net.loss = 0 })
 	for i := range time.Duration(3) {
 		w.after((i+1)*8*time.Second, w.operate)
 	}
