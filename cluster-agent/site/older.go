@@ -44,6 +44,32 @@ func (c *Core) heeds(origin model.ClusterName) bool {
 	return c.session.sameRules && member && reflect.DeepEqual(then, c.view.Clusters[origin])
 }
 
+// noteIgnored notes that a message about a cluster was not taken; c.mu is held, and c.view known.
+func (c *Core) noteIgnored(origin model.ClusterName) {
+	if _, member := c.view.Clusters[origin]; member && !slices.Contains(c.session.ignored, origin) {
+		c.session.ignored = append(c.session.ignored, origin)
+	}
+}
+
+// requestIgnored asks the node for the ignored clusters whose records can now be taken. The node assumes that the agent
+// has them, and the versions would show no gap if only the rules that filter them have changed.
+func (c *Core) requestIgnored() {
+	var due, still []model.ClusterName
+	c.mu.Lock()
+	for _, origin := range c.session.ignored {
+		if c.heeds(origin) {
+			due = append(due, origin)
+		} else {
+			still = append(still, origin)
+		}
+	}
+	c.session.ignored = still
+	c.mu.Unlock()
+	for _, origin := range due {
+		c.out.Uplink.Resync(origin)
+	}
+}
+
 // withoutRemoved returns a state without the memberships that are known to have ended, and their names. An incarnation is the index of a join: a
 // member that had joined by the known state's index, and is not in that state, was removed, and only a restore can have brought it back. Whoever is
 // admitted again on purpose has a later incarnation. The state in force is the result, so the knowledge lasts without a list of its own.

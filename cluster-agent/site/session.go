@@ -29,6 +29,8 @@ type sessionState struct {
 	pastSince time.Time
 	// sameRules is true if past has the export and import rules that are in force.
 	sameRules bool
+	// ignored are the members whose records the node has sent while they could not be taken from it.
+	ignored []model.ClusterName
 }
 
 // lasted reports whether there is a session of at least some age.
@@ -57,6 +59,7 @@ func (c *Core) Connected(_ string, connected bool) {
 // State takes the federation's replicated state. An older one than that in force is never followed, however long it lasts: it may lack a removal or a
 // Deny policy. A restored federation continues at a higher index, so it needs no exception.
 func (c *Core) State(p *hansev1.State) {
+	defer c.requestIgnored()
 	c.mu.Lock()
 	before := state.Decoded{View: c.view, Proto: c.viewProto}
 	c.mu.Unlock()
@@ -196,7 +199,11 @@ func (c *Core) settle(now time.Time) time.Time {
 func (c *Core) Import(b model.Batch) (gap bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.heeds(b.Origin) || b.Origin == c.cfg.Member.Cluster {
+	if b.Origin == c.cfg.Member.Cluster {
+		return false
+	}
+	if !c.heeds(b.Origin) {
+		c.noteIgnored(b.Origin)
 		return false
 	}
 	c.noteHeard(b.Origin)
@@ -227,6 +234,7 @@ func (c *Core) OriginDropped(origin model.ClusterName) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.heeds(origin) {
+		c.noteIgnored(origin)
 		return
 	}
 	c.noteHeard(origin)

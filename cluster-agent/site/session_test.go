@@ -44,6 +44,34 @@ func TestANodeThatLagsBehindIsWaitedFor(t *testing.T) {
 	}
 }
 
+func TestIgnoredRecordsAreRequestedOnceTheNodeHasCaughtUp(t *testing.T) {
+	own, us, ap := sitetest.NewPeer(t, "eu", 1), sitetest.NewPeer(t, "us", 2), sitetest.NewPeer(t, "ap", 3)
+	s := newSite(t, t.TempDir(), own)
+	requestsAfter := func(v *state.View) (list []string) {
+		s.State(v.Proto(false))
+		for len(s.out.Said) > 0 {
+			list = append(list, <-s.out.Said)
+		}
+		return list
+	}
+	now, old := sitetest.Open(sitetest.View(t, own, us, ap)), sitetest.View(t, own, us, ap)
+	old.Index--
+	requestsAfter(now)
+	s.Connected("n2", true)
+	requestsAfter(old)
+	s.Import(us.Offers(t, 1, "pay"))
+	s.OriginDropped("ap")
+	if got := requestsAfter(old); len(got) > 0 {
+		t.Errorf("while the node lags: %q", got)
+	}
+	if got := requestsAfter(now); !slices.Equal(got, []string{"resync us", "resync ap"}) {
+		t.Errorf("when it has caught up: %q", got)
+	}
+	if got := requestsAfter(now); len(got) > 0 {
+		t.Errorf("after a further state: %q", got)
+	}
+}
+
 // reports reports whether the site has a problem with a code.
 func reports(c *Core, code model.ProblemCode) bool {
 	c.mu.Lock()
