@@ -69,7 +69,7 @@ func TestIngressObjects(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		return containing(fmt.Sprint(list.Items), "configuration-snippet is not supported")
+		return containing(fmt.Sprint(list.Items), `configuration-snippet has the directive "deny"`)
 	})
 	s.run(t, ingressManifest("default", "", own+", defaultBackend: {service: {name: b, port: {number: 80}}}"))
 	visitor.awaitResponse(t, b, "-H", "Host: exact.test", address+"/other")
