@@ -67,6 +67,9 @@ func (l *Learner) decide(w World, r *request) (*resource.DirectoryEntry, time.Ti
 			(e.Routes == "" || w.Holds(resource.RouteType, e.Routes)):
 		// An earlier answer would lead the connections to a listener that is not there yet.
 		return e, time.Time{}
+	case !w.Connected && !w.HasListener(xds.ListenerFor(r.to)):
+		// The agent has only announced the listener, and cannot send it now.
+		deadline = r.since
 	default:
 		deadline = r.since.Add(listenerTimeout)
 	}

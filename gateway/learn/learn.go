@@ -18,7 +18,7 @@ import (
 
 const (
 	// agentTimeout is the time for which a first connection waits for a connected agent, and listenerTimeout that for which it waits for Envoy to accept
-	// the listener that the agent has sent. After either, the directory is used.
+	// the listener that the agent has announced. After either, the directory is used.
 	agentTimeout    = 3 * time.Second
 	listenerTimeout = xds.FirstTimeout - 5*time.Second
 	// margin is the time for which an on-demand cluster outlives the minute in its name.
@@ -138,6 +138,8 @@ type World struct {
 	Now time.Time
 	// Connected is set while the agent is reachable.
 	Connected bool
+	// HasListener reports whether the proxy has received a listener from the agent.
+	HasListener func(name string) bool
 	// Holds reports whether Envoy has accepted the present version of a resource.
 	Holds func(typeURL, name string) bool
 	// Directory returns the directory's entries for an address.

@@ -79,6 +79,23 @@ func TestAConnectionWaitsForItsListenerAndRoutes(t *testing.T) {
 	}
 }
 
+func TestWithoutTheAgentOnlyAReceivedListenerIsAwaited(t *testing.T) {
+	for _, received := range []bool{false, true} {
+		p := newProxy()
+		p.HasListener = func(string) bool { return received }
+		p.pending = []string{xds.ListenerFor(web)}
+		p.SetTable(resource.Table{Entries: []resource.DirectoryEntry{{Address: web, Listener: true}}}, p.Now)
+		name := p.connect(web)
+		if got := p.step(agentTimeout).Answers[name]; got != nil {
+			t.Errorf("received %v, with the agent: %+v", received, got)
+		}
+		p.Connected = false
+		if got := p.step(0).Answers[name]; (got == nil) != received || got != nil && got.ServerName != "web" {
+			t.Errorf("received %v, without the agent: %+v", received, got)
+		}
+	}
+}
+
 func TestAConnectionCannotResumeForever(t *testing.T) {
 	p := newProxy()
 	p.SetTable(resource.Table{Entries: []resource.DirectoryEntry{{Address: web, Listener: true}}}, p.Now)

@@ -127,7 +127,10 @@ func (c *Capture) Step() time.Time {
 		run.Signal(c.bypassChanged)
 	}
 	c.takeRequests(now)
-	out := c.learner.Step(learn.World{Now: now, Connected: c.connected, Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs})
+	out := c.learner.Step(learn.World{
+		Now: now, Connected: c.connected, Holds: c.cfg.Holds, Directory: set.DirectoryAt, PodIPs: c.cfg.PodIPs,
+		HasListener: func(name string) bool { return resource.Layers{set}.Find(resource.ListenerType, name) != nil },
+	})
 	if out.Destinations != nil {
 		c.cfg.Register(out.Destinations)
 	}

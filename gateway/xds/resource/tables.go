@@ -69,8 +69,8 @@ type DirectoryEntry struct {
 	// Downgraded is set if plain text may reach pods with a sidecar. A strict pod does not use such an entry of the
 	// directory.
 	Downgraded bool `json:"downgraded,omitempty"`
-	// Listener is set if the agent has sent a listener for the address. Routes names its route configuration, if that
-	// is a resource.
+	// Listener is set if the agent has sent a listener for the address, or will once the servers are ready. Routes
+	// names its route configuration, if that is a resource.
 	Listener bool   `json:"listener,omitempty"`
 	Routes   string `json:"routes,omitempty"`
 	Closed   bool   `json:"closed,omitempty"`
