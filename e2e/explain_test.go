@@ -72,7 +72,8 @@ func TestWaitAndExplain(t *testing.T) {
 	f.change(ctx, home, http.MethodPut, "/v1/export-rules/shop", map[string]any{
 		"spec": policy.ExportRuleSpec{From: []string{policy.Any}, Namespaces: []string{"shop"}, To: []string{policy.Any}},
 	})
-	if out, code := f.hanse(other, "wait", "--timeout", "30s"); code != exitOK || !strings.Contains(out, "acknowledged by all 2 connected proxies of 1 clusters") {
+	const acknowledged = "acknowledged by all 2 connected proxies of 1 cluster"
+	if out, code := f.hanse(other, "wait", "--timeout", "30s"); code != exitOK || !strings.Contains(out, acknowledged) {
 		t.Errorf("wait: exit code %d: %s", code, out)
 	}
 	f.explained(other, eu)

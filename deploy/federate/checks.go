@@ -21,7 +21,8 @@ import (
 type PreflightError struct{ plan.Report }
 
 func (e PreflightError) Error() string {
-	return fmt.Sprintf("nothing was installed, because %d checks failed: fix the causes, or pass --skip-checks", e.Count(plan.Failed))
+	return fmt.Sprintf("nothing was installed, because %d of the checks failed: fix the causes, or pass --skip-checks",
+		e.Count(plan.Failed))
 }
 
 // Preflight runs the checks with which Install begins, and installs nothing. If joining has the addresses of a federation, the clusters are checked as

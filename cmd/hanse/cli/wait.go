@@ -131,7 +131,8 @@ func printAcknowledgement(w io.Writer, a rest.Acknowledgement) {
 		proxies += c.Proxies
 	}
 	if a.Acknowledged {
-		fmt.Fprintf(w, "index %d is acknowledged by all %d connected proxies of %d clusters\n", a.Index, proxies, len(a.Clusters))
+		fmt.Fprintf(w, "index %d is acknowledged by all %d connected proxies of %s\n",
+			a.Index, proxies, count(len(a.Clusters), "cluster"))
 		return
 	}
 	fmt.Fprintf(w, "index %d is not acknowledged by:\n", a.Index)
