@@ -73,7 +73,13 @@ func (s *site) rest() {
 		s.tick()
 	}
 	s.tick()
+	s.drain()
+}
+
+// drain returns the core's unread decisions.
+func (s *site) drain() (list []string) {
 	for len(s.out.Said) > 0 {
-		<-s.out.Said
+		list = append(list, <-s.out.Said)
 	}
+	return list
 }

@@ -47,12 +47,9 @@ func TestANodeThatLagsBehindIsWaitedFor(t *testing.T) {
 func TestIgnoredRecordsAreRequestedOnceTheNodeHasCaughtUp(t *testing.T) {
 	own, us, ap := sitetest.NewPeer(t, "eu", 1), sitetest.NewPeer(t, "us", 2), sitetest.NewPeer(t, "ap", 3)
 	s := newSite(t, t.TempDir(), own)
-	requestsAfter := func(v *state.View) (list []string) {
+	requestsAfter := func(v *state.View) []string {
 		s.State(v.Proto(false))
-		for len(s.out.Said) > 0 {
-			list = append(list, <-s.out.Said)
-		}
-		return list
+		return s.drain()
 	}
 	now, old := sitetest.Open(sitetest.View(t, own, us, ap)), sitetest.View(t, own, us, ap)
 	old.Index--
@@ -136,12 +133,9 @@ func TestANodeIsAskedForWhomItDoesNotMention(t *testing.T) {
 	s.Import(ap.Offers(t, 1, "pay"))
 	s.Connected("n1", true)
 	s.Import(ap.Offers(t, 1, "pay"))
-	asked := func() (list []string) {
+	asked := func() []string {
 		s.settle(s.clock.Now())
-		for len(s.out.Said) > 0 {
-			list = append(list, <-s.out.Said)
-		}
-		return list
+		return s.drain()
 	}
 	s.clock.Advance(settleTime - time.Second)
 	if got := asked(); len(got) != 0 {

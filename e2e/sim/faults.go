@@ -77,8 +77,8 @@ func (w *world) during(d time.Duration, do, undo func()) {
 	w.after(d, once)
 }
 
-// heal ends all trouble.
-func (w *world) heal() {
+// heal ends all trouble. The last check follows after quiet.
+func (w *world) heal(quiet time.Duration) {
 	w.trace.add(w.now, "heal", "", "", 0, 0, 0)
 	w.quiet = true
 	for _, undo := range w.undo {
@@ -87,7 +87,7 @@ func (w *world) heal() {
 	w.undo = nil
 	w.net.loss = min(w.net.loss, 0.005)
 	// Two lost probes just before the last check would make a healthy gateway bad, and correctly so.
-	w.after(35*time.Second, func() { w.net.loss = 0 })
+	w.after(quiet-10*time.Second, func() { w.net.loss = 0 })
 	for i := range time.Duration(3) {
 		w.after((i+1)*8*time.Second, w.operate)
 	}

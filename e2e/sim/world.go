@@ -97,7 +97,7 @@ func Run(o Options) Result {
 		events++
 	}
 	if len(w.found) == 0 {
-		w.heal()
+		w.heal(o.Quiet)
 	}
 	for len(w.found) == 0 && w.step(w.troubled+o.Quiet) {
 		events++
