@@ -3,7 +3,6 @@
 package kube
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,12 +16,10 @@ import (
 // A cluster whose gateways have no load balancer is reached through the other cluster's.
 func TestRelay(t *testing.T) {
 	s := labStage(t, 15*time.Minute)
-	// Another test may have installed the ingress, and a join must say whether it stays.
-	s.installIngress(t)
 	join := func(m *member, values string) error {
 		file := filepath.Join(t.TempDir(), "values.yaml")
 		must(t, os.WriteFile(file, []byte(values), 0o600))
-		return world.lab.Federation.Join(world.ctx, m.Cluster, lab.HanseImage, "--values", file, fmt.Sprint("--ingress=", m == s.first))
+		return world.lab.Federation.Join(world.ctx, m.Cluster, lab.HanseImage, "--values", file)
 	}
 	t.Cleanup(func() { must(t, join(s.second, "gateway: {relayVia: []}"), join(s.first, "gateway: {relay: false}")) })
 	must(t, join(s.first, "gateway: {relay: true}"), join(s.second, "gateway: {relayVia: ["+s.first.Name+"]}"), s.callEachOther())

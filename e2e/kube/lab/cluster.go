@@ -44,6 +44,8 @@ type Cluster struct {
 	dir string
 	// clock is how far the clock of the cluster's programs is off.
 	clock time.Duration
+	// ingress is set once a join has installed the ingress, which later joins must then keep explicitly.
+	ingress bool
 	// sandbox is that of the first node.
 	sandbox     *sandbox
 	credentials *credentials

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -57,8 +58,12 @@ func (f *Federation) Join(ctx context.Context, c *Cluster, image string, flags .
 func (f *Federation) JoinBy(ctx context.Context, hanse string, c *Cluster, image string, flags ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Minute)
 	defer cancel()
+	c.ingress = c.ingress || slices.Contains(flags, "--ingress")
 	flags = append([]string{"cluster", "join", "--kubeconfig", c.KubeconfigFile(), "--name", c.Name, "--region", c.Region,
 		"--image", image, "--proxy-image", image, "--wait", "3m"}, flags...)
+	if c.ingress {
+		flags = append(flags, "--ingress")
+	}
 	cmd := exec.CommandContext(ctx, hanse, flags...)
 	cmd.Env = f.Environment()
 	out, err := cmd.CombinedOutput()
