@@ -63,8 +63,9 @@ func (s *stage) close() {
 	now := int64(0)
 	for _, m := range s.members {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		_ = m.Kube.CoreV1().Pods(s.namespace).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &now}, metav1.ListOptions{})
+		// The namespace comes first, because deleting many pods can take all of the time.
 		_ = m.Kube.CoreV1().Namespaces().Delete(ctx, s.namespace, metav1.DeleteOptions{})
+		_ = m.Kube.CoreV1().Pods(s.namespace).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &now}, metav1.ListOptions{})
 		cancel()
 	}
 }
