@@ -105,10 +105,12 @@ func (s *stage) writeByObject(list []guard) error {
 	return nil
 }
 
-// permit lets a cluster write policies about the stage's namespace.
+// permit lets a cluster write policies about the stage's namespace. The binding outlives the test; without its label,
+// the objects of all later tests would need one too.
 func (s *stage) permit(m *member) error {
-	return s.applyDocuments(fmt.Sprintf("kind: RoleBinding\nname: %s\nspec: {role: operator, namespaces: [%s], subjects: [{kind: cluster, name: %s}]}\n",
-		s.namespace, s.namespace, m.Name))
+	const binding = `{kind: RoleBinding, name: %[1]s, labels: {hanse.dev/default-scope: Cluster},
+  spec: {role: operator, namespaces: [%[1]s], subjects: [{kind: cluster, name: %s}]}}`
+	return s.applyDocuments(fmt.Sprintf(binding, s.namespace, m.Name))
 }
 
 // applyDocuments runs `hanse apply`.
