@@ -176,7 +176,9 @@ func (r *run) checkFederation(ctx context.Context) (err error) {
 	default:
 		r.Say("  the federation is not responding; continuing in order to restore its nodes")
 	}
-	r.findReplaced(ctx, state)
+	if err := r.findReplaced(ctx, state); err != nil {
+		return err
+	}
 	if err := state.CheckGone(r.gone()); err != nil {
 		return err
 	}

@@ -193,6 +193,25 @@ func TestARebuiltClusterIsIntroducedAfterOneConfirmation(t *testing.T) {
 	}
 }
 
+// The agent of an interrupted run starts while the next run reads the clusters.
+func TestAClusterThatJoinsMeanwhileIsNotRebuilt(t *testing.T) {
+	const secret = "hanse-agent-identity"
+	w := installed(t, three...)
+	eu := w.clusters["eu"]
+	admitted := eu.Get("v1", "secrets", helm.Namespace, secret).Object
+	w.beforeState = func() { eu.Put("v1", "secrets", helm.Namespace, secret, admitted) }
+	for name, revert := range map[string]func(){
+		"without keys": func() { eu.Delete("v1", "secrets", helm.Namespace, secret) },
+		"with keys":    func() { eu.Put("v1", "secrets", helm.Namespace, secret, map[string]any{"kind": "Secret"}) },
+	} {
+		revert()
+		w.asked = 0
+		if _, err := w.repair(topology.Request{}, three...); err != nil || w.asked != 0 {
+			t.Errorf("first seen %s: %d questions, error %v", name, w.asked, err)
+		}
+	}
+}
+
 func TestTwoRemainingClustersGetThreeVoters(t *testing.T) {
 	w := installed(t, three...)
 	lost := topology.Request{Lost: []string{"eu"}}

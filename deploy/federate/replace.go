@@ -34,17 +34,35 @@ func (s *site) bundles(ctx context.Context) (map[string]bundle, error) {
 
 // findReplaced marks the clusters that have lost their keys while the federation or a peer remembers the old ones,
 // and those whose new CA a peer still rejects. All evidence is in the clusters, so a rerun finds it again.
-func (r *run) findReplaced(ctx context.Context, state topology.State) {
-	// An agent that cannot be asked gives no evidence. If it rejects a CA, the check of the traffic fails.
-	_ = contexts.Each(r.reachable, func(s *site) (err error) {
-		if s.found.Admitted {
-			s.pinned, err = s.bundles(ctx)
-		}
+func (r *run) findReplaced(ctx context.Context, state topology.State) error {
+	if err := r.readPins(ctx); err != nil {
 		return err
-	})
+	}
 	for _, s := range r.sites {
 		mayBeMember := r.mayRecover || slices.Contains(state.Members, s.record.Cluster)
 		s.replaced = !s.found.Keys && mayBeMember || slices.ContainsFunc(r.reachable, s.isRejectedBy)
+	}
+	return nil
+}
+
+// readPins reads the pins of the admitted clusters, and then looks at the others again. The agent of an interrupted run
+// may have joined since the survey, and would then pass for its own predecessor.
+func (r *run) readPins(ctx context.Context) error {
+	isAdmitted := func(s *site) bool { return s.found.Admitted }
+	for {
+		admitted, others := partition(r.reachable, isAdmitted)
+		// An agent that cannot be asked gives no evidence. If it rejects a CA, the check of the traffic fails.
+		_ = contexts.Each(admitted, func(s *site) (err error) {
+			s.pinned, err = s.bundles(ctx)
+			return err
+		})
+		err := contexts.Each(others, func(s *site) (err error) {
+			s.found, err = s.Look(ctx)
+			return err
+		})
+		if err != nil || !slices.ContainsFunc(others, isAdmitted) {
+			return err
+		}
 	}
 }
 

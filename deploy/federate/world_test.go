@@ -49,6 +49,8 @@ type world struct {
 	pins map[string]map[string]string
 	// joined, unless nil, gives the result of a join.
 	joined func(topology.Record) error
+	// beforeState, unless nil, is called before each reading of the federation.
+	beforeState func()
 	// answer is the operator's to each of the asked confirmations.
 	answer error
 	asked  int
@@ -220,6 +222,9 @@ func (w *world) Connect(of topology.Record, _ []string) (Federation, error) {
 }
 
 func (w *world) State(ctx context.Context) (s topology.State, _ error) {
+	if w.beforeState != nil {
+		w.beforeState()
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !slices.ContainsFunc(slices.Collect(maps.Values(w.nodes)), func(n topology.Node) bool { return n.Alive }) {
