@@ -65,6 +65,7 @@ func newCluster(t *testing.T, voters int, flags ...string) *cluster {
 func newSeparateCluster(t *testing.T, voters int) *cluster {
 	c := newHosts(t, voters+1)
 	c.separatePorts = true
+	c.restPort = 7701
 	c.found(c.add("n1"))
 	c.grow(voters)
 	return c
