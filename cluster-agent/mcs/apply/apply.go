@@ -159,6 +159,17 @@ func (a *Applier) Ports(ctx context.Context) (map[mcs.PortKey]uint16, error) {
 	}
 }
 
+// Empty reports whether the API server is known to have no imported service.
+func (a *Applier) Empty() bool {
+	return a.imports.empty() && a.services.empty() && a.slices.empty()
+}
+
+func (k *kind) empty() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seen && len(k.objects) == 0
+}
+
 // LeadTo reports whether new connections to an imported service may still be led to one of the addresses. It is true while the agent's EndpointSlices
 // are not known.
 func (a *Applier) LeadTo(addresses []string) bool {

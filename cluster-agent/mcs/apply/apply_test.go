@@ -225,6 +225,22 @@ func TestWhatIsUnexportedGoesAndNothingElse(t *testing.T) {
 	}
 }
 
+func TestOnlyAClusterWithoutImportsIsEmpty(t *testing.T) {
+	if new(kind).empty() {
+		t.Error("it is empty before it was read")
+	}
+	s := exported(t)
+	a := running(t, s)
+	settle(t, s, a, mcs.Facts{})
+	if !a.Empty() {
+		t.Error("it is not empty before the first import")
+	}
+	settle(t, s, a, facts())
+	if a.Empty() {
+		t.Error("it is empty with an import")
+	}
+}
+
 func TestClusterThatGoesTakesItsSlices(t *testing.T) {
 	s := exported(t)
 	a := running(t, s)

@@ -34,6 +34,8 @@ const (
 type planWriter interface {
 	Apply(ctx context.Context, plan func(map[model.ServiceKey]mcs.Derived) mcs.Plan) error
 	Changed() <-chan struct{}
+	// Empty reports whether the API server is known to have no imported service.
+	Empty() bool
 }
 
 // Core is the part of the agent's core that an importer uses.
@@ -56,6 +58,9 @@ type Importer struct {
 	Clock        clock.Clock
 
 	egress callees
+	// fresh is set if no import comes from an earlier agent, so that incomplete knowledge can overwrite none. A new
+	// cluster then need not wait for members that are down or export nothing.
+	fresh bool
 }
 
 // Run writes whenever something has changed, and again after failures, until ctx ends.
@@ -83,7 +88,8 @@ func (i *Importer) pass(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	exports, judged := i.exports(here, there)
-	if there.Unheard {
+	i.fresh = i.fresh || i.Writer.Empty()
+	if there.Unheard && !i.fresh {
 		return false, i.Writer.Apply(ctx, func(map[model.ServiceKey]mcs.Derived) mcs.Plan { return ownConditions(there.Self.Name, exports, now) })
 	}
 	egress, waiting := i.egress.next(here.Egress, now)

@@ -39,6 +39,7 @@ type paper struct {
 	plans   []mcs.Plan
 	fails   error
 	changed chan struct{}
+	empty   bool
 }
 
 func newPaper() *paper {
@@ -56,6 +57,8 @@ func (p *paper) Apply(_ context.Context, plan func(map[model.ServiceKey]mcs.Deri
 }
 
 func (p *paper) Changed() <-chan struct{} { return p.changed }
+
+func (p *paper) Empty() bool { return p.empty }
 
 func (p *paper) fail(err error) {
 	p.mu.Lock()
@@ -186,6 +189,20 @@ func TestAMemberThatNeverSaysAnythingIsNotWaitedForForever(t *testing.T) {
 	k.unsure(t, "the other member may be heard yet")
 	k.clock.Advance(time.Second)
 	if got := imports(k.pass(t)); !slices.Equal(got, []string{"shop/cart"}) {
+		t.Errorf("imports %q", got)
+	}
+}
+
+func TestANewClusterDoesNotWaitForSilentMembers(t *testing.T) {
+	own, us, silent := sitetest.NewPeer(t, "eu", 1), sitetest.NewPeer(t, "us", 2), sitetest.NewPeer(t, "ap", 3)
+	k := newKubeSite(t, t.TempDir(), own)
+	k.State(sitetest.Open(sitetest.View(t, own, us, silent)).Proto(false))
+	k.Connected("n1", true)
+	k.paper.empty = true
+	k.pass(t)
+	k.paper.empty = false
+	k.Import(us.Offers(t, 1, "pay"))
+	if got := imports(k.pass(t)); !slices.Equal(got, []string{"shop/cart", "shop/pay"}) {
 		t.Errorf("imports %q", got)
 	}
 }
