@@ -219,7 +219,7 @@ func (j *clusterJoin) makePlan(ctx context.Context, opts *client.Options, i *ins
 	if err := todo.found.Fits(j.name, j.region); err != nil {
 		return todo, err
 	}
-	if err := j.compareMembership(ctx, opts, &todo.found); err != nil {
+	if err := j.compareMembership(ctx, opts, &todo); err != nil {
 		return todo, err
 	}
 	if todo.mint, err = j.needsToken(opts, todo.found); err != nil {

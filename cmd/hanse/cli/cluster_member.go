@@ -27,10 +27,17 @@ func (j *clusterJoin) member(ctx context.Context, opts *client.Options) (is, kno
 
 // compareMembership corrects found.Admitted by what the federation says, and refuses a name that another cluster has: the membership belongs to the
 // agent's key.
-func (j *clusterJoin) compareMembership(ctx context.Context, opts *client.Options, found *install.Found) error {
+func (j *clusterJoin) compareMembership(ctx context.Context, opts *client.Options, todo *joinPlan) (err error) {
 	is, known := j.member(ctx, opts)
 	if !known {
 		return nil
+	}
+	found := &todo.found
+	if is && !found.Admitted {
+		// The agent of an interrupted run may have joined since the cluster was read.
+		if *found, err = todo.Look(ctx); err != nil {
+			return err
+		}
 	}
 	if is && !found.Keys {
 		return process.WithCode(process.ExitConflict, fmt.Errorf("the federation already has a member %s, and this Kubernetes cluster does not have its key: if that member is "+
