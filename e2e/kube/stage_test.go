@@ -65,7 +65,8 @@ func (s *stage) close() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		// The namespace comes first, because deleting many pods can take all of the time.
 		_ = m.Kube.CoreV1().Namespaces().Delete(ctx, s.namespace, metav1.DeleteOptions{})
-		_ = m.Kube.CoreV1().Pods(s.namespace).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &now}, metav1.ListOptions{})
+		_ = m.Kube.CoreV1().Pods(s.namespace).
+			DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: &now}, metav1.ListOptions{})
 		cancel()
 	}
 }
