@@ -3,10 +3,13 @@ package main
 import (
 	"encoding/base64"
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -114,6 +117,32 @@ func TestAClusterJoinsAndLeaves(t *testing.T) {
 	}
 	if did := s.run(t.Context(), "hanse cluster leave --yes"+at); did.failure != nil || !strings.Contains(did.out, "Hanse is not installed") {
 		t.Errorf("%v: %s", did.failure, did.out)
+	}
+}
+
+// The agent of an interrupted run joins just after the next run has looked for its keys.
+func TestJoiningFindsKeysThatAppearMeanwhile(t *testing.T) {
+	const join, secret = "hanse cluster join --kubeconfig lab.kubeconfig --region ap --name ap", "hanse-agent-identity"
+	s, cluster := kubeSession(t)
+	s.must(join)
+	cluster.Put("v1", "secrets", helm.Namespace, secret,
+		map[string]any{"kind": "Secret", "data": map[string]any{"member.json": "e30="}})
+	var looked atomic.Bool
+	late := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/secrets/"+secret) && !looked.Swap(true) {
+			http.NotFound(w, r)
+			return
+		}
+		cluster.ServeHTTP(w, r)
+	}))
+	defer late.Close()
+	config := strings.ReplaceAll(string(cluster.Kubeconfig()), cluster.URL, late.URL)
+	if err := os.WriteFile("lab.kubeconfig", []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.must(join)
+	if !looked.Load() {
+		t.Error("the command has not looked for the keys")
 	}
 }
 
