@@ -54,6 +54,8 @@ spec:
       containers:
       - name: coredns
         image: docker.io/coredns/coredns:1.15.0
+        # As in kubeadm. Without a request, it stalls for seconds while other pods start.
+        resources: {requests: {cpu: 100m}}
         args: [-conf, /etc/coredns/Corefile]
         ports:
         - {name: dns, containerPort: 53, protocol: UDP}
