@@ -269,7 +269,8 @@ e2e-kube: build #: Test against real Kubernetes clusters, as root (CLUSTERS=3, N
 e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation in three real Kubernetes clusters, as root (RUN=TestInstallThree)
 	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && registry="$$(deploy/scripts/registry.sh)" && \
 	HANSE_HELM="$$helm" HANSE_REGISTRY="$$registry" HANSE_KUBE_BARE=1 CLUSTERS=3 \
-	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall|TestRenderedInstallation)'
+	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall)'
+	@$(if $(RUN),true,$(MAKE) --no-print-directory e2e-install RUN=TestRenderedInstallation)
 
 e2e-recovery: #: Run the page on recovery in three real Kubernetes clusters, then in two of two nodes each, as root (INTERRUPT=0 omits Ctrl-C)
 	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained

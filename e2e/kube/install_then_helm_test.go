@@ -31,7 +31,8 @@ const chartDir = "../../deploy/helm/hanse"
 var allOrders = []string{"123", "132", "213", "231", "312", "321"}
 
 // Rendered files become a federation by Helm alone. ORDERS lists the orders in which the clusters are installed, as in 123,321; "all" is all six. The
-// seed stays in the first cluster, and still founds nothing a second time. The clusters are not empty afterwards, so this test is the last.
+// seed stays in the first cluster, and still founds nothing a second time.
+// The clusters are not empty afterwards, so this test gets a lab of its own.
 func TestRenderedInstallation(t *testing.T) {
 	o := newOperator(t)
 	orders := strings.Split(cmp.Or(os.Getenv("ORDERS"), "213"), ",")
