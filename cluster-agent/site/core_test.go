@@ -288,8 +288,8 @@ func TestTheLoopComesToRest(t *testing.T) {
 		s.tick()
 	}
 	passes := 0
-	for len(s.out.Said) > 0 {
-		if said := <-s.out.Said; said == "pass" {
+	for _, said := range s.drain() {
+		if said == "pass" {
 			passes++
 		} else {
 			t.Errorf("nothing has happened, and the core says %q", said)

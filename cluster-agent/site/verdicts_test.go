@@ -62,14 +62,12 @@ func TestAnExpiryIsNoticedWithoutAnyNews(t *testing.T) {
 	ap.finds(verdict.Unknown)
 	f.after(1)
 	f.sites[0].silent, f.sites[1].silent = true, true
-	for len(ap.out.Said) > 0 {
-		<-ap.out.Said
-	}
+	ap.drain()
 	kicked := 0
 	for range 20 {
 		next := ap.Step(false, ap.clock.Now())
-		for len(ap.out.Said) > 0 {
-			if <-ap.out.Said == "kick" {
+		for _, said := range ap.drain() {
+			if said == "kick" {
 				kicked++
 			}
 		}
@@ -148,9 +146,7 @@ func TestFlappingVerdictsAreFewRecords(t *testing.T) {
 			last = r
 			published++
 		}
-		for len(eu.out.Said) > 0 {
-			<-eu.out.Said
-		}
+		eu.drain()
 		eu.clock.Advance(10 * time.Millisecond)
 	}
 	if published < 5 || published > 13 {

@@ -45,10 +45,7 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	must(t, err)
 	must(t, s.each(func(m *member) error { return s.crew(m, "crew-of-"+m.Name) }))
 	// The release imports nothing for 30 s after a join if another member has no exports.
-	s.await(t, func() error {
-		_, err := s.ask(ctx, "request", "http://crew-of-"+s.second.Name+"."+s.namespace+".svc.clusterset.local/")
-		return err
-	})
+	must(t, s.awaitVersion("crew-of-"+s.second.Name))
 	joined, err := incarnation(ctx, m)
 	must(t, err)
 
