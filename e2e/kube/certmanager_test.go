@@ -7,6 +7,8 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -130,8 +132,20 @@ func (a *acmeShop) gateway(t *testing.T) {
 	a.awaitStatus(t, "Gateway", "public", "reason:InvalidCertificateRef")
 	must(t, a.awaitRollouts(a.first))
 	a.resolveTo(t, a.address)
+	a.waitAsDocumented(t)
 	awaitRenewal := a.renew(t, "shop")
 	awaitRenewal()
+}
+
+// waitAsDocumented runs the guide's `kubectl wait`, and compares its output with the guide's.
+func (a *acmeShop) waitAsDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../docs/guides/cert-manager.md")
+	command := regexp.MustCompile(`(?m)^kubectl (wait .*)`).FindSubmatch(page)
+	must(t, err, suite.Expect(command != nil, "the guide does not wait for the certificate"))
+	args := append(strings.Fields(string(command[1])), "--kubeconfig", a.first.KubeconfigFile())
+	out, err := exec.CommandContext(a.ctx, installedProgram(t, "kubectl"), args...).CombinedOutput()
+	shown := strings.Contains(string(page), "```text\n"+string(out)+"```")
+	must(t, err, suite.Expect(shown, "the guide does not show the output %q", out))
 }
 
 func (a *acmeShop) ingress(t *testing.T) {
