@@ -73,10 +73,15 @@ type changing struct {
 // parse returns the document as it is stored, or nil if it is rejected.
 func (c changing) parse() json.RawMessage {
 	text, _ := json.Marshal(c.content)
-	if _, err := policy.ParseDocuments("changed", text); err != nil {
+	documents, err := policy.ParseDocuments("changed", text)
+	if err != nil {
 		return nil
 	}
-	return text
+	stored, err := documents[0].CanonicalJSON()
+	if err != nil {
+		return nil
+	}
+	return stored
 }
 
 func loadChanging(t *testing.T) (out []changing) {
