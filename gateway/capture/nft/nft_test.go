@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -217,6 +218,21 @@ func TestRewritingKeepsOpenConnections(t *testing.T) {
 	for _, c := range conns {
 		echoes(t, c)
 	}
+}
+
+// The race detector checks that the writes share no state.
+func TestConcurrentWrites(t *testing.T) {
+	rules := podRules(t, v4.pod, nil)
+	pods := []Namespace{{netnstest.New(t).File}, {netnstest.New(t).File}}
+	var writes sync.WaitGroup
+	for _, pod := range pods {
+		writes.Go(func() {
+			if err := pod.Write(rules); err != nil || !pod.Has(rules) {
+				t.Errorf("the table lacks its rules: %v", err)
+			}
+		})
+	}
+	writes.Wait()
 }
 
 func TestOwnFirewallOfPod(t *testing.T) {

@@ -60,12 +60,15 @@ func (n Namespace) Write(rules []capture.Rule) error {
 	c := n.conn()
 	deleteTable(c)
 	c.AddTable(table)
-	for _, r := range rules {
+	for i, r := range rules {
 		if r.Action != capture.Add {
 			continue
 		}
+		set := familyOf(r.To.Addr()).set(r.Set)
+		// The ID lasts for one transaction. Without it, the library takes one from a global counter that has no lock.
+		set.ID = uint32(i + 1)
 		// Adding a set twice is no error.
-		if err := c.AddSet(familyOf(r.To.Addr()).set(r.Set), nil); err != nil {
+		if err := c.AddSet(set, nil); err != nil {
 			return err
 		}
 	}
