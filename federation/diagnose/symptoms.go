@@ -38,7 +38,8 @@ type symptom struct {
 	workloads map[string]bool
 	// proxies is Finding.proxies.
 	proxies []string
-	// suspects has, for each client that may be among anyTCP, the largest number of its connections that can be affected.
+	// suspects counts, by the client's name, what clients omits but may explain that client's own failures: affected
+	// requests that are too few to report, and the connections that may be among those of anyTCP.
 	suspects map[string]uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
 	reason model.Outcome
@@ -199,8 +200,10 @@ func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) (s *s
 	s = &symptom{kind: k, severity: Warning, service: t.service, offeredBy: t.offeredBy, clients: map[string]uint64{}, from: map[model.ClusterName]bool{}}
 	var sum share
 	counted := true
+	unreported := map[string]uint64{}
 	for c, of := range shares {
 		if of.part < fewestAffected || of.part*100 < of.all*percent {
+			unreported[c.name] += of.part
 			continue
 		}
 		s.clients[c.name] += of.part
@@ -218,6 +221,9 @@ func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) (s *s
 		s.proxies = slices.Sorted(maps.Keys(t.servers(isUnserved)))
 	}
 	s.clusters, s.suspects = s.from, t.suspects(s.clients[anyTCP])
+	for name, count := range unreported {
+		s.suspects[name] += count
+	}
 	amount := fmt.Sprintf("%d%% of requests", sum.part*100/sum.all)
 	if !counted {
 		amount = fmt.Sprintf("%d requests in ten seconds", sum.part)
@@ -264,7 +270,7 @@ func (t *traffic) failing() *symptom {
 	}) + s.message + " fail"
 	// Envoy counts a mirrored request like any other, but it has no outcome at a client.
 	if t.mirroredBy != "" && !slices.ContainsFunc(t.outcomes, func(o model.OutcomeCount) bool { return !o.Inbound && o.Reason.Fails() }) {
-		s.severity, s.clients = Warning, nil
+		s.severity, s.clients, s.suspects = Warning, nil, nil
 		s.message += "; these are mirrored by HTTPRoute " + t.mirroredBy + ", and no client gets their responses"
 	}
 	return s

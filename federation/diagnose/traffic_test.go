@@ -133,6 +133,21 @@ func TestOrigins(t *testing.T) {
 			w.broken("web", "cart", 100).broken("cart-v1", "db", 100).with(func(c *view.Calls) { c.Backends = []model.Backend{{Caller: "shop/cart-v1", Service: "shop/cart"}} }),
 			[]string{"error db: db-1 in us: error-response; 100% of requests from shop/cart-v1 fail; this affects shop/cart", "cart < db"},
 		},
+		"a victim with too few failed requests to be listed as a client": {
+			w.broken("user", "web", 3).broken("web", "cart", 2).broken("report", "cart", 3),
+			[]string{
+				"warning cart: cart-1 in us: error-response; 3% of requests from shop/report fail; " +
+					"this affects shop/web",
+				"web < cart",
+			},
+		},
+		"single failures do not explain many": {
+			w.broken("user", "web", 50).broken("web", "cart", 2).broken("report", "cart", 3),
+			[]string{
+				"error web: web-1 in us: error-response; 50% of requests from shop/user fail",
+				"warning cart: cart-1 in us: error-response; 3% of requests from shop/report fail",
+			},
+		},
 		"two incidents": {
 			w.broken("web", "cart", 100).broken("cart", "db", 10),
 			[]string{"error cart: cart-1 in us: error-response; 100% of requests from shop/web fail", "error db: db-1 in us: error-response; 10% of requests from shop/cart fail"},
