@@ -66,7 +66,7 @@ func (t *traffic) delayed(policies []policy.TrafficPolicy, now time.Time) *sympt
 			longest = d
 		}
 	}
-	s, _ := t.symptom(serviceSlow, shares, 0)
+	s := t.symptom(serviceSlow, shares, 0)
 	if s != nil {
 		s.delay, s.reason.Reason = int(longest.Duration.Length().Milliseconds()), model.OutcomeInjected
 		s.harmless = s.delay < model.SlowMargin || longest.partial

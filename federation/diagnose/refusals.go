@@ -36,19 +36,23 @@ func (t *traffic) refusal() func(model.Outcome) bool {
 // faults returns the symptoms of a service whose workloads fail, hang or are full. Some of them may be nil.
 func (t *traffic) faults() []*symptom {
 	failing := t.failing()
-	moved := t.moved(failing != nil || t.cancelled() != nil)
+	fails := failing != nil && !failing.harmless
+	moved := t.moved(fails || t.cancelled() != nil)
+	if fails {
+		return []*symptom{failing, moved}
+	}
 	// Failed probes are part of the move.
 	var explained map[string]bool
 	if moved != nil {
 		explained = t.servers(t.refusal())
 	}
-	return []*symptom{cmp.Or(failing, t.retried(explained)), moved}
+	return []*symptom{failing, t.retried(explained), moved}
 }
 
 // moved finds requests that servers refuse, and that their clients retry. If no place takes a request, it returns to
 // the workload that has refused it. So while clients are harmed, only a move to another cluster is certain.
 func (t *traffic) moved(harmed bool) *symptom {
-	s, _ := t.symptom(trafficShifted, t.shares(noPart, isMoved), ErrorPercent)
+	s := t.symptom(trafficShifted, t.shares(noPart, isMoved), ErrorPercent)
 	if s == nil {
 		return nil
 	}

@@ -43,7 +43,7 @@ type symptom struct {
 	suspects map[string]uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
 	reason model.Outcome
-	// harmless is set for a symptom that is reported only if it has victims.
+	// harmless is set for a symptom that is reported only as the origin of one that is not.
 	harmless bool
 	// delay is by how many milliseconds the service is slower than usual.
 	delay int
@@ -146,6 +146,11 @@ type client struct {
 // share is the number of a client's affected requests, of all that it has sent.
 type share struct{ part, all uint64 }
 
+// reaches reports whether at least so many percent are affected, and more than single requests.
+func (s share) reaches(percent uint64) bool {
+	return s.part >= fewestAffected && s.part*100 >= s.all*percent
+}
+
 // The names of clients that a server cannot identify: those without a certificate, and those whose connection failed before their handshake had ended.
 const noSidecar, anyTCP = "clients without a sidecar", "TCP clients"
 
@@ -194,42 +199,59 @@ func noPart(model.Calls) uint64 { return 0 }
 
 func noOutcome(model.Outcome) bool { return false }
 
-// symptom returns a symptom of the clients of whose requests at least so many percent are affected, with the share of the worst; nil if there are none. Its
-// message has the share and the names of the clients.
-func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) (s *symptom, worst uint64) {
-	s = &symptom{kind: k, severity: Warning, service: t.service, offeredBy: t.offeredBy, clients: map[string]uint64{}, from: map[model.ClusterName]bool{}}
+// symptom returns a symptom of the clients of whose requests at least so many percent are affected, or nil.
+func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) *symptom {
+	return t.symptomOf(k, shares, func(of share) bool { return of.reaches(percent) })
+}
+
+// possibleOrigin returns a symptom however few requests are affected, or nil if none is. Rare failures are harmless
+// themselves, but they explain frequent ones of a client that sends many requests for each that it serves.
+func (t *traffic) possibleOrigin(k kind, shares map[client]share) *symptom {
+	if s := t.symptom(k, shares, WarningPercent); s != nil {
+		return s
+	}
+	s := t.symptomOf(k, shares, func(of share) bool { return of.part > 0 })
+	if s != nil {
+		s.harmless = true
+	}
+	return s
+}
+
+// symptomOf returns a symptom whose message has the share and the names of the listed clients; nil if there are none.
+func (t *traffic) symptomOf(k kind, shares map[client]share, listed func(share) bool) *symptom {
+	s := &symptom{
+		kind: k, severity: Warning, service: t.service, offeredBy: t.offeredBy,
+		clients: map[string]uint64{}, from: map[model.ClusterName]bool{},
+		suspects: t.suspects(shares[client{name: anyTCP}].part),
+	}
 	var sum share
 	counted := true
-	unreported := map[string]uint64{}
 	for c, of := range shares {
-		if of.part < fewestAffected || of.part*100 < of.all*percent {
-			unreported[c.name] += of.part
-			continue
-		}
-		s.clients[c.name] += of.part
-		// A server also counts the attempts that a client has repeated. And some clients count nothing: their share is not known.
-		s.from[c.cluster], sum, counted = true, share{sum.part + of.part, sum.all + max(of.all, of.part)}, counted && of.all > 0
-		if of.all > 0 {
-			worst = max(worst, of.part*100/of.all)
+		if listed(of) {
+			s.clients[c.name] += of.part
+			s.from[c.cluster] = true
+			// A server also counts the attempts that a client has repeated.
+			sum = share{sum.part + of.part, sum.all + max(of.all, of.part)}
+			// Some clients count nothing, so their share is not known.
+			counted = counted && of.all > 0
+		} else if of.part > 0 {
+			s.suspects[c.name] += of.part
 		}
 	}
 	if sum.part == 0 {
-		return nil, 0
+		return nil
 	}
 	delete(s.from, "")
+	s.clusters = s.from
 	if k != requestsRejected {
 		s.proxies = slices.Sorted(maps.Keys(t.servers(isUnserved)))
 	}
-	s.clusters, s.suspects = s.from, t.suspects(s.clients[anyTCP])
-	for name, count := range unreported {
-		s.suspects[name] += count
-	}
-	amount := fmt.Sprintf("%d%% of requests", sum.part*100/sum.all)
-	if !counted {
-		amount = fmt.Sprintf("%d requests in ten seconds", sum.part)
+	amount := fmt.Sprintf("%d requests in ten seconds", sum.part)
+	if percent := sum.part * 100 / sum.all; counted && percent > 0 {
+		amount = fmt.Sprintf("%d%% of requests", percent)
 	}
 	s.message = amount + " from " + model.Few(slices.Sorted(maps.Keys(s.clients)), mostNamed)
-	return s, worst
+	return s
 }
 
 // suspects returns how many of some failed connections each client can have opened. Only the server has seen them fail, and it does not know whose they were.
@@ -256,12 +278,14 @@ func (t *traffic) failing() *symptom {
 	for c, of := range t.shares(noPart, local) {
 		shares[c] = share{max(shares[c].part, of.part), of.all}
 	}
-	s, worst := t.symptom(requestsFailing, shares, WarningPercent)
+	s := t.possibleOrigin(requestsFailing, shares)
 	if s == nil {
 		return nil
 	}
-	if worst >= ErrorPercent {
-		s.severity = Error
+	for _, of := range shares {
+		if of.all > 0 && of.reaches(ErrorPercent) {
+			s.severity = Error
+		}
 	}
 	// An error response that a client has got is one that its server knows more about.
 	served := slices.ContainsFunc(t.outcomes, func(o model.OutcomeCount) bool { return o.Inbound && o.Reason.Fails() })
@@ -282,7 +306,7 @@ func (t *traffic) retried(explained map[string]bool) *symptom {
 	failed := func(o model.Outcome) bool {
 		return o.Inbound && o.Reason.Fails() && o.Reason != model.OutcomeNotReady && !explained[serverOf(o)]
 	}
-	s, _ := t.symptom(failuresRetried, t.shares(noPart, failed), ErrorPercent)
+	s := t.symptom(failuresRetried, t.shares(noPart, failed), ErrorPercent)
 	var retries uint64
 	for _, of := range t.shares(noPart, func(o model.Outcome) bool { return o.Reason == model.OutcomeRetried }) {
 		retries += of.part
@@ -302,20 +326,20 @@ func (t *traffic) rejected() *symptom {
 		return o.Reason.TurnsAway() && o.Reason != model.OutcomeRejected || o.TooMany() && o.Inbound == served
 	}
 	shares := t.shares(noPart, counts)
-	s, _ := t.symptom(requestsRejected, shares, WarningPercent)
+	s := t.possibleOrigin(requestsRejected, shares)
 	if s != nil {
-		many, _ := t.symptom(requestsRejected, shares, RejectedPercent)
-		s.harmless = many == nil
+		s.harmless = t.symptom(requestsRejected, shares, RejectedPercent) == nil
 		s.message = t.explain(s, counts) + s.message + " are rejected"
 	}
 	return s
 }
 
-// cancelled finds a service that hangs: no response tells of that.
+// cancelled finds a service that hangs: no response tells of that. A few cancellations are no possible origin, because
+// a service that fails for a reason of its own cancels its other requests.
 func (t *traffic) cancelled() *symptom {
 	shares := t.shares(func(c model.Calls) uint64 { return c.Cancelled }, noOutcome)
 	maps.DeleteFunc(shares, func(_ client, of share) bool { return !ManyCancelled(of.part, of.all) })
-	s, _ := t.symptom(requestsCancelled, shares, 0)
+	s := t.symptom(requestsCancelled, shares, 0)
 	if s != nil {
 		s.message += " are cancelled before it responds"
 	}
@@ -343,7 +367,7 @@ func (t *traffic) slow(usual Usual) *symptom {
 			slowed, shares[k] = slowed.Plus(c), share{c.Requests, c.Uses()}
 		}
 	}
-	s, _ := t.symptom(serviceSlow, shares, 0)
+	s := t.symptom(serviceSlow, shares, 0)
 	if s == nil {
 		return nil
 	}

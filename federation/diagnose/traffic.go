@@ -30,13 +30,14 @@ func OfTraffic(r Report, calls view.Calls, usual Usual, known []Finding) []Findi
 	for _, s := range all {
 		if origin := s.origin(); origin != s {
 			origin.victims = append(origin.victims, s.service)
+			origin.harmless = origin.harmless && s.harmless
 			origin.severity = slices.MinFunc([]Severity{origin.severity, s.severity}, Severity.Compare)
 		}
 	}
 	losses := slices.DeleteFunc(Weighed(known, calls.Calls), func(f Finding) bool { return f.Severity != Error })
 	out := make([]Finding, 0, len(all))
 	for _, s := range all {
-		if !s.harmless || len(s.victims) > 0 {
+		if !s.harmless {
 			out = append(out, s.finding(losses, calls.Clusters))
 		}
 	}

@@ -73,6 +73,10 @@ func (w window) report(r *Report) { r.Traffic = Have(OfTraffic(*r, w.Calls, usua
 func TestOrigins(t *testing.T) {
 	var w window
 	chain := w.broken("user", "web", 100).broken("web", "cart", 100)
+	fanOut := w.broken("user", "web", 40)
+	for range 100 {
+		fanOut = fanOut.sent("web", "cart", 0, 1)
+	}
 	for name, c := range map[string]struct {
 		window
 		want []string
@@ -141,6 +145,31 @@ func TestOrigins(t *testing.T) {
 				"web < cart",
 			},
 		},
+		"an origin with too few failed requests to be reported": {
+			w.broken("user", "web", 3).broken("web", "cart", 2),
+			[]string{
+				"warning cart: cart-1 in us: error-response; 2% of requests from shop/web fail; this affects shop/web",
+				"web < cart",
+			},
+		},
+		"rare failures among many requests for each of the client's": {
+			fanOut.broken("web", "cart", 40),
+			[]string{
+				"error cart: cart-1 in us: error-response; 40 requests in ten seconds from shop/web fail; " +
+					"this affects shop/web",
+				"web < cart",
+			},
+		},
+		"rare rejections among many requests": {
+			fanOut.seen("web", "cart", "cart-1", model.OutcomeDenied, 40),
+			[]string{
+				"error cart: cart-1 in us: denied; 40 requests in ten seconds from shop/web are rejected; " +
+					"this affects shop/web",
+				"web < cart",
+			},
+		},
+		"single failures along a chain":   {w.broken("user", "web", 2).broken("web", "cart", 2), nil},
+		"a little shedding along a chain": {w.shed("user", "web", "web-1", 15).shed("web", "cart", "cart-1", 15), nil},
 		"single failures do not explain many": {
 			w.broken("user", "web", 50).broken("web", "cart", 2).broken("report", "cart", 3),
 			[]string{
@@ -268,6 +297,10 @@ func TestMirroredRequestsFailNoClient(t *testing.T) {
 	got := OfTraffic(r, mirrored.broken("user", "web", 100).Calls, Usual{}, nil)
 	if len(got) != 2 || got[0].Cause != "" || got[1].Severity != Warning || !strings.Contains(got[1].Message, "mirrored by HTTPRoute shadow") {
 		t.Errorf("mirrored requests: got %+v", got)
+	}
+	few := mirrored.sent("search", "cart", 2, 1).broken("user", "search", 3)
+	if got := OfTraffic(r, few.Calls, Usual{}, nil); len(got) != 2 || got[0].Cause != "" || got[1].Cause != "" {
+		t.Errorf("a client with few mirrored requests: got %+v", got)
 	}
 	if got := OfTraffic(r, window{}.broken("web", "cart", 100).Calls, Usual{}, nil); len(got) != 1 || got[0].Severity != Error {
 		t.Errorf("a client's own requests: got %+v", got)
