@@ -44,6 +44,8 @@ type shop struct {
 	outside  *httptest.Server
 	seen     tally
 	compared comparison
+	// repaired is the end of the last incident.
+	repaired time.Time
 	// mayMiss is the share of requests that need not be counted.
 	mayMiss    float64
 	prometheus *prometheus

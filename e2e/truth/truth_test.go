@@ -3,6 +3,7 @@
 package truth
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -26,6 +27,9 @@ var (
 
 // promptly is the time within which the long form wants 19 of 20 origins named. The short form runs on busy machines, and asserts no time.
 const promptly = 30 * time.Second
+
+// twoWindows is the time within which a whole window of traffic begins and ends.
+const twoWindows = 20 * time.Second
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); !*all && *healthy == 0 {
@@ -86,6 +90,7 @@ func (s *shop) try(t *testing.T, in incident, at *service) time.Duration {
 	t.Helper()
 	t.Logf("at %s", at.name)
 	began := time.Now()
+	t.Cleanup(func() { s.repaired = time.Now() })
 	in.plant(scene{s, t, at})
 	defer s.load(t, interval())()
 	fill := strings.NewReplacer("SERVICE", at.subject(), "WORKLOAD", at.name+"-1", "SITE", append(at.sites, "")[0])
@@ -147,6 +152,10 @@ func (s *shop) awaitHealth(t *testing.T) {
 	func() {
 		defer s.load(t, interval())()
 		suite.Until(t, func() error {
+			// An incident can end before any window of traffic shows it, or the refusals that follow it.
+			if time.Since(s.repaired) < twoWindows {
+				return errors.New("the status may not include the end of the last incident yet")
+			}
 			out, err := s.Run(s.ctx, "status")
 			if err == nil && (!isWell(out) || !strings.Contains(out, "none failing")) {
 				err = fmt.Errorf("not all is well:\n%s", out)
@@ -182,7 +191,7 @@ func (s *shop) failover(t *testing.T) {
 func (s *shop) holdHealth(t *testing.T) {
 	t.Helper()
 	before := s.seen.failures()
-	for began := time.Now(); time.Since(began) < 20*time.Second; suite.Sleep(s.ctx, time.Second) {
+	for began := time.Now(); time.Since(began) < twoWindows; suite.Sleep(s.ctx, time.Second) {
 		out, err := s.Run(s.ctx, "status")
 		if failed := s.seen.failures() - before; err != nil || failed > 0 || !isWell(out) {
 			t.Fatalf("%d requests have failed; status: %v\n%s", failed, err, out)

@@ -34,7 +34,7 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 	_, refusal, _ := strings.Cut(s[flags], refusalSeparator)
 	switch refusal[:strings.Index(refusal, "/")+1] {
 	case reflex.CauseFailing, reflex.CauseDown:
-		return model.OutcomeDiverted, "refused for a retry elsewhere: the application fails or hangs"
+		return model.OutcomeDiverted, "refused for a retry elsewhere: the application has failed or hung"
 	case reflex.CauseFull:
 		return model.OutcomeDiverted, "refused for a retry elsewhere: the application has no spare capacity"
 	case reflex.CauseDeclined:

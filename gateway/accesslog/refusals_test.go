@@ -16,8 +16,8 @@ func TestResponsesOfAGate(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s with %q", response, c, reason, text)
 		}
 	}
-	check("503;;-,+down/eu", "direct_response", model.OutcomeDiverted, "fails or hangs")
-	check("200;14;-,+failing/eu", "direct_response", model.OutcomeDiverted, "fails or hangs")
+	check("503;;-,+down/eu", "direct_response", model.OutcomeDiverted, "has failed or hung")
+	check("200;14;-,+failing/eu", "direct_response", model.OutcomeDiverted, "has failed or hung")
 	check("503;;-,+declined/eu", "direct_response", model.OutcomeDiverted, model.DetailDeclined)
 	check("503;;UO,+full/eu", overflow, model.OutcomeDiverted, "no spare capacity")
 	check("503;;UO,+shed/eu", overflow, model.OutcomeShed, "overloaded")
