@@ -47,13 +47,19 @@ func addOnFile(t *testing.T, text string) string {
 	return path
 }
 
+// fromManual returns the first group of a pattern's first match in a page of the manual.
+func fromManual(t *testing.T, page, pattern string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/" + page)
+	must(t, err)
+	match := regexp.MustCompile(pattern).FindSubmatch(text)
+	must(t, suite.Expect(match != nil, "%s has nothing that matches %q", page, pattern))
+	return string(match[1])
+}
+
 // guideExample returns the first YAML block of a guide that contains a text.
 func guideExample(t *testing.T, guide, text string) string {
-	page, err := os.ReadFile("../../docs/guides/" + guide)
-	must(t, err)
-	block := regexp.MustCompile("```yaml\n([^`]*" + regexp.QuoteMeta(text) + "[^`]*)```").FindSubmatch(page)
-	must(t, suite.Expect(block != nil, "%s has no example with %q", guide, text))
-	return "---\n" + string(block[1])
+	return "---\n" + fromManual(t, "guides/"+guide, "```yaml\n([^`]*"+regexp.QuoteMeta(text)+"[^`]*)```")
 }
 
 // startCounting starts a pod that sends GETs and POSTs to an address, on new and on reused connections.

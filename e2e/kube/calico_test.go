@@ -88,13 +88,11 @@ func expectSocketLB(o *operator) {
 
 // disableSocketBalancers applies the patch from the manual.
 func (s *stage) disableSocketBalancers(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations/platforms.md")
-	patch := regexp.MustCompile(`kubectl patch felixconfiguration[^']*'([^']*)'`).FindSubmatch(page)
-	must(t, err, suite.Expect(patch != nil, "the manual has no patch for Felix"))
+	patch := fromManual(t, "operations/platforms.md", `kubectl patch felixconfiguration[^']*'([^']*)'`)
 	felix := schema.GroupVersionResource{Group: "crd.projectcalico.org", Version: "v1", Resource: "felixconfigurations"}
 	for _, m := range s.members {
 		_, err := m.Dynamic.Resource(felix).
-			Patch(s.ctx, "default", types.MergePatchType, patch[1], metav1.PatchOptions{})
+			Patch(s.ctx, "default", types.MergePatchType, []byte(patch), metav1.PatchOptions{})
 		must(t, err)
 	}
 	s.awaitSocketBalancers(t, 0)

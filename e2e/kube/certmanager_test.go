@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -139,13 +138,12 @@ func (a *acmeShop) gateway(t *testing.T) {
 
 // waitAsDocumented runs the guide's `kubectl wait`, and compares its output with the guide's.
 func (a *acmeShop) waitAsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guides/cert-manager.md")
-	command := regexp.MustCompile(`(?m)^kubectl (wait .*)`).FindSubmatch(page)
-	must(t, err, suite.Expect(command != nil, "the guide does not wait for the certificate"))
-	args := append(strings.Fields(string(command[1])), "--kubeconfig", a.first.KubeconfigFile())
+	const guide = "guides/cert-manager.md"
+	command := fromManual(t, guide, `(?m)^kubectl (wait .*)`)
+	shown := fromManual(t, guide, "(?s)kubectl wait .*?```text\n(.*?)```")
+	args := append(strings.Fields(command), "--kubeconfig", a.first.KubeconfigFile())
 	out, err := exec.CommandContext(a.ctx, installedProgram(t, "kubectl"), args...).CombinedOutput()
-	shown := strings.Contains(string(page), "```text\n"+string(out)+"```")
-	must(t, err, suite.Expect(shown, "the guide does not show the output %q", out))
+	must(t, err, suite.Expect(string(out) == shown, "the output is %q, and the guide shows %q", out, shown))
 }
 
 func (a *acmeShop) ingress(t *testing.T) {

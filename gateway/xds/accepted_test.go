@@ -13,6 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
+	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
 var valueStep = flag.Int("value-step", 24, "the distance between the awkward values that each field of a policy gets")
@@ -77,11 +78,7 @@ func (c changing) parse() json.RawMessage {
 	if err != nil {
 		return nil
 	}
-	stored, err := documents[0].CanonicalJSON()
-	if err != nil {
-		return nil
-	}
-	return stored
+	return fixture.Must(documents[0].CanonicalJSON())
 }
 
 func loadChanging(t *testing.T) (out []changing) {
