@@ -41,6 +41,8 @@ type symptom struct {
 	// suspects counts, by the client's name, what clients omits but may explain that client's own failures: affected
 	// requests that are too few to report, and the connections that may be among those of anyTCP.
 	suspects map[string]uint64
+	// total counts the affected requests of all clients, and explained those that upstreams' symptoms can account for.
+	total, explained uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
 	reason model.Outcome
 	// harmless is set for a symptom that is reported only as the origin of one that is not.
@@ -227,6 +229,7 @@ func (t *traffic) symptomOf(k kind, shares map[client]share, listed func(share) 
 	var sum share
 	counted := true
 	for c, of := range shares {
+		s.total += of.part
 		if listed(of) {
 			s.clients[c.name] += of.part
 			s.from[c.cluster] = true

@@ -18,14 +18,13 @@ func OfTraffic(r Report, calls view.Calls, usual Usual, known []Finding) []Findi
 	all, names := symptomsOf(r, calls, usual), clientNames(calls.Backends)
 	called := map[string][]*symptom{}
 	for _, s := range all {
-		for _, clients := range []map[string]uint64{s.clients, s.suspects} {
-			for client := range clients {
-				called[client] = append(called[client], s)
-			}
+		clients := sortedUnion(slices.Collect(maps.Keys(s.clients)), slices.Collect(maps.Keys(s.suspects)))
+		for _, client := range clients {
+			called[client] = append(called[client], s)
 		}
 	}
 	for _, s := range all {
-		s.upstream = s.blamed(append(names[s.service], s.service), called)
+		s.blame(append(names[s.service], s.service), called)
 	}
 	for _, s := range all {
 		if origin := s.origin(); origin != s {
@@ -56,23 +55,27 @@ func clientNames(backends []model.Backend) map[string][]string {
 	return out
 }
 
-// blamed returns the symptom of another service that accounts for at least half of this one, or nil. names are the service's names as a client, and called
-// has the symptoms that each client suffers from.
-func (s *symptom) blamed(names []string, called map[string][]*symptom) *symptom {
+// blame sets upstream if the symptoms of other services together account for at least half of this one. names are the
+// service's names as a client, and called has the symptoms that each client suffers from.
+func (s *symptom) blame(names []string, called map[string][]*symptom) {
 	var worst *symptom
-	var most uint64
+	suffered := map[*symptom]uint64{}
 	for _, name := range names {
 		for _, other := range called[name] {
-			var n uint64
-			for _, name := range names {
-				n += other.clients[name] + other.suspects[name]
+			if other.service == s.service || !s.mayFollow(other) {
+				continue
 			}
-			if other.service != s.service && s.mayFollow(other) && n*2 >= s.affected() && n > most {
-				worst, most = other, n
+			requests := other.clients[name] + other.suspects[name]
+			s.explained += requests
+			suffered[other] += requests
+			if suffered[other] > suffered[worst] {
+				worst = other
 			}
 		}
 	}
-	return worst
+	if s.explained*2 >= s.affected() {
+		s.upstream = worst
+	}
 }
 
 // mayFollow reports whether a symptom of an upstream service can lead to this one. What an Envoy has decided, or a connection that it could not make, has its
@@ -105,13 +108,20 @@ func (s *symptom) waitsFor(other *symptom) float64 {
 	return float64(other.delay) * max(1, float64(other.affected())/float64(s.affected()))
 }
 
-// origin follows the blame to its end. In a cycle that is the service with the most affected requests, and a slow one only if all are.
+// origin follows the blame to its end. In a cycle that is the service with the most affected requests, then the one
+// whose upstreams explain the fewest, and a slow one only if all are.
 func (s *symptom) origin() *symptom {
 	var passed []*symptom
 	for ; s.upstream != nil; s = s.upstream {
 		if at := slices.Index(passed, s); at >= 0 {
 			return slices.MaxFunc(passed[at:], func(a, b *symptom) int {
-				return cmp.Or(cmp.Compare(min(b.delay, 1), min(a.delay, 1)), cmp.Compare(a.affected(), b.affected()), strings.Compare(b.service, a.service), cmp.Compare(a.kind.code, b.kind.code))
+				return cmp.Or(
+					cmp.Compare(min(b.delay, 1), min(a.delay, 1)),
+					cmp.Compare(a.total, b.total),
+					cmp.Compare(b.explained, a.explained),
+					strings.Compare(b.service, a.service),
+					cmp.Compare(a.kind.code, b.kind.code),
+				)
 			})
 		}
 		passed = append(passed, s)

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -245,6 +246,36 @@ func TestLawEveryFailureHasAnOrigin(t *testing.T) {
 		for _, f := range found {
 			if origin, ok := find(found, f.Code, f.Cause); f.Cause != "" && (!ok || origin.Cause != "") {
 				t.Fatalf("%s has no origin in %+v", f.Subject, found)
+			}
+		}
+	})
+}
+
+// However few requests fail at one service, and on whichever paths they reach it, no other service is named.
+func TestLawOnlyTheOriginIsNamed(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		failed := map[[2]string]uint64{}
+		for range rapid.IntRange(1, 8).Draw(t, "paths") {
+			path := []string{"user"}
+			// A request can pass through the origin before it fails there.
+			for _, service := range []string{"a", "origin", "b", "c", "d"} {
+				if rapid.Bool().Draw(t, service) {
+					path = append(path, service)
+				}
+			}
+			path = slices.Compact(append(path, "origin"))
+			requests := rapid.Uint64Range(1, 4).Draw(t, "requests")
+			for i, to := range path[1:] {
+				failed[[2]string{path[i], to}] += requests
+			}
+		}
+		var w window
+		for pair, requests := range failed {
+			w = w.broken(pair[0], pair[1], requests)
+		}
+		for _, f := range OfTraffic(empty(), w.Calls, Usual{}, nil) {
+			if named := cmp.Or(f.Cause, f.Subject); named != "service/shop/origin" {
+				t.Fatalf("%s is named for the failures %v", named, failed)
 			}
 		}
 	})
