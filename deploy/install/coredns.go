@@ -24,12 +24,26 @@ func withForward(corefile, server string) string {
 	return before + blockBegin + serverBlock(block, server) + blockEnd + after
 }
 
-// serverBlock returns the part of a Corefile that sends clusterset.local to a name server: the block that is there with another address, or a new one.
+// defaultBlock forwards over TCP. When a DNS pod terminates, kube-proxy deletes its UDP flows, and with them the
+// replies to queries in flight. CoreDNS waits 2 s for those, but repeats a query on a closed connection at once.
+const defaultBlock = `clusterset.local:53 {
+    errors
+    forward . ADDRESS {
+        force_tcp
+    }
+}
+`
+
+// udpBlock is what releases up to 0.4.0 have written. It is replaced unless its owner has edited it.
+const udpBlock = "clusterset.local:53 {\n    errors\n    forward . ADDRESS\n}\n"
+
+// serverBlock returns the part of a Corefile that sends clusterset.local to a name server: the block that is there with
+// another address, or a new one.
 func serverBlock(there, server string) string {
-	if forwards.MatchString(there) {
-		return forwards.ReplaceAllString(there, "${1}"+server)
+	if !forwards.MatchString(there) || forwards.ReplaceAllString(there, "${1}ADDRESS") == udpBlock {
+		there = defaultBlock
 	}
-	return "clusterset.local:53 {\n    errors\n    forward . " + server + "\n}\n"
+	return forwards.ReplaceAllString(there, "${1}"+server)
 }
 
 // forwards finds the name server to which a server block sends all its names.

@@ -9,10 +9,18 @@ import (
 
 // Owners edit the Corefile, and what is theirs stays: their lines in our block, their blocks between our marks, and a file that has lost a mark.
 func TestAnEditedCorefileKeepsWhatItsOwnerWrote(t *testing.T) {
-	const ours = "clusterset.local:53 {\n    errors\n    forward . 10.0.0.1\n}\n"
+	const ours = "clusterset.local:53 {\n    errors\n    forward . 10.0.0.1 {\n        force_tcp\n    }\n}\n"
 	for name, c := range map[string]struct{ corefile, joined, left string }{
 		"as it was": {
 			"a {\n}\n" + blockBegin + ours + blockEnd + "b {\n}\n", "a {\n}\n" + blockBegin + strings.ReplaceAll(ours, "0.1", "0.2") + blockEnd + "b {\n}\n", "a {\n}\nb {\n}\n",
+		},
+		"the block of 0.4.0": {
+			blockBegin + "clusterset.local:53 {\n    errors\n    forward . 10.0.0.1\n}\n" + blockEnd,
+			blockBegin + strings.ReplaceAll(ours, "0.1", "0.2") + blockEnd, "",
+		},
+		"an edited block of 0.4.0": {
+			blockBegin + "clusterset.local:53 {\n    errors\n    log\n    forward . 10.0.0.1\n}\n" + blockEnd,
+			blockBegin + "clusterset.local:53 {\n    errors\n    log\n    forward . 10.0.0.2\n}\n" + blockEnd, "",
 		},
 		"a cache in the block": {
 			blockBegin + "clusterset.local:53 {\n    cache 5\n    forward . 10.0.0.1 {\n        prefer_udp\n    }\n}\n" + blockEnd,

@@ -190,7 +190,8 @@ func TestCoreDNSIsToldAndUntold(t *testing.T) {
 		if err := l.Forward(t.Context(), f, server); err != nil {
 			t.Fatal(err)
 		}
-		if text := l.corefileText(); !strings.HasPrefix(text, oldCorefile+"\n") || strings.Count(text, "clusterset.local:53 {") != 1 || !strings.Contains(text, "forward . "+server+"\n}") {
+		want := oldCorefile + "\n" + blockBegin + strings.Replace(defaultBlock, "ADDRESS", server, 1) + blockEnd
+		if text := l.corefileText(); text != want {
 			t.Errorf("got\n%s", text)
 		}
 	}

@@ -49,7 +49,9 @@ where ADDRESS is the ClusterIP of the Service hanse-dns (kubectl -n hanse-system
 
   clusterset.local:53 {
       errors
-      forward . ADDRESS
+      forward . ADDRESS {
+          force_tcp
+      }
   }
 
 Alternatively, CoreDNS can serve the names itself from the same objects: add 'multicluster clusterset.local' to its
