@@ -120,6 +120,23 @@ func TestAClusterJoinsAndLeaves(t *testing.T) {
 	}
 }
 
+func TestAnUpgradeChangesTheDNSRuleBeforeThePods(t *testing.T) {
+	const join = "hanse cluster join --kubeconfig lab.kubeconfig --region ap --name ap"
+	s, cluster := kubeSession(t)
+	s.must(join)
+	cluster.Put("v1", "secrets", helm.Namespace, "hanse-agent-identity",
+		map[string]any{"kind": "Secret", "data": map[string]any{"member.json": "e30="}})
+	cluster.Put("v1", "configmaps", "kube-system", "coredns", map[string]any{
+		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{"Corefile": ".:53 {\n    reload\n}\n"},
+	})
+	cluster.Writes()
+	s.must(join + " --image example.org/hanse:next")
+	writes := strings.Join(cluster.Writes(), "\n")
+	if _, later, _ := strings.Cut(writes, "coredns"); !strings.Contains(later, "hanse-dns") {
+		t.Errorf("want the rule before the DNS pods, got:\n%s", writes)
+	}
+}
+
 // The agent of an interrupted run joins just after the next run has looked for its keys.
 func TestJoiningFindsKeysThatAppearMeanwhile(t *testing.T) {
 	const join, secret = "hanse cluster join --kubeconfig lab.kubeconfig --region ap --name ap", "hanse-agent-identity"

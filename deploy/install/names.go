@@ -15,8 +15,10 @@ import (
 // Forwarding is the change of a cluster's DNS by which it asks Hanse for clusterset.local; it may be empty.
 type Forwarding struct {
 	// Note says why nothing is done, or what is left to do.
-	Note  string
-	rules []nameRule
+	Note string
+	// Installed is the address of the name server if it exists already.
+	Installed string
+	rules     []nameRule
 }
 
 // Changes reports whether Forward changes anything.
@@ -68,7 +70,7 @@ func (i *Installer) PlanForward(ctx context.Context) (Forwarding, error) {
 	if len(missing) == 0 {
 		return Forwarding{}, nil
 	}
-	return Forwarding{Note: note, rules: missing}, i.check(ctx, rights)
+	return Forwarding{Note: note, Installed: server, rules: missing}, i.check(ctx, rights)
 }
 
 const mayNotRead = "the cluster's DNS was not changed, because you are not allowed to read its configuration"

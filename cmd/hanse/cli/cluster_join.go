@@ -289,8 +289,12 @@ func (j *clusterJoin) carryOut(cmd *cobra.Command, opts *client.Options, todo jo
 	return j.out.Print(cmd, report, report.explain)
 }
 
-// do applies the manifests and waits. CoreDNS forwards queries to the name server only once that runs.
+// do applies the manifests and waits. CoreDNS forwards queries to a new name server only once that runs.
 func (j *clusterJoin) do(ctx context.Context, opts *client.Options, todo joinPlan, report *Joined) error {
+	// An existing name server gets its rule first, because an outdated rule loses queries while its pods are replaced.
+	if err := todo.Forward(ctx, todo.forwarding, todo.forwarding.Installed); err != nil {
+		return err
+	}
 	err := todo.ApplyInOrder(ctx, todo.plan, j.wait)
 	if err != nil {
 		return err
