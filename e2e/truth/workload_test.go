@@ -137,8 +137,11 @@ func (w *workload) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	}
 	select {
 	case <-r.Context().Done():
-		return
 	case <-due:
+	}
+	// Both can be ready, as for a probe that has timed out during the requests to upstreams. It gets no response.
+	if r.Context().Err() != nil {
+		return
 	}
 	if b.breaksOff {
 		_, _ = io.WriteString(rw, "the beginning")
