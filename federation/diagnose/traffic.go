@@ -28,7 +28,9 @@ func OfTraffic(r Report, calls view.Calls, usual Usual, known []Finding) []Findi
 	}
 	for _, s := range all {
 		if origin := s.origin(); origin != s {
-			origin.victims = append(origin.victims, s.service)
+			if s.service != origin.service {
+				origin.victims = append(origin.victims, s.service)
+			}
 			origin.harmless = origin.harmless && s.harmless
 			origin.severity = slices.MinFunc([]Severity{origin.severity, s.severity}, Severity.Compare)
 		}

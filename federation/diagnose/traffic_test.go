@@ -213,6 +213,13 @@ func TestOrigins(t *testing.T) {
 			w.sent("user", "web", 0, 1200).sent("cart", "web", 0, 1200).hung("web", "cart"),
 			[]string{"warning cart: 100% of requests from shop/web are cancelled before it responds; this affects shop/web", "web < cart"},
 		},
+		"an origin that its own hang reaches through a cycle": {
+			w.hung("web", "cart").broken("cart", "web", 50).broken("user", "cart", 50),
+			[]string{
+				"error cart: 100% of requests from shop/web are cancelled before it responds; this affects shop/web",
+				"cart < cart", "web < cart",
+			},
+		},
 		"a farther region": {w.sent("web", "cart", 0, 150), nil},
 	} {
 		var origins, victims []string
