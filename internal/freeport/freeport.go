@@ -4,8 +4,10 @@ package freeport
 
 import (
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // The range of ports. It ends below the one from which the kernel picks those of outgoing connections, so that none of these takes a port between its
@@ -73,6 +75,12 @@ func (p *Ports) Port() int {
 }
 
 func free(port int) bool {
+	// A child that is forked meanwhile would keep these sockets open until it executes its program. On some other
+	// systems, opening a socket takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	address := loopback(port)
 	l, err := net.Listen("tcp", address)
 	if err != nil {
