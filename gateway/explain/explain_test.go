@@ -188,7 +188,7 @@ var scenarios = map[string]struct {
 		r := in.Facts.Imports[0].Record
 		r.Identities, r.Capacity = []string{"spiffe://us.acme/ns/shop/sa/payments"}, []model.Capacity{{Locality: at("us", "b"), Ready: 5, Total: 5}}
 		in.Facts.Workloads = in.Facts.Workloads[:1]
-	}, "", "requests go to us (us/b)"},
+	}, "", "requests go to us (us/a)"},
 	"no port of several": {func(in *Input, q *Question) {
 		in.Facts.Workloads[1].Ports = append(in.Facts.Workloads[1].Ports, model.WorkloadPort{Port: model.Port{Name: "admin", Number: 81, Protocol: model.ProtocolHTTP}})
 		q.Port = ""

@@ -17,11 +17,11 @@ type LeftOut struct {
 
 // leftOut finds the capacity that is offered and has no group in the assignment. Another cluster has one group for all of its localities.
 func (x *explainer) leftOut(a route.Assignment) []LeftOut {
-	there, ways := map[model.ClusterName]bool{}, map[model.ClusterName]route.Via{}
+	there := map[model.ClusterName]bool{}
 	localities := map[model.Locality]bool{}
 	for _, p := range a.Priorities {
 		for _, g := range p.Groups {
-			there[g.Cluster], ways[g.Cluster] = true, g.Endpoints[0].Via
+			there[g.Cluster] = true
 			if g.Cluster == x.in.Facts.Cluster {
 				localities[g.Locality] = true
 			}
@@ -39,13 +39,8 @@ func (x *explainer) leftOut(a route.Assignment) []LeftOut {
 		}
 	}
 	for _, c := range x.port.Request.Remote {
-		switch otherWay := c.Terminated != (ways[c.Cluster] == route.ViaTerminated); {
-		case !there[c.Cluster]:
+		if !there[c.Cluster] {
 			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyLeftOut(c)})
-		case otherWay && c.Terminated:
-			out = append(out, LeftOut{c.Cluster, c.Locality, "workloads without a sidecar are unused while as many with one are ready"})
-		case otherWay:
-			out = append(out, LeftOut{c.Cluster, c.Locality, "workloads with a sidecar are unused while more without one are ready"})
 		}
 	}
 	return out

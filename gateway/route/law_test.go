@@ -3,6 +3,7 @@ package route
 import (
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"testing"
@@ -124,7 +125,7 @@ func anyBad(p Priority) bool {
 }
 
 func checkShape(t *rapid.T, a Assignment) {
-	seen := map[string]bool{}
+	seen, owners := map[string]bool{}, map[string]string{}
 	if len(a.Priorities) > 128 {
 		t.Fatalf("%d priorities", len(a.Priorities))
 	}
@@ -141,10 +142,13 @@ func checkShape(t *rapid.T, a Assignment) {
 			groups[key] = true
 			for _, e := range g.Endpoints {
 				at := fmt.Sprint(e.Address, e.Port)
-				if seen[at] || e.Weight < 1 {
+				owner, taken := owners[at]
+				shared := e.Gateway && owner == fmt.Sprint(i, key)
+				if taken && !shared || seen[at+string(e.Via)] || e.Weight < 1 {
 					t.Fatalf("bad endpoint %+v", e)
 				}
-				seen[at] = true
+				seen[at+string(e.Via)] = true
+				owners[at] = fmt.Sprint(i, key)
 			}
 		}
 		if anyBad(p) && (i != len(a.Priorities)-1 || anyHealthy(p)) {
@@ -157,68 +161,60 @@ func TestAssignmentsAreWellFormed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkShape(t, Assign(genRequest(t, rapid.Bool().Draw(t, "collisions")))) })
 }
 
-// passed reports whether a cluster is called at its workloads' own Envoys: while at least as many of those are ready and not held down as of the others, and
-// while nothing else is ready.
-func passed(r Request, c model.ClusterName) bool {
-	listed, ready, usable := map[bool]bool{}, map[bool]uint32{}, map[bool]uint32{}
-	for _, o := range r.Remote {
-		if o.Cluster != c {
-			continue
-		}
-		listed[o.Terminated], ready[o.Terminated] = true, ready[o.Terminated]+o.Ready
-		if percent, limited := r.Ramps[RampKey{r.Service, c, o.Locality, o.Terminated}]; !limited || percent != HeldDown {
-			usable[o.Terminated] += o.Ready
-		}
-	}
-	return listed[false] && (ready[true] == 0 || usable[false] >= max(1, usable[true]))
-}
-
-// readyBy returns the part of a capacity that is ready, given the kind of connection by which its cluster is called.
-func readyBy(r Request, c RemoteCapacity) uint32 {
-	if c.Terminated == passed(r, c.Cluster) {
-		return 0
-	}
-	return c.Ready
-}
-
-// ofOneWay changes a request so that each cluster can be called over one kind of connection only.
-func ofOneWay(remote []RemoteCapacity) []RemoteCapacity {
-	way := map[model.ClusterName]bool{}
-	for _, c := range remote {
-		way[c.Cluster] = c.Terminated
-	}
-	return slices.DeleteFunc(slices.Clone(remote), func(c RemoteCapacity) bool { return c.Terminated != way[c.Cluster] })
-}
-
-// TestEndpointsGoOneWay: a cluster is called over one kind of connection, that of most of its workloads; this cluster's workloads as
-// they are.
-func TestEndpointsGoOneWay(t *testing.T) {
+// The gateways of a cluster that serves divide its requests between the two kinds of workloads by their numbers.
+func TestEachKindOfWorkloadGetsItsShare(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRequest(t, false)
-		plain := map[string]bool{}
-		for _, e := range r.Local {
-			plain[e.Address] = e.Plain
-		}
 		for _, p := range Assign(r).Priorities {
 			for _, g := range p.Groups {
-				for _, e := range g.Endpoints {
-					want := ViaEnvoy
-					switch {
-					case e.Gateway && !passed(r, g.Cluster):
-						want = ViaTerminated
-					case !e.Gateway && plain[e.Address]:
-						want = ViaPlain
+				var plain, all float64
+				for _, c := range r.Remote {
+					percent, limited := r.Ramps[RampKey{r.Service, c.Cluster, c.Locality, c.Terminated}]
+					if c.Cluster != g.Cluster || !mayCall(r, c.Cluster, c.Locality) || limited && percent == HeldDown {
+						continue
 					}
-					if e.Via != want {
-						t.Fatalf("%+v of cluster %s is called by %q, want %q", e, g.Cluster, e.Via, want)
+					all += float64(c.Ready)
+					if c.Terminated {
+						plain += float64(c.Ready)
 					}
+				}
+				if got := terminatedShare(g); all > 0 && math.Abs(got-plain/all) > 0.001 {
+					t.Fatalf("%v of %v workloads have no sidecar, and get %v of %+v", plain, all, got, g)
 				}
 			}
 		}
 	})
 }
 
-// At every step of a rollout of sidecars, the cluster keeps its requests, and the workloads that serve them are at least half of all.
+func terminatedShare(g Group) float64 {
+	weights := map[Via]float64{}
+	for _, e := range g.Endpoints {
+		weights[e.Via] += float64(e.Weight)
+	}
+	return weights[ViaTerminated] / (weights[ViaTerminated] + weights[ViaEnvoy])
+}
+
+func TestEndpointsLeadToAKindOfWorkloadThatExists(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := genRequest(t, false)
+		exists := map[string]bool{}
+		for _, e := range r.Local {
+			exists[fmt.Sprint(e.Address, e.Plain, false)] = true
+		}
+		for _, c := range r.Remote {
+			for _, g := range r.Gateways[c.Cluster] {
+				exists[fmt.Sprint(g.Address, false, c.Terminated)] = true
+			}
+		}
+		for _, e := range endpoints(Assign(r)) {
+			if !exists[fmt.Sprint(e.Address, e.Via == ViaPlain, e.Via == ViaTerminated)] {
+				t.Fatalf("no workload is reached by %+v", e)
+			}
+		}
+	})
+}
+
+// At every step of a rollout of sidecars, the cluster keeps its requests, and all of its workloads serve them.
 func TestARolloutOfSidecarsOverloadsNobody(t *testing.T) {
 	at := model.Locality{Region: "us", Zone: "a"}
 	for rolled := range uint32(11) {
@@ -231,8 +227,9 @@ func TestARolloutOfSidecarsOverloadsNobody(t *testing.T) {
 			Gateways: map[model.ClusterName][]GatewayPoint{"b": {{Address: "192.0.2.1", Port: 1}}, "c": {{Address: "192.0.2.2", Port: 1}}},
 			Order:    policy.RegionOrder{To: []string{"us", "ap"}},
 		})
-		if share, via := shareOf(a, "b", anywhere), a.Priorities[0].Groups[0].Endpoints[0].Via; share != 1 || (via == ViaEnvoy) != (rolled >= 5) {
-			t.Errorf("with %d of 10 sidecars, b gets %v of the requests, by %q", rolled, share, via)
+		share, plain := shareOf(a, "b", anywhere), terminatedShare(a.Priorities[0].Groups[0])
+		if share != 1 || plain != float64(10-rolled)/10 {
+			t.Errorf("with %d of 10 sidecars, b gets %v of the requests, and its other pods %v", rolled, share, plain)
 		}
 	}
 }
@@ -282,10 +279,9 @@ func admitted(r Request) (addresses map[string]bool, usable bool) {
 	}
 	ready := map[model.ClusterName]uint32{}
 	for _, c := range r.Remote {
-		ready[c.Cluster] += readyBy(r, c)
+		ready[c.Cluster] += c.Ready
 	}
 	for _, c := range r.Remote {
-		c.Ready = readyBy(r, c)
 		if !mayCall(r, c.Cluster, c.Locality) || ready[c.Cluster] > 0 && c.Ready == 0 {
 			continue
 		}
@@ -311,7 +307,9 @@ func TestNoEndpointIsLostAndTheUsableComeFirst(t *testing.T) {
 		r := genRequest(t, rapid.Bool().Draw(t, "collisions"))
 		want, usable := admitted(r)
 		a := Assign(r)
-		got := endpoints(a)
+		got := slices.CompactFunc(endpoints(a), func(x, y Endpoint) bool {
+			return x.Address == y.Address && x.Port == y.Port && x.Via != y.Via
+		})
 		if len(got) != len(want) {
 			t.Fatalf("%d endpoints, want %d", len(got), len(want))
 		}
@@ -389,7 +387,7 @@ func TestMoreReadyNeverGetsLess(t *testing.T) {
 		if c.Ready == 0 || c.Ready == c.Total {
 			return
 		}
-		if readyBy(r, *c) == 0 {
+		if c.Ready == 0 {
 			return
 		}
 		c.Ready = rapid.Uint32Range(c.Ready, c.Total).Draw(t, "more")
@@ -405,7 +403,6 @@ func TestRampNeverRaisesAShare(t *testing.T) {
 		if len(r.Remote) == 0 {
 			return
 		}
-		r.Remote = ofOneWay(r.Remote)
 		c := r.Remote[rapid.IntRange(0, len(r.Remote)-1).Draw(t, "which")]
 		r.Ramps = nil
 		before := shareOf(Assign(r), c.Cluster, anywhere)

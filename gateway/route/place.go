@@ -2,7 +2,7 @@ package route
 
 import "slices"
 
-// placer collects the endpoints of an assignment, each address once.
+// placer collects the endpoints of an assignment, each address for one source.
 type placer struct {
 	endpoints []Endpoint
 	// good is the number of healthy endpoints, once all of them are collected.
@@ -100,9 +100,9 @@ func (p *placer) add(s *source, u use) span {
 		}
 		// A relay's address leads to many clusters. The points are sorted, so this cluster can have it twice only in a row.
 		if s.useOf(g) == u && (g.Relayed && !repeats(s.points, i) || !g.Relayed && !p.taken(address{g.Address, g.Port})) {
-			p.endpoints = append(p.endpoints, Endpoint{
-				Address: g.Address, Port: g.Port, Weight: 1, Healthy: healthy, Gateway: true, Unreached: g.Reach == ReachBad, Relayed: g.Relayed, Via: s.via,
-				Slack: g.Slack,
+			p.endpoints = s.mix.appendGateway(p.endpoints, Endpoint{
+				Address: g.Address, Port: g.Port, Weight: 1, Healthy: healthy, Gateway: true,
+				Unreached: g.Reach == ReachBad, Relayed: g.Relayed, Slack: g.Slack,
 			})
 		}
 	}
@@ -140,7 +140,7 @@ func (p *placer) taken(a address) bool {
 func (s *source) settle(r *Request) {
 	if len(s.local) > 0 {
 		s.ready, s.total = float64(s.healthy.len()), float64(s.healthy.len()+s.bad.len()+s.unready)
-		r.addReady(s, s.locality, s.ready)
+		s.addReady(s.ready, r.ramp(s.cluster, s.locality, false))
 	}
 	if s.healthy.len() == 0 {
 		s.ready, s.steady, s.climbing = 0, 0, 0

@@ -16,7 +16,7 @@ func (r *Request) remote(capacity []RemoteCapacity, to []source) []source {
 	if s.cluster == r.Cluster || len(s.points) == 0 {
 		return to
 	}
-	capacity, s.via = r.oneWay(capacity, reachable(s.points))
+	s.mix = r.mixOf(capacity)
 	rank, locality, serves := r.nearest(capacity)
 	if rank == rankNever {
 		return to
@@ -36,7 +36,7 @@ func (r *Request) remote(capacity []RemoteCapacity, to []source) []source {
 		switch {
 		case serves && own >= rank:
 			s.total += total
-			r.addReady(&s, c.Locality, float64(c.Ready))
+			s.addReady(float64(c.Ready), r.ramp(c.Cluster, c.Locality, c.Terminated))
 		case own == rank:
 			s.total += total
 		case own != rankNever:
@@ -44,44 +44,6 @@ func (r *Request) remote(capacity []RemoteCapacity, to []source) []source {
 		}
 	}
 	return append(to, s)
-}
-
-// oneWay settles whether a cluster is called at its workloads' own Envoys, or at the gateways that terminate TLS for workloads without one. A gateway's
-// address stands once in an assignment, so it is one or the other: the kind with more ready workloads, so that none gets more than twice its share while
-// sidecars are rolled out. Those that are held down do not count. The other kind does not serve, and its ready workloads are left out of the totals
-// while gateways reach them: they are not dead, and must not make requests spill over.
-func (r *Request) oneWay(capacity []RemoteCapacity, reached bool) ([]RemoteCapacity, Via) {
-	var envoys, others, ready bool
-	var usableEnvoys, usableOthers uint32
-	usable := func(c RemoteCapacity) uint32 {
-		if r.ramp(c.Cluster, c.Locality, c.Terminated) == HeldDown {
-			return 0
-		}
-		return c.Ready
-	}
-	for _, c := range capacity {
-		if c.Terminated {
-			others, ready, usableOthers = true, ready || c.Ready > 0, usableOthers+usable(c)
-		} else {
-			envoys, usableEnvoys = true, usableEnvoys+usable(c)
-		}
-	}
-	terminated := !envoys || ready && (usableEnvoys == 0 || usableOthers > usableEnvoys)
-	if envoys && others {
-		capacity = slices.Clone(capacity)
-		for i := range capacity {
-			if c := &capacity[i]; c.Terminated != terminated {
-				if c.Total = max(c.Ready, c.Total); reached {
-					c.Total -= usable(*c)
-				}
-				c.Ready = 0
-			}
-		}
-	}
-	if terminated {
-		return capacity, ViaTerminated
-	}
-	return capacity, ViaEnvoy
 }
 
 // nearest returns the tier of a cluster: that of its nearest locality that serves; without one, of the nearest that is ready but held down; without

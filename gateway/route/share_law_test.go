@@ -88,7 +88,6 @@ func TestARampGetsItsPercentage(t *testing.T) {
 		if len(r.Remote) == 0 {
 			return
 		}
-		r.Remote = ofOneWay(r.Remote)
 		c := r.Remote[rapid.IntRange(0, len(r.Remote)-1).Draw(t, "which")].Cluster
 		alone := rapid.Bool().Draw(t, "alone")
 		if alone {
@@ -125,7 +124,6 @@ func TestAFarDeathTakesNothingFromTheNear(t *testing.T) {
 		if len(r.Remote) == 0 {
 			return
 		}
-		r.Remote = ofOneWay(r.Remote)
 		dying := &r.Remote[rapid.IntRange(0, len(r.Remote)-1).Draw(t, "which")]
 		near := map[string]float64{}
 		serving, _ := parts(r)

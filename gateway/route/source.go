@@ -22,8 +22,8 @@ type source struct {
 	ramp                           float64
 	local                          []LocalEndpoint
 	points                         []GatewayPoint
-	// via is the kind of connection to its points.
-	via Via
+	// mix is the workloads behind its points.
+	mix mix
 	// absent is set for capacity of a cluster that does not serve in this tier: it needs no endpoints to count in the tier's total.
 	absent bool
 	// degraded is set when all paths to it are degraded.
@@ -88,8 +88,7 @@ func (r *Request) rank(c model.ClusterName, l model.Locality) int {
 
 // addReady counts ready capacity of one locality. Where several localities of a source climb, the lowest percentage counts for all: calls can not be
 // directed to one of them.
-func (r *Request) addReady(s *source, l model.Locality, ready float64) {
-	percent := r.ramp(s.cluster, l, s.via == ViaTerminated)
+func (s *source) addReady(ready float64, percent uint32) {
 	switch {
 	case ready == 0 || percent == HeldDown:
 	case percent >= whole:

@@ -9,8 +9,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// Assignment holds the endpoints of one service port for callers in one locality. It becomes one EDS resource. An address and port stand at most once
-// in it, a relay's once for each cluster; priorities have no gaps, and every group has a weight of 1 or more.
+// Assignment holds the endpoints of one service port for callers in one locality. It becomes one EDS resource. An
+// address and port belong to one group, a relay's to one of each cluster, and appear there once for each Via.
+// Priorities have no gaps, and every group has a weight of 1 or more.
 type Assignment struct {
 	Priorities []Priority `json:"priorities"`
 	// Adaptive is set if results may decide where requests go.

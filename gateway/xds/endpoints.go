@@ -1,6 +1,9 @@
 package xds
 
 import (
+	"math"
+	"slices"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 
@@ -16,21 +19,64 @@ import (
 //
 // The cluster is part of the locality: Envoy would merge two clusters in one zone, and their weights with them. It takes the place of the zone, because
 // Envoy counts calls by zones.
-func assignmentResource(
-	sni, clusterVersion string, a route.Assignment, name func(model.ClusterName, route.Endpoint) string,
-) *resource.Resource {
+func assignmentResource(sni, clusterVersion string, a route.Assignment, name hostNamer) *resource.Resource {
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: sni}
 	for i, priority := range a.Priorities {
 		for _, g := range priority.Groups {
-			out.Endpoints = append(out.Endpoints, &endpointv3.LocalityLbEndpoints{
-				Locality:            &corev3.Locality{Region: g.Locality.Region, Zone: meter.Zone(g.Cluster), SubZone: subZone(g)},
-				Priority:            uint32(i),
-				LoadBalancingWeight: u32(max(1, g.Weight)),
-				LbEndpoints:         slotEndpoints(throughRelays(withHostnames(lbEndpoints(g.Endpoints), g, name), g), g),
-			})
+			for _, locality := range localitiesOf(g, name) {
+				locality.Priority = uint32(i)
+				out.Endpoints = append(out.Endpoints, locality)
+			}
 		}
 	}
 	return resource.Encode(sni, out, clusterVersion)
+}
+
+// hostNamer returns the host name of an endpoint of a cluster.
+type hostNamer = func(model.ClusterName, route.Endpoint) string
+
+// localitiesOf returns a group as one locality, or as two if its gateways lead to workloads with and without sidecars.
+// Separate localities keep the weights of hosts equal, and Envoy's least-request choice depends on that.
+func localitiesOf(g route.Group, name hostNamer) []*endpointv3.LocalityLbEndpoints {
+	terminates := func(e route.Endpoint) bool { return e.Via == route.ViaTerminated }
+	forwards := func(e route.Endpoint) bool { return !terminates(e) }
+	if !slices.ContainsFunc(g.Endpoints, terminates) || !slices.ContainsFunc(g.Endpoints, forwards) {
+		return []*endpointv3.LocalityLbEndpoints{localityOf(g, name)}
+	}
+	sidecars := localityOf(partOf(g, forwards), name)
+	for i, e := range sidecars.GetLbEndpoints() {
+		// The other locality has the same addresses. Slots have aliases already.
+		if len(e.GetEndpoint().GetAdditionalAddresses()) == 0 {
+			alias(e.GetEndpoint(), uint16(i+1), 0)
+		}
+	}
+	return []*endpointv3.LocalityLbEndpoints{sidecars, localityOf(partOf(g, terminates), name)}
+}
+
+// partOf returns the gateways of a group that match, with their share of its weight.
+func partOf(g route.Group, match func(route.Endpoint) bool) route.Group {
+	part := g
+	part.Endpoints = nil
+	var matched, all float64
+	for _, e := range g.Endpoints {
+		all += float64(e.Weight)
+		if match(e) {
+			matched += float64(e.Weight)
+			e.Weight = 1
+			part.Endpoints = append(part.Endpoints, e)
+		}
+	}
+	part.Weight = uint32(math.Round(float64(g.Weight) * matched / all))
+	return part
+}
+
+func localityOf(g route.Group, name hostNamer) *endpointv3.LocalityLbEndpoints {
+	return &endpointv3.LocalityLbEndpoints{
+		Locality: &corev3.Locality{Region: g.Locality.Region, Zone: meter.Zone(g.Cluster), SubZone: subZone(g)},
+
+		LoadBalancingWeight: u32(max(1, g.Weight)),
+		LbEndpoints:         slotEndpoints(throughRelays(withHostnames(lbEndpoints(g.Endpoints), g, name), g), g),
+	}
 }
 
 // terminatedSuffix ends the sub-zone of gateways that terminate TLS. When a service's pods gain or lose their sidecars, a gateway keeps its address, and only
@@ -57,7 +103,7 @@ func siteAssignment(cluster *resource.Resource, list []*endpointv3.LbEndpoint) *
 	return resource.Encode(cluster.Name, out, cluster.Version)
 }
 
-func withHostnames(list []*endpointv3.LbEndpoint, g route.Group, name func(model.ClusterName, route.Endpoint) string) []*endpointv3.LbEndpoint {
+func withHostnames(list []*endpointv3.LbEndpoint, g route.Group, name hostNamer) []*endpointv3.LbEndpoint {
 	if name == nil {
 		return list
 	}

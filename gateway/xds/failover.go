@@ -236,7 +236,7 @@ func userTimeout(d time.Duration) *corev3.SocketOption {
 // checkedAs returns a function that gives the endpoints of a service port the server names of their health checks; an empty name means no check.
 // Gateways have a name of their own, since a check that a gateway forwarded would judge it by one of its workloads. On HTTP ports only gateways are
 // checked, as workloads' Envoys answer checks only where they serve TCP sessions. The function is nil when no endpoint is checked.
-func (b *builder) checkedAs(sp *snapshot.ServicePort, k kinds) func(model.ClusterName, route.Endpoint) string {
+func (b *builder) checkedAs(sp *snapshot.ServicePort, k kinds) hostNamer {
 	p := sp.Port.Protocol
 	calls := p.IsHTTP() || p == model.ProtocolUDP
 	if k.unchecked() || !k.lost && calls && (!sp.Plain || p == model.ProtocolHTTP || p == model.ProtocolUDP) {
