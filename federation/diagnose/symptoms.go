@@ -153,6 +153,16 @@ func (s share) reaches(percent uint64) bool {
 	return s.part >= fewestAffected && s.part*100 >= s.all*percent
 }
 
+// anyAffected reports whether a client has affected requests, and a share that matches.
+func anyAffected(shares map[client]share, match func(share) bool) bool {
+	for _, of := range shares {
+		if of.part > 0 && match(of) {
+			return true
+		}
+	}
+	return false
+}
+
 // The names of clients that a server cannot identify: those without a certificate, and those whose connection failed before their handshake had ended.
 const noSidecar, anyTCP = "clients without a sidecar", "TCP clients"
 
@@ -221,6 +231,9 @@ func (t *traffic) possibleOrigin(k kind, shares map[client]share) *symptom {
 
 // symptomOf returns a symptom whose message has the share and the names of the listed clients; nil if there are none.
 func (t *traffic) symptomOf(k kind, shares map[client]share, listed func(share) bool) *symptom {
+	if !anyAffected(shares, listed) {
+		return nil
+	}
 	s := &symptom{
 		kind: k, severity: Warning, service: t.service, offeredBy: t.offeredBy,
 		clients: map[string]uint64{}, from: map[model.ClusterName]bool{},
@@ -240,9 +253,6 @@ func (t *traffic) symptomOf(k kind, shares map[client]share, listed func(share) 
 		} else if of.part > 0 {
 			s.suspects[c.name] += of.part
 		}
-	}
-	if sum.part == 0 {
-		return nil
 	}
 	delete(s.from, "")
 	s.clusters = s.from
@@ -331,7 +341,7 @@ func (t *traffic) rejected() *symptom {
 	shares := t.shares(noPart, counts)
 	s := t.possibleOrigin(requestsRejected, shares)
 	if s != nil {
-		s.harmless = t.symptom(requestsRejected, shares, RejectedPercent) == nil
+		s.harmless = !anyAffected(shares, func(of share) bool { return of.reaches(RejectedPercent) })
 		s.message = t.explain(s, counts) + s.message + " are rejected"
 	}
 	return s
