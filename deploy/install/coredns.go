@@ -34,7 +34,7 @@ const defaultBlock = `clusterset.local:53 {
 }
 `
 
-// udpBlock is what releases up to 0.4.0 have written. It is replaced unless its owner has edited it.
+// udpBlock is the default server block of releases up to 0.4.0. It is replaced unless its owner has edited it.
 const udpBlock = "clusterset.local:53 {\n    errors\n    forward . ADDRESS\n}\n"
 
 // serverBlock returns the part of a Corefile that sends clusterset.local to a name server: the block that is there with
