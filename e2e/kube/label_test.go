@@ -39,7 +39,7 @@ type labelEvent struct {
 
 var labelEvents = []labelEvent{
 	{"scale", func(s *side, t *testing.T) { s.selectPod(t, "green", "yes") }, "blue green", true},
-	{"relabel", func(s *side, t *testing.T) { s.selectPod(t, "green", "yes"); s.selectPod(t, "blue", "no") }, "green", true},
+	{"relabel", (*side).relabel, "green", true},
 	{"deselect", func(s *side, t *testing.T) { s.selectPod(t, "blue", "no") }, "", true},
 	{"new-service", func(s *side, t *testing.T) {
 		s.run(t, httpService("a-version", "blue"))
@@ -55,6 +55,7 @@ var labelEvents = []labelEvent{
 	}, "blue", false},
 	// With cgroup v1, the OOM killer ends only the container's largest process.
 	{"envoy-killed", (*side).killEnvoy, "blue", false},
+	{"slow-client", (*side).relabelWithSlowClient, "green", true},
 }
 
 // servicesPerEvent is the number of generated Services, whose selectors overlap. Each Service under each event is a scenario.
@@ -143,6 +144,19 @@ func (s *side) selectPod(t *testing.T, name, value string) {
 	must(t, err)
 }
 
+func (s *side) relabel(t *testing.T) {
+	s.selectPod(t, "green", "yes")
+	s.selectPod(t, "blue", "no")
+}
+
+// relabelWithSlowClient keeps green's identity from the client's Envoy for longer than green needs to get ready.
+func (s *side) relabelWithSlowClient(t *testing.T) {
+	if s.labelled {
+		defer s.stallProxy(t, "client")()
+	}
+	s.relabel(t)
+}
+
 // evict does to blue what a node drain does.
 func (s *side) evict(t *testing.T) {
 	must(t, s.first.Kube.CoreV1().Pods(s.namespace).EvictV1(s.ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "blue", Namespace: s.namespace}}))
@@ -167,12 +181,17 @@ func (s *side) killEnvoy(t *testing.T) {
 	pids, err := s.first.Processes(s.ctx, s.namespace, "blue", inject.ProxyContainer)
 	must(t, err)
 	for _, pid := range pids {
-		if name, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/comm")); string(name) == "envoy\n" {
+		if isEnvoy(pid) {
 			must(t, syscall.Kill(pid, syscall.SIGKILL))
 			return
 		}
 	}
 	t.Fatal("the sidecar has no Envoy")
+}
+
+func isEnvoy(pid int) bool {
+	name, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/comm"))
+	return string(name) == "envoy\n"
 }
 
 // findTargets lists the addresses of all Services, once they have the ready pods as their endpoints.

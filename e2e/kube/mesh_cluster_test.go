@@ -58,17 +58,24 @@ func (m mesh) networkPolicy(t *testing.T) {
 // slowSidecar pauses the server's proxy, but not its Envoy, so that the client learns of a new Service first.
 func (m mesh) slowSidecar(t *testing.T) {
 	m.run(t, app{name: "slow"}.pod(), "slow")
-	pids, err := m.first.Processes(m.ctx, m.namespace, "slow", inject.ProxyContainer)
-	must(t, err)
-	proxy := slices.Min(pids)
-	must(t, syscall.Kill(proxy, syscall.SIGSTOP))
-	resumed := make(chan error, 1)
-	time.AfterFunc(4*time.Second, func() { resumed <- syscall.Kill(proxy, syscall.SIGCONT) })
+	awaitResumed := m.stallProxy(t, "slow")
 	m.run(t, httpService("slow", "slow"))
 	m.plain.awaitServed(t, "slow:80")
 	m.client.getByMTLS(t, "--timeout=1m", "slow:80")
-	must(t, <-resumed)
+	awaitResumed()
 	m.pod("slow").delete(t)
+}
+
+// stallProxy stops a pod's proxy for four seconds. Its Envoy keeps running, without new configuration.
+func (s *stage) stallProxy(t *testing.T, pod string) (awaitResumed func()) {
+	pids, err := s.first.Processes(s.ctx, s.namespace, pod, inject.ProxyContainer)
+	must(t, err)
+	// Process IDs wrap around, so the lowest need not be the parent.
+	proxy := slices.DeleteFunc(pids, isEnvoy)[0]
+	must(t, syscall.Kill(proxy, syscall.SIGSTOP))
+	resumed := make(chan error, 1)
+	time.AfterFunc(4*time.Second, func() { resumed <- syscall.Kill(proxy, syscall.SIGCONT) })
+	return func() { must(t, <-resumed) }
 }
 
 func (m mesh) firstConnections(t *testing.T) {
