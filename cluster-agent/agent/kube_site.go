@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/calls"
@@ -47,7 +48,7 @@ func (k *kubeSite) control(ctx context.Context) error {
 		k.webhook.SetPreview(new(k.federation.preview()))
 		defer k.webhook.SetPreview(nil)
 	}
-	k.kube.SetSidecarCheck(k.sidecarServes)
+	k.kube.SetAcceptance(k)
 	return k.kube.Control(ctx, kube.Site{
 		Core: k.core, TrustDomain: k.member.TrustDomain, Federation: k.federation, Port: k.port,
 		Snapshot: k.settledSnapshot, Proxies: k.gatewayProxies, Requests: k.calls.Pairs,
@@ -55,8 +56,11 @@ func (k *kubeSite) control(ctx context.Context) error {
 	})
 }
 
-// sidecarServes is a kubesource.SidecarCheck.
-func (k *kubeSite) sidecarServes(id string, ports []capture.Port) bool {
+// Lagging is part of kubesource.Acceptance.
+func (k *kubeSite) Lagging(from, to time.Time) bool { return k.serving.publisher.Lagging(from, to) }
+
+// Serves is part of kubesource.Acceptance.
+func (k *kubeSite) Serves(id string, ports []capture.Port) bool {
 	served := k.serving.publisher.Served()
 	set, known := k.site.AcceptedSet(id)
 	if served == nil || !known || served.Pods.At(id) == nil {

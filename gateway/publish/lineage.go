@@ -12,6 +12,8 @@ const maxSets = 64
 type lineage struct {
 	// sets are the class's, the newest last.
 	sets []given
+	// held is the digest of the set that a client has accepted last.
+	held string
 }
 
 // given is a set, by its digest, with the newest index of the federation's state for which it is known to be right.
@@ -39,6 +41,7 @@ func (l *lineage) confirm(index uint64) {
 
 // accept notes that a client has a set.
 func (l *lineage) accept(digest string, at time.Time) {
+	l.held = digest
 	if i := l.last(digest); i >= 0 && l.sets[i].accepted.IsZero() {
 		l.sets[i].accepted = at
 	}

@@ -84,7 +84,7 @@ func TestWhenAChangeCameToAClass(t *testing.T) {
 	l.give("c", 7, after(4))
 	l.confirm(8)
 	l.accept("unknown", after(5))
-	accepted := lineage{slices.Clone(l.sets)}
+	accepted := lineage{sets: slices.Clone(l.sets)}
 	accepted.accept("c", after(6))
 	accepted.accept("c", after(7))
 	for name, c := range map[string]struct {

@@ -182,6 +182,19 @@ func (p *Publisher) Behind(class, digest string) time.Duration {
 	return 0
 }
 
+// Lagging reports whether the oldest set that some client lacks was given between two times. A client that has
+// accepted none yet does not count.
+func (p *Publisher) Lagging(from, to time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, w := range p.watched {
+		if since := w.sets.outdated(w.sets.held); since.After(from) && !since.After(to) {
+			return true
+		}
+	}
+	return false
+}
+
 // Problems returns the parts of the current snapshot that could not be offered to a watched class.
 func (p *Publisher) Problems(class string) []xds.Problem {
 	p.mu.Lock()

@@ -334,3 +334,29 @@ func TestSentFollowsADelivery(t *testing.T) {
 	r.expect("set w 1")
 	await(r, r.sent)
 }
+
+func TestAClientLagsFromTheFirstSetThatItLacks(t *testing.T) {
+	r := start(t)
+	expect := func(what string, from, to time.Time, want bool) {
+		t.Helper()
+		if got := r.p.Lagging(from, to); got != want {
+			t.Errorf("%s: lagging is %v", what, got)
+		}
+	}
+	began := r.clock.Now()
+	r.p.Watch("w")
+	r.at(1, "1")
+	expect("before its first acceptance", began, r.clock.Now(), false)
+	r.p.Accepted("w", digestOf("1"))
+	r.clock.Advance(time.Second)
+	r.at(2, "2")
+	second := r.clock.Now()
+	r.clock.Advance(time.Second)
+	r.at(3, "3")
+	expect("without the second set", began, second, true)
+	expect("since before the period", second, r.clock.Now(), false)
+	r.p.Accepted("w", digestOf("2"))
+	expect("without a later set", began, second, false)
+	r.p.Accepted("w", digestOf("3"))
+	expect("with all sets", began, r.clock.Now(), false)
+}

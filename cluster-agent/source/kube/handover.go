@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -13,8 +14,9 @@ import (
 // A sidecar accepts connections only for the Services that select its pod. When a selector or label moves between running pods, the new sidecar must
 // therefore learn of it before the clients, and the old one after them.
 const (
-	// selectDelay is the least time for which clients keep the old endpoints. It is kube-proxy's default minSyncPeriod. They keep them until the new
-	// sidecars serve the Service, but at most for selectTimeout, which ends while the old pod still accepts them.
+	// selectDelay is the least time for which clients keep the old endpoints. It is kube-proxy's default minSyncPeriod.
+	// They keep them until the new sidecars serve the Service and the clients' Envoys accept their identities, but at
+	// most for selectTimeout, which ends while the old pod still accepts them.
 	selectDelay, selectTimeout = time.Second, 8 * time.Second
 	// deselectGrace is the time for which the old pod still accepts connections.
 	deselectGrace = 10 * time.Second
@@ -38,27 +40,51 @@ type selection struct {
 	first bool
 	// awaited are the ports that sidecars do not serve yet, by workload ID.
 	awaited map[string][]capture.Port
+	// served is the time by which they served them all. The clients had been sent the new identities by then.
+	served time.Time
+	// settled is set when no proxy is awaited any more.
+	settled bool
 }
 
 func (s *selection) over(now time.Time) bool {
 	waited := now.Sub(s.began)
-	return waited >= selectTimeout || waited >= selectDelay && len(s.awaited) == 0
+	return waited >= selectTimeout || waited >= selectDelay && s.settled
 }
 
-// SidecarCheck reports whether the Envoy of a pod's sidecar has accepted some ports, or there is no use in waiting for it.
-type SidecarCheck func(workloadID string, ports []capture.Port) bool
+// poll ends the wait for the proxies that have followed. A client that was stuck long before is not awaited, or it
+// would delay every Service's selection.
+func (s *selection) poll(proxies Acceptance, now time.Time) {
+	if s.settled || proxies == nil {
+		s.settled = true
+		return
+	}
+	maps.DeleteFunc(s.awaited, proxies.Serves)
+	if len(s.awaited) > 0 {
+		return
+	}
+	s.served = cmp.Or(s.served, now)
+	s.settled = s.first || !proxies.Lagging(s.began.Add(-selectTimeout), s.served)
+}
 
-// SetSidecarCheck must be called before Run. Without a check, only selectDelay applies.
-func (s *Source) SetSidecarCheck(check SidecarCheck) { s.serves = check }
+// Acceptance tells which configuration the cluster's Envoys have accepted.
+type Acceptance interface {
+	// Serves reports whether a pod's sidecar has accepted some ports, or there is no use in waiting for it.
+	Serves(workloadID string, ports []capture.Port) bool
+	// Lagging reports whether the oldest change that some Envoy lacks was sent between two times.
+	Lagging(from, to time.Time) bool
+}
 
-// pollSidecars ends the wait for the sidecars that serve their new ports. It runs the check without s.mu, because the registry of proxies calls the
-// Source with its own lock held. Only Run's goroutine uses a selection.
-func (s *Source) pollSidecars() {
+// SetAcceptance must be called before Run. Without it, only selectDelay applies.
+func (s *Source) SetAcceptance(a Acceptance) { s.acceptance = a }
+
+// pollProxies polls all selections. It does so without s.mu, because the registry of proxies calls the Source with its
+// own lock held. Only Run's goroutine uses a selection.
+func (s *Source) pollProxies(now time.Time) {
 	s.mu.Lock()
 	list := slices.Collect(maps.Values(s.index.mesh.handover.services))
 	s.mu.Unlock()
 	for _, selected := range list {
-		maps.DeleteFunc(selected.awaited, func(id string, ports []capture.Port) bool { return s.serves == nil || s.serves(id, ports) })
+		selected.poll(s.acceptance, now)
 	}
 }
 
@@ -94,7 +120,9 @@ func (x *index) noteEndpoint(k model.ServiceKey, e endpoint, ports []capture.Por
 	if h.services[k] == nil {
 		h.services[k] = &selection{began: h.now, first: first, awaited: map[string][]capture.Port{}}
 	}
-	h.services[k].awaited[id] = ports
+	selected := h.services[k]
+	selected.awaited[id] = ports
+	selected.served, selected.settled = time.Time{}, false
 }
 
 // holds reports whether a Service keeps its old endpoints for now.

@@ -337,7 +337,7 @@ func TestClientsMoveWhileBothPodsAcceptThem(t *testing.T) {
 	for name, c := range map[string]struct{ serves, moves time.Duration }{
 		"a fast sidecar": {0, selectDelay}, "a slow one": {3 * time.Second, 3 * time.Second}, "a stuck one": {time.Hour, selectTimeout},
 	} {
-		t.Run(name, func(t *testing.T) { testHandover(t, c.serves, c.moves) })
+		t.Run(name, func(t *testing.T) { testHandover(t, proxyTimes{serves: c.serves}, c.moves) })
 	}
 }
 
@@ -346,7 +346,8 @@ func TestOnlyTheFirstEndpointsMakeConnectionsWait(t *testing.T) {
 	began := time.Now()
 	expect := func(after time.Duration, serves, warming bool) {
 		t.Helper()
-		(&Source{index: x, serves: func(string, []capture.Port) bool { return serves }}).pollSidecars()
+		proxies := envoys{serving: map[string]bool{"shop--pod-10-1-0-1": serves}, behindSince: began}
+		(&Source{index: x, acceptance: proxies}).pollProxies(began.Add(after))
 		x.advance(began.Add(after))
 		x.next()
 		if a := x.mesh.cluster.Addresses.At(capture.Key(netip.MustParseAddr("10.96.0.1"))); a.Warming != warming {
@@ -368,8 +369,31 @@ func TestOnlyTheFirstEndpointsMakeConnectionsWait(t *testing.T) {
 	expect(6*time.Second, false, false)
 }
 
-// testHandover moves a selector to a pod whose sidecar serves the Service after some time.
-func testHandover(t *testing.T, serves, moves time.Duration) {
+// envoys is an Acceptance with some servers, and one client.
+type envoys struct {
+	serving     map[string]bool
+	behindSince time.Time
+}
+
+func (e envoys) Serves(id string, _ []capture.Port) bool { return e.serving[id] }
+
+func (e envoys) Lagging(from, to time.Time) bool {
+	return e.behindSince.After(from) && !e.behindSince.After(to)
+}
+
+// proxyTimes says when the new pod's sidecar serves the Service, and during which time a client lacks changes.
+type proxyTimes struct{ serves, fallsBehind, catchesUp time.Duration }
+
+func TestAHandoverAwaitsTheClients(t *testing.T) {
+	t.Run("slow", func(t *testing.T) { testHandover(t, proxyTimes{catchesUp: 3 * time.Second}, 3*time.Second) })
+	t.Run("frozen", func(t *testing.T) { testHandover(t, proxyTimes{catchesUp: time.Hour}, selectTimeout) })
+	t.Run("stuck before", func(t *testing.T) {
+		testHandover(t, proxyTimes{fallsBehind: -time.Minute, catchesUp: time.Hour}, selectDelay)
+	})
+}
+
+// testHandover moves a selector to another pod, and expects the clients to follow after some time.
+func testHandover(t *testing.T, times proxyTimes, moves time.Duration) {
 	x, began, pods := newIndex("eu", "hanse-system"), time.Now(), map[model.ServiceKey][]model.Workload{}
 	x.services.put(serviceAt(reviews, "10.96.0.1"))
 	x.slices.put(sliceOf(reviews, "a", "10.1.0.1"))
@@ -381,7 +405,11 @@ func testHandover(t *testing.T, serves, moves time.Duration) {
 		endpoint string
 		accepted bool
 	}{{0, "10.1.0.1", true}, {moves - time.Millisecond, "10.1.0.1", true}, {moves, "10.1.0.2", true}, {deselectGrace, "10.1.0.2", false}} {
-		(&Source{index: x, serves: func(id string, _ []capture.Port) bool { return id == "shop--pod-10-1-0-2" && step.after >= serves }}).pollSidecars()
+		proxies := envoys{serving: map[string]bool{"shop--pod-10-1-0-2": step.after >= times.serves}}
+		if step.after < times.catchesUp {
+			proxies.behindSince = began.Add(times.fallsBehind)
+		}
+		(&Source{index: x, acceptance: proxies}).pollProxies(began.Add(step.after))
 		x.advance(began.Add(step.after))
 		c = fold(x.next(), c, pods)
 		blue, green := c.Pods.At("shop--pod-10-1-0-1"), c.Pods.At("shop--pod-10-1-0-2")

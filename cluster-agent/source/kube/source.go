@@ -64,7 +64,8 @@ type Source struct {
 	wake, changed chan struct{}
 	// endings is of capacity 1, too: see Endings.
 	endings chan struct{}
-	serves  SidecarCheck
+
+	acceptance Acceptance
 
 	mu    sync.Mutex
 	index *index
@@ -114,7 +115,7 @@ func (s *Source) Run(ctx context.Context, out chan<- source.Update) error {
 		case <-s.wake:
 		case <-s.handoverTick():
 		}
-		s.pollSidecars()
+		s.pollProxies(s.cfg.Clock.Now())
 		u, ok := s.take(ctx, first)
 		if !ok {
 			continue
