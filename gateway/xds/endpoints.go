@@ -39,15 +39,15 @@ type hostNamer = func(model.ClusterName, route.Endpoint) string
 // Separate localities keep the weights of hosts equal, and Envoy's least-request choice depends on that.
 func localitiesOf(g route.Group, name hostNamer) []*endpointv3.LocalityLbEndpoints {
 	terminates := func(e route.Endpoint) bool { return e.Via == route.ViaTerminated }
-	forwards := func(e route.Endpoint) bool { return !terminates(e) }
+	forwards := func(e route.Endpoint) bool { return e.Gateway && e.Via == route.ViaEnvoy }
 	if !slices.ContainsFunc(g.Endpoints, terminates) || !slices.ContainsFunc(g.Endpoints, forwards) {
 		return []*endpointv3.LocalityLbEndpoints{localityOf(g, name)}
 	}
 	sidecars := localityOf(partOf(g, forwards), name)
-	for i, e := range sidecars.GetLbEndpoints() {
+	for _, e := range sidecars.GetLbEndpoints() {
 		// The other locality has the same addresses. Slots have aliases already.
 		if len(e.GetEndpoint().GetAdditionalAddresses()) == 0 {
-			alias(e.GetEndpoint(), uint16(i+1), 0)
+			alias(e.GetEndpoint(), 1, 0)
 		}
 	}
 	return []*endpointv3.LocalityLbEndpoints{sidecars, localityOf(partOf(g, terminates), name)}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/route"
@@ -113,5 +115,29 @@ func TestAMixedServiceUsesBothKindsOfWorkloads(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// A guarded port has local sidecars beside the cluster's own gateways, all at different addresses.
+func TestLocalSidecarsGetNoAlias(t *testing.T) {
+	enforcer := route.Endpoint{Address: "10.0.0.2", Port: 7722, Weight: 1, Gateway: true, Via: route.ViaTerminated}
+	got := localitiesOf(group("alpha", "eu", endpoint("10.0.0.1", 7721), enforcer), nil)
+	if len(got) != 1 || len(got[0].GetLbEndpoints()[0].GetEndpoint().GetAdditionalAddresses()) > 0 {
+		t.Error(got)
+	}
+}
+
+// Envoy would replace the host, and no longer check the one that has the open connections.
+func TestAGatewayKeepsItsAliasWhenAnotherLeaves(t *testing.T) {
+	var all []route.Endpoint
+	for _, host := range []string{"192.0.2.1", "192.0.2.2"} {
+		for _, via := range []route.Via{route.ViaEnvoy, route.ViaTerminated} {
+			all = append(all, route.Endpoint{Address: host, Port: 7722, Weight: 1, Gateway: true, Via: via})
+		}
+	}
+	before := localitiesOf(group("beta", "us", all...), nil)[0].GetLbEndpoints()[1]
+	after := localitiesOf(group("beta", "us", all[2:]...), nil)[0].GetLbEndpoints()[0]
+	if !proto.Equal(before, after) {
+		t.Errorf("%v became %v", before, after)
 	}
 }
