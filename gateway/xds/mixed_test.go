@@ -1,11 +1,14 @@
 package xds
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -24,7 +27,7 @@ func startMixed(t *testing.T, port model.Port) (r *remote, gateway uint16) {
 	trust := &snapshot.Trust{Bundles: []model.Bundle{alpha.bundle(), beta.bundle()}}
 	far := r.mixedSite(t, port, gateway)
 	far.Trust = trust
-	startMember(t, far, "gate", beta, gatewayID)
+	r.gateways = append(r.gateways, startMember(t, far, "gate", beta, gatewayID))
 	for i, e := range r.inbound {
 		startMember(t, far, fmt.Sprint("server-", i), beta, paymentsID)
 		awaitListener(t, e.Port)
@@ -115,6 +118,32 @@ func TestAMixedServiceUsesBothKindsOfWorkloads(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+func TestAFrozenGatewayEndsTheConnectionsOfBothKinds(t *testing.T) {
+	r, gateway := startMixed(t, tcpPort(5432))
+	r.announce(gateway, 2, 2)
+	r.push(t)
+	eventually(t, "a checked alias",
+		expect(r.caller.AdminHTTP, "GET", "http://admin/clusters", 200, ":1::health_flags::healthy"))
+	var open []io.Reader
+	eventually(t, "connections to both kinds", func() error {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", loopback(r.http))
+		suite.Must(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		_, err = io.WriteString(conn, "HEAD / HTTP/1.1\r\nHost: payments\r\n\r\n")
+		suite.Must(t, err, conn.SetDeadline(time.Now().Add(time.Minute)))
+		response, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: http.MethodHead})
+		suite.Must(t, err)
+		suite.Must(t, response.Body.Close())
+		open = append(open, conn)
+		toSidecars := int(r.calls[0].Load() + r.calls[1].Load())
+		return suite.Expect(toSidecars > 0 && toSidecars < len(open), "%d of %d reach sidecars", toSidecars, len(open))
+	})
+	freeze(t, r.gateways[0])
+	for _, conn := range open {
+		suite.Must(t, ended(conn))
 	}
 }
 

@@ -69,7 +69,7 @@ func TestPods(t *testing.T) {
 	t.Run("strangers", func(t *testing.T) { testStrangers(t, p) })
 	t.Run("a pod that dies", func(t *testing.T) { testPodDies(t, p, client) })
 	t.Run("pods of the own cluster", func(t *testing.T) { testOwnPods(t, p, client) })
-	t.Run("own Envoys in the majority", func(t *testing.T) { testPassedFirst(t, p, client) })
+	t.Run("sidecars beside pods", func(t *testing.T) { testBothKinds(t, p, client) })
 	t.Run("a frozen gateway", func(t *testing.T) { testFrozenTerminator(t, p, client) })
 	t.Run("one client address, one pod", func(t *testing.T) { testAffinity(t, p) })
 	t.Run("one client address, one pod of another cluster", func(t *testing.T) { testFarAffinity(t, p) })
@@ -208,8 +208,8 @@ func testImitations(t *testing.T, client *http.Client, url string) {
 	}
 }
 
-// testPassedFirst has beta report more workloads with an Envoy than without: they are called by their own name, though the gateway would answer for others.
-func testPassedFirst(t *testing.T, p *pods, client *http.Client) {
+// testBothKinds has beta report more workloads with a sidecar than without. They get most requests, but not all.
+func testBothKinds(t *testing.T, p *pods, client *http.Client) {
 	own := model.Workload{ID: "own", Service: payments, Namespace: "shop", ServiceAccount: "payments", Locality: here, Address: "127.0.0.1",
 		InboundPort: freePort(t), Export: true, Health: model.WorkloadHealth{Ready: true}}
 	for i, target := range []string{httpApp(t, "own").Listener.Addr().String(), tcpApp(t)} {
@@ -224,19 +224,19 @@ func testPassedFirst(t *testing.T, p *pods, client *http.Client) {
 	p.offer(model.ServiceRecord{Identities: []string{paymentsID}, Capacity: capacity, Terminated: p.near.Imports[0].Record.Terminated})
 	p.push(p.near, "egress")
 	eventually(t, "the workload's own Envoy", expect(client, "POST", p.url(), 200, "own "))
-	eventually(t, "nobody else", func() error {
-		for range 20 {
-			if err := expect(client, "POST", p.url(), 200, "own ")(); err != nil {
-				return err
-			}
-		}
-		return nil
+	eventually(t, "both kinds", func() error {
+		by := p.calls(client, "POST", 40)
+		plain := by["far-3"] + by["far-4"]
+		return suite.Expect(plain > 0 && by["own"] > 2*plain, "responses came from %v", by)
 	})
 	eventually(t, "session", func() error { return echo(p.at(podPorts[1])) })
 	p.offer(model.ServiceRecord{Identities: []string{paymentsID}, Capacity: []model.Capacity{{Locality: capacity[0].Locality, Total: 1}},
 		Terminated: p.near.Imports[0].Record.Terminated})
 	p.push(p.near, "egress")
-	eventually(t, "the pods", expect(client, "POST", p.url(), 200, "far-"))
+	eventually(t, "only the pods", func() error {
+		by := p.calls(client, "POST", 20)
+		return suite.Expect(by["far-3"]+by["far-4"] == 20, "responses came from %v", by)
+	})
 }
 
 // testAffinity has the oldest export, the own cluster's, ask for affinity: every connection of one address leads to one pod, until that dies.
