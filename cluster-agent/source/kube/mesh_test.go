@@ -381,7 +381,7 @@ func (e envoys) Lagging(from, to time.Time) bool {
 	return e.behindSince.After(from) && !e.behindSince.After(to)
 }
 
-// proxyTimes says when the new pod's sidecar serves the Service, and during which time a client lacks changes.
+// proxyTimes is the timeline of a handover: the new sidecar's delay, and the period of a client's lag.
 type proxyTimes struct{ serves, fallsBehind, catchesUp time.Duration }
 
 func TestAHandoverAwaitsTheClients(t *testing.T) {
