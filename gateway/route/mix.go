@@ -12,6 +12,14 @@ func (m *mix) add(c RemoteCapacity, workloads uint32) {
 	}
 }
 
+// includes reports whether workloads of a capacity's kind get requests.
+func (m mix) includes(c RemoteCapacity) bool {
+	if c.Terminated {
+		return m.terminated > 0
+	}
+	return m.envoys > 0
+}
+
 // mixOf counts a cluster's workloads in the localities that the policy allows. Those that are held down count only if
 // no others are ready. If none is ready, one kind remains as the last resort.
 func (r *Request) mixOf(capacity []RemoteCapacity) mix {

@@ -34,6 +34,8 @@ func (r *Request) remote(capacity []RemoteCapacity, to []source) []source {
 		s.ready += float64(c.Ready)
 		own, total := r.rank(c.Cluster, c.Locality), float64(max(c.Ready, c.Total))
 		switch {
+		case own == rankNever && !s.mix.includes(c):
+			// No endpoint leads to it.
 		case serves && own >= rank:
 			s.total += total
 			s.addReady(float64(c.Ready), r.ramp(c.Cluster, c.Locality, c.Terminated))
