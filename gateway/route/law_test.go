@@ -366,6 +366,11 @@ func anywhere(model.Locality) bool { return true }
 // rounding is the largest error of a share by integer weights with a floor of 1.
 const rounding = 0.01
 
+func unscaledPart(r Request, cluster model.ClusterName) float64 {
+	serving, _ := parts(r)
+	return sum(slices.DeleteFunc(serving, func(s source) bool { return s.cluster != cluster }))
+}
+
 func TestMoreReadyNeverGetsLess(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRequest(t, false)
@@ -387,11 +392,15 @@ func TestMoreReadyNeverGetsLess(t *testing.T) {
 		if c.Ready == 0 || c.Ready == c.Total {
 			return
 		}
-		if c.Ready == 0 {
-			return
+		measure := func() float64 { return shareOf(Assign(r), c.Cluster, anywhere) }
+		// A weighted step takes as much as its roomiest cluster could, so capacity that fails back can add more to the
+		// others' parts than to its own. If the parts are then scaled up for want of capacity, its share can fall.
+		if serving, _ := parts(r); r.weight(c.Cluster) > 0 && len(r.Ramps) > 0 && sum(serving) < 1-negligible {
+			measure = func() float64 { return unscaledPart(r, c.Cluster) }
 		}
+		b := measure()
 		c.Ready = rapid.Uint32Range(c.Ready, c.Total).Draw(t, "more")
-		if b, a := shareOf(before, c.Cluster, anywhere), shareOf(Assign(r), c.Cluster, anywhere); a < b-rounding {
+		if a := measure(); a < b-rounding {
 			t.Fatalf("more is ready in %s and its share fell from %v to %v", c.Cluster, b, a)
 		}
 	})
