@@ -15,13 +15,23 @@ type LeftOut struct {
 	Reason   string            `json:"reason"`
 }
 
+// remoteKind is another cluster's workloads with a sidecar, or those without one.
+type remoteKind struct {
+	cluster    model.ClusterName
+	terminated bool
+}
+
 // leftOut finds the capacity that is offered and has no group in the assignment. Another cluster has one group for all of its localities.
 func (x *explainer) leftOut(a route.Assignment) []LeftOut {
 	there := map[model.ClusterName]bool{}
+	kinds := map[remoteKind]bool{}
 	localities := map[model.Locality]bool{}
 	for _, p := range a.Priorities {
 		for _, g := range p.Groups {
 			there[g.Cluster] = true
+			for _, e := range g.Endpoints {
+				kinds[remoteKind{g.Cluster, e.Via == route.ViaTerminated}] = true
+			}
 			if g.Cluster == x.in.Facts.Cluster {
 				localities[g.Locality] = true
 			}
@@ -39,8 +49,11 @@ func (x *explainer) leftOut(a route.Assignment) []LeftOut {
 		}
 	}
 	for _, c := range x.port.Request.Remote {
-		if !there[c.Cluster] {
+		switch {
+		case !there[c.Cluster]:
 			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyLeftOut(c)})
+		case !kinds[remoteKind{c.Cluster, c.Terminated}]:
+			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyKindLeftOut(c)})
 		}
 	}
 	return out
@@ -59,6 +72,22 @@ func (x *explainer) whyLeftOut(c route.RemoteCapacity) string {
 		return fmt.Sprintf("all gateways of cluster %s are draining or not ready, and other endpoints are available", c.Cluster)
 	default:
 		return fmt.Sprintf("the gateways of cluster %s have the same addresses as those of a nearer cluster", c.Cluster)
+	}
+}
+
+// whyKindLeftOut says why capacity gets no requests although its cluster's other kind of workloads does.
+func (x *explainer) whyKindLeftOut(c route.RemoteCapacity) string {
+	subject := "the capacity with sidecars"
+	if c.Terminated {
+		subject = "the capacity without sidecars"
+	}
+	switch {
+	case x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever:
+		return x.tierText(c.Cluster, c.Locality)
+	case c.Ready == 0:
+		return subject + " is not ready"
+	default:
+		return subject + " " + x.heldText()
 	}
 }
 
