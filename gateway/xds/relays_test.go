@@ -17,10 +17,18 @@ import (
 
 // Three clusters have one address: the relay, and two behind it. Envoy must keep them apart, with slots and through an HTTP proxy too.
 func TestOneAddressLeadsToSeveralClusters(t *testing.T) {
+	t.Run("sidecars", func(t *testing.T) { checkSharedAddress(t, 0) })
+	t.Run("mixed", func(t *testing.T) { checkSharedAddress(t, 1) })
+}
+
+// checkSharedAddress gives each cluster workloads with sidecars, and none or one without.
+func checkSharedAddress(t *testing.T, plain uint32) {
 	gateway, local := netip.MustParseAddrPort("192.0.2.1:443"), netip.MustParseAddrPort("127.0.0.1:4000")
 	r := route.Request{Cluster: "home", From: model.Locality{Region: "eu"}, Gateways: map[model.ClusterName][]route.GatewayPoint{}}
 	for _, c := range []model.ClusterName{"cloud", "office", "plant"} {
 		r.Remote = append(r.Remote, route.RemoteCapacity{Cluster: c, Capacity: model.Capacity{Locality: r.From, Ready: 2, Total: 2}})
+		pods := model.Capacity{Locality: r.From, Ready: plain, Total: plain}
+		r.Remote = append(r.Remote, route.RemoteCapacity{Cluster: c, Capacity: pods, Terminated: true})
 		r.Gateways[c] = []route.GatewayPoint{{Address: gateway.Addr().String(), Port: gateway.Port(), Relayed: c != "cloud"}}
 	}
 	for _, sidecars := range []uint32{1, 2} {
@@ -44,7 +52,8 @@ func TestOneAddressLeadsToSeveralClusters(t *testing.T) {
 				hosts[e.GetEndpoint().GetHostname()]++
 				first[e.GetEndpoint().GetAddress().String()] = true
 			}
-			if hosts[""] != sidecars || hosts["gateway.office"] != sidecars || hosts["gateway.plant"] != sidecars || len(first) != 3*int(sidecars) {
+			n := sidecars + plain
+			if hosts[""] != n || hosts["gateway.office"] != n || hosts["gateway.plant"] != n || len(first) != 3*int(n) {
 				t.Errorf("%d sidecars at %s: host names %v at %d addresses", sidecars, want, hosts, len(first))
 			}
 		}
