@@ -24,7 +24,11 @@ func requestFor(remote ...RemoteCapacity) Request {
 
 func TestAnExcludedKindOfWorkloadIsNoCapacity(t *testing.T) {
 	for _, excluded := range []bool{false, true} {
-		r := requestFor(remoteIn("b", "us", 1, !excluded), remoteIn("b", "ap", 8, excluded), remoteIn("c", "us", 1, false))
+		r := requestFor(
+			remoteIn("b", "us", 1, !excluded),
+			remoteIn("b", "ap", 8, excluded),
+			remoteIn("c", "us", 1, false),
+		)
 		r.Order = policy.RegionOrder{To: []string{"us"}, Only: true}
 		if share := shareOf(Assign(r), "b", anywhere); share != 0.5 {
 			t.Errorf("one of two usable workloads gets %v of the requests (terminated excluded: %v)", share, excluded)
