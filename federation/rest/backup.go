@@ -194,7 +194,7 @@ func warningsOf(h backup.Header) []string {
 
 // tryAll applies commands to a copy of the state, so that what would be refused is refused before anything is written.
 func (s *service) tryAll(v *state.View, commands []state.Command) (*state.View, error) {
-	after, at := state.Restore(v, s.BundleRule), s.Clock.Now()
+	after, at := state.Trial(v, s.BundleRule), s.Clock.Now()
 	for i, c := range commands {
 		e, err := state.Entry{Command: c, At: at, Allowance: state.Exempt}.Versioned(v.CommandVersion())
 		if err == nil {

@@ -44,7 +44,7 @@ func (s *service) previewOf(v *state.View, c state.Command, limit time.Duration)
 
 // after returns the state that a command leads to. A command that is refused changes nothing.
 func (s *service) after(v *state.View, c state.Command) *state.View {
-	next := state.Restore(v, s.BundleRule)
+	next := state.Trial(v, s.BundleRule)
 	next.Apply(v.Index+1, state.Entry{Version: v.CommandVersion(), At: s.Clock.Now(), Command: c})
 	return next.View()
 }

@@ -165,7 +165,7 @@ func (s *service) try(v *state.View, e state.Entry) (state.Result, error) {
 		return state.Result{}, asProblem(err)
 	}
 	e.At = s.Clock.Now()
-	r := state.Restore(v, s.BundleRule).Apply(v.Index+1, e)
+	r := state.Trial(v, s.BundleRule).Apply(v.Index+1, e)
 	if r.Fatal != nil {
 		return r, huma.Error500InternalServerError(r.Fatal.Error())
 	}

@@ -98,7 +98,8 @@ func (s *Server) decide(ctx context.Context, r *hansev1.ForwardRequest) (*hansev
 	if err := enoughVoters(view, command); err != nil {
 		return nil, err
 	}
-	result := state.Restore(view, bundle.Accept).Apply(view.Index+1, state.Entry{Version: view.CommandVersion(), At: s.cfg.Clock.Now(), Command: command})
+	tried := state.Entry{Version: view.CommandVersion(), At: s.cfg.Clock.Now(), Command: command}
+	result := state.Trial(view, bundle.Accept).Apply(view.Index+1, tried)
 	if result.Err == nil && result.Fatal == nil {
 		if err := s.ownAddresses(ctx, view, command); err != nil {
 			return nil, err

@@ -83,6 +83,17 @@ func Restore(v *View, rule BundleRule) *State {
 	return s
 }
 
+// Trial returns a state that continues from v without its changes, its audit log and its answered requests. It is for
+// trying entries that have no idempotency key, whose results depend on none of these. Each write of a policy is tried,
+// and copying them would cost more than the write.
+func Trial(v *View, rule BundleRule) *State {
+	objects := *v
+	objects.changes, objects.forgotten = nil, v.Index
+	objects.audit = nil
+	objects.answered, objects.answeredByKey = nil, Map[answered]{}
+	return Restore(&objects, rule)
+}
+
 // View returns the present state. Later entries do not change it.
 func (s *State) View() *View {
 	clear(s.owned)
