@@ -4,7 +4,6 @@ package robustness
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -26,23 +25,9 @@ func (c *cluster) balance(host string, port int) (l net.Listener) {
 		return err
 	}))
 	c.t.Cleanup(func() { _ = l.Close() })
-	forward := func(client net.Conn) {
-		defer func() { _ = client.Close() }()
-		backend, err := region.Dial(c.t.Context(), "tcp", c.host(host).At(sharedPort))
-		if err != nil {
-			return
-		}
-		go func() {
-			_, _ = io.Copy(backend, client)
-			_ = backend.Close()
-		}()
-		_, _ = io.Copy(client, backend)
-	}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			go forward(client)
-		}
-	}()
+	go suite.Forward(l, func() (net.Conn, error) {
+		return region.Dial(c.t.Context(), "tcp", c.host(host).At(sharedPort))
+	})
 	return l
 }
 

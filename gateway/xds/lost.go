@@ -2,6 +2,7 @@ package xds
 
 import (
 	"slices"
+	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
@@ -13,6 +14,11 @@ import (
 // A service port is lost when its only endpoints are gateways that the agent's probes do not reach. Calls would try one after the other until each
 // connection has timed out. But the agent may be the only one that does not reach them. So each Envoy of a caller then checks the gateways itself, and uses
 // those that answer; while none does, calls fail at once.
+
+// lostSlack extends the timeouts of a lost port. They are short for the sake of failover, but a lost port has no other
+// endpoints, and gateways that are only overloaded should go on serving it. Envoy applies no other change of clusters
+// until the first checks have ended, which rules out a much longer time.
+const lostSlack = 2 * time.Second
 
 // lost reports whether probes reach none of the endpoints.
 func lost(a route.Assignment) bool {
@@ -34,6 +40,7 @@ func (b *builder) ifLost(k kinds, sp *snapshot.ServicePort, a route.Assignment) 
 	k.slack = slackOf(a)
 	k.maxStreams = k.streamsFor(sp, b.site().trustDomain)
 	if k.lost = lost(a); k.lost {
+		k.slack += lostSlack
 		k.check = b.trustIn(slices.Concat(sp.Identities, sp.Terminators))
 	}
 	return k

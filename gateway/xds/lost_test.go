@@ -2,7 +2,9 @@ package xds
 
 import (
 	"errors"
+	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -39,6 +41,15 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 		}
 	}
 	talk(t, open, said)
+	slow := gate
+	slow.Port = slowToAccept(t, f.gate)
+	use(slow)
+	f.well("web", 2, slow)
+	eventually(t, "an overloaded gateway serves", func() error {
+		return errors.Join(expect(client, "POST", f.url(), 200, "")(), echo(loopback(f.tcp)))
+	})
+	use(gate)
+	f.well("web", 2, gate)
 	thaw := freeze(t, f.envoys["gate"])
 	// Envoy counts each request and connection that it rejects without trying an endpoint.
 	untried := func(port uint16, fails func() error) func() error {
@@ -68,4 +79,16 @@ func testLost(t *testing.T, f *federation, client *http.Client) {
 		service(f.site, payments, port).Assignments[0].Assignment.Priorities = before[i]
 	}
 	f.push(f.site, "web")
+}
+
+// slowToAccept returns a port that forwards each connection to another, after more than the usual timeout of a check.
+func slowToAccept(t *testing.T, port uint16) uint16 {
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopback(0))
+	suite.Must(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go suite.Forward(listener, func() (net.Conn, error) {
+		suite.Sleep(t.Context(), checkTimeout+checkTimeout/10)
+		return new(net.Dialer).DialContext(t.Context(), "tcp", loopback(port))
+	})
+	return netip.MustParseAddrPort(listener.Addr().String()).Port()
 }
