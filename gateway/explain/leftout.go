@@ -23,12 +23,10 @@ type remoteKind struct {
 
 // leftOut finds the capacity that is offered and has no group in the assignment. Another cluster has one group for all of its localities.
 func (x *explainer) leftOut(a route.Assignment) []LeftOut {
-	there := map[model.ClusterName]bool{}
 	kinds := map[remoteKind]bool{}
 	localities := map[model.Locality]bool{}
 	for _, p := range a.Priorities {
 		for _, g := range p.Groups {
-			there[g.Cluster] = true
 			for _, e := range g.Endpoints {
 				kinds[remoteKind{g.Cluster, e.Via == route.ViaTerminated}] = true
 			}
@@ -50,13 +48,18 @@ func (x *explainer) leftOut(a route.Assignment) []LeftOut {
 	}
 	for _, c := range x.port.Request.Remote {
 		switch {
-		case !there[c.Cluster]:
-			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyLeftOut(c)})
-		case !kinds[remoteKind{c.Cluster, c.Terminated}]:
+		case kinds[remoteKind{c.Cluster, c.Terminated}]:
+		case kinds[remoteKind{c.Cluster, !c.Terminated}] && !x.excluded(c):
 			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyKindLeftOut(c)})
+		default:
+			out = append(out, LeftOut{c.Cluster, c.Locality, x.whyLeftOut(c)})
 		}
 	}
 	return out
+}
+
+func (x *explainer) excluded(c route.RemoteCapacity) bool {
+	return x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever
 }
 
 func (x *explainer) whyLeftOut(c route.RemoteCapacity) string {
@@ -64,7 +67,7 @@ func (x *explainer) whyLeftOut(c route.RemoteCapacity) string {
 	switch {
 	case len(points) == 0:
 		return fmt.Sprintf("cluster %s has no known gateway: 'hanse check' shows if one was lost or has no relay, and 'hanse proxy --gateway' starts one", c.Cluster)
-	case x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever:
+	case x.excluded(c):
 		return x.tierText(c.Cluster, c.Locality)
 	case x.port.Request.Order.Fenced() && c.Ready == 0:
 		return x.unreadyText()
@@ -81,14 +84,10 @@ func (x *explainer) whyKindLeftOut(c route.RemoteCapacity) string {
 	if c.Terminated {
 		subject = "the capacity without sidecars"
 	}
-	switch {
-	case x.port.Request.Tier(c.Cluster, c.Locality).Kind == route.TierNever:
-		return x.tierText(c.Cluster, c.Locality)
-	case c.Ready == 0:
+	if c.Ready == 0 {
 		return subject + " is not ready"
-	default:
-		return subject + " " + x.heldText()
 	}
+	return subject + " " + x.heldText()
 }
 
 func (x *explainer) unreadyText() string {

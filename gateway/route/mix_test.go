@@ -8,8 +8,9 @@ import (
 )
 
 func remoteIn(cluster model.ClusterName, region string, ready uint32, terminated bool) RemoteCapacity {
-	capacity := model.Capacity{Locality: model.Locality{Region: region}, Ready: ready, Total: max(1, ready)}
-	return RemoteCapacity{Cluster: cluster, Capacity: capacity, Terminated: terminated}
+	capacity := far(cluster, model.Locality{Region: region}, ready, max(1, ready))
+	capacity.Terminated = terminated
+	return capacity
 }
 
 func requestFor(remote ...RemoteCapacity) Request {
