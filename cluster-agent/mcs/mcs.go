@@ -64,6 +64,8 @@ type Derived struct {
 type Egress struct {
 	Address string
 	Ready   bool
+	// Terminating is set for a pod that is being deleted.
+	Terminating bool
 	// Node and Zone are where the pod runs, as Kubernetes names them; empty when that is not known.
 	Node, Zone string
 }

@@ -69,13 +69,16 @@ func (s *service) answered(p MergedPort) bool {
 	return slices.ContainsFunc(s.exports, func(r Remote) bool { return !r.NoneReady && p.Served(r.Cluster) })
 }
 
+// Family returns the IP family of the address.
+func (e Egress) Family() corev1.IPFamily { return familyOf(e.Address) }
+
 // egress lists the ready egress pods' addresses of a family. Others are left out: each change of the list is written for every imported service.
 // kube-proxy stays in a caller's zone only if every endpoint has a hint.
 func (f *Facts) egress(family corev1.IPFamily) []discoveryv1.Endpoint {
 	var out []discoveryv1.Endpoint
 	zoned := true
 	for _, e := range f.Egress {
-		if !e.Ready || familyOf(e.Address) != family {
+		if !e.Ready || e.Family() != family {
 			continue
 		}
 		to := endpoint(e.Address, true)

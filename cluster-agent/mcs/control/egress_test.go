@@ -12,10 +12,16 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
 )
 
+// pods returns an IPv4 address for each digit and an IPv6 address for each letter. The prefix "-" marks an unready
+// pod, and "!" a terminating one.
 func pods(names ...string) (out []mcs.Egress) {
 	for _, n := range names {
-		ready := n[0] != '-'
-		out = append(out, mcs.Egress{Address: n[len(n)-1:], Ready: ready, Zone: "a"})
+		name := strings.TrimLeft(n, "-!")
+		address := "10.0.0." + name
+		if name >= "a" {
+			address = "fd00::" + name
+		}
+		out = append(out, mcs.Egress{Address: address, Ready: n == name, Terminating: n[0] == '!', Zone: "a"})
 	}
 	return out
 }
@@ -41,12 +47,24 @@ func TestWhichEgressPodsAreCalled(t *testing.T) {
 		{time.Second, []string{"2", "3", "4"}, "234", false}, // one that has gone again was never called
 		{time.Minute, []string{"2", "3", "4", "6"}, "234", true},
 		{time.Second, nil, "", false},
+		// Neither family waits for its first pod.
+		{time.Minute, []string{"-1", "-2", "a"}, "a", false},
+		{0, []string{"1", "2", "a"}, "12a", false},
+		// A kubelet restarts, and later once more.
+		{time.Minute, []string{"-1", "-2", "-a"}, "12a", true},
+		{time.Second, []string{"1", "2", "a"}, "12a", false},
+		{time.Minute, []string{"-1", "-2", "-3", "a"}, "12a", true},
+		// The pods do not recover.
+		{time.Second, []string{"!1", "-2", "-3", "a"}, "2a", true},
+		{egressGrace, []string{"-2", "-3", "a"}, "a", false},
 	} {
 		now = now.Add(step.after)
 		called, waiting := c.next(pods(step.all...), now)
 		got := ""
 		for _, e := range called {
-			got += e.Address
+			if e.Ready {
+				got += e.Address[len(e.Address)-1:]
+			}
 		}
 		if got != step.want || waiting != step.waiting {
 			t.Errorf("step %d: %q are called, want %q; waiting %v", i, got, step.want, waiting)
@@ -67,13 +85,6 @@ func TestARolloutOfTheEgressIsWrittenOncePerPod(t *testing.T) {
 	}
 	k.Import(us.Offers(t, 1, names...))
 	k.facts.Exports = nil
-	egress := func(all ...string) []mcs.Egress {
-		out := pods(all...)
-		for i := range out {
-			out[i].Address = "10.0.0." + out[i].Address
-		}
-		return out
-	}
 	written, before := 0, map[string]string{}
 	write := func() {
 		if _, err := k.importer.pass(t.Context()); err != nil {
@@ -87,7 +98,7 @@ func TestARolloutOfTheEgressIsWrittenOncePerPod(t *testing.T) {
 			}
 		}
 	}
-	k.facts.Egress = egress("1", "2")
+	k.facts.Egress = pods("1", "2")
 	write()
 	if written = 0; len(before) != services {
 		t.Fatalf("%d services are imported", len(before))
@@ -96,7 +107,7 @@ func TestARolloutOfTheEgressIsWrittenOncePerPod(t *testing.T) {
 		{"1", "2", "-3"}, {"1", "2", "3"}, {"-1", "2", "3"}, {"2", "3"},
 		{"2", "3", "-4"}, {"2", "3", "4"}, {"-2", "3", "4"}, {"3", "4"},
 	} {
-		k.facts.Egress = egress(step...)
+		k.facts.Egress = pods(step...)
 		write()
 		if ending := slices.IndexFunc(k.facts.Egress, func(e mcs.Egress) bool { return !e.Ready }); ending >= 0 {
 			for name, endpoints := range before {

@@ -68,7 +68,11 @@ func (x *index) egressPods() []mcs.Egress {
 			if zone == "" {
 				zone = x.nodes.held[objectKey{name: e.node}].zone
 			}
-			pods[e.address] = mcs.Egress{Address: e.address, Ready: pods[e.address].Ready || e.open(), Node: e.node, Zone: zone}
+			ready := pods[e.address].Ready || e.open()
+			terminating := !ready && (pods[e.address].Terminating || e.terminating)
+			pods[e.address] = mcs.Egress{
+				Address: e.address, Ready: ready, Terminating: terminating, Node: e.node, Zone: zone,
+			}
 		}
 	}
 	return slices.SortedFunc(maps.Values(pods), func(a, b mcs.Egress) int { return strings.Compare(a.Address, b.Address) })
