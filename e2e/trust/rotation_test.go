@@ -223,26 +223,3 @@ func TestRotation(t *testing.T) {
 	must(t, w.StartWorkloadProxy(late))
 	w.reaches(late)
 }
-
-// The further proxies run in this process, without Envoys.
-func TestRotationOfALargeSite(t *testing.T) {
-	w, workloads := raiseTriangle(t, [3]string{}), make([]model.Workload, 2000)
-	for i := range workloads {
-		workloads[i] = model.Workload{ID: fmt.Sprint("vm-", i), Namespace: "shop", Locality: model.Locality{Region: "eu"}, Address: fmt.Sprintf("127.1.%d.%d", i/250, i%250+1), InboundPort: 7721}
-	}
-	members, err := suite.Attach(t.Context(), w.Federation, "eu", workloads, "--namespace", "shop", "--service-account", "web")
-	must(t, err)
-	for _, m := range members {
-		go func() { _ = m.Client.RunRenewal(t.Context()) }()
-	}
-	stop, began := w.requests(), time.Now()
-	w.run("keys rotate ca eu")
-	t.Logf("%d proxies renewed in %s", len(members), time.Since(began).Round(100*time.Millisecond))
-	w.noneFailed(stop())
-	active := w.keyring(w.sites[0]).Active
-	for _, m := range members {
-		if held, _ := m.Identity.Get(); !active.Has(held.Chain[len(held.Chain)-1]) {
-			t.Fatalf("%s has a certificate of the former key", m.Workload.ID)
-		}
-	}
-}

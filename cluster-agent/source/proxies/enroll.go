@@ -118,6 +118,7 @@ func (s *Site) respond(
 func (s *Site) Renew(ctx context.Context, req *hansev1.RenewRequest) (*hansev1.RenewResponse, error) {
 	who, err := s.peer(ctx)
 	if err == nil {
+		defer s.endRenewal(who.id)
 		err = s.mayProlong(who)
 	}
 	if err != nil {

@@ -5,16 +5,17 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// renewalSpacing is the mean time between two proxies' renewals after a rotation. Each one is a handshake and a write to disk.
+// renewalSpacing is the mean time between the renewals of two proxies that the renewalQueue does not hold: those that
+// were not attached at the rotation, and those that only need the upstream CA's new chain.
 const renewalSpacing = 5 * time.Millisecond
 
 // maxKeyID bounds a key identifier in a proxy's report, in bytes.
@@ -31,11 +32,7 @@ func (s *Site) FollowCA(formerKeyIDs [][]byte, upstreamExpiry time.Time) error {
 		}
 		close(s.issuersChanged)
 		s.issuersChanged = make(chan struct{})
-		for _, e := range s.entries {
-			if e.stream != nil {
-				run.Signal(e.stream.wake)
-			}
-		}
+		s.queueRenewals()
 	}
 	if s.revoked.Number == 0 {
 		return nil
@@ -50,11 +47,17 @@ func (s *Site) FollowCA(formerKeyIDs [][]byte, upstreamExpiry time.Time) error {
 func (s *Site) tellIssuers(stream hansev1.SiteService_AttachServer, a *attachment) error {
 	s.mu.Lock()
 	former := s.formerIssuers
+	_, waiting := s.renewals.waiting[a.id]
+	_, renewing := s.renewals.renewing[a.id]
 	s.mu.Unlock()
-	if former == a.formerIssuers {
+	if former == a.formerIssuers || waiting {
 		return nil
 	}
 	a.formerIssuers = former
+	if renewing {
+		former = proto.CloneOf(former)
+		former.Within = nil
+	}
 	return stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_FormerIssuers{FormerIssuers: former}})
 }
 

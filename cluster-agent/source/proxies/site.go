@@ -135,6 +135,7 @@ type Site struct {
 	formerIssuers *hansev1.FormerIssuers
 	// issuersChanged is closed and replaced with formerIssuers.
 	issuersChanged chan struct{}
+	renewals       renewalQueue
 	// agents is replaced when it changes; nil at a site that has never had a standby agent.
 	agents *hansev1.Agents
 	// versions count changes of what the files hold.
@@ -157,7 +158,7 @@ func New(cfg Config) (*Site, error) {
 		rules:   ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
 		counted: map[string]countedReport{}, copied: map[string]refusal{}, unenrolled: map[subject]enrolment{},
 		dirty: map[string]struct{}{}, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
-		issuersChanged: make(chan struct{}),
+		issuersChanged: make(chan struct{}), renewals: newRenewalQueue(),
 	}
 	if err := s.load(); err != nil {
 		return nil, fmt.Errorf("vm site: %w", err)
@@ -208,6 +209,7 @@ func (s *Site) Run(ctx context.Context, out chan<- source.Update) error {
 		s.review,
 		s.drainEnding,
 		s.watchAnswers,
+		s.paceRenewals,
 		s.persist)
 }
 
@@ -223,14 +225,14 @@ func (s *Site) publish(ctx context.Context, out chan<- source.Update) error {
 				return nil
 			}
 		}
-		if !s.sleep(ctx, next) {
+		if !s.sleep(ctx, s.changed, next) {
 			return nil
 		}
 	}
 }
 
-// sleep waits for a change or for the next removal that is due; it reports false when ctx has ended.
-func (s *Site) sleep(ctx context.Context, next time.Time) bool {
+// sleep waits for a change, or until next unless that is zero; it reports false when ctx has ended.
+func (s *Site) sleep(ctx context.Context, changed <-chan struct{}, next time.Time) bool {
 	var due <-chan time.Time
 	if !next.IsZero() {
 		timer := s.cfg.Clock.NewTimer(time.Hour)
@@ -239,7 +241,7 @@ func (s *Site) sleep(ctx context.Context, next time.Time) bool {
 		due = timer.C()
 	}
 	select {
-	case <-s.changed:
+	case <-changed:
 	case <-due:
 	case <-ctx.Done():
 		return false
