@@ -127,15 +127,9 @@ func TestTheLastNodeGoesOn(t *testing.T) {
 		f.start(n2, "--join", f.newToken(ctx, n1, rest.NewToken{Kind: model.TokenNode}))
 		f.waitReady(ctx, n2)
 		f.nodes = append(f.nodes, n2)
-		n4 := f.addWith(ctx, n1, "n4")
+		f.addWith(ctx, n1, "n4")
 		f.onlyNodes(ctx, n1, "n1", "n2", "n4")
 		suite.Eventually(t, "three nodes vote", func() error { return votes(n1, "n2", "n4") })
-		// A node grants no vote to one that is missing from its own configuration, and the snapshot of a recovery names only the survivor.
-		suite.Eventually(t, "the newest node has caught up", func() error {
-			var kept rest.ExportRule
-			_, err := n4.api.get(ctx, "/v1/export-rules/all-joined", &kept)
-			return errors.Join(err, n1.write(ctx, "all-joined"))
-		})
 		n1.proc.kill()
 		f.nodes = f.nodes[1:]
 		leader := f.waitLeader(ctx)

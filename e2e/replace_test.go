@@ -109,3 +109,27 @@ func TestANodeThatComesBackAtOnceHasNotItsOldVote(t *testing.T) {
 		t.Error("one of two voters and a replica have taken a write")
 	}
 }
+
+// TestNewNodesAreElectedByOneThatMissedTheirJoin leaves three of five voters: two new ones, and one that was down while
+// they joined.
+func TestNewNodesAreElectedByOneThatMissedTheirJoin(t *testing.T) {
+	t.Parallel()
+	ctx := suite.Context(t)
+	f := newFederation(t, ctx, 3, nil)
+	n1, n2, absent := f.nodes[0], f.nodes[1], f.nodes[2]
+	absent.proc.kill()
+	f.nodes = []*node{n1, n2}
+	n4 := f.addWith(ctx, n1, "n4")
+	n5 := f.addWith(ctx, n1, "n5")
+	suite.Eventually(t, "the new nodes vote", func() error { return votes(f.waitLeader(ctx), "n4", "n5") })
+	suite.Eventually(t, "a write is acknowledged", func() error { return n4.write(ctx, "before") })
+
+	n1.proc.kill()
+	n2.proc.kill()
+	f.start(absent)
+	suite.Eventually(t, "three of five nodes take writes", func() error { return n5.write(ctx, "after") })
+	suite.Eventually(t, "the absent node has caught up", func() error {
+		_, err := absent.api.get(ctx, "/v1/export-rules/before", &rest.ExportRule{})
+		return err
+	})
+}

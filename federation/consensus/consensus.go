@@ -86,7 +86,10 @@ func Open(cfg Config) (*Node, error) {
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.observe))
 	n.fsm.running.Store(true)
 	n.disk.store.running.Store(true)
-	go n.trans.receive(n.noteJoin)
+	go n.trans.receive(func(request any) {
+		n.noteJoin(request)
+		n.admitCandidate(request)
+	})
 	return n, nil
 }
 

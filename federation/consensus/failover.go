@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -122,11 +121,8 @@ func (n *Node) wouldWin(ctx context.Context, term uint64) bool {
 // preVote asks one voter. All followers notice a death at once, and those with equal logs would split the vote. So a node understates its log by one entry
 // to voters whose names come first: only the longest log, and among equals the first name, gets no objection.
 func (n *Node) preVote(voter Peer, term uint64) *raft.RequestPreVoteResponse {
-	stats := n.raft.Stats()
 	request := raft.RequestPreVoteRequest{Term: term, RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.cfg.Name), Addr: []byte(n.cfg.Address)}}
-	// Zero, after an error, only loses the pre-vote.
-	request.LastLogIndex, _ = strconv.ParseUint(stats["last_log_index"], 10, 64)
-	request.LastLogTerm, _ = strconv.ParseUint(stats["last_log_term"], 10, 64)
+	request.LastLogTerm, request.LastLogIndex = n.lastEntry()
 	if voter.Name < n.cfg.Name && request.LastLogIndex > 0 {
 		request.LastLogIndex--
 	}

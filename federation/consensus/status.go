@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -61,4 +62,18 @@ func (n *Node) Status() Status {
 		s.Peers = append(s.Peers, Peer{Name: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter})
 	}
 	return s
+}
+
+// lastEntry returns the term and index of the last entry, which may be in a snapshot. The library has that term only as
+// text.
+func (n *Node) lastEntry() (term, index uint64) {
+	stats := n.raft.Stats()
+	number := func(key string) uint64 {
+		value, _ := strconv.ParseUint(stats[key], 10, 64)
+		return value
+	}
+	if number("last_snapshot_index") > number("last_log_index") {
+		return number("last_snapshot_term"), number("last_snapshot_index")
+	}
+	return number("last_log_term"), number("last_log_index")
 }
