@@ -73,7 +73,9 @@ func TestRotationWithLittleCPU(t *testing.T) {
 	stop, began := w.requests(), time.Now()
 	// The rotation continues after the command has stopped waiting for it.
 	_, err := w.Run(t.Context(), "keys", "rotate", "ca", "eu", "--timeout", "10s")
-	t.Log("the command:", err)
+	if err != nil && !strings.Contains(err.Error(), "the rotation continues") {
+		t.Fatal(err)
+	}
 	must(t, suite.Within(t.Context(), 5*time.Minute, func(context.Context) error {
 		left := signedBy(former, members)
 		return suite.Expect(left == 0, "%d proxies have a certificate of the former key", left)
