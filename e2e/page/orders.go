@@ -5,11 +5,14 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/cluster-agent/site"
 	"github.com/hanse-mesh/hanse/deploy/local"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
@@ -105,10 +108,25 @@ func (w *world) replace(ctx context.Context, _ string) error {
 	return w.join(ctx, w.depot)
 }
 
-// believe has all other sites believe depot's new authority.
+// believe has all other sites accept depot's new CA, by the fingerprint that its own agent lists.
 func (w *world) believe(ctx context.Context, _ string) error {
+	listed, err := w.Run(ctx, "trust", "list", "-o", "json", "--data-dir", w.Data(w.depot.AgentName()))
+	if err != nil {
+		return err
+	}
+	var bundles []site.BelievedBundle
+	if err := json.Unmarshal([]byte(listed), &bundles); err != nil {
+		return err
+	}
+	domain := w.depot.Name + "." + w.Name
+	own := slices.IndexFunc(bundles, func(b site.BelievedBundle) bool { return b.TrustDomain == domain })
+	if own < 0 {
+		return fmt.Errorf("the agent of %s does not list its own CA: %s", domain, listed)
+	}
 	for _, r := range w.regions() {
-		if _, err := w.Run(ctx, "trust", "forget", w.depot.Name+"."+w.Name, "--data-dir", w.Data(r.site.AgentName())); err != nil {
+		dir := w.Data(r.site.AgentName())
+		_, err := w.Run(ctx, "trust", "accept", domain, "--fingerprint", bundles[own].Roots[0], "--data-dir", dir)
+		if err != nil {
 			return err
 		}
 	}

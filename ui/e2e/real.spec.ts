@@ -95,7 +95,7 @@ test('8: is it trust, and on whom does it hang?', async () => {
   await press(page, refused.getByText(/^Evidence \(\d+\)$/))
   await expect(refused.getByText('rejected by cluster eu')).toBeVisible()
   // What the page says to do helps.
-  await expect(refused).toContainText('hanse trust forget')
+  await expect(refused).toContainText('hanse trust accept DOMAIN --fingerprint')
   await federation.order('believe depot')
   await expect(refused).toHaveCount(0, { timeout: 45_000 })
 })
