@@ -2,35 +2,41 @@ package consensus
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
 )
 
-// Two of three voters run, but one of them was down while the other became a voter, and so has the shorter log.
+// Three of five voters run, but one of them was down while the other two became voters, and so has the shortest log.
 func TestAVoterThatMissedAnAdditionElectsTheNewVoter(t *testing.T) {
-	for name, asReplica := range map[string]bool{"unknown": false, "known as a replica": true} {
+	for name, replicas := range map[string]int{"unknown": 0, "known as replicas": 2} {
 		t.Run(name, func(t *testing.T) {
-			group := untimed(t, 2, func(*Config) {})
-			leader, absent := group[0], group[1]
-			added := open(t, config(t, "n2"))
-			if asReplica {
-				if err := leader.AddReplica(bounded(t), added.cfg.Name, added.cfg.Address); err != nil {
-					t.Fatal(err)
-				}
-			}
+			voters, all := withReplicas(t, replicas)
+			lost, absent := voters[:2], voters[2]
+			propose(t, voters, rule("before"))
+			absent.awaitRule("before")
 			if err := absent.end(); err != nil {
 				t.Fatal(err)
 			}
-			if err := leader.AddVoter(bounded(t), added.cfg.Name, added.cfg.Address); err != nil {
-				t.Fatal(err)
+			if replicas == 0 {
+				all = append(all, open(t, config(t, "n4")), open(t, config(t, "n5")))
 			}
-			leader.fail(context.Canceled)
-			_ = leader.end()
+			added, running := all[3:], others(all, absent)
+			for _, next := range added {
+				retry(t, running, func(ctx context.Context) bool {
+					return slices.ContainsFunc(running, func(m *member) bool {
+						return m.AddVoter(ctx, next.cfg.Name, next.cfg.Address) == nil
+					})
+				})
+			}
+			for _, m := range lost {
+				m.fail(context.Canceled)
+				_ = m.end()
+			}
 
 			absent = absent.restart()
-			t.Cleanup(func() { added.fail(context.Canceled) })
-			propose(t, []*member{absent, added}, rule("after"))
+			propose(t, append(added, absent), rule("after"))
 			absent.awaitRule("after")
 		})
 	}
