@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -24,11 +23,7 @@ func TestAVoterThatMissedAnAdditionElectsTheNewVoter(t *testing.T) {
 			}
 			added, running := all[3:], others(all, absent)
 			for _, next := range added {
-				retry(t, running, func(ctx context.Context) bool {
-					return slices.ContainsFunc(running, func(m *member) bool {
-						return m.AddVoter(ctx, next.cfg.Name, next.cfg.Address) == nil
-					})
-				})
+				addVoter(t, running, next)
 			}
 			for _, m := range lost {
 				m.fail(context.Canceled)

@@ -155,11 +155,19 @@ func trio(t *testing.T, change func(*Config)) []*member {
 			continue
 		}
 		group[i] = open(t, cfg)
-		retry(t, group[:i], func(ctx context.Context) bool {
-			return slices.ContainsFunc(group[:i], func(m *member) bool { return m.AddVoter(ctx, cfg.Name, cfg.Address) == nil })
-		})
+		addVoter(t, group[:i], group[i])
 	}
 	return group
+}
+
+// addVoter retries until a member of the group has made added a voter.
+func addVoter(t *testing.T, group []*member, added *member) {
+	t.Helper()
+	retry(t, group, func(ctx context.Context) bool {
+		return slices.ContainsFunc(group, func(m *member) bool {
+			return m.AddVoter(ctx, added.cfg.Name, added.cfg.Address) == nil
+		})
+	})
 }
 
 // propose retries until a member has the command through, and returns it: it leads, or did a moment ago.

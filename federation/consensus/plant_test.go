@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -49,7 +48,7 @@ func TestAPlantedLogGoesOn(t *testing.T) {
 	m = m.restart()
 	m.awaitRule("new")
 	follower := open(t, config(t, "n2"))
-	retry(t, []*member{m}, func(ctx context.Context) bool { return m.AddVoter(ctx, "n2", follower.cfg.Address) == nil })
+	addVoter(t, []*member{m}, follower)
 	follower.awaitRule("kept")
 	follower.awaitRule("new")
 }

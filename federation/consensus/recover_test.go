@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -79,9 +78,8 @@ func TestOneOfThreeGoesOnAlone(t *testing.T) {
 				t.Errorf("its group is %+v", peers)
 			}
 
-			cfg := config(t, "new")
-			joined := open(t, cfg)
-			retry(t, []*member{left}, func(ctx context.Context) bool { return left.AddVoter(ctx, cfg.Name, cfg.Address) == nil })
+			joined := open(t, config(t, "new"))
+			addVoter(t, []*member{left}, joined)
 			joined.awaitRule("kept")
 			propose(t, []*member{left, joined}, rule("together"))
 			joined.awaitRule("together")
