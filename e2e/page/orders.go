@@ -5,7 +5,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -110,18 +109,14 @@ func (w *world) replace(ctx context.Context, _ string) error {
 
 // believe has all other sites accept depot's new CA, by the fingerprint that its own agent lists.
 func (w *world) believe(ctx context.Context, _ string) error {
-	listed, err := w.Run(ctx, "trust", "list", "-o", "json", "--data-dir", w.Data(w.depot.AgentName()))
-	if err != nil {
-		return err
-	}
 	var bundles []site.BelievedBundle
-	if err := json.Unmarshal([]byte(listed), &bundles); err != nil {
+	if err := w.Read(ctx, &bundles, "trust", "list", "--data-dir", w.Data(w.depot.AgentName())); err != nil {
 		return err
 	}
 	domain := w.depot.Name + "." + w.Name
 	own := slices.IndexFunc(bundles, func(b site.BelievedBundle) bool { return b.TrustDomain == domain })
 	if own < 0 {
-		return fmt.Errorf("the agent of %s does not list its own CA: %s", domain, listed)
+		return fmt.Errorf("the agent of %s does not list its own CA: %+v", domain, bundles)
 	}
 	for _, r := range w.regions() {
 		dir := w.Data(r.site.AgentName())
