@@ -262,8 +262,10 @@ func (m mesh) onlyRequested(t *testing.T) {
 func (m mesh) noLoop(t *testing.T) {
 	m.run(t, app{name: "idle", script: "exec sleep 3600"}.pod(), "idle")
 	idle := m.pod("idle")
+	// A loop needs established connections, so this is ActiveOpens less AttemptFails. The sidecar's signals to its
+	// rules are failed attempts, and their number depends on the order of its updates.
 	opened := func() int {
-		count, err := strconv.Atoi(idle.sh(t, `awk '/^Tcp: [0-9]/ { print $6 }' /proc/net/snmp`))
+		count, err := strconv.Atoi(idle.sh(t, `awk '/^Tcp: [0-9]/ { print $6 - $8 }' /proc/net/snmp`))
 		must(t, err)
 		return count
 	}
@@ -281,8 +283,8 @@ func (m mesh) noLoop(t *testing.T) {
 			}
 		}
 	}
-	if count := opened() - before; count > 5*len(targets) {
-		t.Errorf("%d connections made the pod open %d", 2*len(targets), count)
+	if made, count := 2*len(targets), opened()-before; count > made {
+		t.Errorf("%d connections made the pod open %d", made, count)
 	}
 	idle.delete(t)
 }
