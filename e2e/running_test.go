@@ -61,6 +61,7 @@ func TestThePageForOperators(t *testing.T) {
 		{heading: "Operate without the root key", before: func() { o.lose("n1", "n2") }, at: "n1", after: o.works},
 		{heading: "Recover an agent", before: func() { o.joins("n2"); o.lose("eu") }, at: "eu", after: o.works},
 		{heading: "Recover an agent", before: func() { o.lose("eu") }, at: "eu"},
+		{heading: "Recover an agent", at: "eu"},
 		{heading: "Recover an agent", at: "us"},
 		{heading: "Recover an agent", at: "eu", after: func() error { return errors.Join(o.works(), o.believes("us", "eu")) }},
 	}
@@ -120,6 +121,8 @@ type operator struct {
 	machines map[string]*machine
 	// tokens are the last ones that were printed, by kind.
 	tokens map[string]string
+	// fingerprint is the last one that was printed for the CA of eu.
+	fingerprint string
 	// gone are the processes of agents that are lost, by site.
 	gone map[string]string
 }
@@ -194,16 +197,18 @@ func (o *operator) prepare() {
 var (
 	placeholder  = regexp.MustCompile(`hanse-(\w+)-1\.…`)
 	printedToken = regexp.MustCompile(`hanse-(\w+)-1\.[\w-]{20,}`)
+	printedRoot  = regexp.MustCompile(`(?m)^eu\.\S+ .* ([0-9a-f]{64})\s*$`)
 	remark       = regexp.MustCompile(`\s+#.*$`)
 )
 
-// types types a line at a machine, as the page has it but for paths, tokens and the federation's name.
+// types types a line at a machine, as the page has it but for paths, placeholders and the federation's name.
 func (o *operator) types(at, line string) {
 	o.t.Helper()
 	m := o.machines[at]
 	line = strings.TrimSpace(remark.ReplaceAllString(line, ""))
 	line = strings.NewReplacer("/var/lib/hanse", m.root, "/etc/hanse", filepath.Join(m.root, "etc"), "example.org", federationName).Replace(line)
 	line = placeholder.ReplaceAllStringFunc(line, func(p string) string { return o.tokens[placeholder.FindStringSubmatch(p)[1]] })
+	line = strings.ReplaceAll(line, "SHA256", o.fingerprint)
 	words := strings.Fields(line)
 	switch {
 	case words[0] == "systemctl":
@@ -252,7 +257,7 @@ func (m *machine) token(role string) []string {
 	return nil
 }
 
-// runs runs a line by a shell, and returns what it prints. Tokens are noted.
+// runs runs a line by a shell, and returns what it prints. Tokens and the fingerprint are noted.
 func (o *operator) runs(m *machine, line string) string {
 	o.t.Helper()
 	ctx, cancel := context.WithTimeout(o.ctx, 40*time.Second)
@@ -267,6 +272,9 @@ func (o *operator) runs(m *machine, line string) string {
 	}
 	for _, found := range printedToken.FindAllStringSubmatch(c.text(), -1) {
 		o.tokens[found[1]] = found[0]
+	}
+	if found := printedRoot.FindStringSubmatch(c.text()); found != nil {
+		o.fingerprint = found[1]
 	}
 	return c.text()
 }
