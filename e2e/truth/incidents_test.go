@@ -150,6 +150,17 @@ func incidents() []incident {
 	}, ofApplications(), ofPolicies(), ofRoutes(), ofInfrastructure())
 }
 
+// hanging is an incident in which every nth request gets no response, until its client's timeout cancels it.
+func hanging(name string, nth uint64) incident {
+	return incident{
+		name: name, says: "; SERVICE: .*are cancelled before it responds", alert: "HanseProblem requests-cancelled",
+		plant: func(c scene) {
+			c.behave(behavior{hangs: true, nth: nth})
+			c.ask(asking{timeout: tooLate})
+		},
+	}
+}
+
 func ofApplications() []incident {
 	return []incident{
 		{name: "all workloads fail", plant: behaving(behavior{status: 500}), says: "; SERVICE: .*responded with status 500", alert: failingAlert},
@@ -158,8 +169,8 @@ func ofApplications() []incident {
 		{name: "connections are reset", plant: behaving(behavior{resets: true}), says: "; SERVICE: .*the connection was reset", alert: failingAlert},
 		{name: "responses break off", plant: behaving(behavior{breaksOff: true}), says: "; SERVICE: .*the connection was reset during the response",
 			reason: reason{is: model.OutcomeReset, result: broken}, alert: failingAlert},
-		{name: "it hangs", plant: func(c scene) { c.behave(behavior{hangs: true}); c.ask(asking{timeout: tooLate}) },
-			says: "; SERVICE: .*are cancelled before it responds", alert: "HanseProblem requests-cancelled"},
+		hanging("it hangs", 1),
+		hanging("a tenth of the requests hang", 10),
 		{name: "the applications do not listen", plant: func(c scene) { c.hangUp(); c.behave(behavior{notReady: true}) },
 			says: "; SERVICE: .*no ready endpoints", alert: "HanseProblem nothing-ready"},
 		{name: "the check of an unexported service fails", at: func(s *shop) *service { return s.fraud }, plant: behaving(behavior{notReady: true, status: 503}),

@@ -50,7 +50,7 @@ type workload struct {
 
 // behavior is the way in which an application responds, once its upstreams have. The zero value is a healthy one.
 type behavior struct {
-	// status is that of every nth response; of each if nth is 0.
+	// status and hangs apply to every nth request; to each if nth is 0.
 	status                             int
 	nth                                uint64
 	delay                              time.Duration
@@ -128,12 +128,12 @@ func (w *workload) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != lastPath && !w.callUpstreams(context.WithoutCancel(r.Context())) {
 		code = http.StatusBadGateway
 	}
+	due := time.After(b.delay)
 	if w.requests.Add(1)%max(1, b.nth) == 0 {
 		code = cmp.Or(b.status, code)
-	}
-	due := time.After(b.delay)
-	if b.hangs {
-		due = nil
+		if b.hangs {
+			due = nil
+		}
 	}
 	select {
 	case <-r.Context().Done():

@@ -22,6 +22,9 @@ func (s share) reaches(percent uint64) bool {
 	return s.part >= fewestAffected && s.part*100 >= s.all*percent
 }
 
+// notable reports whether enough requests are affected for a warning.
+func (s share) notable() bool { return s.reaches(WarningPercent) }
+
 // anyAffected reports whether a client has affected requests, and a share that matches.
 func anyAffected(shares map[client]share, match func(share) bool) bool {
 	for _, of := range shares {

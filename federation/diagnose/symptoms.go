@@ -48,6 +48,8 @@ type symptom struct {
 	harmless bool
 	// delay is by how many milliseconds the service is slower than usual.
 	delay int
+	// waits are those of the service, whatever the symptom.
+	waits waits
 	// upstream is the symptom that causes this one, if any. victims are the services whose symptoms have their origin in this one.
 	upstream *symptom
 	victims  []string
@@ -115,10 +117,19 @@ func symptomsOf(r Report, calls view.Calls, usual Usual) (out []*symptom) {
 	faults := slices.DeleteFunc(slices.Clone(policy.Of[policy.TrafficPolicy](r.Policies.Value())), func(p policy.TrafficPolicy) bool { return p.Spec.Fault == nil })
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		t := services[name]
-		out = append(out, t.faults()...)
-		out = append(out, t.rejected(), cmp.Or(t.cancelled(), longer(t.delayed(faults, r.At), t.slow(usual))))
+		cancelled := t.cancelled()
+		found := append(t.faults(), t.rejected(), cancelled)
+		if cancelled == nil || cancelled.harmless {
+			found = append(found, longer(t.delayed(faults, r.At), t.slow(usual)))
+		}
+		for _, s := range found {
+			if s != nil {
+				s.waits = t.waits(usual)
+				out = append(out, s)
+			}
+		}
 	}
-	return slices.DeleteFunc(out, func(s *symptom) bool { return s == nil })
+	return out
 }
 
 // mirrorsOf returns the services to which requests are mirrored, each with one of the HTTPRoutes that do so.
@@ -143,10 +154,11 @@ func (t *traffic) symptom(k kind, shares map[client]share, percent uint64) *symp
 	return t.symptomOf(k, shares, func(of share) bool { return of.reaches(percent) })
 }
 
-// possibleOrigin returns a symptom however few requests are affected, or nil if none is. Rare failures are harmless
-// themselves, but they explain frequent ones of a client that sends many requests for each that it serves.
-func (t *traffic) possibleOrigin(k kind, shares map[client]share) *symptom {
-	if s := t.symptom(k, shares, WarningPercent); s != nil {
+// possibleOrigin returns a symptom however few requests are affected, or nil if none is. It is harmless unless a
+// client's share is notable, but rare failures explain frequent ones of a client that sends many requests for each
+// that it serves.
+func (t *traffic) possibleOrigin(k kind, shares map[client]share, notable func(share) bool) *symptom {
+	if s := t.symptomOf(k, shares, notable); s != nil {
 		return s
 	}
 	s := t.symptomOf(k, shares, func(of share) bool { return of.part > 0 })
@@ -218,7 +230,7 @@ func (t *traffic) failing() *symptom {
 	for c, of := range t.shares(noPart, local) {
 		shares[c] = share{max(shares[c].part, of.part), of.all}
 	}
-	s := t.possibleOrigin(requestsFailing, shares)
+	s := t.possibleOrigin(requestsFailing, shares, share.notable)
 	if s == nil {
 		return nil
 	}
@@ -266,30 +278,12 @@ func (t *traffic) rejected() *symptom {
 		return o.Reason.TurnsAway() && o.Reason != model.OutcomeRejected || o.TooMany() && o.Inbound == served
 	}
 	shares := t.shares(noPart, counts)
-	s := t.possibleOrigin(requestsRejected, shares)
+	s := t.possibleOrigin(requestsRejected, shares, share.notable)
 	if s != nil {
 		s.harmless = !anyAffected(shares, func(of share) bool { return of.reaches(RejectedPercent) })
 		s.message = t.explain(s, counts) + s.message + " are rejected"
 	}
 	return s
-}
-
-// cancelled finds a service that hangs: no response tells of that. A few cancellations are no possible origin, because
-// a service that fails for a reason of its own cancels its other requests.
-func (t *traffic) cancelled() *symptom {
-	shares := t.shares(func(c model.Calls) uint64 { return c.Cancelled }, noOutcome)
-	maps.DeleteFunc(shares, func(_ client, of share) bool { return !ManyCancelled(of.part, of.all) })
-	s := t.symptom(requestsCancelled, shares, 0)
-	if s != nil {
-		s.message += " are cancelled before it responds"
-	}
-	return s
-}
-
-// ManyCancelled reports whether more of a service's calls were given up than people give up who close a page or type on: a fifth, and not just a few. Of a
-// service that answers nothing, three are enough.
-func ManyCancelled(cancelled, calls uint64) bool {
-	return cancelled >= 10 && cancelled*5 >= calls || cancelled >= 3 && cancelled == calls
 }
 
 // slow finds a service that responds much later than it usually does. That it does so for only some clients may be usual for their requests, so it counts

@@ -60,24 +60,42 @@ func clientNames(backends []model.Backend) map[string][]string {
 // blame sets upstream if the symptoms of other services together account for at least half of this one. names are the
 // service's names as a client, and called has the symptoms that each client suffers from.
 func (s *symptom) blame(names []string, called map[string][]*symptom) {
-	var worst *symptom
+	worst, explained := s.suffers(names, called, func(other *symptom) bool { return !other.rareHang() })
+	// A few cancellations are the weakest evidence, because they can follow from another upstream's failure.
+	if explained*2 < s.affected() {
+		hang, cancelled := s.suffers(names, called, (*symptom).rareHang)
+		waited := s.waitedInVain(cancelled)
+		if waited > explained {
+			worst = hang
+		}
+		explained += waited
+	}
+	s.explained = explained
+	if explained*2 >= s.affected() {
+		s.upstream = worst
+	}
+}
+
+// suffers looks at the matching symptoms of other services that can lead to this one. It returns the one that affects
+// most of this service's requests, and the number of requests that all of them affect.
+func (s *symptom) suffers(
+	names []string, called map[string][]*symptom, match func(*symptom) bool,
+) (worst *symptom, requests uint64) {
 	suffered := map[*symptom]uint64{}
 	for _, name := range names {
 		for _, other := range called[name] {
-			if other.service == s.service || !s.mayFollow(other) {
+			if other.service == s.service || !match(other) || !s.mayFollow(other) {
 				continue
 			}
-			requests := other.clients[name] + other.suspects[name]
-			s.explained += requests
-			suffered[other] += requests
+			affected := other.clients[name] + other.suspects[name]
+			requests += affected
+			suffered[other] += affected
 			if suffered[other] > suffered[worst] {
 				worst = other
 			}
 		}
 	}
-	if s.explained*2 >= s.affected() {
-		s.upstream = worst
-	}
+	return worst, requests
 }
 
 // mayFollow reports whether a symptom of an upstream service can lead to this one. What an Envoy has decided, or a connection that it could not make, has its

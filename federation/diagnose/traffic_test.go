@@ -56,7 +56,11 @@ func (w window) shed(from, to, workload string, n model.Count) window {
 
 // hung adds requests that their client has cancelled.
 func (w window) hung(from, to string) window {
-	w.Calls.Calls = append(slices.Clone(w.Calls.Calls), model.PairCalls{CallPair: pairOf(from, to), Calls: model.Calls{Cancelled: 100}})
+	return w.plus(from, to, model.Calls{Cancelled: 100})
+}
+
+func (w window) plus(from, to string, calls model.Calls) window {
+	w.Calls.Calls = append(slices.Clone(w.Calls.Calls), model.PairCalls{CallPair: pairOf(from, to), Calls: calls})
 	return w
 }
 

@@ -1,0 +1,56 @@
+package diagnose
+
+import "github.com/hanse-mesh/hanse/api/model"
+
+// ManyCancelled reports whether clients have cancelled more requests than users do who close a page: a fifth, and at
+// least ten. If a service responds to none, three are enough.
+func ManyCancelled(cancelled, calls uint64) bool {
+	return cancelled >= 10 && cancelled*5 >= calls || cancelled >= 3 && cancelled == calls
+}
+
+// cancelled finds a service that hangs: no response tells of that. A few cancellations are harmless.
+func (t *traffic) cancelled() *symptom {
+	shares := t.shares(func(c model.Calls) uint64 { return c.Cancelled }, noOutcome)
+	s := t.possibleOrigin(requestsCancelled, shares, func(of share) bool { return ManyCancelled(of.part, of.all) })
+	if s != nil {
+		s.message += " are cancelled before it responds"
+	}
+	return s
+}
+
+// rareHang reports whether a symptom consists of only a few cancellations.
+func (s *symptom) rareHang() bool { return s.kind == requestsCancelled && s.harmless }
+
+// waits counts the requests to a service during which it may have waited for an upstream.
+type waits struct {
+	// late requests have timed out, or taken much longer than the service usually does.
+	late uint64
+	// cancelled requests were cancelled by the service's own clients.
+	cancelled uint64
+}
+
+func (t *traffic) waits(usual Usual) waits {
+	var all model.Calls
+	for _, c := range t.pairs {
+		all = all.Plus(c.Calls)
+	}
+	var slow uint64
+	for bucket, responses := range all.Durations.Counts() {
+		if muchSlower(model.DurationBound(bucket), usual.services[t.service].millis) {
+			slow += responses
+		}
+	}
+	// A response with status 504 can be in both counts.
+	return waits{late: max(slow, all.Timeouts), cancelled: all.Cancelled}
+}
+
+// waitedInVain returns how many of a symptom's requests are explained by the given number of requests that its service
+// has cancelled. A service also cancels its requests when its client has left, and after a failure of its own, but it
+// does not respond late then.
+func (s *symptom) waitedInVain(cancelled uint64) uint64 {
+	if s.kind == requestsCancelled {
+		return cancelled
+	}
+	passedOn := min(cancelled, s.waits.cancelled)
+	return min(cancelled-passedOn, s.waits.late)
+}
