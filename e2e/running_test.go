@@ -198,6 +198,7 @@ var (
 	placeholder  = regexp.MustCompile(`hanse-(\w+)-1\.…`)
 	printedToken = regexp.MustCompile(`hanse-(\w+)-1\.[\w-]{20,}`)
 	printedRoot  = regexp.MustCompile(`(?m)^eu\.\S+ .* ([0-9a-f]{64})\s*$`)
+	exampleRoot  = regexp.MustCompile(`\b[0-9a-f]{64}\b`)
 	remark       = regexp.MustCompile(`\s+#.*$`)
 )
 
@@ -208,7 +209,7 @@ func (o *operator) types(at, line string) {
 	line = strings.TrimSpace(remark.ReplaceAllString(line, ""))
 	line = strings.NewReplacer("/var/lib/hanse", m.root, "/etc/hanse", filepath.Join(m.root, "etc"), "example.org", federationName).Replace(line)
 	line = placeholder.ReplaceAllStringFunc(line, func(p string) string { return o.tokens[placeholder.FindStringSubmatch(p)[1]] })
-	line = strings.ReplaceAll(line, "SHA256", o.fingerprint)
+	line = exampleRoot.ReplaceAllString(line, o.fingerprint)
 	words := strings.Fields(line)
 	switch {
 	case words[0] == "systemctl":
