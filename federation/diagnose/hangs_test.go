@@ -15,9 +15,7 @@ func (w window) cancels(from, to string) window {
 
 // late adds ten responses that take a second.
 func (w window) late(from, to string) window {
-	var durations model.DurationCounts
-	durations.Add(1000, 10)
-	return w.plus(from, to, model.Calls{Requests: 10, Durations: durations.Durations()})
+	return w.plus(from, to, model.Calls{Requests: 10, Durations: taking(1000, 10)})
 }
 
 func TestAFewCancellationsExplainOnlyLateFailures(t *testing.T) {

@@ -24,10 +24,14 @@ func pairOf(from, to string) model.CallPair {
 
 // sent adds 100 requests, of which some have failed, and which all took as long.
 func (w window) sent(from, to string, failed uint64, millis int) window {
-	var fine model.DurationCounts
-	fine.Add(millis, 100)
-	w.Calls.Calls = append(slices.Clone(w.Calls.Calls), model.PairCalls{CallPair: pairOf(from, to), Calls: model.Calls{Requests: 100, ServerErrors: failed, Durations: fine.Durations()}})
-	return w
+	return w.plus(from, to, model.Calls{Requests: 100, ServerErrors: failed, Durations: taking(millis, 100)})
+}
+
+// taking returns the durations of some responses that all took as long.
+func taking(millis int, responses uint64) model.Durations {
+	var counts model.DurationCounts
+	counts.Add(millis, responses)
+	return counts.Durations()
 }
 
 // seen adds an outcome: at a workload of the server, or at the client if that is empty.
