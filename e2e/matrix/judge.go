@@ -61,8 +61,7 @@ const (
 	TCP  = "TCP"
 )
 
-// Protocols are in the order of the table.
+// Protocols are in the order of the table. Each has a pass of its own, because all regions and the clients share one
+// machine. A network cut holds back a second of requests, and two slow cores that carry two protocols cannot catch up
+// before the clients time out.
 var Protocols = []string{HTTP, GRPC, TCP}
-
-// Passes are the protocols whose calls are made at once. All three leave two processors no room for what a failover costs.
-var Passes = [][]string{{HTTP, GRPC}, {TCP}}

@@ -41,8 +41,8 @@ func TestMatrix(t *testing.T) {
 	for pair, rtt := range roundTrips {
 		result.RoundTrips[pair[0]+"-"+pair[1]] = rtt.Milliseconds()
 	}
-	for _, protocols := range Passes {
-		t.Run(strings.Join(protocols, " and "), func(t *testing.T) { w.pass(t, protocols, &result) })
+	for _, protocol := range Protocols {
+		t.Run(protocol, func(t *testing.T) { w.pass(t, protocol, &result) })
 	}
 	result.Lost = w.net.Lost()
 	t.Logf("the network lost %d frames without being told to", result.Lost)
@@ -51,17 +51,17 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// pass runs the rows under the calls of some protocols.
-func (w *world) pass(t *testing.T, protocols []string, result *Result) {
+// pass runs the rows under the requests of one protocol.
+func (w *world) pass(t *testing.T, protocol string, result *Result) {
 	ctx := t.Context()
-	if err := w.makeCalls(protocols); err != nil {
+	if err := w.makeCalls(protocol); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.awaitSteady(ctx); err != nil {
 		t.Fatal(err)
 	}
 	share := idle(5 * time.Second)
-	result.Idle[strings.Join(protocols, " and ")] = share
+	result.Idle[protocol] = share
 	t.Logf("everything runs; %.0f %% of the processors are idle under load", 100*share)
 	for _, r := range rows() {
 		t.Run(r.name, func(t *testing.T) {

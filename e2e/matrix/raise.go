@@ -143,26 +143,15 @@ func (w *world) startApp(p *proxy) error {
 		"-http", p.app(HTTP), "-grpc", p.app(GRPC), "-tcp", p.app(TCP))
 }
 
-// makeCalls makes the calls of a pass, and ends those of the pass before.
-func (w *world) makeCalls(protocols []string) error {
-	for _, protocol := range w.protocols {
-		w.Processes.Kill("load-" + protocol)
+// makeCalls sends a protocol's requests from the clients' region, and ends those of the pass before.
+func (w *world) makeCalls(protocol string) error {
+	if w.protocol != "" {
+		w.Processes.Kill("load-" + w.protocol)
 	}
-	w.protocols = protocols
-	for _, protocol := range protocols {
-		if err := w.startLoad(protocol); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// startLoad makes a protocol's calls from the callers' region, until the end.
-func (w *world) startLoad(protocol string) error {
-	record := &load.Record{}
-	w.records[protocol] = record
+	w.protocol = protocol
+	w.record = &load.Record{}
 	socket := filepath.Join(w.Dir, protocol+".sock")
-	if err := collect(socket, record); err != nil {
+	if err := collect(socket, w.record); err != nil {
 		return err
 	}
 	return w.Start("load-"+protocol, os.Args[0], "load", strconv.Itoa(rate()), protocol, upstreams[protocol], socket)

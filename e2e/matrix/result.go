@@ -11,7 +11,7 @@ import (
 
 // Result is a run of the matrix.
 type Result struct {
-	// Rate is calls per second and protocol; the protocols of a pass run at once.
+	// Rate is requests per second.
 	Rate int `json:"rate"`
 	// Idle is the share of the machine's processors that was idle under a pass's load before its first fault, from 0 to 1.
 	Idle map[string]float64 `json:"idle"`

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +32,7 @@ func (w *world) run(ctx context.Context, r row) (RowResult, error) {
 	}
 	old := &sessions{done: make(chan struct{})}
 	defer old.close()
-	if slices.Contains(w.protocols, TCP) {
+	if w.protocol == TCP {
 		if err := w.openSessions(ctx, old); err != nil {
 			return RowResult{}, err
 		}
@@ -55,15 +54,13 @@ func (w *world) run(ctx context.Context, r row) (RowResult, error) {
 	}
 	err = w.awaitSteady(ctx)
 	result.Steady = time.Since(mended).Seconds()
-	for _, protocol := range w.protocols {
-		result.Calls = append(result.Calls, w.count(protocol, fault))
-	}
+	result.Calls = []CallResult{w.count(fault)}
 	if r.flaps != "" {
-		series := w.records[w.protocols[0]].Series(fault, mended.Sub(fault), flapStep)
+		series := w.record.Series(fault, mended.Sub(fault), flapStep)
 		result.Turns = turns(series, r.flaps)
 	}
 	result.Broken = judge(result)
-	if logged := w.logTrouble(r.name+", "+strings.Join(w.protocols, " and "), fault); logged != nil {
+	if logged := w.logTrouble(r.name+", "+w.protocol, fault); logged != nil {
 		return result, logged
 	}
 	if err != nil {
@@ -75,29 +72,27 @@ func (w *world) run(ctx context.Context, r row) (RowResult, error) {
 // logTrouble writes each failing or slow call since a fault into a log of the row.
 func (w *world) logTrouble(name string, fault time.Time) error {
 	var b strings.Builder
-	for _, protocol := range w.protocols {
-		for _, o := range w.records[protocol].Troubled(fault) {
-			fmt.Fprintf(&b, "%s due +%.3f s, took %.3f s, kept %t, post %t, %s %s\n",
-				protocol, o.Due.Sub(fault).Seconds(), o.Latency.Seconds(), o.Kept, o.Post, o.Instance, o.Err)
-		}
+	for _, o := range w.record.Troubled(fault) {
+		fmt.Fprintf(&b, "due +%.3f s, took %.3f s, kept %t, post %t, %s %s\n",
+			o.Due.Sub(fault).Seconds(), o.Latency.Seconds(), o.Kept, o.Post, o.Instance, o.Err)
 	}
 	return os.WriteFile(w.Log("calls "+name), []byte(b.String()), 0o644)
 }
 
-// count sums up a protocol's calls since a fault. Those that may still be under way do not count.
-func (w *world) count(protocol string, fault time.Time) CallResult {
+// count sums up the calls since a fault. Those that may still be under way do not count.
+func (w *world) count(fault time.Time) CallResult {
 	kinds := map[bool]CallResult{}
 	span := time.Since(fault) - callTimeout
 	for _, kept := range []bool{false, true} {
-		of := func(o load.Outcome) bool { return protocol != TCP || o.Kept == kept }
-		kinds[kept] = summarise(protocol,
-			w.window(protocol, fault.Add(-warmUp), warmUp, of),
-			w.window(protocol, fault, span, of),
-			w.window(protocol, fault, span, func(o load.Outcome) bool { return of(o) && o.Post }),
-			w.window(protocol, fault.Add(Late), span-Late, of))
+		of := func(o load.Outcome) bool { return w.protocol != TCP || o.Kept == kept }
+		kinds[kept] = summarise(w.protocol,
+			w.record.Between(fault.Add(-warmUp), warmUp, of),
+			w.record.Between(fault, span, of),
+			w.record.Between(fault, span, func(o load.Outcome) bool { return of(o) && o.Post }),
+			w.record.Between(fault.Add(Late), span-Late, of))
 	}
 	all := kinds[false]
-	if protocol == TCP {
+	if w.protocol == TCP {
 		k := kinds[true]
 		all.Kept = &k
 	}

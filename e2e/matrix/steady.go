@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hanse-mesh/hanse/e2e/load"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/fleet"
@@ -108,19 +107,13 @@ func (w *world) awaitSteady(ctx context.Context) error {
 func (w *world) callsSteady() error {
 	// The latest two seconds may hold calls that are still under way.
 	since := time.Now().Add(-callTimeout - steadySpan)
-	for _, protocol := range w.protocols {
-		c := w.records[protocol].Between(since, steadySpan, nil)
-		expected := rate() * int(steadySpan/time.Second)
-		switch {
-		case c.Calls < expected*9/10:
-			return fmt.Errorf("%s: %d calls in %s, want %d", protocol, c.Calls, steadySpan, expected)
-		case c.Failed > 0 || c.Slow > 0 || c.Regions["us"] != c.Calls:
-			return fmt.Errorf("%s: %s", protocol, c)
-		}
+	c := w.record.Between(since, steadySpan, nil)
+	expected := rate() * int(steadySpan/time.Second)
+	switch {
+	case c.Calls < expected*9/10:
+		return fmt.Errorf("%s: %d calls in %s, want %d", w.protocol, c.Calls, steadySpan, expected)
+	case c.Failed > 0 || c.Slow > 0 || c.Regions["us"] != c.Calls:
+		return fmt.Errorf("%s: %s", w.protocol, c)
 	}
 	return nil
-}
-
-func (w *world) window(protocol string, from time.Time, span time.Duration, want func(load.Outcome) bool) load.Window {
-	return w.records[protocol].Between(from, span, want)
 }

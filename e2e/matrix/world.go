@@ -31,9 +31,9 @@ type world struct {
 	*local.Federation
 	net   *wan.Network
 	sites map[string]*site
-	// protocols are those whose calls are made at the moment.
-	protocols []string
-	records   map[string]*load.Record
+	// protocol is that of the current pass, and record holds the outcomes of its requests.
+	protocol string
+	record   *load.Record
 }
 
 // site holds the processes of a region.
@@ -64,7 +64,7 @@ func newWorld(dir string) (*world, error) {
 		return nil, err
 	}
 	// Operators work in the first region.
-	w := &world{Federation: f.On(suite.Host(network.Region(order[0]))), net: network, sites: map[string]*site{}, records: map[string]*load.Record{}}
+	w := &world{Federation: f.On(suite.Host(network.Region(order[0]))), net: network, sites: map[string]*site{}}
 	for _, name := range order {
 		host := suite.Host(network.Region(name))
 		w.sites[name] = &site{host: host, node: host.Node("node-"+name, name), agent: host.Site(name)}
