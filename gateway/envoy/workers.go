@@ -67,27 +67,3 @@ func (w Workers) IdleSince(before Workers) bool {
 		return now.dir == was.dir && now.read == was.read && now.runTime > 0 && now.runTime-was.runTime <= idleRunTime
 	})
 }
-
-// LoadSince returns the longest time for which a worker has been running or waiting for a CPU since an earlier sample;
-// 0 if that is of another process. Waiting includes throttling by a CPU limit.
-func (w Workers) LoadSince(before Workers) time.Duration {
-	if w.pid != before.pid || len(w.threads) != len(before.threads) {
-		return 0
-	}
-	var longest time.Duration
-	for i, now := range w.threads {
-		was := before.threads[i]
-		longest = max(longest, now.runTime+now.waitTime-was.runTime-was.waitTime)
-	}
-	return longest
-}
-
-// Load returns a function whose result is LoadSince its last call, for the process that pid returns.
-func Load(pid func() int) func() time.Duration {
-	var last Workers
-	return func() time.Duration {
-		before := last
-		last = before.Next(pid())
-		return last.LoadSince(before)
-	}
-}

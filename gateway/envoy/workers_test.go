@@ -36,15 +36,3 @@ func TestBusyWorkerIsNotIdle(t *testing.T) {
 		}
 	}
 }
-
-func TestLoadIsThatOfTheBusiestWorker(t *testing.T) {
-	before := Workers{pid: 1, threads: []worker{{runTime: 100}, {runTime: 1, waitTime: 1}}}
-	after := Workers{pid: 1, threads: []worker{{runTime: 105}, {runTime: 3, waitTime: 8}}}
-	if load := after.LoadSince(before); load != 9 {
-		t.Errorf("the load is %d, want 9", load)
-	}
-	restarted := Workers{pid: 2, threads: after.threads}
-	if restarted.LoadSince(before) != 0 || after.LoadSince(Workers{}) != 0 {
-		t.Error("a sample without a comparable one has a load")
-	}
-}

@@ -3,10 +3,11 @@ package reflex
 import "time"
 
 const (
-	// loadSpan is the interval at which a client samples its Envoy's load while its requests are refused.
+	// loadSpan is the interval at which a client samples its Envoy's backlog while its requests are refused.
 	loadSpan = 500 * time.Millisecond
-	// A worker that was running or waiting for a CPU during this share of a span has a backlog.
-	saturated = 0.9
+	// A worker with this backlog is saturated. It is the period of a container's CPU limit: a worker that has enough
+	// CPU time finishes its work within each.
+	saturated = 100 * time.Millisecond
 	// The pinned percentage rises by pinStep after a saturated span, and falls by unpinStep after any other. So a
 	// backlog ends at once, and the next one is small.
 	pinStep, unpinStep = 50, 5
@@ -29,15 +30,14 @@ func (c *Client) Refused(now time.Time) { c.refused = now }
 // Busy reports whether the next Step may differ without a further refusal.
 func (c *Client) Busy(now time.Time) bool { return c.pinned > 0 || now.Sub(c.refused) < 2*loadSpan }
 
-// Step returns the pinned percentage. load returns the longest time for which a worker has been running or waiting
-// for a CPU since its last call; 0 if that is not known.
-func (c *Client) Step(now time.Time, load func() time.Duration) int {
-	span := now.Sub(c.sampled)
-	if !c.Busy(now) || span < loadSpan {
+// Step returns the pinned percentage. backlog returns the mean time that the busiest worker has needed to finish all
+// its work since the last call; 0 if that is not known.
+func (c *Client) Step(now time.Time, backlog func() time.Duration) int {
+	if !c.Busy(now) || now.Sub(c.sampled) < loadSpan {
 		return c.pinned
 	}
 	c.sampled = now
-	if load().Seconds() >= saturated*span.Seconds() {
+	if backlog() >= saturated {
 		c.pinned = min(100, c.pinned+pinStep)
 	} else {
 		c.pinned = max(0, c.pinned-unpinStep)

@@ -9,9 +9,10 @@ import (
 type starved struct {
 	Client
 	now time.Time
-	// backlog is the work that waits, and load the time for which the worker has been busy since the last sample.
-	backlog, load time.Duration
-	samples       int
+	// backlog is the work that waits. Since the last sample, the worker has been busy for load, and has run out of work
+	// sleeps times.
+	backlog, load   time.Duration
+	sleeps, samples int
 }
 
 // run plays a minute in which servers refuse all that they may. usual is the utilization without refusals. It returns
@@ -29,6 +30,9 @@ func (s *starved) run(usual float64, refusing bool) (longest time.Duration, pinn
 		s.backlog += time.Duration(work * float64(Tick))
 		s.load += min(Tick, s.backlog)
 		s.backlog = max(0, s.backlog-Tick)
+		if s.backlog == 0 {
+			s.sleeps++
+		}
 		longest = max(longest, s.backlog)
 		pinned += percent
 	}
@@ -36,10 +40,10 @@ func (s *starved) run(usual float64, refusing bool) (longest time.Duration, pinn
 }
 
 func (s *starved) sample() time.Duration {
-	load := s.load
-	s.load = 0
+	mean := s.load / time.Duration(s.sleeps+1)
+	s.load, s.sleeps = 0, 0
 	s.samples++
-	return load
+	return mean
 }
 
 func TestAClientPinsOnlyWhatItCannotRetry(t *testing.T) {

@@ -55,7 +55,7 @@ func (p *Supervisor) keepGates(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	return p.gates.Run(ctx, p.admin, envoy.Load(p.process.Pid))
+	return p.gates.Run(ctx, p.admin, envoy.Backlog(p.process.Pid))
 }
 
 func pinText(pinned bool) string {

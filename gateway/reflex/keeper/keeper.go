@@ -99,8 +99,8 @@ func (k *Keeper) TakeRefusals() map[string]uint64 {
 	return out
 }
 
-// Run keeps the gates until ctx ends, and closes the pipe. load is that of reflex.Client.Step.
-func (k *Keeper) Run(ctx context.Context, envoy Admin, load func() time.Duration) error {
+// Run keeps the gates until ctx ends, and closes the pipe. backlog is that of reflex.Client.Step.
+func (k *Keeper) Run(ctx context.Context, envoy Admin, backlog func() time.Duration) error {
 	k.pipe.read(k.take)
 	defer k.pipe.close()
 
@@ -117,7 +117,7 @@ func (k *Keeper) Run(ctx context.Context, envoy Admin, load func() time.Duration
 			return err
 		}
 		tick = nil
-		if k.enforce(ctx, envoy, k.decide(load)) {
+		if k.enforce(ctx, envoy, k.decide(backlog)) {
 			tick = k.clock.After(reflex.Tick)
 		}
 	}
@@ -177,13 +177,13 @@ type decision struct {
 	busy, synced bool
 }
 
-func (k *Keeper) decide(load func() time.Duration) decision {
+func (k *Keeper) decide(backlog func() time.Duration) decision {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.clock.Now()
 	d := decision{settings: map[string]reflex.Settings{}, states: map[string]reflex.State{}, synced: k.synced}
 	k.synced = true
-	d.pinned = k.client.Step(now, load)
+	d.pinned = k.client.Step(now, backlog)
 	d.busy = k.client.Busy(now)
 	for name, g := range k.gates {
 		if now.Sub(g.heard) > forgetAfter {
