@@ -19,6 +19,7 @@ const maxClientID = 512
 // CallReportToProto encodes a proxy's report of calls.
 func CallReportToProto(r model.CallReport) *hansev1.CallReport {
 	out := &hansev1.CallReport{Instance: r.Instance, Sequence: r.Sequence, Results: resultsToProto(r.Results), TellsResults: r.TellsResults}
+	out.Pinning = r.Pinning
 	for _, c := range r.Calls {
 		one := &hansev1.ServiceCalls{
 			Service: c.Service, Cluster: string(c.ServingCluster),
@@ -87,6 +88,7 @@ func CallReportFromProto(r *hansev1.CallReport) (model.CallReport, error) {
 		})
 	}
 	out.Results, out.TellsResults = resultsFromProto(r.GetResults()), r.GetTellsResults()
+	out.Pinning = r.GetPinning()
 	out.Outcomes, out.TellsOpen = outcomesFromProto(r.GetOutcomes()), r.GetOpen() != nil
 	for _, o := range r.GetOpen().GetServices() {
 		if err := checkCalled(o.GetService(), "cluster", o.GetCluster()); err != nil {

@@ -26,6 +26,8 @@ type outbox struct {
 	answers []model.PortAnswers
 	// results are the newest alone, because late ones make a shift oscillate.
 	results []model.PortResults
+	// pinning belongs to the results.
+	pinning bool
 	// open is the newest alone, too; told is what the last report has said of it.
 	open, told openNow
 }
@@ -53,6 +55,7 @@ func (c *Client) AddCalls(r model.CallReport) {
 		return
 	}
 	o.answers, o.results, o.open = r.Answers, r.Results[:min(len(r.Results), codec.MaxReportedPairs)], open
+	o.pinning = r.Pinning
 	// These sums have no age: they go as soon as the agent takes them.
 	for _, one := range r.Calls {
 		o.calls.Add(0, one.CallPair, one.Calls)
@@ -116,6 +119,7 @@ func (c *Client) nextReport(last uint64) *model.CallReport {
 	}
 	o.sequence++
 	o.sent = &model.CallReport{Instance: o.instance, Sequence: o.sequence, Answers: o.answers, Results: o.results, TellsResults: true}
+	o.sent.Pinning = o.pinning
 	o.answers, o.results = nil, nil
 	o.tellOpen()
 	for _, row := range o.calls.Totals(0) {

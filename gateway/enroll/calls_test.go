@@ -68,3 +68,15 @@ func TestOpenCallsAreThoseOfNow(t *testing.T) {
 	stop()
 	fixture.Until(a.t, "the proxy is gone", func() bool { _, told := open(); return !told })
 }
+
+func TestTheAgentKnowsWhetherAProxyPinsRequests(t *testing.T) {
+	a := newAgent(t)
+	p := a.enrolled(nil)
+	stop := a.background(p.attaching(payments()))
+	defer stop()
+	calls := []model.PairCalls{{CallPair: model.CallPair{Service: "shop/cart"}, Calls: model.Calls{Requests: 1}}}
+	for _, want := range []bool{true, false} {
+		p.AddCalls(model.CallReport{Calls: calls, Pinning: want})
+		fixture.Until(a.t, "the agent has the report", func() bool { return a.pinning.Load() == want })
+	}
+}

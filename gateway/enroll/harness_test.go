@@ -90,11 +90,14 @@ type agent struct {
 	stop    func()
 	// calls and refusals are all that proxies have reported.
 	calls, refusals atomic.Uint64
+	// pinning is that of the last report.
+	pinning atomic.Bool
 }
 
 func (a *agent) counted() (calls, refusals uint64) { return a.calls.Load(), a.refusals.Load() }
 
 func (a *agent) count(_ model.Workload, r model.CallReport) {
+	a.pinning.Store(r.Pinning)
 	for _, c := range r.Calls {
 		a.calls.Add(c.Requests)
 	}

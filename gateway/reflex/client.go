@@ -27,8 +27,11 @@ type Client struct {
 // Refused records that a server has refused one of the client's requests.
 func (c *Client) Refused(now time.Time) { c.refused = now }
 
+// Pinning reports whether the last Step has pinned any requests.
+func (c *Client) Pinning() bool { return c.pinned > 0 }
+
 // Busy reports whether the next Step may differ without a further refusal.
-func (c *Client) Busy(now time.Time) bool { return c.pinned > 0 || now.Sub(c.refused) < 2*loadSpan }
+func (c *Client) Busy(now time.Time) bool { return c.Pinning() || now.Sub(c.refused) < 2*loadSpan }
 
 // Step returns the pinned percentage. backlog returns the mean time that the busiest worker has needed to finish all
 // its work since the last call; 0 if that is not known.

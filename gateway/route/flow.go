@@ -9,7 +9,7 @@ const (
 	maxPlaces = 64
 	// mostUsualFailures is the highest rate of failures that can become usual.
 	mostUsualFailures = 0.25
-	// refusalSteps is the time after a refusal in which no shift begins.
+	// refusalSteps is the time after a refusal in which no shift begins, unless failures are unaided.
 	refusalSteps = 10
 )
 
@@ -37,6 +37,8 @@ type flowState struct {
 	// one, as when they lack the CPU. unaidedSteps counts such steps in a row.
 	unaided      float64
 	unaidedSteps int
+	// pinned is set if a client that pins its requests has had some of those failures.
+	pinned bool
 	// idle counts the steps without requests.
 	idle int
 }
@@ -92,6 +94,9 @@ func (f *flowState) refusedByReceivers() float64 {
 func (f *flowState) deferToGates() bool {
 	if f.refused > 0 {
 		f.deferred = refusalSteps
+	}
+	// Without refusals, the gates may only have paused. A client that pins all its requests has none either.
+	if f.refused > 0 || f.pinned {
 		f.unaidedSteps++
 	}
 	if f.unaided == 0 {
@@ -106,6 +111,7 @@ func (f *flowState) endStep() {
 	}
 	f.refused = 0
 	f.unaided = 0
+	f.pinned = false
 	f.deferred = max(0, f.deferred-1)
 	f.idle++
 }

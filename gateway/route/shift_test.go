@@ -93,13 +93,15 @@ type condition struct {
 	queueMillis int
 	// halfPinned keeps half of the client's requests from being refused.
 	halfPinned bool
+	// pinning is set if the client reports that it pins requests.
+	pinning bool
 }
 
 // report runs some steps with 200 requests each.
 func report(s *Shifts, steps int, request Request, c condition) {
 	options := Options(request)
 	for range steps {
-		var all model.CallReport
+		all := model.CallReport{Pinning: c.pinning}
 		for i, share := range s.Current()[payFlow].Shift.Shares(options) {
 			n := uint64(math.Round(200 * share))
 			r := model.PortResults{
@@ -166,6 +168,19 @@ func TestWhatAShiftMoves(t *testing.T) {
 		report(&s, 60, c.request, condition{})
 		if len(s.Current()) > 0 {
 			t.Errorf("%s: two minutes after the repair: %+v", name, s.Current())
+		}
+	}
+}
+
+// When refusals end and failures do not, either the gates have paused or the client pins all its requests.
+func TestAShiftWaitsForPausedGatesButNotForAPinningClient(t *testing.T) {
+	for _, pinning := range []bool{false, true} {
+		var s Shifts
+		report(&s, 5, threeRegions(), condition{})
+		report(&s, 5, threeRegions(), condition{fails: true, refuses: true})
+		report(&s, patience, threeRegions(), condition{fails: true, pinning: pinning})
+		if moved := s.Current()[payFlow].Moved; (moved > 0) != pinning {
+			t.Errorf("pinning is %t, and %.2f has moved", pinning, moved)
 		}
 	}
 }

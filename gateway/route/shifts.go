@@ -48,6 +48,7 @@ func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
 		moved, all := refused[r.Service.Path()], requests[r.Service]
 		if moved == 0 || min(float64(r.Failed), all-moved) >= fewestBad {
 			f.unaided += float64(r.Failed)
+			f.pinned = f.pinned || report.Pinning && r.Failed > 0
 		}
 		// Outcomes name no port.
 		f.refused += moved * float64(r.Requests) / all

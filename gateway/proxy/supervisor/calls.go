@@ -209,6 +209,7 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 			d.Calls = append(d.Calls, c.meter.Read(now, nil).Calls...)
 		}
 		report = model.CallReport{Calls: d.Calls, Refusals: d.Refusals, Outcomes: d.Outcomes, Answers: d.Answers, Results: d.Results, Open: d.Open, TellsOpen: true}
+		report.Pinning = p.gates != nil && p.gates.Pinning()
 	}
 	c.pid = pid
 	p.core.Client.AddCalls(report)

@@ -99,6 +99,13 @@ func (k *Keeper) TakeRefusals() map[string]uint64 {
 	return out
 }
 
+// Pinning reports whether the client pins requests.
+func (k *Keeper) Pinning() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.client.Pinning()
+}
+
 // Run keeps the gates until ctx ends, and closes the pipe. backlog is that of reflex.Client.Step.
 func (k *Keeper) Run(ctx context.Context, envoy Admin, backlog func() time.Duration) error {
 	k.pipe.read(k.take)

@@ -1584,8 +1584,10 @@ type CallReport struct {
 	// outcomes are the reasons of failed and rejected requests. Older proxies do not report them, older agents ignore them.
 	Outcomes []*ServiceOutcome `protobuf:"bytes,7,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	// results are those of the Envoy's own requests in the last seconds. Older proxies do not set tells_results, older agents ignore both.
-	Results       []*PortResults `protobuf:"bytes,20,rep,name=results,proto3" json:"results,omitempty"`
-	TellsResults  bool           `protobuf:"varint,21,opt,name=tells_results,json=tellsResults,proto3" json:"tells_results,omitempty"`
+	Results      []*PortResults `protobuf:"bytes,20,rep,name=results,proto3" json:"results,omitempty"`
+	TellsResults bool           `protobuf:"varint,21,opt,name=tells_results,json=tellsResults,proto3" json:"tells_results,omitempty"`
+	// pinning is set while the proxy keeps servers from refusing its requests, because its Envoy is short of CPU.
+	Pinning       bool `protobuf:"varint,22,opt,name=pinning,proto3" json:"pinning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1679,6 +1681,13 @@ func (x *CallReport) GetResults() []*PortResults {
 func (x *CallReport) GetTellsResults() bool {
 	if x != nil {
 		return x.TellsResults
+	}
+	return false
+}
+
+func (x *CallReport) GetPinning() bool {
+	if x != nil {
+		return x.Pinning
 	}
 	return false
 }
@@ -3187,7 +3196,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x19\n" +
 	"\bat_least\x18\x04 \x01(\x04R\aatLeast\"#\n" +
 	"\x0fAcknowledgement\x12\x10\n" +
-	"\x03set\x18\x01 \x01(\tR\x03set\"\x8f\x03\n" +
+	"\x03set\x18\x01 \x01(\tR\x03set\"\xa9\x03\n" +
 	"\n" +
 	"CallReport\x12\x1a\n" +
 	"\binstance\x18\x01 \x01(\tR\binstance\x12\x1a\n" +
@@ -3198,7 +3207,8 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\x04open\x18\x06 \x01(\v2\x13.hanse.v1.OpenCallsR\x04open\x124\n" +
 	"\boutcomes\x18\a \x03(\v2\x18.hanse.v1.ServiceOutcomeR\boutcomes\x12/\n" +
 	"\aresults\x18\x14 \x03(\v2\x15.hanse.v1.PortResultsR\aresults\x12#\n" +
-	"\rtells_results\x18\x15 \x01(\bR\ftellsResults\"\xf3\x01\n" +
+	"\rtells_results\x18\x15 \x01(\bR\ftellsResults\x12\x18\n" +
+	"\apinning\x18\x16 \x01(\bR\apinning\"\xf3\x01\n" +
 	"\vPortResults\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x1a\n" +
