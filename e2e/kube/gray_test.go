@@ -21,6 +21,8 @@ import (
 const (
 	// grayInterval is the time between two requests to a service.
 	grayInterval = 50 * time.Millisecond
+	// grayTimeout is the client's timeout.
+	grayTimeout = 2 * time.Second
 	// grayLasts is the duration of a fault. The service must have recovered from grayRecovered on.
 	grayLasts, grayRecovered = 40 * time.Second, 25 * time.Second
 )
@@ -59,7 +61,7 @@ func TestGrayFailures(t *testing.T) {
 			results := s.playGray(t, c)
 			with, without := s.scoreGray(results[0]), s.scoreGray(results[1])
 			t.Logf("%d of %d requests failed, and %d with shift: false", with.Failed, with.Requests, without.Failed)
-			t.Logf("failures by second: %v", with.Failures)
+			t.Logf("failures by second: %v; %d are timeouts", with.Failures, countTimeouts(results[0]))
 			if 100*(with.Failed-without.Failed) > with.Requests {
 				t.Error("worse than shift: false by over 1 % of the requests")
 			}
@@ -171,9 +173,19 @@ func (p pod) send(t *testing.T, addresses []string, span time.Duration) []caller
 		fmt.Sprint("--times=", int(span/grayInterval)),
 		fmt.Sprint("--interval=", grayInterval/time.Duration(len(addresses))),
 		fmt.Sprint("--concurrency=", 50*len(addresses)),
-		"--timeout=2s",
+		fmt.Sprint("--timeout=", grayTimeout),
 	}
 	return p.try(t, append(flags, addresses...)...)
+}
+
+// countTimeouts tells a stalled machine from requests that went to the failing pod.
+func countTimeouts(results []caller.Result) (count int) {
+	for _, r := range results {
+		if r.Latency >= grayTimeout {
+			count++
+		}
+	}
+	return count
 }
 
 // scoreGray scores consecutive requests from the first cluster.
