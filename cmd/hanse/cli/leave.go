@@ -35,7 +35,7 @@ func leaveCommand(opts *client.Options, d *deleteOptions) *cobra.Command {
 	cmd.Long = `Takes effect immediately: the other clusters stop sending traffic to the cluster's services and reject its certificates,
 and its agent is denied access. Rejoining requires a new token. Traffic within the cluster is not affected.
 
-To stop traffic without removing the cluster, drain its gateways ('hanse proxy drain') or delete its export rules.`
+To stop traffic without removing the cluster, drain it ('hanse cluster drain') or delete its export rules.`
 	return cmd
 }
 

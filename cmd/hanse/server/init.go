@@ -106,8 +106,8 @@ func explainFounded(w io.Writer, flags string, made foundingReport) {
 
   hanse server%s
 
-It advertises %s (agents, nodes) and %s (operators). If these addresses are not reachable, start over in an empty
---data-dir with --advertise HOST:PORT.
+It advertises %s (agents, nodes) and %s (operators). The tokens contain these addresses, so if they are not
+reachable, start over in an empty --data-dir with --advertise HOST:PORT.
 
 Add two more nodes, each with its own token (valid for %s after this node first starts):
 

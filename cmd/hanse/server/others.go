@@ -37,7 +37,8 @@ func (c *consent) bindOthersGone(f *pflag.FlagSet) {
 func dryRunResult(o *recovery.Others, operation string) string {
 	text := "Dry run: nothing was changed, and the " + operation + " would succeed"
 	if absent := o.Absent(); len(absent) > 0 {
-		text += " once you confirm that " + strings.Join(absent, ", ") + " are permanently lost (with --yes, add --others-are-gone)"
+		text += " once you confirm the permanent loss of " + strings.Join(absent, ", ") +
+			" (with --yes, add --others-are-gone)"
 	}
 	return text + ". "
 }

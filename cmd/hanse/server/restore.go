@@ -103,7 +103,7 @@ func explainRefounded(w io.Writer, flags string, made recovery.Refounded) {
   hanse server%s
 
 It advertises %s (agents, nodes) and %s (operators).
-- Agents reconnect automatically if a node is at an address that they know; otherwise restart them with --server.
+- Agents reconnect automatically if a node is at an address that they know; otherwise run 'hanse agent redirect'.
 - Operator tokens remain valid. If none of the addresses in a token is reachable, add --server %s.
 - Clusters that joined after the backup need a new token.
 - If the root was replaced after the backup, you must have used the latest root key: agents reject nodes under a former root.
