@@ -272,6 +272,10 @@ e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation i
 	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall)'
 	@$(if $(RUN),true,$(MAKE) --no-print-directory e2e-install RUN=TestRenderedInstallation)
 
+e2e-helm: #: Upgrade from the newest release with Helm and roll back, under load in two real Kubernetes clusters, as root
+	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && \
+	HANSE_HELM="$$helm" $(MAKE) --no-print-directory e2e-kube RUN=TestHelmRollback
+
 e2e-recovery: #: Run the page on recovery in three real Kubernetes clusters, then in two of two nodes each, as root (INTERRUPT=0 omits Ctrl-C)
 	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained
 	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestPartialUpgrade

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 suites=(
   race sim fuzz test-{lifetimes,histories,envoys,differential,packages,outages} "bench SUITE=outages" "e2e SUITE=controlplane FAULTS=100"
   "e2e SUITE="{nodes,robustness,matrix,ordinary,vm,ingress,browser,global,postgres,trust,standby,identities,vault,upgrade,calls,changes,truth,healthy,ui,login}
-  "e2e SUITE="{"kube CLUSTERS=3","kube RUN=TestHealthyRollouts HEALTHY_FOR=1h",install,recovery,mesh,networkpolicies,traces,gateway-api,kube-ingress,kube-controlplane}
+  "e2e SUITE="{"kube CLUSTERS=3","kube RUN=TestHealthyRollouts HEALTHY_FOR=1h",install,helm,recovery,mesh,networkpolicies,traces,gateway-api,kube-ingress,kube-controlplane}
   "e2e SUITE="{relay,nginx,istio,flagger,cert-manager,calico}
 )
 for suite in "${suites[@]}"; do

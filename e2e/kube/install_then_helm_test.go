@@ -57,11 +57,16 @@ func TestRenderedInstallation(t *testing.T) {
 // helm runs a command for Hanse's namespace in a cluster.
 func (o *operator) helm(m *member, args ...string) {
 	o.t.Helper()
+	must(o.t, o.runHelm(m, args...))
+}
+
+func (o *operator) runHelm(m *member, args ...string) error {
 	helm := exec.CommandContext(o.ctx, os.Getenv("HANSE_HELM"), append(args, "--namespace", systemNamespace, "--kubeconfig", m.KubeconfigFile())...)
 	helm.Env = []string{"HOME=" + o.home}
 	if out, err := helm.CombinedOutput(); err != nil {
-		o.t.Fatalf("helm %s in %s: %v\n%s", args[0], m.Name, err, out)
+		return fmt.Errorf("helm %s in %s: %w\n%s", args[0], m.Name, err, out)
 	}
+	return nil
 }
 
 func nodeAddress(m *member) string {

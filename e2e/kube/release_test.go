@@ -95,6 +95,11 @@ func importRelease(ctx context.Context, m *member, commit, binary string) error 
 	if _, err := suite.BuildCommit(ctx, commit, binary); err != nil {
 		return err
 	}
+	return importReleased(ctx, m, binary)
+}
+
+// importReleased gives a cluster the image of a release's binary.
+func importReleased(ctx context.Context, m *member, binary string) error {
 	i, err := image.Hanse(releasedImage, binary, os.Getenv("HANSE_ENVOY"))
 	if err != nil {
 		return err
