@@ -23,9 +23,7 @@ import (
 // request. The cluster belongs to Helm afterwards, so this test gets a lab of its own.
 func TestHelmRollback(t *testing.T) {
 	needLab(t)
-	if os.Getenv("HANSE_HELM") == "" {
-		t.Skip("'make e2e-helm' runs this test")
-	}
+	needVariable(t, "HANSE_HELM", "e2e-helm")
 	ctx, cancel := context.WithTimeout(world.ctx, 20*time.Minute)
 	defer cancel()
 	o := &operator{t, ctx, t.TempDir()}

@@ -99,11 +99,16 @@ func needLab(t *testing.T) {
 	}
 }
 
-// optionalStage is labStage for a test that is skipped unless a variable is set, which a make target does.
-func optionalStage(t *testing.T, variable, target string, limit time.Duration) *stage {
+// needVariable skips a test unless a variable is set, which a make target does.
+func needVariable(t *testing.T, variable, target string) {
 	if os.Getenv(variable) == "" {
 		t.Skipf("'make %s' runs this test", target)
 	}
+}
+
+// optionalStage is labStage after needVariable.
+func optionalStage(t *testing.T, variable, target string, limit time.Duration) *stage {
+	needVariable(t, variable, target)
 	return labStage(t, limit)
 }
 
