@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -548,12 +547,7 @@ func testRuleRetries(t *testing.T, s *split) {
 
 // testOpenConnections changes shares while a connection is open: the next call on it follows.
 func testOpenConnections(t *testing.T, s *split) {
-	opened := 0
-	one := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-		opened++
-		return (&net.Dialer{}).DialContext(ctx, network, address)
-	}}}
-	defer one.CloseIdleConnections()
+	one := holdConnection(t, strings.TrimPrefix(s.url, "http://"))
 	for _, who := range []string{"payments", "next", "payments", "beta"} {
 		rule := sharedBy(to("payments", 1, "alpha"), to("next", 0), to("payments", 0, "beta"))
 		weight, none := int32(1), int32(0)
@@ -581,9 +575,6 @@ func testOpenConnections(t *testing.T, s *split) {
 		}
 		return err
 	})
-	if opened != 1 {
-		t.Errorf("the changes have cost %d connections", opened-1)
-	}
 }
 
 // testMethods leads calls by their gRPC service and method: the more specific match counts, whatever the order.

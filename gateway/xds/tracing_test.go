@@ -77,19 +77,13 @@ func (f *federation) collect(owners map[string]string) *collector {
 
 func TestACallIsOneTrace(t *testing.T) {
 	f := startFederationOf(t, model.BootstrapVersion, func(f *federation) { f.facts.Traced = true })
-	client := &http.Client{Transport: &http.Transport{}}
-	t.Cleanup(client.CloseIdleConnections)
-	eventually(t, "call through the gateway", expect(client, "GET", f.url(), 200, "first"))
+	pooled := &http.Client{Transport: &http.Transport{}}
+	t.Cleanup(pooled.CloseIdleConnections)
+	eventually(t, "call through the gateway", expect(pooled, "GET", f.url(), 200, "first"))
+	// No switch may close an open connection.
+	client := holdConnection(t, loopback(f.http))
+	eventually(t, "a call on that connection", expect(client, "GET", f.url(), 200, ""))
 	got := f.collect(map[string]string{"web": webID, "server-0": paymentsID})
-	connections := func() string {
-		a, err := call(f.envoys["web"].AdminHTTP, "GET",
-			"http://admin/stats?filter=to_p_8080_payments_shop.downstream_cx_total", "")
-		if err != nil || !strings.Contains(a.body, "downstream_cx_total: ") {
-			t.Fatalf("%+v, %v", a, err)
-		}
-		return a.body
-	}
-	before := connections()
 
 	f.switches("web", Observed{Traced: 100}.Switches())
 	// The thread that has the connection may hear of it with this call only.
@@ -130,9 +124,6 @@ func TestACallIsOneTrace(t *testing.T) {
 	}
 	if spans := got.about("/none"); len(spans) > 0 {
 		t.Errorf("a call is traced that nobody asked for: %v", spans)
-	}
-	if after := connections(); after != before {
-		t.Errorf("connections were made anew: %s, and before %s", after, before)
 	}
 }
 

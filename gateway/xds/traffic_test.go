@@ -434,10 +434,10 @@ func TestRulesKeepTheirTimeLimits(t *testing.T) {
 func testChanges(t *testing.T, s *steering) {
 	s.enforce(t, "timeouts: {request: 20s}")
 	kept, upload := s.session(t), s.begin(t)
-	eventually(t, "a call", s.comesTo("GET", "/", 0, outcome{200, 1}))
-	accepted := "^listener.127.0.0.1_" + s.calls[strings.LastIndexByte(s.calls, ':')+1:] + ".downstream_cx_total"
-	before, replaced := s.stat(t, accepted), s.stat(t, "listener_in_place_updated")
-	if before == 0 {
+	post := expect(holdConnection(t, s.calls), "POST", "http://"+s.calls+"/", 200, "pay-")
+	suite.Must(t, post())
+	replaced := s.stat(t, "listener_in_place_updated")
+	if replaced == 0 {
 		t.Fatal("the statistic has another name")
 	}
 	for i, spec := range []string{
@@ -446,13 +446,10 @@ func testChanges(t *testing.T, s *steering) {
 	} {
 		s.enforce(t, spec)
 		for range 20 {
-			if err := s.comesTo("POST", "/", 0, outcome{200, 1})(); err != nil {
-				t.Errorf("after change %d: %v", i, err)
+			if err := post(); err != nil {
+				t.Fatalf("after change %d: %v", i, err)
 			}
 		}
-	}
-	if n := s.stat(t, accepted) - before; n != 0 {
-		t.Errorf("the caller's application has to connect %d times more", n)
 	}
 	if n := s.stat(t, "listener_in_place_updated") - replaced; n != 0 {
 		t.Errorf("%d listeners are replaced", n)
