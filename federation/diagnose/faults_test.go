@@ -139,7 +139,11 @@ var faults = map[string]fault{
 		with(node("n1", func(_ *Node, s *NodeSelf) { s.Unreached = []string{"n3"} }), node("n2"), node("n3")), Error, "node-cut-off", "node/n3", []string{"over Raft"}, 1,
 	},
 	"one more and no quorum": {with(node("n1"), node("n2"), node("n3", dead)), Error, "quorum-at-risk", "federation", []string{"1 of 3", "n3"}, 1},
-	"a node that lags":       {with(node("n1"), node("n2", func(_ *Node, s *NodeSelf) { s.Behind = time.Minute })), Warning, "node-behind", "node/n2", []string{"1m0s"}, 0},
+	"a lost quorum, before gossip has noticed the second voter": {
+		report:   with(node("n1", led("")), node("n2", led("")), node("n3", dead)),
+		severity: Error, code: "no-leader", subject: "federation", more: 1,
+	},
+	"a node that lags": {with(node("n1"), node("n2", func(_ *Node, s *NodeSelf) { s.Behind = time.Minute })), Warning, "node-behind", "node/n2", []string{"1m0s"}, 0},
 
 	"a node's clock": {
 		with(node("n1"), node("n2"), node("n3", ahead(10*time.Second))), Warning, "clock-skew", "node/n3", []string{"10s ahead of"}, 0,

@@ -31,11 +31,13 @@ func (d *diagnosis) nodes() {
 		}
 	}
 	slices.Sort(dead)
-	if quorum := voters/2 + 1; len(dead) > 0 && voters-len(dead) == quorum {
+	d.leader()
+	// Gossip notices lost voters one at a time, so the quorum may be gone while the count still shows one.
+	leaderless := d.found[[2]string{string(noLeader.code), "federation"}] != nil
+	if quorum := voters/2 + 1; len(dead) > 0 && voters-len(dead) == quorum && !leaderless {
 		d.add(quorumAtRisk, "federation", fmt.Sprintf("voters that are down: %d of %d. If one more fails, policies, members and tokens cannot change; traffic continues", len(dead), voters), nil,
 			"dead: "+names(dead))
 	}
-	d.leader()
 	d.gossip()
 }
 
