@@ -168,6 +168,18 @@ func (s *service) offered() []model.ServiceKey {
 	return slices.Collect(maps.Keys(found))
 }
 
+// exporters returns the clusters that publish a service, or are known to try.
+func (s *service) exporters(key model.ServiceKey) []model.ClusterName {
+	var out []model.ClusterName
+	for origin := range s.view().Published() {
+		records, _ := s.Catalog.Records(origin)
+		if _, found := records[model.RecordKey(key)]; found || len(s.whyNotOffered(origin, key)) > 0 {
+			out = append(out, origin)
+		}
+	}
+	return out
+}
+
 // addReasonsFromElsewhere adds why other clusters do not offer the service. Their own agents and the nodes that check their records know that, while
 // the callers' agent only knows that nothing comes.
 func (s *service) addReasonsFromElsewhere(e *explain.Explanation) {
@@ -183,6 +195,7 @@ func (s *service) addReasonsFromElsewhere(e *explain.Explanation) {
 	if len(e.Priorities) > 0 {
 		return
 	}
+	e.ExportedBy(s.exporters(e.Service))
 	for _, member := range v.ClusterList() {
 		if reason := s.whyLost(member.Name, e.Service); reason != "" {
 			e.Lost(member.Name, reason)

@@ -115,6 +115,48 @@ func TestExplainNamesClustersThatCannotOffer(t *testing.T) {
 	}
 }
 
+func TestExplainLeadsWithTheClusterThatExportsTheService(t *testing.T) {
+	g := newGroup(t)
+	joined(g, "eu", 1)
+	publish(g, joined(g, "dc1", 2), start, serviceRecord("shop", "cart", "dc1", 1, 1))
+	publish(g, joined(g, "us", 3), start, serviceRecord("shop", "payments", "us", 1, 1))
+	g.agents["lead"].answers = map[string]string{"eu explain": `{
+		"cluster": "eu", "service": {"namespace": "shop", "name": "payments"}, "policy": {"reason": "none"},
+		"summary": "requests have no destination: dc1 does not export it",
+		"problems": ["dc1 does not export it", "no rule selects us"],
+		"permissions": [
+			{"cluster": "dc1", "allowed": true, "reason": "dc1 does not export it"},
+			{"cluster": "us", "reason": "no rule selects us"}]}`}
+	defer g.started("lead")()
+	var got rest.Explanation
+	g.do("lead", http.MethodGet, "/v1/explain?cluster=eu&service=shop/payments", "").ok(http.StatusOK, &got)
+	want := []string{"no rule selects us", "dc1 does not export it"}
+	if got.Summary != "requests have no destination: "+want[0] || !slices.Equal(got.Problems, want) {
+		t.Errorf("the summary is %q, and the problems are %q", got.Summary, got.Problems)
+	}
+}
+
+func TestExplainLeadsWithTheClusterWhoseRecordIsRejected(t *testing.T) {
+	g := newGroup(t)
+	joined(g, "eu", 1)
+	publish(g, joined(g, "dc1", 2), start, serviceRecord("shop", "cart", "dc1", 1, 1))
+	publish(g, joined(g, "us", 3), start, model.Record{Status: &model.SiteStatus{}})
+	g.live.refused["us"] = []string{"service/shop/payments: not the cluster's to claim"}
+	g.agents["lead"].answers = map[string]string{"eu explain": `{
+		"cluster": "eu", "service": {"namespace": "shop", "name": "payments"}, "policy": {"reason": "none"},
+		"summary": "requests have no destination: dc1 does not export it",
+		"problems": ["dc1 does not export it", "us does not export it"],
+		"permissions": [
+			{"cluster": "dc1", "allowed": true, "reason": "dc1 does not export it"},
+			{"cluster": "us", "allowed": true, "reason": "us does not export it"}]}`}
+	defer g.started("lead")()
+	var got rest.Explanation
+	g.do("lead", http.MethodGet, "/v1/explain?cluster=eu&service=shop/payments", "").ok(http.StatusOK, &got)
+	if !strings.HasPrefix(got.Summary, "requests have no destination: cluster us: its record is rejected") {
+		t.Errorf("the summary is %q", got.Summary)
+	}
+}
+
 // Whoever asks why calls go where they go is told of the same faults as whoever looks for faults, in the same words.
 func TestExplainNamesWhatACheckFinds(t *testing.T) {
 	g := newGroup(t)

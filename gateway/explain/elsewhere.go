@@ -42,6 +42,30 @@ func (e *Explanation) NotOffered(cluster model.ClusterName, reasons ...string) {
 	}
 }
 
+// ExportedBy names the clusters that are known to export the service. If requests have no destination, the reason
+// of such a cluster comes first: the client's agent cannot tell it from a cluster that has never run the service.
+func (e *Explanation) ExportedBy(clusters []model.ClusterName) {
+	const noDestination = "requests have no destination: "
+	first := slices.IndexFunc(e.Problems, func(text string) bool { return slices.Contains(clusters, e.clusterOf(text)) })
+	// A problem of the client, or of the port that it asks for, stays in front.
+	if first < 0 || !strings.HasPrefix(e.Summary, noDestination) || e.clusterOf(e.Problems[0]) == "" {
+		return
+	}
+	reason := e.Problems[first]
+	e.Problems = slices.Insert(slices.Delete(e.Problems, first, first+1), 0, reason)
+	e.Summary = noDestination + reason
+}
+
+// clusterOf returns the cluster whose missing offer a problem explains; empty for any other problem.
+func (e *Explanation) clusterOf(problem string) model.ClusterName {
+	for _, p := range e.Permissions {
+		if problem == p.Reason || strings.HasPrefix(problem, fmt.Sprintf("cluster %s: ", p.Cluster)) {
+			return p.Cluster
+		}
+	}
+	return ""
+}
+
 // Because adds to the summary why nothing is known to work, as it is known outside the callers' cluster.
 func (e *Explanation) Because(cause string) {
 	if e.Fails == "" && len(e.Priorities) > 0 && e.Priorities[0].Role == roleBad {
