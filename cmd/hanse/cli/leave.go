@@ -33,12 +33,17 @@ func leaveCommand(opts *client.Options, d *deleteOptions) *cobra.Command {
 	d.bindCheck(cmd)
 	cmd.Short = "Remove a cluster from the federation, with its services, trust bundle and agent"
 	cmd.Long = `Takes effect immediately: the other clusters stop sending traffic to the cluster's services and reject its certificates,
-and its agent is denied access. Rejoining requires a new token. Traffic within the cluster is not affected.
+and its agent is denied access. Traffic within the cluster is not affected.
+
+The cluster's labels are deleted, and rules may select it by them. Rejoining requires a new token, which should set them
+again with --cluster-label: note them first with 'hanse cluster list -o wide'.
 
 To stop traffic without removing the cluster, drain it ('hanse cluster drain') or delete its export rules.`
 	return cmd
 }
 
 func leaveWarning(cluster string) string {
-	return fmt.Sprintf("This removes cluster %s from the federation: requests to its services from other clusters fail immediately, and rejoining requires a new token.", cluster)
+	return fmt.Sprintf("This removes cluster %s from the federation: requests to its services from other clusters "+
+		"fail immediately, and rejoining requires a new token. Its labels are deleted: "+
+		"note them first with 'hanse cluster list -o wide'.", cluster)
 }

@@ -64,6 +64,9 @@ func (c *consent) confirm(cmd *cobra.Command, o *recovery.Others, word, will str
 		fmt.Fprintf(&text, "\nNo response from %s. If they are only stopped, start them instead. If they are running and this machine is partitioned from them, this creates a "+
 			"second federation. Continue only if they are permanently lost.",
 			strings.Join(absent, ", "))
+		if !output.CanAsk(cmd.InOrStdin()) {
+			text.WriteString(" To confirm that, pass --others-are-gone with --yes.")
+		}
 	}
 	return output.Confirm(cmd, text.String(), word)
 }
