@@ -38,6 +38,8 @@ func newWaitCommand(opts *client.Options) *cobra.Command {
 newest change. If a change does not affect a proxy, it is enough that the proxy's agent has received it. The command also waits for agents
 that do not respond, and for a disconnected proxy until its agent withdraws the workload (10 s after its Envoy stops).
 
+Services that a rule makes available to a cluster arrive through the catalog, and can follow a moment later.
+
 After --timeout, it lists the proxies that have not acknowledged the change, with the configuration that their Envoys rejected, and exits with 7.`,
 		Example: "  hanse apply -f policies.yaml && hanse wait\n  hanse wait --index 1234 --cluster eu --timeout 30s",
 		Args:    daemon.NoArgs,
