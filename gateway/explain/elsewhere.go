@@ -46,7 +46,8 @@ func (e *Explanation) NotOffered(cluster model.ClusterName, reasons ...string) {
 // of such a cluster comes first: the client's agent cannot tell it from a cluster that has never run the service.
 func (e *Explanation) ExportedBy(clusters []model.ClusterName) {
 	const noDestination = "requests have no destination: "
-	first := slices.IndexFunc(e.Problems, func(text string) bool { return slices.Contains(clusters, e.clusterOf(text)) })
+	ofExporter := func(problem string) bool { return slices.Contains(clusters, e.clusterOf(problem)) }
+	first := slices.IndexFunc(e.Problems, ofExporter)
 	// A problem of the client, or of the port that it asks for, stays in front.
 	if first < 0 || !strings.HasPrefix(e.Summary, noDestination) || e.clusterOf(e.Problems[0]) == "" {
 		return
