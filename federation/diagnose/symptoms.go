@@ -42,6 +42,8 @@ type symptom struct {
 	suspects map[string]uint64
 	// total counts the affected requests of all clients, and explained those that upstreams' symptoms can account for.
 	total, explained uint64
+	// requests counts all requests of the affected clients. unconfirmed is the result of traffic.unconfirmed.
+	requests, unconfirmed uint64
 	// reason is the most frequent outcome; the zero value if no Envoy has reported one.
 	reason model.Outcome
 	// harmless is set for a symptom that is reported only as the origin of one that is not.
@@ -193,6 +195,7 @@ func (t *traffic) symptomOf(k kind, shares map[client]share, listed func(share) 
 			s.suspects[c.name] += of.part
 		}
 	}
+	s.requests = sum.all
 	delete(s.from, "")
 	s.clusters = s.from
 	if k != requestsRejected {
@@ -249,6 +252,7 @@ func (t *traffic) failing() *symptom {
 		s.severity, s.clients, s.suspects = Warning, nil, nil
 		s.message += "; these are mirrored by HTTPRoute " + t.mirroredBy + ", and no client gets their responses"
 	}
+	s.unconfirmed = t.unconfirmed(s)
 	return s
 }
 

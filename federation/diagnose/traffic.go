@@ -39,7 +39,7 @@ func OfTraffic(r Report, calls view.Calls, usual Usual, known []Finding) []Findi
 	out := make([]Finding, 0, len(all))
 	for _, s := range all {
 		if !s.harmless {
-			out = append(out, s.finding(losses, calls.Clusters))
+			out = append(out, s.finding(losses, calls, names[s.service]))
 		}
 	}
 	slices.SortFunc(out, byWeight)
@@ -62,7 +62,7 @@ func clientNames(backends []model.Backend) map[string][]string {
 func (s *symptom) blame(names []string, called map[string][]*symptom) {
 	worst, explained := s.suffers(names, called, func(other *symptom) bool { return !other.rareHang() })
 	// A few cancellations are the weakest evidence, because they can follow from another upstream's failure.
-	if explained*2 < s.affected() {
+	if explained*2 < s.toExplain() {
 		hang, cancelled := s.suffers(names, called, (*symptom).rareHang)
 		waited := s.waitedInVain(cancelled)
 		if waited > explained {
@@ -71,7 +71,7 @@ func (s *symptom) blame(names []string, called map[string][]*symptom) {
 		explained += waited
 	}
 	s.explained = explained
-	if explained*2 >= s.affected() {
+	if explained*2 >= s.toExplain() {
 		s.upstream = worst
 	}
 }
@@ -151,7 +151,7 @@ func (s *symptom) origin() *symptom {
 
 func (s *symptom) subject() string { return "service/" + s.service }
 
-func (s *symptom) finding(losses []Finding, queried []view.CallsOfCluster) Finding {
+func (s *symptom) finding(losses []Finding, calls view.Calls, names []string) Finding {
 	f := Finding{
 		Severity: s.severity, Code: s.kind.code, Group: s.kind.group, Subject: s.subject(), Message: s.message, Evidence: s.evidence,
 		Remedy: remedyFor(s.kind, s.subject()), Clusters: slices.Sorted(maps.Keys(s.clusters)),
@@ -165,14 +165,26 @@ func (s *symptom) finding(losses []Finding, queried []view.CallsOfCluster) Findi
 		f.Message += "; this affects " + model.Few(victims, mostNamed)
 		f.Evidence = append(f.Evidence, fmt.Sprintf("affected services: %s", model.Few(victims, mostEvidence)))
 	}
-	for _, c := range queried {
-		if c.Problem != "" && s.reason.Reason == model.OutcomeError && slices.Contains(s.offeredBy, c.Cluster) {
-			f.Message += fmt.Sprintf("; the origin may lie behind it, because there is no traffic data from %s", c.Cluster)
-			break
-		}
+	if doubt := s.doubt(calls, names); doubt != "" {
+		f.Message += "; the origin may lie behind it, because " + doubt
 	}
 	f.Cause = s.explainedBy(losses)
 	return f
+}
+
+// doubt returns why failures of the service's own requests may be missing from the window; empty if they cannot. names
+// are the service's other names as a client.
+func (s *symptom) doubt(calls view.Calls, names []string) string {
+	for _, c := range calls.Clusters {
+		if c.Problem != "" && s.reason.Reason == model.OutcomeError && slices.Contains(s.offeredBy, c.Cluster) {
+			return fmt.Sprintf("there is no traffic data from %s", c.Cluster)
+		}
+	}
+	sends := func(c model.PairCalls) bool { return c.Caller == s.service || slices.Contains(names, c.Caller) }
+	if s.onlyClientsKnow() && slices.ContainsFunc(calls.Calls, sends) {
+		return "only its clients have reported these failures"
+	}
+	return ""
 }
 
 // explainedBy returns the subject of a finding that says already why the requests reach no application, or why that reaches no upstream; empty if there is

@@ -49,6 +49,15 @@ func (w window) broken(from, to string, n uint64) window {
 	return w.sent(from, to, n, 1).seen(from, to, "", model.OutcomeError, model.Count(n)).seen(from, to, to+"-1", model.OutcomeError, model.Count(n))
 }
 
+// skewed is broken for a server whose proxy has reported only some of the error responses that its client has.
+func (w window) skewed(from, to string, n uint64, reported model.Count) window {
+	w = w.sent(from, to, n, 1).seen(from, to, "", model.OutcomeError, model.Count(n))
+	if reported == 0 {
+		return w
+	}
+	return w.seen(from, to, to+"-1", model.OutcomeError, reported)
+}
+
 // shed adds requests that get 429 from the server's application; workload is empty if that has no Envoy.
 func (w window) shed(from, to, workload string, n model.Count) window {
 	for _, at := range slices.Compact([]string{"", workload}) {
@@ -186,6 +195,28 @@ func TestOrigins(t *testing.T) {
 				"warning cart: cart-1 in us: error-response; 3% of requests from shop/report fail",
 			},
 		},
+		"a victim whose proxy has read its counters before its client's": {
+			w.skewed("user", "web", 9, 1).broken("web", "cart", 1),
+			[]string{
+				"error cart: cart-1 in us: error-response; 1% of requests from shop/web fail; this affects shop/web",
+				"web < cart",
+			},
+		},
+		"more unreported failures than the skew can explain": {
+			w.skewed("user", "web", 50, 2).broken("web", "cart", 2),
+			[]string{"error web: web-1 in us: error-response; 50% of requests from shop/user fail"},
+		},
+		"a victim whose proxy has read its counters before the fault": {
+			w.skewed("user", "web", 9, 0).sent("web", "cart", 0, 1),
+			[]string{
+				"error web: in us: error-response; 9% of requests from shop/user fail; " +
+					"the origin may lie behind it, because only its clients have reported these failures",
+			},
+		},
+		"unreported failures of a service without upstreams": {
+			w.skewed("user", "web", 9, 0),
+			[]string{"error web: in us: error-response; 9% of requests from shop/user fail"},
+		},
 		"two incidents": {
 			w.broken("web", "cart", 100).broken("cart", "db", 10),
 			[]string{"error cart: cart-1 in us: error-response; 100% of requests from shop/web fail", "error db: db-1 in us: error-response; 10% of requests from shop/cart fail"},
@@ -291,6 +322,23 @@ func TestLawOnlyTheOriginIsNamed(t *testing.T) {
 		for _, f := range OfTraffic(empty(), w.Calls, Usual{}, nil) {
 			if named := cmp.Or(f.Cause, f.Subject); named != "service/shop/origin" {
 				t.Fatalf("%s is named for the failures %v", named, failed)
+			}
+		}
+	})
+}
+
+// When a fault begins in the last second of a window, each proxy of a chain has counted another part of it.
+func TestLawNoVictimIsNamedAtTheEdgeOfAWindow(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		chain := append([]string{"user", "a", "b", "c"}[:rapid.IntRange(2, 4).Draw(t, "clients")], "origin")
+		counted := rapid.SliceOfN(rapid.Uint64Range(1, 10), len(chain), len(chain)).Draw(t, "failures at each proxy")
+		var w window
+		for i, to := range chain[1:] {
+			w = w.skewed(chain[i], to, counted[i], model.Count(counted[i+1]))
+		}
+		for _, f := range OfTraffic(empty(), w.Calls, Usual{}, nil) {
+			if named := cmp.Or(f.Cause, f.Subject); named != "service/shop/origin" {
+				t.Fatalf("%s is named for the failures %v along %v", named, counted, chain)
 			}
 		}
 	})
