@@ -132,7 +132,7 @@ func (s *shop) awaitLine(t *testing.T, pattern string, below ...string) {
 			last = shape
 		}
 		for _, origin := range origins.FindAllStringSubmatch(line, -1) {
-			if origins.MatchString(pattern) && !strings.Contains(pattern, origin[1]+":") {
+			if origins.MatchString(pattern) && !strings.Contains(pattern, origin[1]+":") && !doubted(line, origin[1]) {
 				return fmt.Errorf("%w: the status names the wrong origin %s:\n%s", suite.ErrFinal, origin[1], out)
 			}
 		}
@@ -142,6 +142,11 @@ func (s *shop) awaitLine(t *testing.T, pattern string, below ...string) {
 		}
 		return err
 	})
+}
+
+// doubted reports whether a status line names a service first, and says that it may not be the origin.
+func doubted(line, service string) bool {
+	return origins.FindStringSubmatch(line)[1] == service && strings.Contains(line, "; the origin may lie behind it")
 }
 
 func isWell(status string) bool { return strings.Contains(status, ": all is well\n") }

@@ -51,6 +51,10 @@ func (s *symptom) waitedInVain(cancelled uint64) uint64 {
 	if s.kind == requestsCancelled {
 		return cancelled
 	}
-	passedOn := min(cancelled, s.waits.cancelled)
-	return min(cancelled-passedOn, s.waits.late)
+	return min(s.gaveUp(cancelled), s.waits.late)
+}
+
+// gaveUp returns how many of the requests that a service has cancelled were not cancelled by its own clients first.
+func (s *symptom) gaveUp(cancelled uint64) uint64 {
+	return cancelled - min(cancelled, s.waits.cancelled)
 }

@@ -52,3 +52,22 @@ func TestAFewCancellationsExplainOnlyLateFailures(t *testing.T) {
 		}
 	}
 }
+
+// The durations of a hang's first failures can be in the next window.
+func TestCancellationsWithoutLateResponsesLeaveADoubt(t *testing.T) {
+	const doubt = "; the origin may lie behind it, because it has cancelled requests to shop/cart"
+	fails := window{}.broken("user", "web", 10)
+	for name, c := range map[string]struct {
+		window
+		doubts bool
+	}{
+		"as many as failures":   {fails.cancels("web", "cart"), true},
+		"too few":               {window{}.broken("user", "web", 30).cancels("web", "cart"), false},
+		"its own clients leave": {fails.cancels("user", "web").cancels("web", "cart"), false},
+	} {
+		found := OfTraffic(empty(), c.Calls, usually, nil)
+		if len(found) != 1 || strings.HasSuffix(found[0].Message, doubt) != c.doubts {
+			t.Errorf("%s: got %+v", name, found)
+		}
+	}
+}

@@ -55,6 +55,9 @@ type symptom struct {
 	// upstream is the symptom that causes this one, if any. victims are the services whose symptoms have their origin in this one.
 	upstream *symptom
 	victims  []string
+	// suspectedHang would be upstream if the service's responses were late. That may be unknown yet: Envoy merges its
+	// histograms after a reading, so durations are reported one reading later than their responses.
+	suspectedHang *symptom
 }
 
 func (s *symptom) affected() (n uint64) {

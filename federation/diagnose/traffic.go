@@ -68,6 +68,9 @@ func (s *symptom) blame(names []string, called map[string][]*symptom) {
 		if waited > explained {
 			worst = hang
 		}
+		if (explained+s.gaveUp(cancelled))*2 >= s.toExplain() {
+			s.suspectedHang = hang
+		}
 		explained += waited
 	}
 	s.explained = explained
@@ -172,8 +175,8 @@ func (s *symptom) finding(losses []Finding, calls view.Calls, names []string) Fi
 	return f
 }
 
-// doubt returns why failures of the service's own requests may be missing from the window; empty if they cannot. names
-// are the service's other names as a client.
+// doubt returns why the service may be a victim although the window does not show that; empty if there is no reason.
+// names are its other names as a client.
 func (s *symptom) doubt(calls view.Calls, names []string) string {
 	for _, c := range calls.Clusters {
 		if c.Problem != "" && s.reason.Reason == model.OutcomeError && slices.Contains(s.offeredBy, c.Cluster) {
@@ -183,6 +186,9 @@ func (s *symptom) doubt(calls view.Calls, names []string) string {
 	sends := func(c model.PairCalls) bool { return c.Caller == s.service || slices.Contains(names, c.Caller) }
 	if s.onlyClientsKnow() && slices.ContainsFunc(calls.Calls, sends) {
 		return "only its clients have reported these failures"
+	}
+	if s.upstream == nil && s.suspectedHang != nil {
+		return "it has cancelled requests to " + s.suspectedHang.service
 	}
 	return ""
 }
