@@ -3,8 +3,12 @@ package xds
 import (
 	"net/http"
 	"testing"
+	"time"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
@@ -36,5 +40,22 @@ func TestHealthChecksLeaveConnectionsForProbes(t *testing.T) {
 	}
 	if err := connect("http/1.1"); err != nil {
 		t.Errorf("a probe beside them: %v", err)
+	}
+}
+
+// The fault matrix allows no failed connection later than 3 s after a workload freezes. It meets the longest detection
+// only by chance, so this test adds up its parts.
+func TestAGatewayAvoidsAFrozenWorkloadInTime(t *testing.T) {
+	s := example()
+	s.Passthrough[0].Protocol = model.ProtocolTCP
+	var cluster clusterv3.Cluster
+	clusters := generate(t, s, "gateway-1")[resource.ClusterType]
+	suite.Must(t, find(clusters, s.Passthrough[0].SNI).Body.UnmarshalTo(&cluster))
+	h := cluster.GetHealthChecks()[0]
+	failures := time.Duration(h.GetUnhealthyThreshold().GetValue())
+	detection := h.GetInterval().AsDuration() + failures*h.GetTimeout().AsDuration() +
+		(failures-1)*h.GetUnhealthyEdgeInterval().AsDuration()
+	if last := detection + connectTimeout; last > 3*time.Second {
+		t.Errorf("the last connection to a frozen workload times out after %s", last)
 	}
 }

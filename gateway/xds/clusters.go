@@ -51,7 +51,7 @@ func (b *builder) passthroughCluster(p *snapshot.Passthrough, slots bool) *resou
 		c.LbPolicy = clusterv3.Cluster_ROUND_ROBIN
 	} else if trust, ok := b.trustOf([]string{b.site().trustDomain}); ok {
 		c.TransportSocketMatches = checkContext(b.site().envoySNI(), trust)
-		c.HealthChecks = []*corev3.HealthCheck{check(siteCheckTimeout)}
+		c.HealthChecks = []*corev3.HealthCheck{check(siteCheckTimeout, siteConfirmPause)}
 	}
 	if slots {
 		c.LbSubsetConfig = slotSubsets()

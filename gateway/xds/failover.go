@@ -34,14 +34,18 @@ const (
 	// distantSilence replaces silence where all endpoints are in other clusters, unless the port is gRPC, which has no GETs. A GET's retry needs a
 	// handshake with another region, so the sum exceeds connectTimeout only by the time that the slots take to fill.
 	distantSilence = 650 * time.Millisecond
-	// Health checks: two that fail in a row are noticed within 2.75 s. checkTimeout leaves time for an answer that is lost once and sent again at a
-	// round trip of 300 ms.
+	// Health checks: a client notices two that fail in a row within 3.5 s. checkTimeout leaves time for a response that
+	// is lost once and sent again at a round trip of 300 ms. confirmPause lies between the two, and lets sessions
+	// outlast a short stall. recheck is the interval for a host that is unhealthy.
 	checkInterval = 500 * time.Millisecond
 	checkTimeout  = time.Second
+	confirmPause  = time.Second
 	recheck       = 250 * time.Millisecond
-	// siteCheckTimeout is for a gateway's checks of its own site's workloads, which are near: two that fail are noticed within 1.75 s, and
-	// callers need as long again to find a workload that answers.
+	// siteCheckTimeout and siteConfirmPause are for a gateway's checks of its own site's workloads, which are near, and
+	// whose sessions it does not close. It notices two that fail within 1.75 s, and clients need connectTimeout more
+	// to give up their last connections to a frozen workload.
 	siteCheckTimeout = 500 * time.Millisecond
+	siteConfirmPause = 250 * time.Millisecond
 	// sessionFailures is the number of failed attempts in a row after which a host of TCP sessions is ejected; callFailures is the same for HTTP calls,
 	// which are tried elsewhere. One connection that is not made in time fails all attempts that wait for one to its host, and each counts.
 	sessionFailures = 100
@@ -62,9 +66,10 @@ const (
 	affinityPlaces = 4093
 )
 
-// serviceCluster returns the Envoy cluster by which callers reach a service port, in this cluster and others. Its settings make failover work: a dead
-// host is noticed within some two seconds by HTTP/2 pings or missing acknowledgements, and within three by health checks of TCP hosts; it is ejected
-// for its own failures only, never for what applications answer; and when all hosts look bad, traffic goes on.
+// serviceCluster returns the Envoy cluster by which callers reach a service port, in this cluster and others. Its
+// settings make failover work: a dead host is noticed within some two seconds by HTTP/2 pings or missing
+// acknowledgements, and within 3.5 s by health checks of TCP hosts; it is ejected for its own failures only, never for
+// what applications answer; and when all hosts look bad, traffic goes on.
 func serviceCluster(sp *snapshot.ServicePort, k kinds) *clusterv3.Cluster {
 	c := remoteCluster(sp.SNI, callFailures, connectTimeout+k.slack)
 	c.CommonLbConfig.LocalityConfigSpecifier = byLocality()
@@ -202,7 +207,7 @@ func beside(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 // checked adds health checks to a cluster; connections to hosts that fail them are closed.
 func checked(c *clusterv3.Cluster, sni, trust string) {
 	c.TransportSocketMatches = append(checkContext(sni, trust), c.GetTransportSocketMatches()...)
-	c.HealthChecks = []*corev3.HealthCheck{check(checkTimeout)}
+	c.HealthChecks = []*corev3.HealthCheck{check(checkTimeout, confirmPause)}
 	c.CloseConnectionsOnHostHealthFailure = true
 }
 
@@ -260,15 +265,18 @@ func checkMark() *structpb.Struct {
 	return &structpb.Struct{Fields: map[string]*structpb.Value{"hanse.check": structpb.NewBoolValue(true)}}
 }
 
-// check returns the health check of a host: an HTTP/2 request on a connection that is kept, which costs one round trip and no handshake. In a cluster
-// without calls, healthy hosts are checked seldom: the first call finds a live one by trying. Unhealthy ones are checked each second: sessions that
-// are opened to them for want of a better host are closed only when a check fails after one that passed.
-func check(timeout time.Duration) *corev3.HealthCheck {
+// check returns the health check of a host: an HTTP/2 request on a connection that is kept, which costs one round trip
+// and no handshake. In a cluster without calls, healthy hosts are checked seldom: the first call finds a live one by
+// trying.
+//
+// confirm is the pause after the first failed check. Envoy takes it from unhealthy_edge_interval, although its manual
+// says that this applies only after a host has become unhealthy.
+func check(timeout, confirm time.Duration) *corev3.HealthCheck {
 	return &corev3.HealthCheck{
 		Timeout:                  duration(timeout),
 		Interval:                 duration(checkInterval),
 		UnhealthyInterval:        duration(recheck),
-		UnhealthyEdgeInterval:    seconds(1),
+		UnhealthyEdgeInterval:    duration(confirm),
 		NoTrafficInterval:        seconds(1),
 		NoTrafficHealthyInterval: seconds(5),
 		UnhealthyThreshold:       u32(2),
