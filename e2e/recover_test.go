@@ -81,6 +81,7 @@ func TestTheLastNodeGoesOn(t *testing.T) {
 	n2.proc.kill()
 	n3.proc.kill()
 	f.recover(copyWith(t, n1.dir, n2.dir), exitFailure, "belongs to node n2", "--yes")
+	f.recover(n1.dir, exitUsage, "Pass --yes")
 	f.recover(n1.dir, exitUsage, "pass --others-are-gone with --yes")
 	before := digestOf(t, n1.dir)
 	tried := f.recover(n1.dir, exitOK, "", "--dry-run")

@@ -434,7 +434,9 @@ func TestRulesKeepTheirTimeLimits(t *testing.T) {
 func testChanges(t *testing.T, s *steering) {
 	s.enforce(t, "timeouts: {request: 20s}")
 	kept, upload := s.session(t), s.begin(t)
-	post := expect(holdConnection(t, s.calls), "POST", "http://"+s.calls+"/", 200, "pay-")
+	held := *s
+	held.client = holdConnection(t, s.calls)
+	post := held.comesTo("POST", "/", 0, outcome{200, 1})
 	suite.Must(t, post())
 	replaced := s.stat(t, "listener_in_place_updated")
 	if replaced == 0 {
