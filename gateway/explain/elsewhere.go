@@ -8,6 +8,9 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
+// noDestination begins the summary if requests reach no endpoint. ExportedBy recognizes such a summary by it.
+const noDestination = "requests have no destination: "
+
 // Expects reports whether the explanation names the cluster as one that might offer the service, and does not.
 func (e *Explanation) Expects(cluster model.ClusterName) bool {
 	return cluster != e.Cluster && slices.ContainsFunc(e.Permissions, func(p Permission) bool { return p.Cluster == cluster && p.Allowed && !p.Offered })
@@ -17,7 +20,7 @@ func (e *Explanation) Expects(cluster model.ClusterName) bool {
 func (e *Explanation) Lost(cluster model.ClusterName, reason string) {
 	if len(e.Priorities) == 0 {
 		e.DidYouMean, e.Problems = nil, []string{fmt.Sprintf("cluster %s: %s", cluster, reason)}
-		e.Summary = "requests have no destination: " + e.Problems[0]
+		e.Summary = noDestination + e.Problems[0]
 	}
 }
 
@@ -45,7 +48,6 @@ func (e *Explanation) NotOffered(cluster model.ClusterName, reasons ...string) {
 // ExportedBy names the clusters that are known to export the service. If requests have no destination, the reason
 // of such a cluster comes first: the client's agent cannot tell it from a cluster that has never run the service.
 func (e *Explanation) ExportedBy(clusters []model.ClusterName) {
-	const noDestination = "requests have no destination: "
 	ofExporter := func(problem string) bool { return slices.Contains(clusters, e.clusterOf(problem)) }
 	first := slices.IndexFunc(e.Problems, ofExporter)
 	// A problem of the client, or of the port that it asks for, stays in front.

@@ -297,9 +297,9 @@ func (x *explainer) portSummary() string {
 func (x *explainer) ownSummary() string {
 	switch {
 	case len(x.of.Priorities) == 0 && len(x.of.Problems) > 0:
-		return "requests have no destination: " + x.of.Problems[0]
+		return noDestination + x.of.Problems[0]
 	case len(x.of.Priorities) == 0:
-		return "requests have no destination: the service has no endpoints for this cluster"
+		return noDestination + "the service has no endpoints for this cluster"
 	case x.of.Fails != "":
 		return "requests fail: " + x.of.Fails
 	}

@@ -90,7 +90,7 @@ func (x *explainer) externalSummary() string {
 		text = "requests fail: " + x.of.Fails
 	}
 	if e.Reason != "" || len(steps) == 0 {
-		text = "requests have no destination: the service is external, and its ExternalService has no address for these clients"
+		text = noDestination + "the service is external, and its ExternalService has no address for these clients"
 	}
 	if routes := x.routeNames(); routes != "" {
 		return routes + " routes the requests; for its share to the service itself, " + text

@@ -18,7 +18,7 @@ func (e *Explanation) Misspelt(known []model.ServiceKey) {
 	}
 	if e.DidYouMean != nil {
 		e.DidYouMean, e.Problems = nil, e.Problems[1:]
-		e.Summary = "requests have no destination: " + strings.Join(e.Problems[:min(1, len(e.Problems))], "")
+		e.Summary = noDestination + strings.Join(e.Problems[:min(1, len(e.Problems))], "")
 	}
 	if slices.Contains(known, e.Service) {
 		return
@@ -38,7 +38,7 @@ func (e *Explanation) Misspelt(known []model.ServiceKey) {
 	e.DidYouMean = &meant
 	text := fmt.Sprintf("no service %s is known here: did you mean %s?", asked, near)
 	e.Problems = append([]string{text}, e.Problems...)
-	e.Summary = "requests have no destination: " + text
+	e.Summary = noDestination + text
 }
 
 // known returns the services that the site knows.
