@@ -103,19 +103,45 @@ func TestCaptureAsRoot(t *testing.T) {
 	suite.Must(t, err, m.clean())
 }
 
-// The Envoy is both client and server of the requests. They are POSTs, which nobody retries.
+// startClients starts a client that keeps its connection, and one that opens a connection for each request. The Envoy
+// is both client and server of the requests. They are POSTs, which nobody retries.
+func (m *machine) startClients(vip string) []*suite.Loop {
+	var clients []*suite.Loop
+	for _, fresh := range []bool{true, false} {
+		transport := &http.Transport{DialContext: m.dial, DisableKeepAlives: fresh}
+		m.t.Cleanup(transport.CloseIdleConnections)
+		clients = append(clients, suite.Repeat(m.t, 0, func() error { return m.request(transport, vip) }))
+	}
+	return clients
+}
+
+// A restarted proxy learns the workload's health, its Envoy's state and its cached configuration in any order, so one
+// restart proves little.
+func TestRestartsOfTheProxyFailNoRequest(t *testing.T) {
+	m := newMachine(t)
+	m.startService()
+	m.startProxy(m.asUser, "--capture")
+	clients := m.startClients(m.awaitMesh())
+	for range 60 {
+		m.Processes.KillOnly("cart")
+		m.startProxy(m.asUser, "--capture")
+		m.awaitMesh()
+		for _, c := range clients {
+			c.Advance(20)
+		}
+	}
+	for _, c := range clients {
+		c.Stop()
+	}
+}
+
 func TestUpgradeOfEnvoyFailsNoRequest(t *testing.T) {
 	m := newMachine(t)
 	m.startService()
 	m.startProxy(m.asUser, "--capture")
 	vip := m.awaitMesh()
 	session := m.session(m.vm, vip+":9000")
-	client := func(fresh bool) *suite.Loop {
-		transport := &http.Transport{DialContext: m.dial, DisableKeepAlives: fresh}
-		t.Cleanup(transport.CloseIdleConnections)
-		return suite.Repeat(t, 0, func() error { return m.request(transport, vip) })
-	}
-	clients := []*suite.Loop{client(true), client(false)}
+	clients := m.startClients(vip)
 	m.upgrade()
 	for _, c := range clients {
 		c.Advance(100)

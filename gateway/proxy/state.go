@@ -105,13 +105,20 @@ func (s *State) Draining() bool {
 	return s.health.Draining
 }
 
-// Settled reports whether enough is known to register the workload: its health check has a result, Envoy's bootstrap is known, and an Envoy that
-// has a configuration, or a cached one, is up.
-func (s *State) Settled(cached bool) bool {
+// EnvoyLive reports whether Envoy was live when it was last asked.
+func (s *State) EnvoyLive() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unready["envoy"] == ""
+}
+
+// Settled reports whether enough is known to register the workload: its health check has a result, Envoy's bootstrap
+// is known, and an Envoy that has a configuration is up.
+func (s *State) Settled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, down := s.unready["envoy"]
-	return s.checked && s.current.facts.Bootstrap != 0 && (!cached && s.current.Relayed == nil || !down)
+	return s.checked && s.current.facts.Bootstrap != 0 && (s.current.Relayed == nil || !down)
 }
 
 // Health returns the health to report to the agent, or false before the first health check. A workload whose Envoy is down or lacks its listener is

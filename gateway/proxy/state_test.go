@@ -125,8 +125,8 @@ func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
 		s.OnConfiguration(func(c Configuration) { given = append(given, c.Adapted) })
 		s.SetRelayed(resource.Set{resource.ListenerType: {listener}})
 		s.SetSecret(&resource.Resource{Name: "own"})
-		if s.SetCheckResult(true, ""); len(given) != 0 || s.Settled(false) {
-			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled(false))
+		if s.SetCheckResult(true, ""); len(given) != 0 || s.Settled() {
+			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled())
 		}
 		s.SetBootstrap(bootstrap, false, "1.40.0")
 		if len(given) != 1 || (given[0][resource.ListenerType][0] == listener) != shared {
@@ -143,23 +143,20 @@ func TestSettled(t *testing.T) {
 	live := func(s *State) { s.SetUnready("envoy", "") }
 	configured := func(s *State) { s.SetRelayed(resource.Set{}) }
 	for name, c := range map[string]struct {
-		cached bool
-		did    []func(*State)
-		want   bool
+		did  []func(*State)
+		want bool
 	}{
-		"nothing yet": {false, nil, false},
-		"unchecked":   {false, []func(*State){live}, false},
-		"first start: the Envoy waits for the rest": {false, []func(*State){checked}, true},
-		"restart: the Envoy will come up":           {true, []func(*State){checked}, false},
-		"restart: the Envoy is up":                  {true, []func(*State){checked, live}, true},
-		"configured, the Envoy will come up":        {false, []func(*State){checked, configured}, false},
-		"configured and up":                         {false, []func(*State){checked, configured, live}, true},
+		"nothing yet": {nil, false},
+		"unchecked":   {[]func(*State){live}, false},
+		"first start: the Envoy waits for the rest": {[]func(*State){checked}, true},
+		"configured, the Envoy will come up":        {[]func(*State){checked, configured}, false},
+		"configured and up":                         {[]func(*State){checked, configured, live}, true},
 	} {
 		s := ofNewEnvoy()
 		for _, do := range c.did {
 			do(s)
 		}
-		if got := s.Settled(c.cached); got != c.want {
+		if got := s.Settled(); got != c.want {
 			t.Errorf("%s: settled is %v", name, got)
 		}
 	}

@@ -45,7 +45,7 @@ type Config struct {
 	Connect func(ctx context.Context) (conn *grpc.ClientConn, release func(), err error)
 	// Dir is an existing folder for the file with the last complete set.
 	Dir string
-	// Sink takes complete sets, in order, from one goroutine. It must not change them.
+	// Sink takes complete sets, in order, one at a time. It must not change them.
 	Sink   func(resource.Set)
 	Clock  clock.Clock
 	Logger *slog.Logger
@@ -59,6 +59,7 @@ type Config struct {
 type Relay struct {
 	cfg       Config
 	path      string
+	held      *held
 	connected atomic.Bool
 	unsaved   chan resource.Set
 	// seen is the agent's newest mark; savedSeen, which belongs to the writer, is the one on disk.
@@ -66,9 +67,12 @@ type Relay struct {
 	savedSeen string
 }
 
-// New returns a Relay that does nothing until Run.
+// New gives the Sink the last complete set from disk, if there is one, and returns a Relay that waits for Run. The set
+// comes first because a restarted proxy judges its running Envoy by it, and registers its destinations.
 func New(cfg Config) *Relay {
-	return &Relay{cfg: cfg, path: filepath.Join(cfg.Dir, fileName), unsaved: make(chan resource.Set, 1)}
+	r := &Relay{cfg: cfg, path: filepath.Join(cfg.Dir, fileName), unsaved: make(chan resource.Set, 1)}
+	r.held = r.restore()
+	return r
 }
 
 // Cached reports whether there is a file with a set of an earlier run.
@@ -93,12 +97,11 @@ func (r *Relay) setConnected(is bool) {
 	}
 }
 
-// Run gives the Sink the last complete set from disk, if there is one, and then follows agents until ctx ends. A set from agents is
-// complete once every type was answered; a lost agent takes nothing away.
+// Run follows agents until ctx ends. A set from agents is complete once every type was answered; a lost agent takes
+// nothing away.
 func (r *Relay) Run(ctx context.Context) error {
-	h := r.restore()
 	defer r.flush()
-	return run.Group(ctx, r.write, func(ctx context.Context) error { return r.follow(ctx, h) })
+	return run.Group(ctx, r.write, func(ctx context.Context) error { return r.follow(ctx, r.held) })
 }
 
 func (r *Relay) restore() *held {

@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/xds"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/problems"
 	"github.com/hanse-mesh/hanse/internal/run"
 )
@@ -54,8 +55,29 @@ func (p *Supervisor) envoyFailed(reason string) {
 	source.Event(envoyFailures, "its Envoy keeps exiting, which closes all connections; last reason: "+reason)
 }
 
+// startPoll is the interval at which an Envoy is polled that is not live, or is being replaced.
+const startPoll = 20 * time.Millisecond
+
+// awaitEnvoy waits until an Envoy has been started or taken over. One that was taken over is serving clients, so it
+// need not prove again that it has loaded all of an ingress's listeners and keys.
+func (p *Supervisor) awaitEnvoy(ctx context.Context) error {
+	for p.process.Pid() == 0 && !p.process.Adopted() {
+		if err := clock.Sleep(ctx, p.clock, startPoll); err != nil {
+			return err
+		}
+	}
+	if p.process.Adopted() {
+		p.served.Store(true)
+		p.core.SetUnready("listener", "")
+	}
+	return nil
+}
+
 // watchEnvoy polls the Envoy's state, to notice when it becomes live, dies or is replaced.
 func (p *Supervisor) watchEnvoy(ctx context.Context) error {
+	if err := p.awaitEnvoy(ctx); err != nil {
+		return err
+	}
 	live, pid := false, 0
 	for {
 		replacing := p.process.Replacing()
@@ -69,7 +91,7 @@ func (p *Supervisor) watchEnvoy(ctx context.Context) error {
 			live, pid = now, p.process.Pid()
 			p.envoyChanged(ctx, live)
 		}
-		pause := 20 * time.Millisecond
+		pause := startPoll
 		if live && !replacing {
 			p.catchUp(ctx)
 			// This ends the problems of past events, without a timer that would wake an idle proxy.
@@ -179,6 +201,10 @@ func (p *Supervisor) applyHealth(ctx context.Context) {
 		return
 	}
 	p.core.Client.SetHealth(h)
+	if !p.core.EnvoyLive() {
+		// An Envoy that is about to be taken over would believe it, and refuse requests. It is told once it is live.
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	apply, unready := p.admin.PassHealthcheck, "0"

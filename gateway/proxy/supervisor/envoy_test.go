@@ -40,17 +40,35 @@ func (e *busyEnvoy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// The workload's health is sent, and the version asked for, only when they change. If the Envoy is too busy then, both must be repeated.
-func TestABusyEnvoyIsToldAndAskedAgain(t *testing.T) {
+// beside returns a proxy whose Envoy has the admin interface e.
+func beside(t *testing.T, e *busyEnvoy) *Supervisor {
 	dir := fixture.ShortDir(t)
 	l := fixture.ListenAt(t, "unix", filepath.Join(dir, "admin"))
-	e := &busyEnvoy{}
 	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: e}}
 	server.Start()
-	defer server.Close()
+	t.Cleanup(server.Close)
 
 	p := drainable(dir)
 	p.admin, p.cache = envoy.NewAdmin(filepath.Join(dir, "admin")), serve.NewCache()
+	return p
+}
+
+// After a restart of the proxy, the first health check may end before the running Envoy has been asked for its state.
+func TestARunningEnvoyIsNotToldThatItIsNotLiveYet(t *testing.T) {
+	e := &busyEnvoy{idle: true}
+	p := beside(t, e)
+	p.core.SetCheckResult(true, "")
+	p.applyHealth(t.Context())
+	p.envoyChanged(t.Context(), true)
+	if want := []string{"/runtime_modify", "/healthcheck/ok"}; !slices.Equal(e.told, want) {
+		t.Errorf("told %q, want %q", e.told, want)
+	}
+}
+
+// The workload's health is sent, and the version asked for, only when they change. If the Envoy is too busy then, both must be repeated.
+func TestABusyEnvoyIsToldAndAskedAgain(t *testing.T) {
+	e := &busyEnvoy{}
+	p := beside(t, e)
 	p.core.SetCheckResult(true, "")
 	p.envoyChanged(t.Context(), true)
 	p.catchUp(t.Context())

@@ -15,7 +15,8 @@ import (
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// assembleCapture makes the part that serves first connections, if the proxy captures.
+// assembleCapture makes the part that serves first connections, if the proxy captures. It follows the relay: the first
+// registration must have the destinations of the cached configuration, or the agent would remove their listeners.
 func (p *Supervisor) assembleCapture() {
 	if p.workload.Capture == nil {
 		return

@@ -109,7 +109,7 @@ type Supervisor struct {
 	untold  atomic.Bool
 	// listening is true while the Envoy is known to have the serving listener.
 	listening atomic.Bool
-	// served is true once an ingress has been ready.
+	// served is true once an ingress has been ready, or its Envoy was taken over.
 	served atomic.Bool
 	// portsChanged has room for one signal that the Envoy has rejected a listener.
 	portsChanged chan struct{}
@@ -297,14 +297,7 @@ func (p *Supervisor) live(ctx context.Context) error {
 		func(context.Context) error { return p.writeLog(telling) },
 		func(context.Context) error { return p.sendTraces(telling) },
 		p.core.Client.RunRenewal,
-		func(ctx context.Context) error {
-			// After a restart the agent still has the workload as it was: to report it as "not ready" for a moment would move its callers.
-			if p.waitSettled(ctx); p.capture != nil {
-				// The registration must have the destinations of the cached configuration, or the agent would remove their listeners.
-				p.capture.Step()
-			}
-			return p.core.Client.RunAttach(ctx, p.workload)
-		},
+		p.register,
 		func(life context.Context) error {
 			select {
 			case <-life.Done():
@@ -326,12 +319,21 @@ func (p *Supervisor) live(ctx context.Context) error {
 	return err
 }
 
+// register keeps the workload registered with the agent. After a restart the agent still has the workload as it was,
+// and to report it as "not ready" for a moment would fail or move its callers' requests.
+func (p *Supervisor) register(ctx context.Context) error {
+	p.waitSettled(ctx)
+	// The task that has settled the state may not have reported it yet.
+	p.applyHealth(ctx)
+	return p.core.Client.RunAttach(ctx, p.workload)
+}
+
 // settlePatience is the maximum time that the registration waits for the workload's first check and the Envoy.
 const settlePatience = 3 * time.Second
 
 func (p *Supervisor) waitSettled(ctx context.Context) {
 	enough := p.clock.After(settlePatience)
-	for !p.core.Settled(p.relay.Cached()) {
+	for !p.core.Settled() {
 		select {
 		case <-ctx.Done():
 			return
