@@ -125,7 +125,8 @@ func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
 		s.OnConfiguration(func(c Configuration) { given = append(given, c.Adapted) })
 		s.SetRelayed(resource.Set{resource.ListenerType: {listener}})
 		s.SetSecret(&resource.Resource{Name: "own"})
-		if s.SetCheckResult(true, ""); len(given) != 0 || s.Settled() {
+		s.SetCheckResult(true, "")
+		if len(given) != 0 || s.Settled() {
 			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled())
 		}
 		s.SetBootstrap(bootstrap, false, "1.40.0")

@@ -65,7 +65,8 @@ func TestARunningEnvoyIsNotToldThatItIsNotLiveYet(t *testing.T) {
 	}
 }
 
-// The workload's health is sent, and the version asked for, only when they change. If the Envoy is too busy then, both must be repeated.
+// The workload's health is sent, and the version asked for, only when they change. If the Envoy is too busy then,
+// both must be repeated.
 func TestABusyEnvoyIsToldAndAskedAgain(t *testing.T) {
 	e := &busyEnvoy{}
 	p := beside(t, e)
