@@ -69,6 +69,8 @@ func TestAPrunedStreamTellsOfChangesUntilItIsPulled(t *testing.T) {
 	if b := w.batch(stream); b.Full || b.To != at(1, 3) {
 		t.Fatalf("pushed %+v", b)
 	}
+	// A batch is counted after it was sent.
+	w.await("the last batch is counted", func() bool { return m.Stats().BatchesOut >= 3 })
 	if s := m.Stats(); s.HavesOut != 2 || s.BatchesOut != 3 || s.FullsOut != 1 {
 		t.Errorf("%+v", s)
 	}
