@@ -35,6 +35,13 @@ type door struct {
 	keys                            [][]byte
 }
 
+// newDoor reserves the addresses and the directory of a door.
+func newDoor(t *testing.T, s *site) *door {
+	d := &door{site: s, tlsDir: t.TempDir()}
+	d.http, d.https, d.tcp, d.ready = s.Ports.Address(), s.Ports.Address(), s.Ports.Address(), s.Ports.Address()
+	return d
+}
+
 const doorDocuments = `
 {kind: Gateway, name: door, spec: {namespace: shop, clients: {trustedAddresses: [127.0.0.1]}, listeners: [
   {name: http, protocol: HTTP, port: %s}, {name: tcp, protocol: TCP, port: %s},
@@ -54,7 +61,7 @@ const doorDocuments = `
 // TestProxy covers what the proxy adds to Envoy: keys, readiness, telemetry and the shutdown.
 func TestProxy(t *testing.T) {
 	s := raise(t)
-	d := &door{site: s, http: s.Ports.Address(), https: s.Ports.Address(), tcp: s.Ports.Address(), ready: s.Ports.Address(), tlsDir: t.TempDir()}
+	d := newDoor(t, s)
 	d.write(t, "a/fullchain.pem", "a/privkey.pem", keypairtest.New(t, "first", time.Hour))
 	must(t, s.StartIngress(t.Context(), s.EU, "door", d.ready, "shop/door", "--tls-dir", d.tlsDir, "--max-connections", "30",
 		"--ingress-shutdown-delay", "1h", "--access-log", s.Data("door.log")))

@@ -16,8 +16,7 @@ import (
 // An Envoy that is told that it is not ready asks its clients to close their connections.
 func TestRestartsOfTheProxyCloseNoConnection(t *testing.T) {
 	s := raise(t)
-	d := &door{site: s, tlsDir: t.TempDir()}
-	d.http, d.https, d.tcp, d.ready = s.Ports.Address(), s.Ports.Address(), s.Ports.Address(), s.Ports.Address()
+	d := newDoor(t, s)
 	d.write(t, "a.crt", "a.key", keypairtest.New(t, "first", time.Hour))
 	must(t, s.Apply(t.Context(), fmt.Sprintf(doorDocuments, portOf(d.http), portOf(d.tcp), portOf(d.https))))
 	start := func() {
