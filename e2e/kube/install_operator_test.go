@@ -94,19 +94,23 @@ func (o *operator) says(text string, args ...string) string {
 }
 
 // fails runs a command that must fail and print a text.
-func (o *operator) fails(text string, args ...string) {
+func (o *operator) fails(text string, args ...string) string {
 	o.t.Helper()
-	if out, err := o.run("", args...); err == nil || !strings.Contains(out, text) {
+	out, err := o.run("", args...)
+	if err == nil || !strings.Contains(out, text) {
 		o.t.Fatalf("want a failure with %q, got %v\n%s", text, err, out)
 	}
+	return out
 }
 
 // interrupts runs a command until it prints a text, and presses Ctrl-C.
-func (o *operator) interrupts(text string, args ...string) {
+func (o *operator) interrupts(text string, args ...string) string {
 	o.t.Helper()
-	if out, err := o.run(text, args...); suite.ExitCode(err) != process.ExitInterrupted {
+	out, err := o.run(text, args...)
+	if suite.ExitCode(err) != process.ExitInterrupted {
 		o.t.Fatalf("interrupted at %q: %v\n%s", text, err, out)
 	}
+	return out
 }
 
 // eventually repeats a command until it succeeds.

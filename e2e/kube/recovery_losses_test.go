@@ -139,7 +139,7 @@ func (r *recovery) upgradeBadly(t *testing.T, o *operator) {
 	before := r.podUIDs()
 	upgrade := []string{"install", "--contexts", r.contexts, "--image", bad}
 	o.says("hanse-system/hanse-gateway", append(upgrade, "--dry-run")...)
-	o.fails("was rolled back in c1,", upgrade...)
+	r.output += o.fails("was rolled back in c1,", upgrade...)
 	if after := r.podUIDs(); after != before {
 		t.Errorf("the failed upgrade has replaced pods:\n%s\n%s", before, after)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/hanse-mesh/hanse/e2e/kube/lab"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
@@ -29,6 +27,8 @@ type recovery struct {
 	files string
 	// policies are the names of the ExportRules that were written before each loss.
 	policies []string
+	// output is what the commands of the current loss have printed. An interrupted run prints a part of it.
+	output string
 }
 
 func newRecovery(t *testing.T) *recovery {
@@ -60,33 +60,6 @@ func (r *recovery) colleague(t *testing.T) *operator {
 	o := r.stranger(t)
 	o.says("kubeconfig", "context", "set", "lab", "--kube-contexts", r.contexts)
 	return o
-}
-
-var pageBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
-
-// pageCommand returns the arguments of the hanse command under a heading of the manual's page, for these clusters.
-func (r *recovery) pageCommand(t *testing.T, heading string) []string {
-	page := string(fixture.Must(os.ReadFile("../../docs/operations/recovery-kubernetes.md")))
-	_, section, found := strings.Cut(page, "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("the page has no section %q", heading)
-	}
-	lines := strings.Split(strings.TrimSpace(pageBlock.FindStringSubmatch(section)[1]), "\n")
-	if len(lines) > 2 {
-		t.Fatalf("%q takes %d commands", heading, len(lines))
-	}
-	keys := fixture.Must(filepath.Glob(filepath.Join(world.lab.Dir, lab.FederationSite, ".config/hanse/*/root.key")))
-	line := strings.NewReplacer(
-		"eu,us,ap", r.firstName+"="+r.contexts,
-		"eu2,us,ap", r.firstName+"b="+r.contexts,
-		"--lost eu", "--lost "+r.firstName,
-		"root.key", keys[0],
-		"federation.snapshot", r.snapshot(),
-		"balancers.yaml", filepath.Join(r.files, "balancers.yaml"),
-		"registry.example.org/hanse:1", lab.HanseImage,
-	).Replace(lines[len(lines)-1])
-	// The test's own requests take the place of the self-test.
-	return append(strings.Fields(line)[1:], "--skip-checks")
 }
 
 func (r *recovery) snapshot() string { return filepath.Join(r.files, "federation.snapshot") }

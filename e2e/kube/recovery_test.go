@@ -88,21 +88,23 @@ func (r *recovery) play(t *testing.T, l loss) {
 		unharmed = r.members[1:]
 	}
 	r.underTraffic(t, unharmed, func() {
+		r.output = ""
 		l.cause(r, t, witness)
 		o := r.stranger(t)
 		command := r.pageCommand(t, l.heading)
 		if l.asks {
-			o.fails("Pass --yes", command...)
+			r.output += o.fails("Pass --yes", command...)
 			command = append(command, "--yes")
 		}
 		if os.Getenv("INTERRUPT") != "0" {
 			for _, line := range l.interruptions {
-				r.stranger(t).interrupts(line, command...)
+				r.output += r.stranger(t).interrupts(line, command...)
 			}
 		}
 		began := time.Now()
-		o.says("need 2 of 3 voters", command...)
+		r.output += o.says("need 2 of 3 voters", command...)
 		t.Logf("'hanse %s' took %.0f s", strings.Join(command, " "), time.Since(began).Seconds())
+		checkPageOutput(t, l.heading, r.output)
 		if slices.Contains(command, "--lost") {
 			r.firstName += "b"
 		} else {
