@@ -121,6 +121,17 @@ func (w *workload) checkHandler() http.HandlerFunc {
 // lastPath is the path of requests along a last edge.
 const lastPath = "/last"
 
+// deadlineHeader holds the time at which the client cancels its request.
+const deadlineHeader = "X-Deadline"
+
+// overdue reports whether the client has given up. Its cancellation arrives later, through several Envoys, and a
+// response that crossed it would be counted by the application alone. In a cycle that is likely, because the inner
+// request to a service times out just after the outer one.
+func overdue(r *http.Request) bool {
+	deadline, err := time.Parse(time.RFC3339Nano, r.Header.Get(deadlineHeader))
+	return err == nil && time.Now().After(deadline)
+}
+
 func (w *workload) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	defer w.seen.begin()()
 	b, code := w.behavior.Load(), http.StatusOK
@@ -140,7 +151,8 @@ func (w *workload) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	case <-due:
 	}
 	// Both can be ready, as for a probe that has timed out during the requests to upstreams. It gets no response.
-	if r.Context().Err() != nil {
+	if r.Context().Err() != nil || overdue(r) {
+		<-r.Context().Done()
 		return
 	}
 	if b.breaksOff {
@@ -229,6 +241,9 @@ func (w *workload) get(ctx context.Context, e edge, token string) (int, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, err
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		req.Header.Set(deadlineHeader, deadline.Format(time.RFC3339Nano))
 	}
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
