@@ -58,6 +58,20 @@ func TestAnEnvoyLeavesMemoryToOthers(t *testing.T) {
 	}
 }
 
+func TestASmallHeapIsCheckedMoreOften(t *testing.T) {
+	for memory, interval := range map[uint64]string{256 << 20: "0.020s", 2 << 30: "0.042s", 8 << 30: "0.100s"} {
+		c := example()
+		c.Memory = memory
+		text, err := Build(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := fmt.Sprintf(`"refreshInterval": %q`, interval); !bytes.Contains(text, []byte(want)) {
+			t.Errorf("the bootstrap for %d MiB lacks %s", memory>>20, want)
+		}
+	}
+}
+
 func TestSocketPaths(t *testing.T) {
 	for name, change := range map[string]func(*Config){
 		"no xds socket":    func(c *Config) { c.XDSSocket = "" },

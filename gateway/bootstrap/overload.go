@@ -18,9 +18,11 @@ const (
 	// heapQuarters is the part of the memory, in quarters, that Envoy's heap may take. The rest is for the process that runs it and for the kernel's
 	// socket buffers, which a container's limit counts, too.
 	heapQuarters = 3
-	// heapInterval is the interval at which Envoy checks the size of its heap. It is short, because uploads that nobody reads fill the heap at the speed
-	// of the network.
-	heapInterval = 100 * time.Millisecond
+	// fastLink is the highest expected rate of uploads, in bytes a millisecond: 40 Gbit/s.
+	fastLink = 5_000_000
+	// minHeapInterval suffices for any smaller limit, because Envoy then has few threads, and each reads under 1 GB/s.
+	minHeapInterval = 20 * time.Millisecond
+	maxHeapInterval = 100 * time.Millisecond
 	// largeStream is the size, as a power of two, from which Envoy tracks the memory of a single call: 512 KiB.
 	largeStream = 19
 )
@@ -42,7 +44,7 @@ func overloadManager(c Config) (*overloadv3.OverloadManager, error) {
 		return nil, err
 	}
 	return &overloadv3.OverloadManager{
-		RefreshInterval:     durationpb.New(heapInterval),
+		RefreshInterval:     durationpb.New(heapInterval(c.Memory)),
 		BufferFactoryConfig: &overloadv3.BufferFactoryConfig{MinimumAccountToTrackPowerOfTwo: largeStream},
 		ResourceMonitors:    []*overloadv3.ResourceMonitor{connections, heap},
 		Actions: []*overloadv3.OverloadAction{
@@ -54,6 +56,13 @@ func overloadManager(c Config) (*overloadv3.OverloadManager, error) {
 		// Callers are told to open another connection, which is refused, so that they go elsewhere.
 		LoadshedPoints: []*overloadv3.LoadShedPoint{{Name: "envoy.load_shed_points.http2_server_go_away_on_dispatch", Triggers: from(0.95)}},
 	}, nil
+}
+
+// heapInterval returns the interval at which Envoy checks the size of its heap: the time in which uploads that nobody
+// reads can fill a tenth of the memory. Nothing stops them between two checks, but each check wakes an idle Envoy.
+func heapInterval(memory uint64) time.Duration {
+	filling := time.Duration(memory/10/fastLink) * time.Millisecond
+	return min(max(filling, minHeapInterval), maxHeapInterval)
 }
 
 func monitor(name string, config proto.Message) (*overloadv3.ResourceMonitor, error) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 
 	"google.golang.org/protobuf/types/known/structpb"
 
@@ -54,9 +55,15 @@ func Traced(text []byte) bool {
 	return json.Unmarshal(text, &s) == nil && s.Node.Metadata[tracedKey] == true
 }
 
-// SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be older. Such an Envoy can keep its listeners
-// and their connections through an upgrade and a rollback.
+// heapIntervalField matches the interval of the heap's checks, which releases derive differently from the same limit.
+var heapIntervalField = regexp.MustCompile(`"refreshInterval": "[^"]*"`)
+
+// SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be
+// older, and its heapInterval may differ. Such an Envoy can keep its listeners and their connections through an upgrade
+// and a rollback.
 func SameSettings(running, current []byte) bool {
+	running = heapIntervalField.ReplaceAll(running, nil)
+	current = heapIntervalField.ReplaceAll(current, nil)
 	field := func(text []byte) []byte { return fmt.Appendf(nil, "%q: %d", versionKey, VersionOf(text)) }
 	return VersionOf(running) <= VersionOf(current) && bytes.Equal(bytes.Replace(running, field(running), field(current), 1), current)
 }

@@ -60,6 +60,20 @@ func TestSameNode(t *testing.T) {
 	}
 }
 
+func TestAnotherHeapIntervalLeavesSettingsTheSame(t *testing.T) {
+	current := build(t, func(*Config) {})
+	released := []byte(strings.Replace(string(current), `"0.021s"`, `"0.100s"`, 1))
+	if string(released) == string(current) {
+		t.Fatal("the example's interval has changed")
+	}
+	if !SameSettings(released, current) {
+		t.Error("an upgrade replaces the Envoy")
+	}
+	if SameSettings(released, build(t, func(c *Config) { c.Memory /= 2 })) {
+		t.Error("an Envoy with another memory limit keeps running")
+	}
+}
+
 func TestOnlyAnOlderVersionLeavesSettingsTheSame(t *testing.T) {
 	c := Config{NodeID: "a", XDSSocket: "/x", AdminSocket: "/a"}
 	current, _ := Build(c)

@@ -25,7 +25,12 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
 // TestUploadsThatNobodyReads has an Envoy take more uploads than it has memory for. It stays below its limit, and takes calls again once they are over.
 func TestUploadsThatNobodyReads(t *testing.T) {
-	const limit = 64 << 20
+	const (
+		// Without a limit, these uploads take about 600 MiB.
+		clients, uploadsOfEach = 20, 10
+		// proxyMemory is the part of a sidecar's limit that the proxy's own process needs.
+		proxyMemory = 16 << 20
+	)
 	needEnvoy(t)
 	alpha := newAuthority(t, "alpha.acme")
 	in := freePort(t)
@@ -37,7 +42,7 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 	})
 	set := generate(t, s, "server")
 	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(alpha.issue(t, webID)))
-	envoy := startEnvoyWith(t, "server", set, adapt.Facts{Memory: limit})
+	envoy := startEnvoyWith(t, "server", set, adapt.Facts{Memory: sidecarMemory})
 	dialer := alpha.dialer(t, model.PassthroughSNI(payments, 8080), webID)
 	newClient := func() *http.Client {
 		c := &http.Client{Transport: &http.Transport{TLSClientConfig: dialer.Clone(), ForceAttemptHTTP2: true}}
@@ -50,12 +55,14 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var uploads sync.WaitGroup
-	for range 4 {
+	for range clients {
 		by := newClient()
-		for range 10 {
+		for range uploadsOfEach {
 			uploads.Go(func() { upload(ctx, by, url+"unread") })
 		}
 	}
+	// The heap fills more than once before that many are reset.
+	const wanted = clients * uploadsOfEach * 6 / 10
 	most, resets := 0, 0
 	eventually(t, "calls are reset", func() error {
 		most = max(most, anonymous(t, envoy.Pid))
@@ -64,14 +71,13 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Sscanf(a.body, reset+": %d", &resets); err != nil || resets < 5 {
-			return fmt.Errorf("%d of 5 resets (%v)", resets, err)
+		if _, err := fmt.Sscanf(a.body, reset+": %d", &resets); err != nil || resets < wanted {
+			return fmt.Errorf("%d of %d resets (%v)", resets, wanted, err)
 		}
 		return nil
 	})
 	t.Logf("%d MiB at most", most>>10)
-	// Envoy looks at its memory now and then, and uploads go on arriving in between. Without a limit these would take some 115 MiB.
-	if most<<10 > limit*3/2 {
+	if most<<10 > sidecarMemory-proxyMemory {
 		t.Errorf("the Envoy used %d MiB", most>>10)
 	}
 	cancel()
