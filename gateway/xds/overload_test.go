@@ -71,8 +71,11 @@ func TestUploadsThatNobodyReads(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Sscanf(a.body, reset+": %d", &resets); err != nil || resets < wanted {
-			return fmt.Errorf("%d of %d resets (%v)", resets, wanted, err)
+		if _, err := fmt.Sscanf(a.body, reset+": %d", &resets); err != nil {
+			return fmt.Errorf("read the number of resets: %w", err)
+		}
+		if resets < wanted {
+			return fmt.Errorf("%d of %d resets", resets, wanted)
 		}
 		return nil
 	})
