@@ -3,7 +3,6 @@ package bootstrap
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"regexp"
 
@@ -55,17 +54,17 @@ func Traced(text []byte) bool {
 	return json.Unmarshal(text, &s) == nil && s.Node.Metadata[tracedKey] == true
 }
 
-// heapIntervalField matches the interval of the heap's checks, which releases derive differently from the same limit.
-var heapIntervalField = regexp.MustCompile(`"refreshInterval": "[^"]*"`)
+// releaseFields matches the fields that differ between releases for the same settings: the version, and heapInterval.
+var releaseFields = regexp.MustCompile(`"` + regexp.QuoteMeta(versionKey) + `": \d+|"refreshInterval": "[^"]*"`)
 
 // SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be
 // older, and its heapInterval may differ. Such an Envoy can keep its listeners and their connections through an upgrade
 // and a rollback.
 func SameSettings(running, current []byte) bool {
-	running = heapIntervalField.ReplaceAll(running, nil)
-	current = heapIntervalField.ReplaceAll(current, nil)
-	field := func(text []byte) []byte { return fmt.Appendf(nil, "%q: %d", versionKey, VersionOf(text)) }
-	return VersionOf(running) <= VersionOf(current) && bytes.Equal(bytes.Replace(running, field(running), field(current), 1), current)
+	if VersionOf(running) > VersionOf(current) {
+		return false
+	}
+	return bytes.Equal(releaseFields.ReplaceAll(running, nil), releaseFields.ReplaceAll(current, nil))
 }
 
 // SameNode reports whether two bootstraps are for the same node, so that they differ in settings at most.

@@ -60,12 +60,18 @@ func TestSameNode(t *testing.T) {
 	}
 }
 
+// asVersion3 returns a bootstrap with the version of an older release.
+func asVersion3(text []byte) []byte {
+	return regexp.MustCompile(`(hanse.bootstrap": )\d+`).ReplaceAll(text, []byte("${1}3"))
+}
+
 func TestAnotherHeapIntervalLeavesSettingsTheSame(t *testing.T) {
 	current := build(t, func(*Config) {})
-	released := []byte(strings.Replace(string(current), `"0.021s"`, `"0.100s"`, 1))
-	if string(released) == string(current) {
+	slower := strings.Replace(string(current), `"0.021s"`, `"0.100s"`, 1)
+	if slower == string(current) {
 		t.Fatal("the example's interval has changed")
 	}
+	released := asVersion3([]byte(slower))
 	if !SameSettings(released, current) {
 		t.Error("an upgrade replaces the Envoy")
 	}
@@ -79,7 +85,7 @@ func TestOnlyAnOlderVersionLeavesSettingsTheSame(t *testing.T) {
 	current, _ := Build(c)
 	c.MaxConnections = 10
 	other, _ := Build(c)
-	older := regexp.MustCompile(`(hanse.bootstrap": )\d+`).ReplaceAll(current, []byte("${1}3"))
+	older := asVersion3(current)
 	if VersionOf(older) != 3 || !SameSettings(older, current) {
 		t.Error("an upgrade replaces the Envoy")
 	}
