@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -61,6 +62,28 @@ func (w *world) take(ctx context.Context) (inventory, error) {
 		}
 	}
 	return out, nil
+}
+
+// listsProxies returns an error unless each node lists the members' proxies and the others as ready, or drainedProxy as
+// draining.
+func (w *world) listsProxies(i inventory, others []string) error {
+	proxies := slices.Clone(others)
+	for _, m := range w.of("proxy") {
+		proxies = append(proxies, m.name)
+	}
+	for _, node := range w.of("server") {
+		for _, proxy := range proxies {
+			state := "ready"
+			if proxy == drainedProxy {
+				state = "draining"
+			}
+			want := map[string]any{"items": []any{map[string]any{"workload": proxy, state: true}}}
+			if missing := recorded.Missing(want, i[node.name+"/v1/workloads"], nil); len(missing) > 0 {
+				return fmt.Errorf("%s does not list %s as %s: %s", node.name, proxy, state, missing[0])
+			}
+		}
+	}
+	return nil
 }
 
 // momentary are the routes that tell how things are at the moment, or what one process has seen.

@@ -23,6 +23,9 @@ const (
 	appHTTP, appLines, appFeed                    = 8080, 9000, 8081
 )
 
+// drainedProxy is the proxy that an operator has drained.
+const drainedProxy = "parts-eu"
+
 // workload is a proxy to be, with the application behind it.
 type workload struct {
 	name, site, service string
@@ -39,7 +42,7 @@ func cast() []workload {
 		{name: "cart-us-1", site: "us", service: "cart"},
 		{name: "cart-us-2", site: "us", service: "cart"},
 		{name: "cart-ap", site: "ap", service: "cart"},
-		{name: "parts-eu", site: "eu", service: "parts"},
+		{name: drainedProxy, site: "eu", service: "parts"},
 		{name: "web-eu", site: "eu"},
 	}
 }
@@ -68,7 +71,7 @@ func (w *world) raise(ctx context.Context, nodes []string, nodeFlags ...string) 
 			return err
 		}
 	}
-	if _, err := w.Using(w.released).Run(ctx, "proxy", "drain", "--data-dir", w.Data("parts-eu")); err != nil {
+	if _, err := w.Using(w.released).Run(ctx, "proxy", "drain", "--data-dir", w.Data(drainedProxy)); err != nil {
 		return err
 	}
 	_, err := w.Using(w.released).Run(ctx, "wait", "--timeout", "30s")

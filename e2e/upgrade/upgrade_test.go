@@ -103,7 +103,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	sum.printed = useClients(t, ctx, w, d)
 	// That has spent tokens and rewritten a policy.
-	before, err = w.settled(ctx)
+	before, err = w.settled(ctx, spareProxy)
 	must(t, err)
 
 	sum.restarts = restartEnvoys(t, ctx, w, d, before)
