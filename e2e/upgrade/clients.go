@@ -137,9 +137,6 @@ func (w *world) checkCredentials(ctx context.Context) error {
 	return nil
 }
 
-// spareProxy is the proxy that joins after the upgrade, with a token of the release.
-const spareProxy = "spare-ap"
-
 // spendTokens lets in whom the release has promised it.
 func (w *world) spendTokens(ctx context.Context) error {
 	node := newNode("node-late", "eu", 3, "", "--replica", "--join-file", w.tokenFile("node"))
@@ -149,12 +146,14 @@ func (w *world) spendTokens(ctx context.Context) error {
 		return err
 	}
 	target := local.Host{Address: address("ap", firstProxy-1)}.At(appHTTP)
-	proxy := newProxy(spareProxy, "ap", firstProxy-1, string(spare), "--service", "spare",
+	proxy := newProxy("spare-ap", "ap", firstProxy-1, string(spare), "--service", "spare",
 		"--port", "name=http,number=8080,protocol=http,target="+target)
 	for _, m := range []*member{node, agent, proxy} {
 		if err := w.run(ctx, w.Hanse, m); err != nil {
 			return err
 		}
 	}
+	// As a member, the proxy is in later inventories, which wait for its status.
+	w.members = append(w.members, proxy)
 	return nil
 }

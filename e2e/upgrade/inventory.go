@@ -64,22 +64,17 @@ func (w *world) take(ctx context.Context) (inventory, error) {
 	return out, nil
 }
 
-// listsProxies returns an error unless each node lists the members' proxies and the others as ready, or drainedProxy as
-// draining.
-func (w *world) listsProxies(i inventory, others []string) error {
-	proxies := slices.Clone(others)
-	for _, m := range w.of("proxy") {
-		proxies = append(proxies, m.name)
-	}
+// listsProxies returns an error unless each node lists every proxy as ready, or drainedProxy as draining.
+func (w *world) listsProxies(i inventory) error {
 	for _, node := range w.of("server") {
-		for _, proxy := range proxies {
+		for _, proxy := range w.of("proxy") {
 			state := "ready"
-			if proxy == drainedProxy {
+			if proxy.name == drainedProxy {
 				state = "draining"
 			}
-			want := map[string]any{"items": []any{map[string]any{"workload": proxy, state: true}}}
+			want := map[string]any{"items": []any{map[string]any{"workload": proxy.name, state: true}}}
 			if missing := recorded.Missing(want, i[node.name+"/v1/workloads"], nil); len(missing) > 0 {
-				return fmt.Errorf("%s does not list %s as %s: %s", node.name, proxy, state, missing[0])
+				return fmt.Errorf("%s does not list %s as %s: %s", node.name, proxy.name, state, missing[0])
 			}
 		}
 	}

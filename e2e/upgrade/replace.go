@@ -152,7 +152,7 @@ func (w *world) awaitAll(ctx context.Context, before inventory) error {
 
 // settled returns an inventory when it lists every proxy as started, and two in a row are alike. Being alike is not
 // enough, because an agent can hold back its next status for longer than two inventories take.
-func (w *world) settled(ctx context.Context, otherProxies ...string) (inventory, error) {
+func (w *world) settled(ctx context.Context) (inventory, error) {
 	last, err := w.take(ctx)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (w *world) settled(ctx context.Context, otherProxies ...string) (inventory,
 		if len(lost) > 0 {
 			return fmt.Errorf("the federation still changes:\n%s", strings.Join(lost, "\n"))
 		}
-		return w.listsProxies(next, otherProxies)
+		return w.listsProxies(next)
 	})
 	return last, err
 }

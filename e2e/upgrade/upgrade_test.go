@@ -103,7 +103,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	sum.printed = useClients(t, ctx, w, d)
 	// That has spent tokens and rewritten a policy.
-	before, err = w.settled(ctx, spareProxy)
+	before, err = w.settled(ctx)
 	must(t, err)
 
 	sum.restarts = restartEnvoys(t, ctx, w, d, before)
@@ -146,7 +146,11 @@ func restartEnvoys(t *testing.T, ctx context.Context, w *world, d *during, befor
 	through, err := openSessions(ctx, w.caller())
 	must(t, err)
 	done.sessions = through.open
-	for _, some := range [][]string{{"gw-us-1", "cart-us-1", "gw-ap", "gw-eu"}, {"gw-us-2", "cart-us-2", "cart-ap", "parts-eu"}, {w.caller().name}} {
+	for _, some := range [][]string{
+		{"gw-us-1", "cart-us-1", "gw-ap", "gw-eu"},
+		{"gw-us-2", "cart-us-2", "cart-ap", drainedProxy},
+		{w.caller().name},
+	} {
 		if some[0] == w.caller().name {
 			d.endCalls()
 			done.cut = len(through.close())
