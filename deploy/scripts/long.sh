@@ -4,6 +4,9 @@ set -uo pipefail
 cd "$(dirname "$0")/../.."
 . deploy/scripts/steps.sh
 
+# Without a Prometheus server, the suites truth and healthy do not check the alert rules.
+export PROMETHEUS=${PROMETHEUS:-prometheus}
+
 suites=(
   race sim fuzz test-{lifetimes,histories,envoys,differential,packages,outages} "bench SUITE=outages" "e2e SUITE=controlplane FAULTS=100"
   "e2e SUITE="{nodes,robustness,matrix,ordinary,vm,ingress,browser,global,postgres,trust,standby,identities,vault,upgrade,calls,changes,truth,healthy,ui,login}
