@@ -134,7 +134,7 @@ func multiplexed(c *clusterv3.Cluster, sp *snapshot.ServicePort, k kinds) {
 	}
 	unacknowledged, ping := silence+k.slack, pingPatience+k.slack
 	switch {
-	case k.patient:
+	case k.patient || k.alone:
 		unacknowledged, ping = stallLimit, stallLimit
 	case k.distant && sp.Port.Protocol != model.ProtocolGRPC:
 		unacknowledged = distantSilence + k.slack

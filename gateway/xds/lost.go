@@ -36,6 +36,7 @@ func lost(a route.Assignment) bool {
 func (b *builder) ifLost(k kinds, sp *snapshot.ServicePort, a route.Assignment) kinds {
 	remote := remoteClusters(sp, a, b.site().cluster)
 	k.patient, k.distant = patient(sp, remote), remote > 1
+	k.alone = alone(sp, a)
 	k.queues = mayQueue(sp, a, remote)
 	k.slack = slackOf(a)
 	k.maxStreams = k.streamsFor(sp, b.site().trustDomain)

@@ -26,6 +26,25 @@ func patient(sp *snapshot.ServicePort, remote int) bool {
 	return remote == 1 && !sp.Plain && sp.Port.Protocol != model.ProtocolUDP && balancedByDefault(sp)
 }
 
+// alone reports whether an HTTP port has at most one endpoint, ready or not, and no gateway. Its connections outlast a
+// stall too, because a retry could only return to the same sidecar. TCP sessions are still closed, so that their
+// clients can reconnect to a replacement.
+//
+// Several workloads need the short limits, because a frozen one may get all requests of its zone. So a second workload
+// replaces the Envoy cluster, and requests in flight end on the old one.
+func alone(sp *snapshot.ServicePort, a route.Assignment) bool {
+	var endpoints int
+	for _, p := range a.Priorities {
+		for _, g := range p.Groups {
+			endpoints += len(g.Endpoints)
+			if endpoints > 1 || slices.ContainsFunc(g.Endpoints, func(e route.Endpoint) bool { return e.Gateway }) {
+				return false
+			}
+		}
+	}
+	return sp.Port.Protocol.IsHTTP()
+}
+
 // unchecked reports whether a port needs no health checks. Those of a patient port would close no connection, and only repeat the agent's probes for each
 // client and port.
 func (k kinds) unchecked() bool { return k.patient && !k.lost }

@@ -146,6 +146,10 @@ func (b *builder) offerAs(name, sni string, from model.Locality, change func(*cl
 	sp := use(b, endpointsInput{sni})
 	local, _ := sp.For(from)
 	kinds := b.ifLost(b.kindsOf(sp), sp, pick(local.Assignment))
+	if resource.PurposeOf(resource.ClusterType, name) == resource.ForAuthorizer {
+		// A second workload must not replace this cluster, because that resets the checks in flight.
+		kinds.alone = false
+	}
 	c := serviceCluster(sp, kinds)
 	c.Name = name
 	if variant, ok := strings.CutPrefix(name, sni); ok {
