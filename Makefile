@@ -218,9 +218,8 @@ e2e-vault: build #: Test a cluster CA as an intermediate of a real Vault; needs 
 	@command -v $(VAULT) >/dev/null || { echo "$(VAULT) not found: install Vault, or set VAULT=path" >&2; exit 1; }
 	@$(call E2E,HANSE_VAULT="$$(realpath "$$(command -v $(VAULT))")") -run TestVault ./e2e/trust
 
-e2e-upgrade: build #: Upgrade a running federation of each release to this build, process by process, under load (FROM=commit for one release, KEEP=1 keeps logs and data, ORDER=reverse begins with the proxies)
-	@for release in $(or $(FROM),$$(cat api/released/commit api/released/earlier)); do echo "upgrading from $$release" && \
-	$(call E2E,HANSE_RELEASE="$$release" KEEP="$(KEEP)" ORDER="$(ORDER)") ./e2e/upgrade || exit; done
+e2e-upgrade: build #: Upgrade a running federation of the newest release to this build, process by process, under load (KEEP=1 keeps logs and data, ORDER=reverse begins with the proxies)
+	@$(call E2E,KEEP="$(KEEP)" ORDER="$(ORDER)") ./e2e/upgrade
 
 record: build #: Record data directories of the newest release as test data for all later builds, when it stores in a new format (FORMAT=2)
 	@[ -n "$(FORMAT)" ] || { echo "which format? for example: make record FORMAT=2"; exit 1; }

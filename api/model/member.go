@@ -223,6 +223,8 @@ const (
 	ProtocolMin    = 1
 	ProtocolMax    = 8
 	CommandVersion = 8
+	// PreviousVersion is the protocol and command version of the newest release.
+	PreviousVersion = 8
 	// BootstrapVersion is the version of the settings with which Envoys are started. A running Envoy keeps its settings, and listeners that fit them,
 	// until it is restarted: a changed listener closes its connections.
 	BootstrapVersion = 5

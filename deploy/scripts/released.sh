@@ -2,7 +2,7 @@
 # Prints the path of the source tree of a release, which "make verify" and "make e2e-upgrade" compare the present one with: that of the commit
 # in $HANSE_RELEASE, or else the newest. The tree is taken from this repository's history once, into .cache.
 #
-# When a version is released, move the line of api/released/commit to the end of api/released/earlier, and write the new commit in its place.
+# When a version is released, write its commit into api/released/commit.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 commit=${HANSE_RELEASE:-$(<"$root/api/released/commit")}

@@ -12,7 +12,7 @@ import (
 )
 
 // DevVersion begins the version of a program into which none was linked: a pre-release of the next release. The Helm chart has the same version.
-const DevVersion = "0.5.0-dev"
+const DevVersion = "0.6.0-dev"
 
 // Version is this program's version, which main sets before anything else happens. IsRelease is true if the version was set when the program was
 // linked, as for releases.

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: agent
   namespace: hanse-system
 ---
@@ -24,8 +24,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: dns
   namespace: hanse-system
 ---
@@ -39,8 +39,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: egress
   namespace: hanse-system
 ---
@@ -54,8 +54,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: gateway
   namespace: hanse-system
 ---
@@ -68,8 +68,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 rules:
 - apiGroups:
@@ -300,8 +300,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
 rules:
 - apiGroups:
@@ -328,8 +328,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -354,8 +354,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-policy-editor
@@ -391,8 +391,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -424,8 +424,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-serviceexport-editor
@@ -453,8 +453,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -474,8 +474,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -495,8 +495,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 rules:
@@ -597,8 +597,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 roleRef:
@@ -619,8 +619,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 spec:
   failurePolicy: Fail
@@ -715,8 +715,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 spec:
   failurePolicy: Fail
@@ -758,8 +758,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 spec:
   policyName: hanse-agent
@@ -775,8 +775,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 spec:
   policyName: hanse-webhook
@@ -792,8 +792,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -813,8 +813,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -834,8 +834,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -855,8 +855,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -876,8 +876,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -897,8 +897,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -925,8 +925,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -946,8 +946,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -973,8 +973,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
   namespace: hanse-system
 spec:
@@ -997,8 +997,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 webhooks:
 - admissionReviewVersions:
@@ -1154,8 +1154,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -1226,8 +1226,8 @@ spec:
         - name: MANAGED_BY
           value: Helm
         - name: HANSE_INJECTION
-          value: '{"args":["--log-level=info","--log-format=json"],"capture":"init","image":"ghcr.io/hanse-mesh/hanse-proxy:0.5.0-dev","pullPolicy":"IfNotPresent","resources":{},"user":65532}'
-        image: ghcr.io/hanse-mesh/hanse:0.5.0-dev
+          value: '{"args":["--log-level=info","--log-format=json"],"capture":"init","image":"ghcr.io/hanse-mesh/hanse-proxy:0.6.0-dev","pullPolicy":"IfNotPresent","resources":{},"user":65532}'
+        image: ghcr.io/hanse-mesh/hanse:0.6.0-dev
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -1331,8 +1331,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -1386,7 +1386,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        image: ghcr.io/hanse-mesh/hanse:0.5.0-dev
+        image: ghcr.io/hanse-mesh/hanse:0.6.0-dev
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -1476,8 +1476,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -1537,7 +1537,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        image: ghcr.io/hanse-mesh/hanse-proxy:0.5.0-dev
+        image: ghcr.io/hanse-mesh/hanse-proxy:0.6.0-dev
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
@@ -1648,8 +1648,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -1710,7 +1710,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        image: ghcr.io/hanse-mesh/hanse-proxy:0.5.0-dev
+        image: ghcr.io/hanse-mesh/hanse-proxy:0.6.0-dev
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6

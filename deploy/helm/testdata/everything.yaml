@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     pod-security.kubernetes.io/audit: privileged
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -25,8 +25,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: agent
   namespace: hanse-system
 ---
@@ -39,8 +39,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: capture
   namespace: hanse-capture
 ---
@@ -54,8 +54,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: dns
   namespace: hanse-system
 ---
@@ -69,8 +69,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: egress
   namespace: hanse-system
 ---
@@ -84,9 +84,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: bank
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: egress-bank
   namespace: hanse-system
 ---
@@ -100,9 +100,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: shop
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: egress-shop
   namespace: hanse-system
 ---
@@ -116,8 +116,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: gateway
   namespace: hanse-system
 ---
@@ -131,8 +131,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: ingress-controller
   namespace: hanse-system
 ---
@@ -146,8 +146,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: name-server
   namespace: hanse-system
 ---
@@ -161,8 +161,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: server
   namespace: hanse-system
 ---
@@ -175,8 +175,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-join
   namespace: hanse-system
 stringData:
@@ -196,8 +196,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress
   namespace: hanse-system
 ---
@@ -210,8 +210,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 rules:
 - apiGroups:
@@ -484,8 +484,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-callers
 rules:
 - apiGroups:
@@ -505,8 +505,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-capture
 rules:
 - apiGroups:
@@ -532,8 +532,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-coredns
 rules:
 - apiGroups:
@@ -553,8 +553,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
 rules:
 - apiGroups:
@@ -581,8 +581,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
 rules:
 - apiGroups:
@@ -656,8 +656,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -682,8 +682,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-policy-editor
@@ -719,8 +719,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -752,8 +752,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-serviceexport-editor
@@ -781,8 +781,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -802,8 +802,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-capture
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -823,8 +823,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-coredns
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -844,8 +844,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -865,8 +865,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -886,8 +886,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 rules:
@@ -988,8 +988,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 rules:
@@ -1018,8 +1018,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 roleRef:
@@ -1040,8 +1040,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-callers
   namespace: bank
 roleRef:
@@ -1062,8 +1062,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-callers
   namespace: shop
 roleRef:
@@ -1084,8 +1084,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 roleRef:
@@ -1106,8 +1106,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 spec:
   failurePolicy: Fail
@@ -1202,8 +1202,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
 spec:
   failurePolicy: Fail
@@ -1269,8 +1269,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 spec:
   failurePolicy: Fail
@@ -1312,8 +1312,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
 spec:
   policyName: hanse-agent
@@ -1329,8 +1329,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
 spec:
   policyName: hanse-ingress-controller
@@ -1346,8 +1346,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 spec:
   policyName: hanse-webhook
@@ -1363,8 +1363,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -1384,8 +1384,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -1405,8 +1405,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -1426,9 +1426,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: bank
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress-bank
   namespace: hanse-system
 spec:
@@ -1449,9 +1449,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: shop
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress-shop
   namespace: hanse-system
 spec:
@@ -1472,8 +1472,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -1493,8 +1493,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 spec:
@@ -1514,8 +1514,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-name-server
   namespace: hanse-system
 spec:
@@ -1535,8 +1535,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -1556,8 +1556,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse
   namespace: shop
 spec:
@@ -1591,8 +1591,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -1627,8 +1627,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-capture
   namespace: hanse-capture
 spec:
@@ -1655,8 +1655,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -1691,8 +1691,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -1729,8 +1729,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -1763,8 +1763,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 spec:
@@ -1797,8 +1797,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-name-server
   namespace: hanse-system
 spec:
@@ -1833,8 +1833,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-outgoing
   namespace: hanse-system
 spec:
@@ -1855,8 +1855,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-remote-gateways
   namespace: shop
 spec:
@@ -1873,8 +1873,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -1915,8 +1915,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -1936,8 +1936,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent-health
   namespace: hanse-system
 spec:
@@ -1963,8 +1963,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -1992,8 +1992,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -2015,8 +2015,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-federation
   namespace: hanse-system
 spec:
@@ -2055,8 +2055,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -2086,8 +2086,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 spec:
@@ -2110,8 +2110,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-metrics
   namespace: hanse-system
 spec:
@@ -2135,8 +2135,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-name-server
   namespace: hanse-system
 spec:
@@ -2169,8 +2169,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -2210,8 +2210,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
   namespace: hanse-system
 spec:
@@ -2234,8 +2234,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-webhook
 webhooks:
 - admissionReviewVersions:
@@ -2391,8 +2391,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-capture
   namespace: hanse-capture
 spec:
@@ -2488,8 +2488,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-agent
   namespace: hanse-system
 spec:
@@ -2667,8 +2667,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-dns
   namespace: hanse-system
 spec:
@@ -2812,8 +2812,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress
   namespace: hanse-system
 spec:
@@ -2986,9 +2986,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: bank
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress-bank
   namespace: hanse-system
 spec:
@@ -3161,9 +3161,9 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
     hanse.dev/namespace: shop
-    helm.sh/chart: hanse-0.5.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-egress-shop
   namespace: hanse-system
 spec:
@@ -3336,8 +3336,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-gateway
   namespace: hanse-system
 spec:
@@ -3509,8 +3509,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-ingress-controller
   namespace: hanse-system
 spec:
@@ -3676,8 +3676,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-name-server
   namespace: hanse-system
 spec:
@@ -3833,8 +3833,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -4065,8 +4065,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     release: prometheus
   name: hanse
   namespace: hanse-system
@@ -4094,8 +4094,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     release: prometheus
   name: hanse-sidecars
   namespace: hanse-system
@@ -4124,8 +4124,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     release: prometheus
   name: hanse-metrics
   namespace: hanse-system

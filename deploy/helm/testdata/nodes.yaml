@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: server
   namespace: hanse-system
 ---
@@ -23,8 +23,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -49,8 +49,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-policy-editor
@@ -86,8 +86,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -119,8 +119,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: hanse-serviceexport-editor
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -169,8 +169,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-federation
   namespace: hanse-system
 spec:
@@ -199,8 +199,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -240,8 +240,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: hanse
     app.kubernetes.io/part-of: hanse
-    app.kubernetes.io/version: 0.5.0-dev
-    helm.sh/chart: hanse-0.5.0-dev
+    app.kubernetes.io/version: 0.6.0-dev
+    helm.sh/chart: hanse-0.6.0-dev
   name: hanse-server
   namespace: hanse-system
 spec:
@@ -320,7 +320,7 @@ spec:
           value: info
         - name: HANSE_LOG_FORMAT
           value: json
-        image: ghcr.io/hanse-mesh/hanse:0.5.0-dev
+        image: ghcr.io/hanse-mesh/hanse:0.6.0-dev
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6
