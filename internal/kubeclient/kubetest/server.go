@@ -80,6 +80,8 @@ func (s *Server) start() {
 	s.launch("etcd", "--data-dir", s.file("etcd"), "--listen-client-urls", store, "--advertise-client-urls", store,
 		"--listen-peer-urls", fmt.Sprintf("http://127.0.0.1:%d", s.ports[1]), "--unsafe-no-fsync")
 	s.launch(s.program, "--etcd-servers", store, "--secure-port", fmt.Sprint(s.ports[2]), "--bind-address", "127.0.0.1", "--cert-dir", s.folder,
+		// Without an address, the server looks for a default route, which an isolated network lacks.
+		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none",
 		"--service-cluster-ip-range", "10.96.0.0/16,fd96::/112", "--service-account-issuer", "https://test", "--service-account-key-file", key,
 		"--service-account-signing-key-file", key, "--token-auth-file", s.file("tokens"), "--authorization-mode", "RBAC",
 		"--disable-admission-plugins", "ServiceAccount")
