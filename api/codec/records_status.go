@@ -60,6 +60,7 @@ func statusWithin(s model.SiteStatus, list, text int) *hansev1.SiteStatus {
 		Held: atMostTexts(s.Held, list, text), Labels: labelsToProto(s, list),
 		Enforces: atMostTexts(s.Enforces, list, text), CertificateSeconds: s.CertificateSeconds, Revoked: s.Revoked, Kubernetes: s.Kubernetes,
 	}
+	out.Protocol = s.Protocol
 	out.UnexportedReady, out.UnexportedTotal = s.UnexportedReady, s.UnexportedTotal
 	// A shortened list would declare the remaining Services meshed.
 	if len(s.Unmeshed) <= list {
@@ -93,6 +94,7 @@ func statusFromProto(p *hansev1.SiteStatus) model.SiteStatus {
 		Held:       atMostTexts(p.GetHeld(), maxStatusList, maxStatusText),
 		Enforces:   atMostTexts(p.GetEnforces(), maxStatusList, maxStatusText), CertificateSeconds: p.GetCertificateSeconds(), Kubernetes: p.GetKubernetes(),
 	}
+	s.Protocol = p.GetProtocol()
 	s.UnexportedReady, s.UnexportedTotal = p.GetUnexportedReady(), p.GetUnexportedTotal()
 	if len(p.GetUnmeshed()) <= maxStatusList {
 		s.Unmeshed, s.UnmeshedKnown = atMostTexts(p.GetUnmeshed(), maxStatusList, maxStatusText), p.GetUnmeshedKnown()

@@ -120,6 +120,7 @@ func statuses() *rapid.Generator[*model.SiteStatus] {
 			}
 		}
 		if rapid.Bool().Draw(t, "knows its pods") {
+			s.Protocol = model.CurrentVersion
 			s.Unmeshed, s.UnmeshedKnown, s.UnexportedReady, s.UnexportedTotal = []string{"shop/*"}, true, 1, 2
 		}
 		if rapid.Bool().Draw(t, "expires") {

@@ -9,9 +9,6 @@ import (
 // GlobalKey is the key of a cluster's GlobalRecord.
 const GlobalKey = "global"
 
-// GlobalProtocol is the first protocol version in which agents know GlobalNames and drains. Older agents are not sent the record.
-const GlobalProtocol = 6
-
 // QueryGlobal asks for an agent's view of GlobalNames and drains: no request, SiteGlobal.
 const QueryGlobal QueryKind = "global"
 

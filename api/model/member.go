@@ -217,18 +217,9 @@ type NodeBuild struct {
 	Successors int `json:"-"`
 }
 
-// Protocol and command versions that this build speaks. Streams negotiate within [ProtocolMin, ProtocolMax]; a Raft command
-// is proposed only when every node can apply its version.
-const (
-	ProtocolMin    = 1
-	ProtocolMax    = 8
-	CommandVersion = 8
-	// PreviousVersion is the protocol and command version of the newest release.
-	PreviousVersion = 8
-	// BootstrapVersion is the version of the settings with which Envoys are started. A running Envoy keeps its settings, and listeners that fit them,
-	// until it is restarted: a changed listener closes its connections.
-	BootstrapVersion = 5
-)
+// BootstrapVersion is the version of the settings with which Envoys are started. A running Envoy keeps its settings,
+// and listeners that fit them, until it is restarted: a changed listener closes its connections.
+const BootstrapVersion = 5
 
 // KubernetesUserLabel begins the label of an operator token that the CLI has created through a kubeconfig. The
 // Kubernetes user's name follows.

@@ -95,8 +95,6 @@ type PolicyObjectResult struct {
 	Clusters []string `json:"clusters,omitempty"`
 	// Local is set if the policy is limited to its own cluster although its spec lists no clusters.
 	Local bool `json:"local,omitempty"`
-	// Requires is the entry of ClusterFollows.Enforces that a cluster needs for the document; empty stands for its kind.
-	Requires string `json:"requires,omitempty"`
 }
 
 // ClusterFollows tells up to which Raft index a cluster's Envoys follow the federation's policies.
@@ -110,6 +108,6 @@ type ClusterFollows struct {
 	Envoys  []string `json:"envoys,omitempty"`
 	// Silent is true if the cluster's agent does not answer.
 	Silent bool `json:"silent,omitempty"`
-	// Enforces are the kinds of policy that its agent's release enforces.
+	// Enforces is SiteStatus.Enforces. Only 0.5.0 reads it.
 	Enforces []string `json:"enforces,omitempty"`
 }

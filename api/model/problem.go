@@ -168,6 +168,8 @@ const (
 	ProblemNodeTrouble ProblemCode = "node-trouble"
 	// ProblemNodeDiskSlow: writes to a node's Raft log are repeatedly slow.
 	ProblemNodeDiskSlow ProblemCode = "node-disk-slow"
+	// ProblemAgentRefused: a node refuses the agent of the cluster in Related, because of its release.
+	ProblemAgentRefused ProblemCode = "agent-refused"
 	// ProblemSnapshotOld: a node's last scheduled snapshot is older than two intervals.
 	ProblemSnapshotOld ProblemCode = "snapshot-old"
 	// ProblemMore stands for the problems that a full list leaves out.

@@ -29,6 +29,7 @@ type ProblemKind struct {
 }
 
 var problemKinds = map[ProblemCode]ProblemKind{
+	ProblemAgentRefused:        {Finding: "protocol-gap", Severity: SeverityError},
 	ProblemBundleRefused:       {"bundle-refused", SeverityError, 0},
 	ProblemCAInvalid:           {"ca-invalid", SeverityError, 0},
 	ProblemConfigOmitted:       {"config-omitted", SeverityError, 15 * time.Second},

@@ -31,53 +31,7 @@ const (
 	QueryTargets QueryKind = "targets"
 )
 
-// QueryProtocol is the first protocol version in which nodes ask agents, RegisterProtocol the first in which agents register workloads for them.
-const (
-	QueryProtocol    = 3
-	RegisterProtocol = 4
-	// ImportRuleProtocol is the first protocol version in which agents know import rules.
-	ImportRuleProtocol = 4
-	// DocumentsProtocol is the first one in which agents accept policies of every kind.
-	DocumentsProtocol = 5
-	// CallsProtocol is the first one in which agents count calls.
-	CallsProtocol = 5
-	// StateChangeProtocol is the first one in which agents are told how the federation's state has changed, and not all of it each time.
-	StateChangeProtocol = 5
-	// FailoverStepsProtocol is the first one in which agents know steps, thresholds and failback in failover policies. Others go by regions alone.
-	FailoverStepsProtocol = 5
-	// ExtendedAuthorizationProtocol is the first one in which agents know negations and wildcards in authorization policies. Others get stricter ones.
-	ExtendedAuthorizationProtocol = 6
-	// WriterProtocol is the first one in which agents know active, paused, unready and shift in failover policies.
-	WriterProtocol = 7
-	// ConfirmationsProtocol is the first protocol in which one message confirms many origins.
-	ConfirmationsProtocol = 7
-	// ShiftSlowProtocol is the first one in which agents know shiftSlow in failover policies.
-	ShiftSlowProtocol = 8
-	// ClusterLabelsProtocol is the first one in which agents resolve cluster labels in export and import rules.
-	ClusterLabelsProtocol = 8
-)
-
-// Protocol returns the first protocol version in which agents understand the question.
-func (k QueryKind) Protocol() uint32 {
-	switch k {
-	case QueryWorkload, QueryRegister:
-		return RegisterProtocol
-	case QueryCalls:
-		return CallsProtocol
-	case QueryTokens, QueryRevoke, QueryRevocations:
-		return RevocationProtocol
-	case QueryGlobal:
-		return GlobalProtocol
-	case QueryCA, QueryChangeCA:
-		return CAProtocol
-	case QueryTap:
-		return TapProtocol
-	case QueryCreateToken:
-		return CreateTokenProtocol
-	default:
-		return QueryProtocol
-	}
-}
+const WriterProtocol = 7
 
 // Changes reports whether the question changes something at the site.
 func (k QueryKind) Changes() bool {
@@ -121,8 +75,6 @@ const (
 	QueryFailed QueryCode = "failed"
 	// QueryDisconnected: the agent has no session at the node that was asked, or the session ended.
 	QueryDisconnected QueryCode = "disconnected"
-	// QueryOutdated: the agent speaks a protocol before QueryProtocol.
-	QueryOutdated QueryCode = "outdated"
 )
 
 // QueryError is the reason why a question was not answered.

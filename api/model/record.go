@@ -200,8 +200,9 @@ type SiteStatus struct {
 	Held []string `json:"held,omitempty"`
 	// Problems are what Dropped and then Held say, with codes. Agents of releases without codes send none.
 	Problems []SiteProblem `json:"problems,omitempty" doc:"The contents of dropped and held, with machine-readable codes. Absent if the cluster's agent runs a release that does not report codes"`
-	// Enforces are the kinds of policy that the agent turns into configuration of Envoys, beyond exports, imports and the order of regions.
-	// FailoverPolicy is among them from the release on that knows steps.
+	// Protocol is read through AgentProtocol.
+	Protocol uint32 `json:"protocol,omitempty" doc:"The newest protocol version that the cluster's agent and its standby support. Absent for agents of 0.5.0"`
+	// Enforces is policy.Features.
 	Enforces   []string `json:"enforces,omitempty" doc:"The policy kinds that the cluster's proxies fully enforce, in addition to export and import rules"`
 	Kubernetes bool     `json:"kubernetes,omitempty" doc:"The site is a Kubernetes cluster; agents of older releases do not report it"`
 }

@@ -263,6 +263,6 @@ type RevocationsHeld struct {
 	Number uint64 `json:"number"`
 	// Sessions is an upper bound of the TCP connections of the site's callers that another revocation of that cluster closes.
 	Sessions uint64 `json:"sessions"`
-	// Streams is set by agents that recognize a workload by its SubjectSerial, and close its HTTP streams.
+	// Streams is always set. Only 0.5.0 reads it.
 	Streams bool `json:"streams,omitempty"`
 }

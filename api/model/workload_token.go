@@ -5,10 +5,6 @@ import "time"
 // QueryCreateToken creates a workload token: WorkloadTokenOrder, CreatedWorkloadToken.
 const QueryCreateToken QueryKind = "create-token"
 
-// CreateTokenProtocol is the first protocol version with QueryCreateToken. Agents reject the query from an older node,
-// which would take it for a read and forward it for any viewer.
-const CreateTokenProtocol = 8
-
 // WorkloadTokenOrder is a node's request for a workload token. Zero values select the agent's defaults.
 type WorkloadTokenOrder struct {
 	// Secret is the token's secret, which determines its ID. A repeated order therefore creates no second token.

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -40,7 +39,7 @@ type AuthorizationPolicySpec struct {
 	Rules []AuthorizationRule `json:"rules,omitempty" maxItems:"64" unit:"rules" doc:"A request matches the policy if it matches any rule"`
 	// CloseSessions ends open TCP sessions and HTTP streams to the target when the policy changes; Envoy cannot end those of single callers.
 	CloseSessions bool `json:"closeSessions,omitempty" doc:"Close all open TCP connections and HTTP streams to the target within a minute of a policy change, so that clients are authorized again. By default, a change applies only to new connections and requests"`
-	// Except is only for Deny policies, which are stricter without it at older agents.
+	// Except is only for Deny policies.
 	Except []Exemption `json:"except,omitempty" maxItems:"1000" doc:"Parts of the target that a Deny policy does not apply to"`
 }
 
@@ -158,9 +157,6 @@ func (m CallerMatch) check(c *checker) {
 	checkAddresses(c, "notAddresses", m.NotAddresses)
 	c.skip = c.failIf(!m.byIdentity() && !m.byAddress(), " is empty: specify identities, clusters, namespaces or trustDomains, or omit from to match all clients")
 }
-
-// identityPattern matches the identities that earlier releases accept: their service accounts have no dots.
-var identityPattern = regexp.MustCompile(`^spiffe://[a-z0-9._-]+/ns/[a-z0-9-]+/sa/[a-z0-9-]+$`)
 
 // Kind returns the kind of document that the spec belongs to.
 func (AuthorizationPolicySpec) Kind() Kind { return KindAuthorizationPolicy }

@@ -3,13 +3,13 @@ package policy
 import "testing"
 
 func TestAServiceAccountWithADotCanBeNamed(t *testing.T) {
-	for account, extended := range map[string]bool{"web": false, "web.v1": true} {
+	for _, account := range []string{"web", "web.v1"} {
 		p := AuthorizationPolicy{Name: "web-only", Spec: AuthorizationPolicySpec{
 			Target: Target{Namespaces: []string{"shop"}}, Action: ActionAllow,
 			Rules: []AuthorizationRule{{From: []CallerMatch{{Identities: []string{"spiffe://eu.acme/ns/shop/sa/" + account}}}}},
 		}}
-		if _, err := p.Validate(nil); err != nil || p.Spec.Extended() != extended {
-			t.Errorf("%s: extended %t, %v", account, p.Spec.Extended(), err)
+		if _, err := p.Validate(nil); err != nil {
+			t.Errorf("%s: %v", account, err)
 		}
 		storedAs(t, "ExternalService/db {namespace: shop, service: db, ports: [{number: 5432, protocol: tcp}], steps: [{addresses: [db.example.org]}], "+
 			"from: [{identities: ['spiffe://eu.acme/ns/shop/sa/"+account+"']}]}")

@@ -16,6 +16,7 @@ import (
 //
 //	between   the shortest and the longest duration, such as "10ms,1m"
 //	refers    what the value names, such as "cluster": see Reference
+//	since     the model.CurrentVersion that has added the field, until that is released: see Novelty
 //	omitted   what leaving out a list means; a list that is given without entries is then an error
 //	unset     the same for a field whose empty value a release has accepted; that is then a warning
 //	unit      the word for the entries of a list that has too many
@@ -77,6 +78,8 @@ type checker struct {
 	oversized bool
 	// refers is set if references are wanted.
 	refers bool
+	// newest is the newest field or value so far.
+	newest Novelty
 }
 
 // step is a field's name, or a list's index if the name is empty.
@@ -170,6 +173,7 @@ func (c *checker) warnIf(odd bool, format string, args ...any) {
 
 func (c *checker) enter(s step, v reflect.Value, r *rules) {
 	c.path = append(c.path, s)
+	c.since(r.since)
 	c.value(v, r)
 	c.path = c.path[:len(c.path)-1]
 }

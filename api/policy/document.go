@@ -157,13 +157,6 @@ func Decode(kind Kind, data []byte) (Document, error) {
 	return d, nil
 }
 
-func orEmpty(list []string) []string {
-	if list == nil {
-		return []string{}
-	}
-	return list
-}
-
 // ParseJSON reads one JSON document of a kind. The document itself may name its kind, too, and then must name this one. It checks the form only, not
 // the values: unknown fields, wrong types and anything after the document are errors.
 func ParseJSON(kind Kind, data []byte) (Document, error) {

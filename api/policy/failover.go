@@ -32,11 +32,6 @@ const (
 	releasedForm = "2006-01-02T15:04:05Z"
 )
 
-// Extended reports whether the policy has fields that the newest release before them refuses.
-func (s FailoverPolicySpec) Extended() bool {
-	return slices.ContainsFunc(s.Failover, func(o RegionOrder) bool { return o.Steps != nil || o.SpillBelow != 0 || o.Failback != nil })
-}
-
 // SetsFailback reports whether the policy says how calls return.
 func (s FailoverPolicySpec) SetsFailback() bool {
 	return slices.ContainsFunc(s.Failover, func(o RegionOrder) bool { return o.Failback != nil })
@@ -94,53 +89,6 @@ func (s FailoverPolicySpec) Regions() []string {
 	}
 	slices.Sort(out)
 	return slices.DeleteFunc(slices.Compact(out), func(name string) bool { return name == Any })
-}
-
-// ByRegion returns the policy for agents that know From, To and Only alone. regions are those of the members, by cluster.
-//
-// A strict order stays strict as far as such an agent can tell: a region of which it admits only some clusters is left out, though calls might fail for
-// it. The callers' own region always comes first there.
-func (p FailoverPolicy) ByRegion(regions map[string]string) FailoverPolicy {
-	if !p.Spec.Extended() {
-		return p
-	}
-	orders := make([]RegionOrder, len(p.Spec.Failover))
-	for i, o := range p.Spec.Failover {
-		orders[i] = RegionOrder{From: o.From, To: orEmpty(o.To), Only: o.Only}
-		for _, s := range o.Steps {
-			for _, region := range s.regionsAmong(regions) {
-				if region != o.From && !slices.Contains(orders[i].To, region) && (!o.Only || o.admits(region, regions)) {
-					orders[i].To = append(orders[i].To, region)
-				}
-			}
-		}
-	}
-	p.Spec.Failover = orders
-	return p
-}
-
-// regionsAmong lists the regions of a step and of its clusters.
-func (s FailoverStep) regionsAmong(regions map[string]string) []string {
-	out := slices.Clone(s.Regions)
-	for _, c := range s.Clusters {
-		if region, member := regions[c]; member && region != "" {
-			out = append(out, region)
-		}
-	}
-	return out
-}
-
-// admits reports whether the steps name a region, or all of its clusters.
-func (o RegionOrder) admits(region string, regions map[string]string) bool {
-	if slices.ContainsFunc(o.Steps, func(s FailoverStep) bool { return slices.Contains(s.Regions, region) }) {
-		return true
-	}
-	for c, of := range regions {
-		if of == region && !o.Names(model.ClusterName(c)) {
-			return false
-		}
-	}
-	return true
 }
 
 // Names reports whether a step names the cluster.

@@ -2,16 +2,10 @@ package policy
 
 import (
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"pgregory.net/rapid"
-
-	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func clustersStep(names ...string) FailoverStep { return FailoverStep{Clusters: names} }
@@ -77,46 +71,6 @@ func TestWarningsOfClusters(t *testing.T) {
 	if got := p.UnknownClusters([]string{"us-1", "us-2"}); len(got) != 1 || !strings.Contains(got[0], `spec.failover[0].steps[0].clusters: cluster "us-3" is not known`) {
 		t.Errorf("got %q", got)
 	}
-}
-
-func TestByRegion(t *testing.T) {
-	for name, c := range map[string]struct{ order, want RegionOrder }{
-		"released":              {RegionOrder{From: "eu", To: []string{"us"}, Only: true}, RegionOrder{From: "eu", To: []string{"us"}, Only: true}},
-		"threshold":             {RegionOrder{From: "eu", To: []string{"us"}, SpillBelow: 10, Failback: &Failback{Manual: true}}, RegionOrder{From: "eu", To: []string{"us"}}},
-		"regions of clusters":   {RegionOrder{From: "eu", Steps: []FailoverStep{clustersStep("eu-1", "us-2"), {Regions: []string{"us", "sa"}}}}, RegionOrder{From: "eu", To: []string{"us", "sa"}}},
-		"strict, a part of us":  {RegionOrder{From: "eu", Only: true, Steps: []FailoverStep{clustersStep("us-2"), clustersStep("ap-1")}}, RegionOrder{From: "eu", To: []string{"ap"}, Only: true}},
-		"strict, all of us":     {RegionOrder{From: "eu", Only: true, Steps: []FailoverStep{clustersStep("us-2"), clustersStep("us-1")}}, RegionOrder{From: "eu", To: []string{"us"}, Only: true}},
-		"strict, us by region":  {RegionOrder{From: "eu", Only: true, Steps: []FailoverStep{clustersStep("us-2"), {Regions: []string{"us"}}}}, RegionOrder{From: "eu", To: []string{"us"}, Only: true}},
-		"a cluster that is not": {RegionOrder{From: "eu", Steps: []FailoverStep{clustersStep("sa-1")}}, RegionOrder{From: "eu", To: []string{}}},
-	} {
-		got := FailoverPolicy{Name: "x", Spec: FailoverPolicySpec{Failover: []RegionOrder{c.order}}}.ByRegion(members)
-		if !reflect.DeepEqual(got.Spec.Failover[0], c.want) || got.Spec.Extended() {
-			t.Errorf("%s: got %+v, want %+v", name, got.Spec.Failover[0], c.want)
-		}
-	}
-}
-
-// A strict order admits to older agents no region of which it leaves out a cluster.
-func TestByRegionWidensNoStrictOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		was := RegionOrder{From: rapid.SampledFrom([]string{"*", "eu", "us"}).Draw(t, "from"), Only: true}
-		left := rapid.Permutation(slices.Sorted(maps.Keys(members))).Draw(t, "clusters")
-		for range rapid.IntRange(1, 3).Draw(t, "steps") {
-			n := rapid.IntRange(0, min(2, len(left))).Draw(t, "names")
-			s := FailoverStep{Clusters: left[:n]}
-			if left = left[n:]; n == 0 {
-				s.Regions = []string{rapid.SampledFrom([]string{"eu", "us", "ap"}).Draw(t, "region")}
-			}
-			was.Steps = append(was.Steps, s)
-		}
-		o := FailoverPolicy{Spec: FailoverPolicySpec{Failover: []RegionOrder{was}}}.ByRegion(members).Spec.Failover[0]
-		for cluster, region := range members {
-			listed := was.Names(model.ClusterName(cluster)) || slices.ContainsFunc(was.Steps, func(s FailoverStep) bool { return slices.Contains(s.Regions, region) })
-			if slices.Contains(o.To, region) && !listed {
-				t.Fatalf("%+v admits %s, %+v does not", o, cluster, was)
-			}
-		}
-	})
 }
 
 func TestRelease(t *testing.T) {

@@ -44,46 +44,8 @@ func (o RegionOrder) checkActive(c *checker) {
 		" has active, which never fails over: remove to, steps, only, spillBelow, failback, shift and unready")
 }
 
-// NeedsWriterProtocol reports whether the policy has fields that releases before model.WriterProtocol reject.
-func (s FailoverPolicySpec) NeedsWriterProtocol() bool {
-	return slices.ContainsFunc(s.Failover, RegionOrder.needsWriterProtocol)
-}
-
-func (o RegionOrder) needsWriterProtocol() bool {
-	return o.Shift != nil || o.Active != "" || o.Paused || o.Unready != ""
-}
-
-// BySteps returns the policy for agents before model.WriterProtocol. Their clients still prefer their own region to the active cluster, so such agents
-// also need StandbyDenial.
-func (p FailoverPolicy) BySteps() FailoverPolicy {
-	p.Spec.Failover = mapped(p.Spec.Failover, func(o RegionOrder) RegionOrder {
-		if o.Active != "" {
-			o.Steps, o.Only = []FailoverStep{{Clusters: []string{o.Active}}}, true
-		}
-		o.Shift, o.Active, o.Paused, o.Unready = nil, "", false, ""
-		if o.empty() {
-			// The entry must still take precedence over broader policies, and an empty one is invalid.
-			o.Failback = &Failback{}
-		}
-		return o
-	})
-	return p
-}
-
 // empty reports whether the entry sets nothing.
 func (o RegionOrder) empty() bool {
 	return len(o.Steps)+len(o.To) == 0 && !o.Only && o.SpillBelow == 0 && o.Failback == nil &&
-		!o.needsWriterProtocol() && !o.ShiftSlow
-}
-
-// StandbyDenial returns a policy that denies all requests to the services in the members that must not serve; false if there is no such member.
-func (s FailoverPolicySpec) StandbyDenial(members []model.Cluster) (AuthorizationPolicySpec, bool) {
-	o, _ := s.Fence()
-	t := Target{Namespaces: []string{s.Namespace}, Services: s.Services}
-	for _, c := range members {
-		if o.Excludes(c.Name) {
-			t.Clusters = append(t.Clusters, string(c.Name))
-		}
-	}
-	return AuthorizationPolicySpec{Target: t, Action: ActionDeny, Rules: []AuthorizationRule{{}}, CloseSessions: true}, len(t.Clusters) > 0
+		o.Shift == nil && !o.ShiftSlow && o.Active == "" && !o.Paused && o.Unready == ""
 }

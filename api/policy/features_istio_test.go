@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each document is rejected with a reason, or requires the feature that is given in its place.
+// Each document is rejected with the given reason, or accepted if there is none.
 func TestExtensionsAreValidated(t *testing.T) {
 	const (
 		route    = "kind: HTTPRoute, spec: {parentRefs: [{kind: Service, namespace: a, name: b}], rules: [{%s}]}"
@@ -16,20 +16,20 @@ func TestExtensionsAreValidated(t *testing.T) {
 	)
 	for document, cases := range map[string]map[string]string{
 		route: {
-			"directResponse: {status: 200}":                                          featureDirect,
+			"directResponse: {status: 200}":                                          "",
 			"directResponse: {body: a}":                                              "status",
 			"directResponse: {status: 200}, backendRefs: [{name: a}]":                "has both",
 			"directResponse: {status: 200, body: " + strings.Repeat("ü", 3000) + "}": "4096",
-			"filters: [{type: CORS, cors: {allowOriginPatterns: [a+]}}]":             featureDirect,
+			"filters: [{type: CORS, cors: {allowOriginPatterns: [a+]}}]":             "",
 			"filters: [{type: CORS, cors: {allowOriginPatterns: ['(']}}]":            "allowOriginPatterns[0]",
 		},
 		fmt.Sprintf(route, modifier): {
-			"{name: a, value: '%REQ(b)%'}":            featureDirect,
+			"{name: a, value: '%REQ(b)%'}":            "",
 			"{name: a, value: '%ENVIRONMENT(HOME)%'}": "not supported",
 			"{name: a, value: '5%'}":                  "not doubled",
 		},
 		listener: {
-			"minVersion: TLSv1.3":                      featureCiphers,
+			"minVersion: TLSv1.3":                      "",
 			"minVersion: TLSv1.3, maxVersion: TLSv1.2": "is above",
 			"minVersion: TLSv1.3, mode: Passthrough":   "require mode Terminate",
 		},
@@ -40,17 +40,13 @@ func TestExtensionsAreValidated(t *testing.T) {
 			"rules: [{to: [{paths: ['/a{**}/b']}]}]":                "follow a slash",
 		},
 		"kind: RateLimit, spec: {target: {namespaces: [a]}, limits: [{per: Caller, requests: 1, every: 1s, %s}]}": {
-			"match: {to: [{paths: ['/{**}.js']}]}": featurePaths,
+			"match: {to: [{paths: ['/{**}.js']}]}": "",
 		},
 	} {
 		for fields, want := range cases {
-			docs, err := ParseDocuments("f", fmt.Appendf(nil, "{name: a, "+document+"}", fields))
-			got := fmt.Sprint(err)
-			if err == nil {
-				got = docs[0].Requires()
-			}
-			if !strings.Contains(got, want) {
-				t.Errorf("%.100s: got %s, want %s", fields, got, want)
+			_, err := ParseDocuments("f", fmt.Appendf(nil, "{name: a, "+document+"}", fields))
+			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%.100s: got %v, want %q", fields, err, want)
 			}
 		}
 	}

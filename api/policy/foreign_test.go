@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"reflect"
 	"strings"
 	"testing"
 )
@@ -28,12 +27,5 @@ func TestInvalidForeignPolicies(t *testing.T) {
 		if _, err := p.Validate(nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
-	}
-}
-
-func TestOlderAgentsDenyNoMemberForAForeignIdentity(t *testing.T) {
-	s := AuthorizationPolicySpec{Action: ActionDeny, Rules: []AuthorizationRule{{From: []CallerMatch{{ForeignIdentities: []string{"spiffe://p.example/a"}}}}}}
-	if got := s.Basic().Rules[0].From; !s.Extended() || !reflect.DeepEqual(got, []CallerMatch{{TrustDomains: []string{"p.example"}}}) {
-		t.Errorf("they deny %+v", got)
 	}
 }

@@ -54,7 +54,7 @@ func TestManifestKeepsItsBackendsAtAnotherNamespacesGateway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := documents[0]; !slices.Equal(d.Affects(), []string{"edge", "shop"}) || d.Requires() != string(KindGateway) || len(d.Targets()) > 0 {
-		t.Errorf("it affects %v, requires %s and targets %v", d.Affects(), d.Requires(), d.Targets())
+	if d := documents[0]; !slices.Equal(d.Affects(), []string{"edge", "shop"}) || len(d.Targets()) > 0 {
+		t.Errorf("it affects %v and targets %v", d.Affects(), d.Targets())
 	}
 }

@@ -96,6 +96,8 @@ type Descriptor struct {
 	GrantsAccess bool
 	// AdminOnly is set if only admins may write the documents, because they decide who has which identity or role.
 	AdminOnly bool
+	// Since is the model.CurrentVersion that has added the kind, until that is released.
+	Since uint32
 }
 
 func define[P Policy](d Descriptor) Descriptor {
@@ -149,7 +151,7 @@ func (d Descriptor) New() Document {
 	return Document{Kind: d.Kind, Policy: reflect.New(d.Type).Interface().(Policy)}
 }
 
-// Original reports whether the first release had the kind. Every node serves these kinds, and their files may have fields without a value.
+// Original reports whether the first release had the kind. Files of these kinds may have fields without a value.
 func (d Descriptor) Original() bool { return d.Reader == Agents || d.Reader == API }
 
 func plural(word string) string {

@@ -26,6 +26,7 @@ type rules struct {
 
 	enum, between []string
 	refers        Referent
+	since         uint32
 	// pattern is nil for names, which model.ValidateLabel checks faster and explains better; wildcard is set if the name may be Any.
 	pattern         *regexp.Regexp
 	label, wildcard bool
@@ -53,6 +54,9 @@ func rulesOf(f reflect.StructField, compiled map[string]*regexp.Regexp) *rules {
 		min: number("minimum", math.MinInt), max: number("maximum", math.MaxInt), minItems: number("minItems", 0), maxItems: number("maxItems", math.MaxInt),
 		minLength: number("minLength", 0), maxLength: number("maxLength", math.MaxInt),
 		enum: words("enum"), between: words("between"), refers: Referent(f.Tag.Get("refers")),
+	}
+	if since, err := strconv.ParseUint(f.Tag.Get("since"), 10, 32); err == nil {
+		r.since = uint32(since)
 	}
 	switch pattern := f.Tag.Get("pattern"); pattern {
 	case "":

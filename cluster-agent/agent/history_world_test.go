@@ -252,7 +252,7 @@ func (w *trustWorld) attach(m *vm) {
 	if registry := w.agent.site; !registry.Attached(m.name) {
 		if ctx, err := w.dial(m); err == nil {
 			r := codec.RegistrationToProto(sitetest.Workload(m.name, m.name))
-			r.ProtocolMin, r.ProtocolMax = model.ProtocolMin, model.ProtocolMax
+			r.ProtocolMin, r.ProtocolMax = model.PreviousVersion, model.CurrentVersion
 			go func() { _ = registry.Attach(&registering{ctx: ctx, first: r}) }()
 			synctest.Wait()
 		}

@@ -20,11 +20,11 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 	}
 	s.SetProxies(withStandbys(a.site.Proxies(), a.serving.publisher.Current()))
 	s.Revoked = new(uint32(a.site.ActiveRevocations()))
-	for _, k := range append(policy.EnforcedKinds(), policy.KindFailoverPolicy) {
-		s.Enforces = append(s.Enforces, string(k))
+	s.Enforces = policy.Features()
+	s.Protocol = model.CurrentVersion
+	if a.pair != nil {
+		s.Protocol = a.pair.Protocol()
 	}
-	s.Enforces = append(s.Enforces, policy.ExtendedAuthorization)
-	s.Enforces = append(s.Enforces, policy.Features()...)
 	if a.kube != nil {
 		s.Unmeshed, s.UnmeshedKnown = a.kube.Unmeshed()
 	}

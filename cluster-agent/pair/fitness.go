@@ -5,13 +5,17 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // maxSkew is the largest difference between the agents' clocks that is not reported.
 const maxSkew = 5 * time.Second
 
-// profile is a standby's description of how it would serve. That of an older release is zero.
+// profile is a standby's description of how it would serve.
 type profile struct {
+	// Protocol is the standby's model.CurrentVersion. 0.5.0 sends none.
+	Protocol uint32            `json:"protocol,omitempty"`
 	Settings map[string]string `json:"settings,omitempty"`
 	Time     time.Time         `json:"time,omitzero"`
 	// Obstacles are the failures of the standby's own checks.
@@ -24,7 +28,20 @@ func (p *Pair) SetObstacles(texts []string) { p.locked(func() { p.obstacles = te
 func (p *Pair) profile() profile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return profile{Settings: p.cfg.Settings, Time: p.cfg.Clock.Now(), Obstacles: p.obstacles}
+	return profile{
+		Protocol: model.CurrentVersion, Settings: p.cfg.Settings, Time: p.cfg.Clock.Now(), Obstacles: p.obstacles,
+	}
+}
+
+// Protocol returns the newest version that both agents support. A standby counts as the previous release until it has
+// reported another, because nodes would refuse it after a takeover if the upgrade were committed without it.
+func (p *Pair) Protocol() uint32 {
+	if p.keeper.record().single() {
+		return model.CurrentVersion
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return min(model.CurrentVersion, max(model.PreviousVersion, p.peerProtocol))
 }
 
 // unfit returns the reasons why the standby would not serve like an agent with the given settings. That agent

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func TestUnfitStandbys(t *testing.T) {
@@ -27,5 +29,16 @@ func TestUnfitStandbys(t *testing.T) {
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestASitesProtocolIsThatOfItsOlderAgent(t *testing.T) {
+	active, _ := new(federation).pair(t)
+	if got := active.Protocol(); got != model.CurrentVersion {
+		t.Errorf("two agents of this release have protocol %d", got)
+	}
+	silent := Pair{keeper: active.keeper}
+	if got := silent.Protocol(); got != model.PreviousVersion {
+		t.Errorf("with a standby that has reported none, the protocol is %d", got)
 	}
 }

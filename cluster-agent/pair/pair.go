@@ -101,6 +101,8 @@ type Pair struct {
 	displaced bool
 	// obstacles are those of this agent's profile, and unfit is the verdict on the standby's at the last push.
 	obstacles, unfit []string
+	// peerProtocol is that of the standby's last profile.
+	peerProtocol uint32
 }
 
 // Open reads what a data directory knows of the other agent. It writes nothing at a site without one.

@@ -63,7 +63,7 @@ func (t Tenure) Told(w Report, now time.Time) Tenure {
 	return t
 }
 
-// Untold is called when a session's node knows nothing of the publisher, or does not say: it may be long gone.
+// Untold is called when a session's node knows nothing of the publisher: it may be long gone.
 func (t Tenure) Untold(now time.Time) Tenure {
 	if t.silent.IsZero() {
 		t.silent = now.Add(Silence)

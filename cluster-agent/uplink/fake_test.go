@@ -85,7 +85,7 @@ func (n *node) greet(t *testing.T, w *hansev1.SessionWelcome) *talk {
 	t.Helper()
 	s := fixture.Receive(t, n.sessions, "a session")
 	s.t = t
-	if hello := s.read().GetHello(); hello.GetCluster() != "bern" || hello.GetInstance() != "i1" || hello.GetProtocolMax() != model.ProtocolMax {
+	if hello := s.read().GetHello(); hello.GetCluster() != "bern" || hello.GetInstance() != "i1" || hello.GetProtocolMax() != model.CurrentVersion {
 		t.Fatalf("hello is %v", hello)
 	}
 	s.send(&hansev1.SessionResponse{Message: &hansev1.SessionResponse_Welcome{Welcome: w}})
@@ -128,7 +128,7 @@ func (s *talk) importBatch(b *hansev1.Batch) {
 }
 
 func welcome() *hansev1.SessionWelcome {
-	return &hansev1.SessionWelcome{Protocol: model.ProtocolMax, Node: "n1", Federation: "fed", Incarnation: 7}
+	return &hansev1.SessionWelcome{Protocol: model.CurrentVersion, Node: "n1", Federation: "fed", Incarnation: 7}
 }
 
 // disk is a persisted counter.

@@ -42,7 +42,6 @@ func (s *session) seekFresher(ctx context.Context, conn *grpc.ClientConn, addres
 		if len(others) == 0 {
 			continue
 		}
-		// Nodes of earlier releases do not answer agents.
 		own, err := progressAt(ctx, conn)
 		if err != nil || own.GetLeader() != "" && own.GetAppliedIndex() >= cfg.Known() {
 			continue

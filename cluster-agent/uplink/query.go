@@ -76,9 +76,6 @@ func (s *session) reply(ctx context.Context, q *hansev1.Query) ([]byte, error) {
 	switch {
 	case s.up.cfg.Answer == nil:
 		return nil, &model.QueryError{Code: model.QueryUnknownKind, Message: "this agent does not accept queries"}
-	case model.QueryKind(q.GetKind()).Changes() && s.welcome.GetProtocol() < model.QueryKind(q.GetKind()).Protocol():
-		// A node that does not know the kind takes it for a read, and would forward it for any viewer.
-		return nil, &model.QueryError{Code: model.QueryDenied, Message: "the agent is connected to a node of an older release: upgrade that node"}
 	case len(q.GetJson()) > model.MaxQuery:
 		return nil, &model.QueryError{Code: model.QueryInvalid, Message: fmt.Sprintf("the query has %d bytes, more than %d", len(q.GetJson()), model.MaxQuery)}
 	}

@@ -117,20 +117,3 @@ func TestAnAnswerHasItsTime(t *testing.T) {
 		s.answer(1, model.QueryTimedOut, "", "context canceled")
 	})
 }
-
-// An older node forwards a kind of query that it does not know for any viewer.
-func TestAnOlderNodeCannotTapOrRevoke(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t)
-		start(t, []*node{n}, answering(func(context.Context, model.QueryKind, []byte) ([]byte, error) { return []byte("{}"), nil }))
-		older := welcome()
-		older.Protocol = model.CallsProtocol
-		s := n.accept(t, older)
-		for _, kind := range []model.QueryKind{model.QueryTap, model.QueryRevoke, model.QueryCreateToken} {
-			s.query(1, string(kind), "{}")
-			s.answer(1, model.QueryDenied, "", "the agent is connected to a node of an older release: upgrade that node")
-		}
-		s.query(2, string(model.QueryRegister), "{}")
-		s.answer(2, model.QueryOK, "{}", "")
-	})
-}

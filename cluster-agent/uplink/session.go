@@ -146,9 +146,9 @@ func checkWelcome(w *hansev1.SessionWelcome) error {
 	switch {
 	case w == nil:
 		return errors.New("the node's first message is not a welcome message")
-	case w.GetProtocol() < model.ProtocolMin || w.GetProtocol() > model.ProtocolMax:
+	case w.GetProtocol() < model.PreviousVersion || w.GetProtocol() > model.CurrentVersion:
 		return fmt.Errorf("the node chose protocol %d, but this agent supports %d to %d: upgrade the older of them",
-			w.GetProtocol(), model.ProtocolMin, model.ProtocolMax)
+			w.GetProtocol(), model.PreviousVersion, model.CurrentVersion)
 	case w.GetIncarnation() == 0:
 		return errors.New("the node sent no incarnation for this cluster")
 	}

@@ -7,14 +7,11 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/tenure"
 )
 
-// tellsPublisher is the first protocol in which a node names the process that publishes as the cluster.
-const tellsPublisher = 2
-
 // waitsForWord returns the time until which a session publishes nothing unless its node has named the publisher; zero is no time. A process
 // that has published before may have been cut off for long, or frozen, and another one may have taken over; one that has just started takes
 // over itself.
 func (s *session) waitsForWord() time.Time {
-	if s.up.tenure.Published().IsZero() || s.welcome.GetProtocol() < tellsPublisher {
+	if s.up.tenure.Published().IsZero() {
 		return time.Time{}
 	}
 	return s.up.cfg.Clock.Now().Add(heartbeat)
@@ -25,9 +22,6 @@ func (s *sender) hear() error {
 	now := s.up.cfg.Clock.Now()
 	w := s.requests.takeReport()
 	if w == nil {
-		if s.welcome.GetProtocol() < tellsPublisher {
-			s.up.tenure = s.up.tenure.Untold(now)
-		}
 		return nil
 	}
 	s.publisherDeadline = time.Time{}
@@ -57,7 +51,7 @@ func (s *sender) yield(now, until time.Time) (next time.Time, err error) {
 		s.up.cfg.Logger.Error("another agent publishes as this cluster, with a newer epoch; this one imports only, and publishes again once the other is silent for "+
 			tenure.Silence.String()+". Two agents on copies of one data folder? Stop one of them", "cluster", s.up.cfg.Cluster, "other", by, "instance", s.up.cfg.Instance)
 	}
-	if s.welcome.GetProtocol() >= tellsPublisher && !now.Before(s.beat) {
+	if !now.Before(s.beat) {
 		last := s.up.tenure.Published()
 		if err := s.state(model.Batch{From: last, To: last}, now); err != nil {
 			return next, err

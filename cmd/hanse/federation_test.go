@@ -157,7 +157,7 @@ func (f *federation) fill(operator token.Token) {
 	node := func(name, region string) model.Node {
 		return model.Node{
 			Name: name, Region: region, GRPCAddress: name + ":7700", RESTAddress: name + ":7701", RaftAddress: name + ":7702",
-			GossipAddress: name + ":7703", ProtocolMin: model.ProtocolMin, ProtocolMax: model.ProtocolMax, CommandMax: model.CommandVersion,
+			GossipAddress: name + ":7703", ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
 		}
 	}
 	f.apply(state.InitFederation{Name: "acme", Root: []byte("root"), Node: node("n1", "eu"), OperatorToken: model.Token{
@@ -236,7 +236,7 @@ func (f *federation) write(e state.Entry) (state.Result, error) {
 // Write, View, Watch, Barrier and Leader are the consensus of a node that is alone in it.
 
 func (f *federation) Write(_ context.Context, e state.Entry) (state.Result, error) {
-	e, err := e.Versioned(f.View().CommandVersion())
+	e, err := f.View().Versioned(e)
 	if err != nil {
 		return state.Result{}, err
 	}

@@ -161,6 +161,8 @@ func (r *run) checkFederation(ctx context.Context) (err error) {
 	}
 	state, err := r.federation.State(ctx)
 	switch {
+	case err == nil && state.TooOld != nil:
+		return fmt.Errorf("%w: %w", topology.ErrConflict, state.TooOld)
 	case err == nil:
 		r.nodeAddresses = state.Responding()
 		r.reportUnknownLost(state)

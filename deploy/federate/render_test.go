@@ -70,7 +70,7 @@ func found(t *testing.T, volume, seed string, peers ...string) {
 		Waiting: func(string) {
 			given, _ := token.Parse(peers[0])
 			given.Addresses, peers = []string{l.Addr().String()}, peers[1:]
-			_, _ = node.Join(t.Context(), t.TempDir(), node.Entries{}, given.String())
+			_, _ = node.Join(t.Context(), t.TempDir(), model.Node{}, given.String())
 		},
 	}
 	if _, err := node.FoundFromSeed(t.Context(), volume, model.Node{Name: "eu-0"}, seed, founder); err != nil || len(peers) > 0 {

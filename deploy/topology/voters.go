@@ -17,6 +17,8 @@ type State struct {
 	Connected []string
 	// Labels has those of each member.
 	Labels map[string]map[string]string
+	// TooOld is the reason why this release must not be installed in the federation.
+	TooOld error
 }
 
 // Node is a federation node. Joining is set while a voter waits for its vote.

@@ -59,7 +59,7 @@ func (a *agreed) at(index uint64) *state.View {
 
 // propose appends a command; the nodes learn of it each in its own time.
 func (w *world) propose(c state.Command) state.Result {
-	entry := state.Entry{Version: model.CommandVersion, At: epoch.Add(w.now), Command: c}
+	entry := state.Entry{Version: model.CurrentVersion, At: epoch.Add(w.now), Command: c}
 	w.raft.log = append(w.raft.log, entry)
 	before := w.raft.now()
 	index := before.Index + 1
@@ -112,7 +112,7 @@ func (w *world) putPolicy(kind policy.Kind, name string, document any) {
 func nodeOf(name, region string) model.Node {
 	return model.Node{
 		Name: name, Region: region, GRPCAddress: name + ":1", RaftAddress: name + ":2", GossipAddress: name + ":3",
-		ProtocolMin: model.ProtocolMin, ProtocolMax: model.ProtocolMax, CommandMax: model.CommandVersion,
+		ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
 	}
 }
 

@@ -222,7 +222,7 @@ func (f *follower) begin(e *end) {
 		h.haves = append(h.haves, spread.Have{Origin: o.Name, Version: o.Version, Digest: n.Digest(o.Name), ProducedAt: o.ProducedAt})
 	}
 	e.send(n.w, h)
-	f.l.followers.Opened(f.stream, model.ProtocolMax)
+	f.l.followers.Opened(f.stream)
 }
 
 // over ends the stream, whoever ended it.
@@ -283,7 +283,7 @@ func (l *links) accept(e *end) {
 func (t *teller) receive(m any) {
 	switch m := m.(type) {
 	case syncHello:
-		t.spread = spread.NewTeller(t.l.n, model.ProtocolMax, spread.DefaultTiming())
+		t.spread = spread.NewTeller(t.l.n, spread.DefaultTiming())
 		t.spread.Hello(m.haves, t.l.n.clock(t.l.n.w.now))
 	case spread.Request:
 		if t.spread == nil {

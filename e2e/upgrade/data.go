@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -57,7 +56,7 @@ spec:
 `
 )
 
-// meshPolicies are policies of the kinds that the first release lacks. All but the TrafficPolicy select parts, to which the suite sends no requests.
+// meshPolicies are policies that proxies enforce. All but the TrafficPolicy select parts, which gets no requests.
 const meshPolicies = `kind: JWTProvider
 name: corp
 spec: {issuer: ` + issuer + `, audiences: [shop], jwks: 'KEYS'}
@@ -113,10 +112,9 @@ func (w *world) writeData(ctx context.Context) error {
 	if err := w.Using(w.released).Apply(ctx, strings.Replace(corp, "KEYS", provider.JWTRule().JWKS, 1)); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(w.tree, "api/policy/authorization.go")); err == nil {
-		if err := w.Using(w.released).Apply(ctx, strings.Replace(meshPolicies, "KEYS", provider.JWTRule().JWKS, 1)); err != nil {
-			return err
-		}
+	mesh := strings.Replace(meshPolicies, "KEYS", provider.JWTRule().JWKS, 1)
+	if err := w.Using(w.released).Apply(ctx, mesh); err != nil {
+		return err
 	}
 	for name, args := range map[string][]string{
 		"edge":    {"cluster", "--prefix", "edge-", "--export", "*", "--ttl", "24h"},

@@ -189,7 +189,7 @@ var passing = map[string]bool{
 	"ageSeconds": true, "connectSeconds": true, "probeSeconds": true, "probed": true, "producedAt": true, "since": true,
 	// Agents get the verdicts of others only during a failure.
 	"goodFor":    true,
-	"commandMax": true, "protocolMax": true, "agentVersion": true, "sequence": true,
+	"commandMax": true, "protocolMin": true, "protocolMax": true, "agentVersion": true, "sequence": true,
 	"earliestExpiry": true, "keyHash": true, "restartPending": true,
 	"connected": true, "epoch": true, "instance": true, "leader": true, "node": true, "seq": true, "bytes": true,
 }

@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/internal/fleet"
 )
@@ -70,27 +69,6 @@ func (w *world) replace(ctx context.Context, binary string, m *member) error {
 		err = fmt.Errorf("%s has replaced the Envoy that the release started: its sessions are cut", m.name)
 	}
 	return err
-}
-
-// commit has the federation use what is new in the present build. Before, it must have written nothing that the release does not know. released is
-// what 'hanse upgrade status' said before the upgrade: a build without new commands has nothing to commit.
-func (w *world) commit(ctx context.Context, released string) error {
-	steps := []struct{ command, says string }{
-		{"status", "roll back to the previous release until 'hanse upgrade commit'"}, {"commit", "is committed"}, {"status", "nothing to commit"},
-	}
-	if strings.Contains(released, fmt.Sprintf("uses command version %d,", model.CommandVersion)) {
-		steps = steps[2:]
-	}
-	for _, step := range steps {
-		said, err := w.Run(ctx, "upgrade", step.command)
-		if err != nil {
-			return err
-		}
-		if !strings.Contains(said, step.says) {
-			return fmt.Errorf("'hanse upgrade %s' says %q, not that it %q", step.command, said, step.says)
-		}
-	}
-	return nil
 }
 
 // restartAll asks proxies to end, which drains and stops their Envoys, and starts them again.

@@ -74,10 +74,12 @@ func TestUpgrade(t *testing.T) {
 	must(t, err)
 	outdated, err := w.outdated()
 	must(t, err)
-	status, _ := w.Using(w.released).Run(ctx, "upgrade", "status") // Early releases may lack the command.
 	members, err := w.order(ctx)
 	must(t, err)
-	sum.replaced += replaceAll(t, ctx, w, w.Hanse, members)
+	for some := range slices.Chunk(members, len(sites)) {
+		sum.replaced += replaceAll(t, ctx, w, w.Hanse, some)
+		check(t, "what 'hanse check' finds among mixed releases", w.finds(ctx, faults, outdated))
+	}
 	time.Sleep(after)
 	check(t, "what was there before the upgrade", w.awaitAll(ctx, before))
 	if renewed, err := os.ReadFile(callerKey); err != nil || bytes.Equal(renewed, firstKey) {
@@ -89,8 +91,9 @@ func TestUpgrade(t *testing.T) {
 	time.Sleep(after)
 	check(t, "what the release finds again", w.awaitAll(ctx, before))
 	slices.Reverse(members)
+	members = slices.DeleteFunc(members, func(m *member) bool { return m.name == lateAgent })
 	sum.replaced += replaceAll(t, ctx, w, w.Hanse, members)
-	check(t, "the commit", w.commit(ctx, status))
+	check(t, "the commit", w.commit(ctx))
 	time.Sleep(after)
 	sum.written, err = d.endWriter()
 	check(t, "the released Go client", err)

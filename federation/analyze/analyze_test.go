@@ -85,10 +85,6 @@ var faults = map[string]struct {
 	want           []string
 }{
 	"nothing": {given: []string{`AuthorizationPolicy/a {` + cart + `, action: Allow, rules: [{from: [{namespaces: [shop]}]}]}`}},
-	"a negation that older agents enforce more strictly": {
-		given: []string{`AuthorizationPolicy/a {target: {clusters: [eu], namespaces: [shop], services: [cart]}, action: Deny, rules: [{from: [{notNamespaces: [shop]}]}]}`},
-		want:  []string{"warning not-enforced AuthorizationPolicy/a: cluster eu denies more requests than the policy specifies"},
-	},
 	"nobody may call": {
 		given: []string{`AuthorizationPolicy/a {` + cart + `, action: Allow}`},
 		want:  []string{"error refuses-callers AuthorizationPolicy/a: denies all 3 clients of shop/cart seen in the last minute: ALL"},

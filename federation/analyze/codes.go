@@ -27,7 +27,8 @@ func Codes() []Code {
 }
 
 var kinds = []kind{
-	refusesCallers, mayRefuse, notEnforced, unknownCluster, unknownRegion, unknownName, unknownPort, notExported, failsCalls, neverCounts, contradicts,
+	refusesCallers, mayRefuse, unknownCluster, unknownRegion, unknownName, unknownPort, notExported, failsCalls,
+	neverCounts, contradicts,
 	noEffect, timeLimits, notFollowed, copiesToItself, overLimit, passedOver, opensNothing, lessGuarded, bypassed, nodeRegion, onlyLifted, clientHeader,
 	emptyField,
 }
@@ -37,9 +38,6 @@ var (
 	// wouldRefuse is refusesCallers for a policy in dry-run mode.
 	wouldRefuse = kind{"refuses-callers", diagnose.Info, "if these clients need access, add a rule that allows them before you remove 'mode: DryRun'; until then 'hanse top' counts the requests"}
 	mayRefuse   = kind{"may-refuse-callers", diagnose.Info, "apply it with 'mode: DryRun' first: 'hanse top' then counts the requests that would be denied"}
-	notEnforced = kind{"not-enforced", diagnose.Error, "upgrade the agents of these clusters first"}
-	// deniesMore is no error, because errors decide the exit code, and the policy lets nothing through that it should deny.
-	deniesMore = kind{notEnforced.code, diagnose.Warning, notEnforced.remedy}
 
 	unknownCluster = kind{"unknown-cluster", diagnose.Error, "fix the cluster name; 'hanse cluster list' shows the members"}
 	unknownRegion  = kind{"unknown-region", diagnose.Error, "fix the region name; 'hanse cluster list' shows the regions"}

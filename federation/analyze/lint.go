@@ -1,7 +1,6 @@
 package analyze
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/api/policy/lint"
-	"github.com/hanse-mesh/hanse/federation/diagnose"
 )
 
 // linted has the finding for each rule of package lint that has one text for all clusters. Questionable is left out: the analysis judges the same with
@@ -17,7 +15,7 @@ import (
 var linted = map[lint.Code]kind{
 	lint.UnknownCluster: unknownCluster, lint.UnknownRegion: unknownRegion, lint.UnknownExport: unknownName, lint.UnknownName: unknownName,
 	lint.UnknownPort: unknownPort, lint.NodeRegion: nodeRegion, lint.PassedOver: passedOver, lint.OpensNothing: opensNothing,
-	lint.Bypassed: bypassed, lint.Escaped: lessGuarded, lint.Escaping: lessGuarded, lint.Stricter: deniesMore,
+	lint.Bypassed: bypassed, lint.Escaped: lessGuarded, lint.Escaping: lessGuarded,
 	lint.Lifted: onlyLifted, lint.Lifting: onlyLifted, lint.ClientHeader: clientHeader,
 }
 
@@ -47,31 +45,9 @@ func (a *analysis) lint(l *lint.Linter, d policy.Document) {
 	for _, text := range d.EmptyFields() {
 		a.add(emptyField, d.Ref(), text)
 	}
-	var old []model.ClusterName
-	var agents []string
 	for _, f := range l.Document(d) {
 		if k, shown := linted[f.Code]; shown {
 			a.addAs(slices.MaxFunc([]lint.Severity{k.severity, f.Severity}, lint.Severity.Compare), k, d.Ref(), f.Text, f.Evidence...)
-		} else if f.Code == lint.NotEnforced || f.Code == lint.Reduced {
-			old, agents = append(old, f.Cluster.Name), append(agents, fmt.Sprintf("cluster %s has agent %s", f.Cluster.Name, f.Cluster.Status.AgentVersion))
 		}
 	}
-	if len(old) > 0 {
-		severity, text := unenforced(d, model.FewNames(old))
-		a.addAs(severity, notEnforced, d.Ref(), text, agents...)
-	}
-}
-
-// unenforced returns the finding about agents that are too old for a document. Only missing authorization is an error, because errors decide the exit code.
-func unenforced(d policy.Document, clusters string) (diagnose.Severity, string) {
-	switch p := d.Policy.(type) {
-	case *policy.FailoverPolicy:
-		return diagnose.Warning, "steps, thresholds and failback have no effect in " + clusters + ": agents of an older release use only the order of regions"
-	case *policy.AuthorizationPolicy:
-		if p.Spec.Action == policy.ActionDeny {
-			return diagnose.Error, "denies nothing in " + clusters + ": agents of an older release cannot enforce it, so the clients that it matches are allowed there"
-		}
-		return diagnose.Error, "restricts nothing in " + clusters + ": agents of an older release cannot enforce it"
-	}
-	return diagnose.Warning, "has no effect in " + clusters + ": agents of an older release cannot enforce it"
 }

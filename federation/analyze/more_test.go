@@ -15,22 +15,6 @@ import (
 	"github.com/hanse-mesh/hanse/federation/view"
 )
 
-func TestOlderAgentsEnforceNothing(t *testing.T) {
-	f := shop(t)
-	f.Report.Clusters.Value()[1].Status.Enforces = nil
-	given := []string{
-		`AuthorizationPolicy/deny {target: {namespaces: [shop]}, action: Deny, rules: [{from: [{namespaces: [bank]}]}]}`,
-		`AuthorizationPolicy/elsewhere {target: {namespaces: [shop], clusters: [eu]}, action: Deny, rules: [{from: [{namespaces: [bank]}]}]}`,
-		`TrafficPolicy/t {target: {namespaces: [shop]}, circuit: {maxConnections: 1}}`,
-		`FailoverPolicy/f {failover: [{from: us, steps: [{clusters: [us]}]}, {from: eu, to: [us]}]}`,
-	}
-	compare(t, Documents(parsed(t, given...), f), []string{
-		"error not-enforced AuthorizationPolicy/deny: denies nothing in us: agents of an older release cannot enforce it",
-		"warning not-enforced TrafficPolicy/t: has no effect in us",
-		"warning not-enforced FailoverPolicy/f: steps, thresholds and failback have no effect in us",
-	})
-}
-
 func TestPassedOver(t *testing.T) {
 	f := shop(t)
 	f.Report.Clusters.Value()[1].Region = "eu"
@@ -44,7 +28,6 @@ func TestWeakenedByAnotherPolicy(t *testing.T) {
 	given := parsed(t, `FailoverPolicy/f {namespace: shop, failover: [{from: eu, to: [us]}]}`, `RateLimit/r {`+cart+`, limits: [{per: Caller, requests: 1000, every: 1s, key: {header: x-user}}]}`)
 	compare(t, Documents(given, f), []string{
 		"warning only-lifted FailoverPolicy/f: takes precedence over FailoverPolicy residency", "warning client-header RateLimit/r: reads the client's header x-user",
-		"warning not-enforced RateLimit/r",
 	})
 }
 
@@ -77,7 +60,10 @@ func TestDocumentsAlone(t *testing.T) {
 
 // Every code is that of some finding in the tests' tables: a kind of fault that nothing leads to is none.
 func TestEveryCodeIsFound(t *testing.T) {
-	found := map[Code]bool{notEnforced.code: true, passedOver.code: true, bypassed.code: true, nodeRegion.code: true, onlyLifted.code: true, clientHeader.code: true}
+	found := map[Code]bool{
+		passedOver.code: true, bypassed.code: true, nodeRegion.code: true, onlyLifted.code: true,
+		clientHeader.code: true,
+	}
 	found[emptyField.code] = true // The CLI's tests cover it.
 	for _, c := range faults {
 		for _, f := range Documents(parsed(t, c.given...), shop(t, c.inForce...)) {

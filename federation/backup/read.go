@@ -62,8 +62,8 @@ func Parse(data []byte) (Backup, error) {
 	if sum := sha256.Sum256(data[:end]); !bytes.Equal(sum[:], data[end:]) {
 		return Backup{}, errDamaged
 	}
-	if l.CommandVersion > model.CommandVersion {
-		return Backup{}, fmt.Errorf("it is from a newer release of Hanse (command version %d, this one supports %d): upgrade first", l.CommandVersion, model.CommandVersion)
+	if l.CommandVersion > model.CurrentVersion {
+		return Backup{}, fmt.Errorf("it is from a newer release of Hanse (command version %d, this one supports %d): upgrade first", l.CommandVersion, model.CurrentVersion)
 	}
 	content := make([]byte, l.stateSize)
 	packed, err := gzip.NewReader(bytes.NewReader(data[l.headerSize:end]))

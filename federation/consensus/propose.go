@@ -49,7 +49,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Result, erro
 
 // Write is Propose for a command with an actor, a request's key or conditions. It sets the entry's version and time.
 func (n *Node) Write(ctx context.Context, e state.Entry) (state.Result, error) {
-	e, err := e.Versioned(n.View().CommandVersion())
+	e, err := n.View().Versioned(e)
 	if err != nil {
 		return state.Result{}, err
 	}

@@ -142,7 +142,10 @@ var (
 
 	versionDiffers = kind{"version-differs", Info, Versions, "finish the upgrade: nodes first, then agents"}
 	upgradeOpen    = kind{"upgrade-open", Info, Versions, "when you are satisfied with the new release, run 'hanse upgrade commit'; until then you can roll back to the previous release"}
-	protocolGap    = kind{"protocol-gap", Error, Versions, "first upgrade the older node to a release that shares a protocol version with the newer nodes"}
+	protocolGap    = kind{
+		code: "protocol-gap", severity: Error, group: Versions,
+		remedy: "upgrade it one release at a time; 'hanse upgrade status' lists the releases",
+	}
 
 	certificateExpired    = kind{"certificate-expired", Error, Certificates, "check that the process that renews the certificate is running and can reach the issuer, and read its log"}
 	certificateExpiring   = kind{"certificate-expiring", Warning, Certificates, "renewal is overdue: check the log of the process that renews the certificate"}
@@ -222,6 +225,7 @@ var (
 	nobodyImports       = kind{"nobody-imports", Warning, Services, "add the service to an ImportRule of a cluster that needs it, or start its workloads without --export"}
 	workloadUnexported  = kind{"workload-not-exported", Error, Services, "fix the reported problem in the workload's flags"}
 
+	// Only 0.5.0 reports policyNotEnforced and policyReduced. Scripts may name them in --only.
 	policyNotEnforced = kind{"policy-not-enforced", Error, Policies, "upgrade the cluster's agent: until then, the policy does not apply to requests there"}
 	objectRejected    = kind{"object-rejected", Error, Policies, "fix the reported reason, or delete the object; 'kubectl get hanse --all-namespaces' lists all objects with their status"}
 	policyIneffective = kind{"policy-ineffective", Warning, Policies, "fix the reported problem in the policy; if some ports cannot support it, limit it to those that can (target.ports), or declare their appProtocol"}

@@ -164,8 +164,15 @@ var faults = map[string]fault{
 	"an agent is older": {
 		with(node("n1"), cluster("eu", agent(func(a *AgentSelf) { a.Version = "v0" }))), Info, "version-differs", "agent/eu", []string{"runs v0", "v1"}, 0,
 	},
-	"nodes that cannot talk": {
-		with(node("n1"), node("n2", func(n *Node, _ *NodeSelf) { n.ProtocolMin, n.ProtocolMax = 3, 4 })), Error, "protocol-gap", "node/n1", []string{"3 to 4", "1 to 2"}, 0,
+	"an unsupported node": {
+		report:   with(node("n1"), node("n2", func(n *Node, _ *NodeSelf) { n.ProtocolMax = model.PreviousVersion - 1 })),
+		severity: Error, code: "protocol-gap", subject: "node/n2",
+	},
+	"a refused agent": {
+		report: with(cluster("eu"), node("n1", func(_ *Node, s *NodeSelf) {
+			s.RefusedAgents = []model.SiteProblem{{Related: "eu", Text: "it runs 0.4.0"}}
+		})),
+		severity: Error, code: "protocol-gap", subject: "agent/eu",
 	},
 
 	"a node's certificate ended": {with(node("n1", certified(now.Add(-90*day), now.Add(-time.Hour)))), Error, "certificate-expired", "node/n1", []string{"1h0m0s ago"}, 0},
@@ -621,9 +628,6 @@ var faults = map[string]fault{
 	"a wrong cluster in a step": {
 		with(cluster("eu"), cluster("us"), failover("f", steps("us", "uss"))), Error, "unknown-cluster", "FailoverPolicy/f", []string{"uss", `did you mean "us"`}, 0,
 	},
-	"an agent that knows no steps": {
-		with(cluster("eu", status(func(s *model.SiteStatus) { s.Enforces = nil })), failover("f", steps("eu"))), Warning, "policy-reduced", "agent/eu", []string{"FailoverPolicy/f"}, 0,
-	},
 	"a region of nodes alone": {
 		with(cluster("us"), node("n1"), failover("default", order("us-west", "eu-west"))), Error, "unknown-region", "FailoverPolicy/default", []string{"eu-west"}, 0,
 	},
@@ -644,10 +648,6 @@ var faults = map[string]fault{
 		Warning, "unknown-service", "FailoverPolicy/p", []string{"carrt"}, 0,
 	},
 
-	"an agent too old for a policy": {
-		with(cluster("eu"), cluster("us", status(func(s *model.SiteStatus) { s.Enforces = nil })), authorization("closed")),
-		Error, "policy-not-enforced", "AuthorizationPolicy/closed", []string{"agent v1"}, 0,
-	},
 	"a policy for pods without a sidecar": {
 		with(cluster("eu"), service("cart", offer("eu", "http", "eu")), openShop, authorization("closed"), func(r *Report) { r.Services.Value()[0].Offers[0].Terminated = []model.Capacity{{}} }),
 		Warning, "policy-bypassed", "AuthorizationPolicy/closed", []string{"cluster.local", "shop/cart in eu"}, 1,
@@ -663,10 +663,6 @@ var faults = map[string]fault{
 				Rules:      []policy.HTTPRouteRule{{BackendRefs: []policy.HTTPBackendRef{{Namespace: "lab", Name: "cart"}}}},
 			}})
 		}), Warning, "policy-escaped", "AuthorizationPolicy/closed", []string{"HTTPRoute/away", "not to lab/cart"}, 0,
-	},
-	"an agent too old for a negation": {
-		with(cluster("eu"), denying(policy.RequestMatch{NotPaths: []string{"/a"}})),
-		Error, "policy-not-enforced", "AuthorizationPolicy/deny", []string{"agent v1"}, 0,
 	},
 	"a stored pattern that is misleading": {
 		with(cluster("eu"), denying(policy.RequestMatch{Paths: []string{"/users/{id}"}})),
@@ -722,13 +718,6 @@ var faults = map[string]fault{
 		with(cluster("eu"), authorization("closed", "mon")), Error, "unknown-cluster", "AuthorizationPolicy/closed", []string{"mon"}, 0,
 	},
 
-	"an agent too old for a rate limit": {
-		with(cluster("eu"), cluster("us", status(func(s *model.SiteStatus) { s.Enforces = []string{"AuthorizationPolicy"} })), func(r *Report) {
-			store(r, policy.RateLimit{Name: "busy", Spec: policy.RateLimitSpec{
-				Target: policy.Target{Namespaces: []string{"shop"}}, Limits: []policy.CallLimit{{Per: policy.PerCaller, Requests: 1, Every: "1s"}},
-			}})
-		}), Error, "policy-not-enforced", "RateLimit/busy", []string{"agent v1"}, 0,
-	},
 	"a wrong cluster in a traffic policy": {
 		with(cluster("eu"), func(r *Report) {
 			store(r, policy.TrafficPolicy{Name: "slow", Spec: policy.TrafficPolicySpec{
@@ -759,7 +748,8 @@ var faults = map[string]fault{
 	},
 	"a node that says nothing": {
 		with(func(r *Report) {
-			r.Nodes = Have([]Node{{Node: view.Node{Node: model.Node{Name: "n1"}, Alive: true}, Self: Lack[NodeSelf]("timeout")}})
+			entry := model.Node{Name: "n1", ProtocolMax: model.CurrentVersion}
+			r.Nodes = Have([]Node{{Node: view.Node{Node: entry, Alive: true}, Self: Lack[NodeSelf]("timeout")}})
 		}),
 		Warning, "not-looked-at", "node/n1", []string{"timeout", "clock"}, 0,
 	},

@@ -11,7 +11,7 @@ import (
 
 // unserved finds the Gateways and routes that no proxy serves. They are no rules of package lint, because documents are applied before their proxies start.
 func (d *diagnosis) unserved(f lint.Federation) {
-	served, complete := servedGateways(f.Clusters)
+	served, complete := servedGateways(d.report.Clusters.Value())
 	if !complete {
 		return
 	}
@@ -30,7 +30,7 @@ func (d *diagnosis) unserved(f lint.Federation) {
 }
 
 // servedGateways returns the Gateways that have a proxy, and whether every cluster has listed all of its own.
-func servedGateways(clusters []lint.Cluster) (served map[string]bool, complete bool) {
+func servedGateways(clusters []Cluster) (served map[string]bool, complete bool) {
 	served = map[string]bool{}
 	for _, c := range clusters {
 		if c.Status == nil {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 // behindAfter is how old a node's knowledge of the leader's log may be: followers hear the leader several times a second.
@@ -128,12 +130,13 @@ func (d *diagnosis) versions() {
 		d.add(versionDiffers, "nodes", "the nodes run different versions: "+names(running), nil, who...)
 	}
 	d.upgradeOpen(nodes)
-	for _, old := range nodes {
-		for _, n := range nodes {
-			if old.ProtocolMax < n.ProtocolMin {
-				d.add(protocolGap, "node/"+old.Name, fmt.Sprintf("supports stream protocol versions %d to %d, which newer nodes no longer support", old.ProtocolMin, old.ProtocolMax), nil,
-					fmt.Sprintf("node %s supports %d to %d", n.Name, n.ProtocolMin, n.ProtocolMax))
-			}
+	for _, n := range nodes {
+		if n.ProtocolMax < model.PreviousVersion {
+			d.add(protocolGap, "node/"+n.Name, "runs a release before "+model.PreviousRelease+": "+model.UpgradeFirst, nil)
+		}
+		for _, p := range n.Self.Value().RefusedAgents {
+			d.add(protocolGap, "agent/"+p.Related, "gets no changes of policies, services and revocations: "+
+				"the nodes refuse its release", []model.ClusterName{model.ClusterName(p.Related)}, p.Text)
 		}
 	}
 	for _, c := range d.report.Clusters.Value() {

@@ -28,8 +28,6 @@ var linted = map[lint.Code]struct {
 	lint.Overruling:     {writerConflict, ""},
 	lint.ClientHeader:   {clientHeader, ""},
 	lint.Limited:        {policyIneffective, ""},
-	lint.NotEnforced:    {policyNotEnforced, ""},
-	lint.Stricter:       {policyNotEnforced, ""},
 }
 
 // policies lints all policies. Without the list of clusters nothing is said: every name would be wrong.
@@ -61,14 +59,7 @@ func (d *diagnosis) policies() {
 }
 
 func (d *diagnosis) policy(subject string, f lint.Finding) {
-	switch as, shown := linted[f.Code]; {
-	case f.Code == lint.Reduced:
-		// One upgrade fixes it for all policies, so the agent is the subject.
-		d.add(policyReduced, "agent/"+string(f.Cluster.Name), "is too old for some failover policy settings", []model.ClusterName{f.Cluster.Name}, subject+" has steps, a threshold or failback")
-	case !shown || f.Hint:
-	case f.Cluster != nil:
-		d.addAs(f.Severity, as.kind, subject, f.Text, []model.ClusterName{f.Cluster.Name}, f.Text, "agent "+f.Cluster.Status.AgentVersion)
-	default:
+	if as, shown := linted[f.Code]; shown && !f.Hint {
 		d.addAs(f.Severity, as.kind, subject, as.prefix+f.Text, nil, append(f.Evidence, f.Text)...)
 	}
 }

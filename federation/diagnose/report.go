@@ -76,7 +76,8 @@ func (r Report) Federation(others ...policy.Export) lint.Federation {
 	}
 	var clusters []view.Cluster
 	for _, c := range slices.SortedFunc(slices.Values(r.Clusters.Value()), func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) }) {
-		clusters, out.Clusters = append(clusters, c.Cluster), append(out.Clusters, lint.Cluster{Cluster: c.Cluster.Cluster, Status: c.Status})
+		clusters = append(clusters, c.Cluster)
+		out.Clusters = append(out.Clusters, lint.Cluster{Cluster: c.Cluster.Cluster})
 	}
 	if out.Catalog = view.CatalogOf(clusters, r.Services.Value(), others...); !r.Services.Had() {
 		out.Services = nil
@@ -121,6 +122,8 @@ type NodeSelf struct {
 	Troubles []string `json:"troubles,omitempty"`
 	// TroubleCodes are the problem codes of Troubles, in the same order. Older nodes send none.
 	TroubleCodes []string `json:"troubleCodes,omitempty"`
+	// RefusedAgents are its problems with the code model.ProblemAgentRefused, which are about a cluster.
+	RefusedAgents []model.SiteProblem `json:"refusedAgents,omitempty"`
 	// Refused says whose credentials it has refused within the last hour, as far as the asker may know.
 	Refused []string `json:"refused,omitempty"`
 	// Gossip are the nodes that it reaches by gossip. Settled is set once it has run for long enough to have heard of all nodes and feeds.

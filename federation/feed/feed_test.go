@@ -484,10 +484,8 @@ func (oneRecord) SharedSince(model.ClusterName, model.Version) (model.Batch, boo
 	return model.Batch{Full: true, Upserts: []model.SignedRecord{{Key: model.GlobalKey}}}, true
 }
 
-func TestTheGlobalRecordNeedsNoExportRuleButANewAgent(t *testing.T) {
-	for _, reads := range []bool{false, true} {
-		if u := New(oneRecord{}).Follow(Filter{Global: reads}); (u.Batch != nil) != reads {
-			t.Errorf("an agent with Global %v gets %+v", reads, u)
-		}
+func TestTheGlobalRecordNeedsNoExportRule(t *testing.T) {
+	if u := New(oneRecord{}).Follow(Filter{}); u.Batch == nil {
+		t.Errorf("an agent gets %+v", u)
 	}
 }

@@ -23,8 +23,6 @@ type Filter struct {
 	Revision, SeesRevision int
 	// Refused are the keys of refused records, with the reasons.
 	Refused map[string]string
-	// Global is set if the importer can read a GlobalRecord.
-	Global bool
 }
 
 // Sees lists the clusters of which the rules let the importer see something. Verdicts on their gateways are its concern, whoever made
@@ -80,7 +78,7 @@ func (f Filter) keep(r model.SignedRecord, gateways bool) bool {
 	case model.GatewaysKey:
 		return !refused && (gateways || codec.OffersRelay(r.Record))
 	case model.GlobalKey:
-		return f.Global && !refused
+		return !refused
 	}
 	return f.service(r.Key) || f.verdicts(r)
 }

@@ -66,11 +66,11 @@ func (a *asker) with(step func(*spread.Followers, time.Time) []spread.Request) {
 }
 
 // opened adds a stream and returns the inbox of its requests.
-func (a *asker) opened(stream string, protocol uint32) *inbox[spread.Request] {
+func (a *asker) opened(stream string) *inbox[spread.Request] {
 	requests := newInbox[spread.Request]()
 	a.with(func(f *spread.Followers, _ time.Time) []spread.Request {
 		a.streams[stream] = requests
-		f.Opened(stream, protocol)
+		f.Opened(stream)
 		return nil
 	})
 	return requests

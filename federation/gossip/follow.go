@@ -91,7 +91,7 @@ func (m *Mesh) followOnce(ctx context.Context, f following) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	intime := m.bound(cancel, welcomeWait, errNoWelcome)
-	stream, protocol, err := m.open(ctx, conn)
+	stream, err := m.open(ctx, conn)
 	intime()
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -99,7 +99,7 @@ func (m *Mesh) followOnce(ctx context.Context, f following) error {
 	if err != nil {
 		return err
 	}
-	requests := m.asks.opened(f.stream, protocol)
+	requests := m.asks.opened(f.stream)
 	defer m.asks.closed(f.stream)
 	f.welcomed()
 	m.cfg.Logger.Info("following a federation node's catalog", "node", f.node, "address", f.address)
@@ -120,27 +120,27 @@ func (m *Mesh) followOnce(ctx context.Context, f following) error {
 }
 
 // open starts a stream with this node's hello and waits for the peer's welcome.
-func (m *Mesh) open(ctx context.Context, conn *grpc.ClientConn) (hansev1.NodeService_SyncClient, uint32, error) {
+func (m *Mesh) open(ctx context.Context, conn *grpc.ClientConn) (hansev1.NodeService_SyncClient, error) {
 	stream, err := hansev1.NewNodeServiceClient(conn).Sync(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	// When the stream has ended already, Recv says why.
 	if err := stream.Send(m.hello()); err != nil && !errors.Is(err, io.EOF) {
-		return nil, 0, err
+		return nil, err
 	}
 	first, err := stream.Recv()
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	welcome := first.GetWelcome()
 	if welcome == nil {
-		return nil, 0, errors.New("its first message was not a welcome message")
+		return nil, errors.New("its first message was not a welcome message")
 	}
 	if p := welcome.GetProtocol(); p < m.cfg.Node.ProtocolMin || p > m.cfg.Node.ProtocolMax {
-		return nil, 0, fmt.Errorf("it chose sync protocol %d, which this node does not support", p)
+		return nil, fmt.Errorf("it chose sync protocol %d, which this node does not support", p)
 	}
-	return stream, welcome.GetProtocol(), nil
+	return stream, nil
 }
 
 // hello lists the states that this node holds, so that only what is missing is sent.

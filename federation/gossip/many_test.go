@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/catalog"
 	"github.com/hanse-mesh/hanse/federation/overlay"
 )
@@ -135,27 +134,4 @@ func TestACutOffNodeConvergesByItself(t *testing.T) {
 	w.cables.mend(away...)
 	w.agree(want, nodes...)
 	w.settled(nodes)
-}
-
-// TestNodesOfAnOlderVersionConvergeWithNewerOnes has nodes among the others that know of no pruned links.
-func TestNodesOfAnOlderVersionConvergeWithNewerOnes(t *testing.T) {
-	w := newWorld(t)
-	want := NewStore(catalog.Limits{}, w.logger())
-	var nodes []*node
-	for i := range 4 {
-		nodes = append(nodes, w.start(fmt.Sprint("n", i), func(c *Config) { c.Node.ProtocolMax = uint32(1 + i%2) }))
-	}
-	w.joined(nodes...)
-	for epoch := uint64(1); epoch < 5; epoch++ {
-		n := nodes[epoch%4]
-		publish(t, want, n, full("north", at(epoch, 1), record("k", "1"), record("l", "1")))
-		w.agree(want, nodes...)
-		publish(t, want, n, delta("north", model.Version{Incarnation: 3, Epoch: epoch, Seq: 2}, record("k", "2")))
-		w.agree(want, nodes...)
-	}
-	for _, n := range nodes {
-		if s := n.Stats(); n.cfg.Node.ProtocolMax == 1 && (s.HavesIn+s.HavesOut+s.PrunesIn+s.Asked.Prunes) != 0 {
-			t.Errorf("a node of protocol 1 was told of pruned links: %+v", s)
-		}
-	}
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/hanse-mesh/hanse/federation/catalog"
 )
 
-func newHello(have ...*hansev1.Have) *hansev1.SyncRequest {
-	return &hansev1.SyncRequest{Message: &hansev1.SyncRequest_Hello{Hello: &hansev1.SyncHello{ProtocolMin: 1, ProtocolMax: 2, Node: "peer", Have: have}}}
-}
-
 func prune(origin string) *hansev1.SyncRequest {
 	return &hansev1.SyncRequest{Message: &hansev1.SyncRequest_Prune{Prune: &hansev1.Prune{Origin: origin}}}
 }
@@ -32,7 +28,7 @@ func TestAPrunedStreamTellsOfChangesUntilItIsPulled(t *testing.T) {
 	w := newWorld(t)
 	m := w.mesh("a")
 	m.cfg.Store.Offer(full("north", at(1, 1), record("k", "1")))
-	stream := w.asPeer(m, newHello())
+	stream := w.asPeer(m, hello())
 	if first, err := stream.Recv(); err != nil || first.GetWelcome().GetProtocol() != 2 {
 		t.Fatalf("%v, %v", first, err)
 	}

@@ -55,7 +55,7 @@ func (d delegate) LocalState(bool) []byte {
 // MergeRemoteState takes the summary of another node. memberlist calls it.
 func (d delegate) MergeRemoteState(data []byte, _ bool) {
 	if len(data) == 0 {
-		// A node of an older version does not say.
+		// That node could not sum up its catalog.
 		return
 	}
 	var said hansev1.SyncHello

@@ -26,11 +26,12 @@ func big(origin string, to model.Version) model.Batch {
 func TestAPeerThatDoesNotReadHoldsUpNobody(t *testing.T) {
 	w := newWorld(t)
 	m := w.mesh("a")
+	m.cfg.Store.Offer(full("north", at(1, 1)))
 	stream := w.asPeer(m, hello())
 	w.welcomed(stream)
 	// It is followed, then it reads no more.
-	m.cfg.Store.Offer(full("north", at(1, 1)))
-	w.batch(stream)
+	w.news(stream)
+	w.pulled(stream, "north", model.Version{})
 	const last = 40
 	for epoch := uint64(2); epoch <= last; epoch++ {
 		if out := m.cfg.Store.Offer(big("north", at(epoch, 1))); !out.Changed {
@@ -55,6 +56,8 @@ func TestAFloodOfPullsIsBounded(t *testing.T) {
 	m := w.mesh("a")
 	m.cfg.Store.Offer(big("north", at(1, 1)))
 	stream := w.asPeer(m, hello())
+	w.welcomed(stream)
+	w.news(stream)
 	// Nothing is read meanwhile: if the node waited for that before it took the pulls, they would never all arrive.
 	const flood = 6000
 	for i := range flood {
@@ -68,7 +71,6 @@ func TestAFloodOfPullsIsBounded(t *testing.T) {
 	}
 	w.await("all pulls have arrived", func() bool { return m.Stats().PullsIn == flood })
 	m.cfg.Store.Offer(full("south", at(1, 1)))
-	w.welcomed(stream)
 	for fulls := 0; ; fulls++ {
 		if b := w.batch(stream); b.Origin == "south" {
 			break

@@ -35,7 +35,8 @@ func (w *world) asPeer(m *Mesh, first *hansev1.SyncRequest) hansev1.NodeService_
 }
 
 func hello(have ...*hansev1.Have) *hansev1.SyncRequest {
-	return &hansev1.SyncRequest{Message: &hansev1.SyncRequest_Hello{Hello: &hansev1.SyncHello{ProtocolMin: 1, ProtocolMax: 1, Node: "peer", Have: have}}}
+	h := &hansev1.SyncHello{ProtocolMin: 1, ProtocolMax: 2, Node: "peer", Have: have}
+	return &hansev1.SyncRequest{Message: &hansev1.SyncRequest_Hello{Hello: h}}
 }
 
 func pull(origin string, have model.Version) *hansev1.SyncRequest {
@@ -46,9 +47,18 @@ func pull(origin string, have model.Version) *hansev1.SyncRequest {
 func (w *world) welcomed(stream hansev1.NodeService_SyncClient) {
 	w.Helper()
 	first, err := stream.Recv()
-	if err != nil || first.GetWelcome().GetProtocol() != 1 {
-		w.Fatalf("got %v, %v, want a welcome with protocol 1", first, err)
+	if err != nil || first.GetWelcome().GetProtocol() != 2 {
+		w.Fatalf("got %v, %v, want a welcome with protocol 2", first, err)
 	}
+}
+
+// pulled asks for an origin from a version on, and returns the next batch.
+func (w *world) pulled(stream hansev1.NodeService_SyncClient, origin string, have model.Version) model.Batch {
+	w.Helper()
+	if err := stream.Send(pull(origin, have)); err != nil {
+		w.Fatal(err)
+	}
+	return w.batch(stream)
 }
 
 func (w *world) batch(stream hansev1.NodeService_SyncClient) model.Batch {
@@ -80,21 +90,22 @@ func TestAPeerIsToldWhatItLacks(t *testing.T) {
 		have("ahead", at(1, 3), ""), have("behind", at(1, 1), ""), have("equal", at(1, 2), string(store.Digest("equal"))), have("other", at(1, 2), "another"), have("No origin", at(9, 9), ""),
 	))
 	w.welcomed(stream)
+	if news, err := stream.Recv(); err != nil || len(news.GetHaves().GetHave()) != 2 {
+		t.Fatalf("got %v, %v, want news of the two origins that the peer lacks", news, err)
+	}
 	for _, want := range []struct {
 		name    model.ClusterName
 		full    bool
 		upserts int
-	}{{"behind", false, 1}, {"equal", false, 0}, {"other", true, 2}, {"unknown", true, 2}} {
+	}{{name: "equal"}, {name: "other", full: true, upserts: 2}} {
 		if b := w.batch(stream); b.Origin != want.name || b.Full != want.full || len(b.Upserts) != want.upserts || b.To != at(1, 2) {
 			t.Errorf("told %+v, want %+v", b, want)
 		}
 	}
 	// A pull is answered from the version that the peer holds.
 	for have, upserts := range map[model.Version]int{at(1, 1): 1, {}: 2, at(1, 2): 0} {
-		if err := stream.Send(pull("unknown", have)); err != nil {
-			t.Fatal(err)
-		}
-		if b := w.batch(stream); b.Full != have.IsZero() || len(b.Upserts) != upserts || !b.Full && b.From != have {
+		b := w.pulled(stream, "unknown", have)
+		if b.Full != have.IsZero() || len(b.Upserts) != upserts || !b.Full && b.From != have {
 			t.Errorf("pulled from %v: %+v", have, b)
 		}
 	}

@@ -19,7 +19,6 @@ type indexes struct {
 
 	catalogMu sync.Mutex
 	catalog   lint.Catalog
-	statuses  map[model.ClusterName]*model.SiteStatus
 	// origins are the feeds that the catalog was made of. It is not made again before rested.
 	origins map[model.ClusterName]catalog.Origin
 	rested  time.Time
@@ -51,31 +50,28 @@ func (x *policyIndex) at(at *state.View) policy.Set {
 func (m *Monitor) Federation(at *state.View, given ...policy.Document) lint.Federation {
 	v := m.At(at)
 	published := v.Published()
-	indexed, statuses := m.catalog(v, published)
+	indexed := m.catalog(v, published)
 	out := lint.Federation{Catalog: indexed, Policies: m.Policies(at).With(given...), Clusters: []lint.Cluster{}}
 	for _, c := range at.ClusterList() {
 		// The agent may have its session at any node, but all of them know the age of its feed.
 		feed, heard := published[c.Name]
-		out.Clusters = append(out.Clusters, lint.Cluster{Cluster: c, Status: statuses[c.Name], Disconnected: !heard || m.Live.Feed(feed).Age > view.SilentAfter})
+		silent := !heard || m.Live.Feed(feed).Age > view.SilentAfter
+		out.Clusters = append(out.Clusters, lint.Cluster{Cluster: c, Disconnected: silent})
 	}
 	return out
 }
 
 // catalog indexes the catalog again if a feed has changed. Feeds may change all the time, so this takes at most a share of a processor, like the looks:
 // in a federation of 10,000 services, warnings may be based on a catalog that is a second old.
-func (m *Monitor) catalog(v *view.View, published map[model.ClusterName]catalog.Origin) (lint.Catalog, map[model.ClusterName]*model.SiteStatus) {
+func (m *Monitor) catalog(v *view.View, published map[model.ClusterName]catalog.Origin) lint.Catalog {
 	x := &m.indexes
 	x.catalogMu.Lock()
 	defer x.catalogMu.Unlock()
 	same := func(a, b catalog.Origin) bool { return a.Version == b.Version && a.Instance == b.Instance }
 	if began := m.Clock.Now(); x.origins == nil || !began.Before(x.rested) && !maps.EqualFunc(x.origins, published, same) {
-		var clusters []view.Cluster
-		clusters, x.catalog = v.Index()
-		x.origins, x.statuses = published, map[model.ClusterName]*model.SiteStatus{}
-		for _, c := range clusters {
-			x.statuses[c.Name] = c.Status
-		}
+		x.catalog = v.Index()
+		x.origins = published
 		x.rested = began.Add(min(lookShare*m.Clock.Now().Sub(began), lookIdle))
 	}
-	return x.catalog, x.statuses
+	return x.catalog
 }

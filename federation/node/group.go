@@ -56,11 +56,8 @@ func (g Group) number(part int) int64 {
 }
 
 // Restrict limits the TLS configuration of a Raft connection to the group. The protocol's name tells the group, so that members of different groups
-// get no connection. Older releases name the first group "h2", which on a shared port means gRPC.
+// get no connection.
 func (g Group) Restrict(c *tls.Config) *tls.Config {
 	c.NextProtos = []string{RaftProtocol + string(g)}
-	if g == "" {
-		c.NextProtos = append(c.NextProtos, "h2")
-	}
 	return c
 }

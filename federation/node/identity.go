@@ -76,7 +76,8 @@ type Identity struct {
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Marks is set by builds that write MarkFile: where that is absent, the node has never had a log.
 	Marks bool `json:"marks,omitempty"`
-	// SharedPort is true if the node joined a federation without older releases. Other nodes keep their separate ports, on which firewalls may depend.
+	// SharedPort is true for all new nodes. Those of formats 1 to 3, and those that joined them, keep their separate
+	// ports, on which firewalls may depend.
 	SharedPort bool `json:"sharedPort,omitempty"`
 }
 
@@ -249,7 +250,7 @@ func HostNames(n model.Node) (names []string, ips []net.IP) {
 }
 
 // Join redeems a node token: it sends the public halves of two keys and gets them certified.
-func Join(ctx context.Context, dir string, entries Entries, text string) (Identity, error) {
+func Join(ctx context.Context, dir string, node model.Node, text string) (Identity, error) {
 	t, err := token.Parse(text)
 	if err != nil {
 		return Identity{}, process.UsageError("--join: %w", err)
@@ -257,14 +258,9 @@ func Join(ctx context.Context, dir string, entries Entries, text string) (Identi
 	if err := t.Require(model.TokenNode); err != nil {
 		return Identity{}, process.UsageError("--join: %w", err)
 	}
-	var node model.Node
-	var version uint32
 	resp, err := rpc.CallPinned(ctx, t, func(ctx context.Context, c grpc.ClientConnInterface) (*hansev1.JoinNodeResponse, error) {
 		client := hansev1.NewNodeServiceClient(c)
-		if version, err = committedVersion(ctx, client); err != nil {
-			return nil, err
-		}
-		if node, err = entries.For(version); err != nil {
+		if err := checkCommitted(ctx, client); err != nil {
 			return nil, err
 		}
 		req, err := joinRequest(dir, node, t)
@@ -277,15 +273,10 @@ func Join(ctx context.Context, dir string, entries Entries, text string) (Identi
 		return Identity{}, fmt.Errorf("join the federation: %w", err)
 	}
 	id := Identity{Federation: resp.GetFederation(), Name: node.Name, GossipKeys: resp.GetGossipKeys(), GossipRing: resp.GetGossipRing(), Replica: node.Replica, Marks: true, Group: Group(resp.GetGroup())}
-	id.SharedPort = SharesPorts(version)
+	id.SharedPort = true
 	for _, p := range resp.GetNodes() {
-		peer, err := codec.NodeFromProto(p)
-		switch {
-		case err != nil:
-		case peer.Name != node.Name:
+		if peer, err := codec.NodeFromProto(p); err == nil && peer.Name != node.Name {
 			id.GossipPeers = append(id.GossipPeers, GossipSeed(peer))
-		case peer.Replica != node.Replica:
-			return Identity{}, fmt.Errorf("the federation admitted this node as a %s instead of a %s: its nodes run an older release; upgrade them, and join under another --name", peer.Role(), node.Role())
 		}
 	}
 	if err := identity.SaveChain(filepath.Join(dir, NodeChainFile), resp.GetCertificates()); err != nil {
@@ -308,14 +299,17 @@ func Join(ctx context.Context, dir string, entries Entries, text string) (Identi
 	return id, SaveIdentity(dir, id)
 }
 
-// committedVersion asks a node for its federation's command version; 0 if it runs an older release.
-func committedVersion(ctx context.Context, client hansev1.NodeServiceClient) (uint32, error) {
+// checkCommitted refuses a federation that may have nodes of an unsupported release, before the token is used.
+func checkCommitted(ctx context.Context, client hansev1.NodeServiceClient) error {
 	progress, err := client.GetProgress(ctx, &hansev1.GetProgressRequest{})
 	// The oldest releases lack the method, or deny it to callers without a certificate.
-	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unauthenticated {
-		return 0, nil
+	if code := status.Code(err); err != nil && code != codes.Unimplemented && code != codes.Unauthenticated {
+		return err
 	}
-	return progress.GetCommandVersion(), err
+	if progress.GetCommandVersion() < model.PreviousVersion {
+		return fmt.Errorf("it has not committed to release %s: %s", model.PreviousRelease, model.UpgradeFirst)
+	}
+	return nil
 }
 
 func joinRequest(dir string, node model.Node, t token.Token) (*hansev1.JoinNodeRequest, error) {

@@ -28,6 +28,10 @@ type admitting struct {
 	root *ca.Authority
 }
 
+func (admitting) GetProgress(context.Context, *hansev1.GetProgressRequest) (*hansev1.GetProgressResponse, error) {
+	return &hansev1.GetProgressResponse{CommandVersion: model.PreviousVersion}, nil
+}
+
 func (a admitting) JoinNode(_ context.Context, r *hansev1.JoinNodeRequest) (*hansev1.JoinNodeResponse, error) {
 	chain, err := a.root.Issue(ca.LeafRequest{CSR: r.GetCsr(), SPIFFEID: model.NodeID("acme", "n2"), TTL: time.Hour, Now: time.Now()})
 	return &hansev1.JoinNodeResponse{Federation: "acme", Certificates: chain, CaCertificates: [][]byte{a.root.Root()}}, err
@@ -60,7 +64,7 @@ func TestAJoinDiscardsTheCAsOfAFormerNode(t *testing.T) {
 	succeed(os.MkdirAll(filepath.Join(history, "minute"), 0o700))
 	join, err := token.New(model.TokenNode, rand.Reader, "acme", token.PinOf(root.Root()), []string{listener.Addr().String()})
 	succeed(err)
-	_, err = Join(t.Context(), dir, Entries{Separate: model.Node{Name: "n2", GRPCAddress: "n2:7700"}}, join.String())
+	_, err = Join(t.Context(), dir, model.Node{Name: "n2", GRPCAddress: "n2:7700"}, join.String())
 	succeed(err)
 	if _, found, err := identity.LoadAuthorities(stored); found || err != nil {
 		t.Errorf("the former node's CAs are still stored: %v", err)

@@ -100,7 +100,7 @@ func (r *rendering) ask(pause time.Duration, tokens ...token.Token) string {
 	r.t.Helper()
 	for _, given := range tokens {
 		given.Addresses = []string{r.address}
-		if _, err := Join(r.t.Context(), r.t.TempDir(), Entries{}, given.String()); process.CodeOf(err) != process.ExitUnavailable {
+		if _, err := Join(r.t.Context(), r.t.TempDir(), model.Node{}, given.String()); process.CodeOf(err) != process.ExitUnavailable {
 			r.t.Fatalf("a peer is not told to try again: %v", err)
 		}
 	}

@@ -70,7 +70,7 @@ func (r *rollCall) serve(ctx context.Context, l net.Listener, issuing *ca.Author
 
 // GetProgress returns the command version, which a node reads before it joins.
 func (r *rollCall) GetProgress(context.Context, *hansev1.GetProgressRequest) (*hansev1.GetProgressResponse, error) {
-	return &hansev1.GetProgressResponse{Node: unfounded, CommandVersion: model.CommandVersion}, nil
+	return &hansev1.GetProgressResponse{Node: unfounded, CommandVersion: model.CurrentVersion}, nil
 }
 
 // JoinNode records a request with one of the seed's tokens. Every caller is told to try again, because its token may be valid at another node.

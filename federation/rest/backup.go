@@ -196,7 +196,7 @@ func warningsOf(h backup.Header) []string {
 func (s *service) tryAll(v *state.View, commands []state.Command) (*state.View, error) {
 	after, at := state.Trial(v, s.BundleRule), s.Clock.Now()
 	for i, c := range commands {
-		e, err := state.Entry{Command: c, At: at, Allowance: state.Exempt}.Versioned(v.CommandVersion())
+		e, err := v.Versioned(state.Entry{Command: c, At: at, Allowance: state.Exempt})
 		if err == nil {
 			err = after.View().Room(e)
 		}

@@ -56,7 +56,7 @@ func (s *service) survey(ctx context.Context, only model.ClusterName, gateways m
 			mu.Lock()
 			defer mu.Unlock()
 			if out.Nodes[n.Name] = diagnose.Have(self); err != nil {
-				out.Nodes[n.Name], out.OlderNodes = diagnose.Lack[diagnose.NodeSelf](err.Error()), out.OlderNodes || errors.Is(err, errOlderNode)
+				out.Nodes[n.Name] = diagnose.Lack[diagnose.NodeSelf](err.Error())
 			}
 		})
 	}
@@ -80,11 +80,8 @@ func (s *service) surveyAgent(ctx context.Context, cluster model.ClusterName, ga
 	return self, diagnose.ProbedPaths(cluster, probes[0], failures[0])
 }
 
-// A node's survey of another one travels as a query to an agent that cannot exist. An older node responds that this agent is not connected; at any other path
-// it would count the node's certificate as a rejected credential.
+// A node's survey of another one travels as a query to an agent that cannot exist, because nodes may send queries.
 const noCluster, queryNode = "-", "node"
-
-var errOlderNode = errors.New("it runs an older release")
 
 // nodeResponse is a node's response to a survey.
 type nodeResponse struct {
@@ -104,7 +101,7 @@ func (s *service) surveyNode(ctx context.Context, n model.Node) (diagnose.NodeSe
 		case err != nil:
 			return r.NodeSelf, fmt.Errorf("node %s queried it at %s: %w", s.Node, n.RESTAddress, err)
 		case answer.Code != model.QueryOK:
-			return r.NodeSelf, errOlderNode
+			return r.NodeSelf, errors.New("it does not accept the query: " + model.UpgradeFirst)
 		case json.Unmarshal(answer.Answer, &r) != nil || r.Name != n.Name:
 			return r.NodeSelf, fmt.Errorf("a different node, %s, responds at its REST address %s", r.Name, n.RESTAddress)
 		}
@@ -119,7 +116,7 @@ func (s *service) surveyNode(ctx context.Context, n model.Node) (diagnose.NodeSe
 func (s *service) describeSelf(ctx context.Context) nodeResponse {
 	v := s.view()
 	self := s.monitor.Own(v.Clusters())
-	self.CommandVersion, self.Refused = model.CommandVersion, monitor.RefusedLately(s.monitor.Events(), s.Clock.Now())
+	self.CommandVersion, self.Refused = model.CurrentVersion, monitor.RefusedLately(s.monitor.Events(), s.Clock.Now())
 	if s.Providers != nil {
 		// A provider that hangs must not make this node look unreachable.
 		ctx, cancel := context.WithTimeout(ctx, callsPatience-time.Second)

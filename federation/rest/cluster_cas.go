@@ -118,20 +118,18 @@ func (s *service) confirmCA(ctx context.Context, cluster model.ClusterName, fing
 
 // notFollowing returns a warning for each cluster that would not follow a change.
 func (s *service) notFollowing(ctx context.Context, action model.CAAction) (warnings []string) {
-	older, away := "follows only if it connects before the former root retires", "gets the new root when it reconnects"
+	away := "gets the new root when it reconnects"
 	switch action {
 	case model.CACancel, model.CARequestRenewal:
 		return nil
 	case model.CAReplace:
-		older, away = "trusts the compromised key until you run 'hanse trust forget' there", "trusts the compromised key until it reconnects"
+		away = "trusts the compromised key until it reconnects"
 	case model.CARotate, model.CASelfSign, model.CARequest, model.CAInstall:
 	}
 	clusters := s.memberNames()
 	_, failures := askAll[model.SiteCA](ctx, s, clusters, caPatience, model.QueryCA, struct{}{})
 	for i, err := range failures {
-		if code := codeOf(err); code == model.QueryOutdated || code == model.QueryUnknownKind {
-			warnings = append(warnings, fmt.Sprintf("cluster %s runs an older release, and %s", clusters[i], older))
-		} else if err != nil {
+		if err != nil {
 			warnings = append(warnings, fmt.Sprintf("cluster %s does not respond, and %s", clusters[i], away))
 		}
 	}

@@ -34,7 +34,7 @@ func (e enforcement) warnings(d policy.Document, wanted func(lint.Code) bool) (a
 		if f.Hint || !wanted(f.Code) {
 			continue
 		}
-		if f.Cluster != nil {
+		if f.Code == lint.Disconnected {
 			if clusters++; clusters > maxUnenforced {
 				continue
 			}

@@ -14,12 +14,9 @@ import (
 // Whoever writes a policy is told which clusters will not follow it, and why.
 func TestClustersThatDoNotEnforceAPolicyAreNamed(t *testing.T) {
 	g := newGroup(t)
-	for i, name := range []string{"away", "new", "old"} {
+	for i, name := range []string{"away", "new"} {
 		c := joined(g, name, byte(i+1))
-		s := &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"AuthorizationPolicy"}}
-		if name == "old" {
-			s.Enforces = nil
-		}
+		s := &model.SiteStatus{AgentVersion: "v1"}
 		at := start
 		if name == "away" {
 			at = start.Add(-time.Minute)
@@ -27,8 +24,10 @@ func TestClustersThatDoNotEnforceAPolicyAreNamed(t *testing.T) {
 		publish(g, c, at, model.Record{Status: s})
 	}
 	away := "cluster away is not connected: its proxies will not receive this change until it reconnects"
-	old := "cluster old does not enforce it: its agent (v1) runs an older release; upgrade it"
-	for target, want := range map[string][]string{`"namespaces":["shop"]`: {away, old}, `"namespaces":["shop"],"clusters":["new"]`: nil} {
+	for target, want := range map[string][]string{
+		`"namespaces":["shop"]`:                    {away},
+		`"namespaces":["shop"],"clusters":["new"]`: nil,
+	} {
 		spec := `{"action":"Allow","target":{` + target + `}}`
 		var put rest.Written
 		g.do("lead", http.MethodPut, "/v1/authorization-policies/p?dryRun=true", `{"spec":`+spec+`}`).ok(http.StatusOK, &put)
@@ -40,12 +39,6 @@ func TestClustersThatDoNotEnforceAPolicyAreNamed(t *testing.T) {
 		if !slices.Equal(set.Results[0].Warnings, want) {
 			t.Errorf("apply warns %q, want %q", set.Results[0].Warnings, want)
 		}
-	}
-	var put rest.Written
-	negated := `{"spec":{"action":"Allow","target":{"namespaces":["shop"],"clusters":["new"]},"rules":[{"to":[{"notPaths":["/a"]}]}]}}`
-	g.do("lead", http.MethodPut, "/v1/authorization-policies/p?dryRun=true", negated).ok(http.StatusOK, &put)
-	if len(put.Warnings) != 1 || !strings.HasPrefix(put.Warnings[0], "cluster new denies more requests than the policy specifies") {
-		t.Errorf("of a negation, PUT warns %q", put.Warnings)
 	}
 }
 

@@ -187,7 +187,7 @@ func (s *service) passOn(ctx context.Context, to model.Node, cluster model.Clust
 	s.Forward(w, r, to)
 	switch {
 	case w.status == http.StatusNotFound, w.status == http.StatusMethodNotAllowed:
-		return passedOn{}, errors.New("it does not know this cluster or this query yet: upgrade it if it runs an older release")
+		return passedOn{}, errors.New("it does not know this cluster or this query yet")
 	case w.status == http.StatusServiceUnavailable:
 		// So does Forward itself answer for a node that it does not reach.
 		return passedOn{}, errors.New("it cannot be reached, or is not ready")

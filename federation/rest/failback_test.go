@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
 
@@ -33,24 +32,6 @@ func TestCallsReturnOnRequest(t *testing.T) {
 	}
 	g.do("lead", http.MethodPost, at+"/failback", "", func(r *http.Request) { r.Header.Set("If-Match", before.header.Get("ETag")) }).
 		problem(http.StatusPreconditionFailed, "")
-}
-
-func TestAgentsThatKnowNoStepsAreNamed(t *testing.T) {
-	g := newGroup(t)
-	for i, name := range []string{"new", "old"} {
-		s := &model.SiteStatus{AgentVersion: "v1", Enforces: []string{"FailoverPolicy"}}
-		if name == "old" {
-			s.Enforces = nil
-		}
-		publish(g, joined(g, name, byte(i+1)), start, model.Record{Status: s})
-	}
-	for order, want := range map[string]int{`{"from":"new","to":["old"]}`: 0, `{"from":"new","steps":[{"clusters":["old"]}]}`: 1} {
-		var written rest.Written
-		g.do("lead", http.MethodPut, "/v1/failover-policies/p?dryRun=true", `{"spec":{"failover":[`+order+`]}}`).ok(http.StatusOK, &written)
-		if len(written.Warnings) != want || want > 0 && !strings.HasPrefix(written.Warnings[0], "cluster old uses only the order of regions") {
-			t.Errorf("%s: warnings are %q", order, written.Warnings)
-		}
-	}
 }
 
 func TestStepsAreWarnedOf(t *testing.T) {

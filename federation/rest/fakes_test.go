@@ -166,7 +166,7 @@ func (g *group) serve(limits rest.Limits, changes ...func(*rest.Config)) {
 func node(name, region string) model.Node {
 	return model.Node{
 		Name: name, Region: region, GRPCAddress: name + ":7700", RESTAddress: name + ":7701", RaftAddress: name + ":7702", GossipAddress: name + ":7703",
-		ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CommandVersion,
+		ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
 	}
 }
 
@@ -259,7 +259,7 @@ func (m member) Write(_ context.Context, e state.Entry) (state.Result, error) {
 	if m.name != m.g.leader {
 		return state.Result{}, errors.New("not the leader")
 	}
-	e, err := e.Versioned(m.View().CommandVersion())
+	e, err := m.View().Versioned(e)
 	if err == nil {
 		err = m.View().Room(e)
 	}

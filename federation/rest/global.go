@@ -104,9 +104,6 @@ func (s *service) drainage(ctx context.Context, name model.ClusterName) (drain.D
 
 // unknownAt returns why a site's part in a drain is not known; empty if it is.
 func unknownAt(cluster model.ClusterName, failure error, calls Calls) string {
-	if code := codeOf(failure); code == model.QueryOutdated || code == model.QueryUnknownKind {
-		return "its agent is too old to follow a drain: upgrade it"
-	}
 	if failure != nil {
 		return failure.Error()
 	}

@@ -84,12 +84,9 @@ func (p *planned) entry() state.Entry {
 }
 
 // mayReadHistory returns why the caller gets no history.
-func mayReadHistory(caller access.Caller, v *state.View) error {
+func mayReadHistory(caller access.Caller) error {
 	if err := caller.Somewhere(access.WritePolicy); err != nil {
 		return huma.Error403Forbidden(err.Error())
-	}
-	if v.CommandVersion() < state.ChangeHistory {
-		return huma.Error409Conflict("changes are not recorded yet: upgrade all nodes, then run 'hanse upgrade commit'")
 	}
 	return nil
 }
@@ -181,7 +178,7 @@ func (s *service) listChanges(ctx context.Context, in *struct {
 	Mine      bool   `query:"mine" doc:"Only the caller's own changes, without those that undo another"`
 }) (*struct{ Body List[PolicyChange] }, error) {
 	v, caller := s.Consensus.View(), callerOf(ctx)
-	if err := mayReadHistory(caller, v); err != nil {
+	if err := mayReadHistory(caller); err != nil {
 		return nil, err
 	}
 	var items []PolicyChange
@@ -205,7 +202,7 @@ func (s *service) listChanges(ctx context.Context, in *struct {
 
 // findChange returns a change of which the caller may see some part.
 func findChange(caller access.Caller, v *state.View, index uint64) (*state.PolicyChange, error) {
-	if err := mayReadHistory(caller, v); err != nil {
+	if err := mayReadHistory(caller); err != nil {
 		return nil, err
 	}
 	c := v.PolicyChange(index)

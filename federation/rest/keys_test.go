@@ -10,6 +10,6 @@ import (
 // A node whose chain of CAs is at its limit keeps its keys until the root has certified it anew.
 func TestKeysAreNotReplacedTooOften(t *testing.T) {
 	g := newGroup(t)
-	g.builds = []model.NodeBuild{{Node: "lead", CommandVersion: model.CommandVersion}}
+	g.builds = []model.NodeBuild{{Node: "lead", CommandVersion: model.CurrentVersion}}
 	g.do("follow", http.MethodPost, "/v1/keys/nodes/lead", "").problem(http.StatusConflict, "run 'hanse ca renew'")
 }

@@ -137,7 +137,6 @@ func (w *objectWriter) put(o model.PolicyObject) {
 		answer.Warnings = append(answer.Warnings, local.warnings...)
 		answer.Local = local.implied
 		answer.Clusters, _ = d.EnforcedIn()
-		answer.Requires = d.Requires()
 	}
 	w.answers = append(w.answers, answer)
 }
@@ -214,7 +213,7 @@ func (w *objectWriter) accept(caller access.Caller, d policy.Document, ref model
 		if len(p.JSON) > state.MaxPolicy {
 			return fmt.Errorf("the policy has %d bytes, more than the limit of %d: split it", len(p.JSON), state.MaxPolicy)
 		}
-		if _, err := (state.Entry{Command: p}).Versioned(w.view.CommandVersion()); err != nil {
+		if _, err := w.view.Versioned(state.Entry{Command: p}); err != nil {
 			return err
 		}
 	}

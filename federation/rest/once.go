@@ -15,7 +15,7 @@ import (
 // first one's answer, from any node, for a day. It is the field of draft-ietf-httpapi-idempotency-key-header, with or without its quotes.
 const KeyHeader = "Idempotency-Key"
 
-// KeysHeader is "kept" in answers once every node keeps keys. An older node would carry out a repeated write again, whatever its key.
+// KeysHeader is "kept" in all responses. It tells clients that a write with a key can be repeated safely.
 const (
 	KeysHeader = "Hanse-Idempotency-Keys"
 	KeysKept   = "kept"
@@ -24,7 +24,7 @@ const (
 // minKey and maxKey bound a key's length. The answer that is stored for repetitions is encrypted with the key, so it must not be guessed.
 const minKey, maxKey = 16, 255
 
-// keyed is a request with its idempotency key; empty when there is none, or while some node does not support keys.
+// keyed is a request with its idempotency key; empty when there is none.
 type keyed struct {
 	key     string
 	request state.Request
@@ -54,20 +54,13 @@ func (s *service) once(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		kept, err := s.keepsKeys(r.Context())
+		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			writeUnavailable(w, "nothing was written: "+err.Error())
+			writeProblem(w, http.StatusBadRequest, "the request's body cannot be read: "+err.Error())
 			return
 		}
-		if kept {
-			body, err := io.ReadAll(r.Body)
-			if err != nil {
-				writeProblem(w, http.StatusBadRequest, "the request's body cannot be read: "+err.Error())
-				return
-			}
-			r = r.WithContext(context.WithValue(r.Context(), keyedContext{}, keyedRequest(r, key, body)))
-			r.Body = io.NopCloser(bytes.NewReader(body))
-		}
+		r = r.WithContext(context.WithValue(r.Context(), keyedContext{}, keyedRequest(r, key, body)))
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		next.ServeHTTP(w, r)
 	})
 }
@@ -79,15 +72,6 @@ func parseKey(given []string) (string, bool) {
 	}
 	odd := strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' })
 	return key, len(given) == 1 && len(key) >= minKey && len(key) <= maxKey && !odd
-}
-
-// keepsKeys reports whether every node supports keys. A leader that has just been elected may not know yet that the last old node is gone.
-func (s *service) keepsKeys(ctx context.Context) (bool, error) {
-	if s.Consensus.View().CommandVersion() >= state.KeyedRequests {
-		return true, nil
-	}
-	err := s.Consensus.Barrier(ctx)
-	return s.Consensus.View().CommandVersion() >= state.KeyedRequests, err
 }
 
 // keyedRequest makes the digests by which the replicated state recognises a request. They include the caller: equal keys of two callers do not meet.

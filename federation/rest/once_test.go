@@ -76,26 +76,6 @@ func TestKeysOfOthersAndBadOnes(t *testing.T) {
 	}
 }
 
-// While there is an older node, which would carry out a repetition, nobody is told that keys count.
-func TestKeysCountOnceAllNodesKeepThem(t *testing.T) {
-	g := newGroup(t)
-	old := node("follow", "us")
-	old.CommandMax = 4
-	g.state = state.New(nil)
-	g.apply(state.InitFederation{Name: "acme", Root: []byte("root"), Node: old, OperatorToken: kept(g.operator)})
-	g.apply(state.PutNode{Node: node("lead", "eu")})
-	send := func() answer {
-		return g.do("lead", http.MethodPost, "/v1/tokens", `{"kind":"node"}`, keyed(aKey)).ok(http.StatusCreated, nil)
-	}
-	if a, b := send(), send(); string(a.body) == string(b.body) || a.header.Get(rest.KeysHeader) != "" {
-		t.Errorf("%q: %s, %s", a.header.Get(rest.KeysHeader), a.body, b.body)
-	}
-	g.apply(state.PutNode{Node: node("follow", "us")})
-	if a, b := send(), send(); string(a.body) != string(b.body) || a.header.Get(rest.KeysHeader) != rest.KeysKept {
-		t.Errorf("%q: %s, %s", a.header.Get(rest.KeysHeader), a.body, b.body)
-	}
-}
-
 // Nobody is told to try again what may have been done.
 func TestAnUnknownOutcomeIsToldAsOne(t *testing.T) {
 	g := newGroup(t)
@@ -131,4 +111,10 @@ func TestASetGoesByWhatItsCallerHasSeen(t *testing.T) {
 	g.do("lead", http.MethodPut, rules+"d", document("d", "eu")).ok(http.StatusOK, nil)
 	apply(seen, document("a", "us"), document("c", "eu")).problem(http.StatusConflict, "ExportRule/d was changed")
 	apply(g.state.View().Index, document("a", "ap"), document("b", "eu")).ok(http.StatusOK, nil)
+}
+
+func TestResponsesSayThatKeysAreKept(t *testing.T) {
+	if got := newGroup(t).do("lead", http.MethodGet, "/v1/status", "").header.Get(rest.KeysHeader); got != rest.KeysKept {
+		t.Errorf("%s is %q", rest.KeysHeader, got)
+	}
 }

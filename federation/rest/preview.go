@@ -66,7 +66,7 @@ func (s *service) previewWrite(ctx context.Context, w write) *impact.Impact {
 	return s.preview(ctx, v, w.command, w.options.DryRun)
 }
 
-// addImpact adds a preview, and repeats its harms as warnings, which clients of older releases show too.
+// addImpact adds a preview, and repeats its harms as warnings, which every client shows.
 func (w *Written) addImpact(found *impact.Impact) {
 	w.Impact = found
 	if found != nil {

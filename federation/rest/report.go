@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -12,7 +13,7 @@ import (
 	"github.com/hanse-mesh/hanse/federation/view"
 )
 
-// ReportCertificate returns when the certificate counts that a node says that it shows; older releases do not say it.
+// ReportCertificate returns when the certificate counts that a node says that it shows.
 func ReportCertificate(own []model.CertificateExpiry) (v diagnose.Validity, known bool) {
 	for _, c := range own {
 		if c.Of == ofNode {
@@ -22,7 +23,7 @@ func ReportCertificate(own []model.CertificateExpiry) (v diagnose.Validity, know
 	return v, false
 }
 
-// ReportOwnRoot returns the federation's root, which is among the certificates that a node tells of; older releases tell of none.
+// ReportOwnRoot returns the federation's root, which is among the certificates that a node tells of.
 func ReportOwnRoot(federation string, own []model.CertificateExpiry) []diagnose.Root {
 	var out []diagnose.Root
 	for _, c := range own {
@@ -53,11 +54,14 @@ func (s *service) startMonitor() {
 		Source: view.Source{Node: s.Node, Catalog: s.Catalog, Live: s.Live, Votes: s.Votes}, Consensus: s.Consensus, Clock: s.Clock, Refusals: s.tellRefusals, PathEnd: s.PathEnd,
 		EventsFile: s.EventsFile, HistoryDir: s.HistoryDir, Problems: s.Problems, Survey: s.survey,
 		Self: func() diagnose.NodeSelf {
+			isRefusal := func(p model.SiteProblem) bool { return p.Code == model.ProblemAgentRefused }
 			troubles := s.troubles()
+			refused := keep(troubles, isRefusal)
+			troubles = slices.DeleteFunc(troubles, isRefusal)
 			return diagnose.NodeSelf{
 				Version: s.Version, Unreached: s.unreached(),
 				Troubles: model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),
-				Installed: s.Installed,
+				Installed: s.Installed, RefusedAgents: refused,
 			}
 		},
 		Roots: func(v *state.View) []diagnose.Root {

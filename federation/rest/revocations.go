@@ -52,7 +52,7 @@ func (s *service) memberNames() []model.ClusterName {
 	return slices.Sorted(maps.Keys(s.Consensus.View().Clusters))
 }
 
-// workloadTokens asks all agents for their tokens, or for the one with an ID. An agent of an older release cannot list its tokens.
+// workloadTokens asks all agents for their tokens, or for the one with an ID.
 func (s *service) workloadTokens(ctx context.Context, id string) model.WorkloadTokens {
 	clusters, out := s.memberNames(), model.WorkloadTokens{Items: []model.WorkloadToken{}}
 	lists, failures := askAll[model.WorkloadTokens](ctx, s, clusters, revocationPatience, model.QueryTokens, model.WorkloadTokensRequest{ID: id})
@@ -133,7 +133,7 @@ func (s *service) carryOutRevocation(ctx context.Context, r model.RevokeRequest,
 	if err != nil {
 		return done, err
 	}
-	// Nodes of older releases record deeds of few kinds, so a token stands for its workloads.
+	// The state records deeds of few kinds, so a token stands for its workloads.
 	on := model.Ref{Kind: model.KindWorkload, Name: string(r.Cluster) + "/" + r.Workload}
 	if r.Token != "" {
 		on = workloadTokenRef(r.Cluster, r.Token)
@@ -175,15 +175,11 @@ func (s *service) addReach(ctx context.Context, out *model.Revoked) {
 		if len(out.Workloads) > 0 && c != out.Cluster {
 			out.Sessions += held[i].Sessions
 		}
-		switch code := codeOf(failures[i]); {
-		case code == model.QueryOutdated || code == model.QueryUnknownKind:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s keeps accepting revoked certificates: %v", c, failures[i]))
+		switch {
 		case failures[i] != nil:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s may accept the certificates until its agent is connected: %v", c, failures[i]))
 		case held[i].Number < q.Number:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s has not received the revocation yet, and accepts the certificates until it does", c))
-		case !held[i].Streams:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("cluster %s runs an older release, in which open HTTP connections and streams can continue: restart its proxies to end them", c))
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/backup"
-	"github.com/hanse-mesh/hanse/federation/state"
 )
 
 // indexHeader carries a Raft index that the answer is not older than.
@@ -178,9 +177,7 @@ func (s *service) describe(h http.Header) {
 	if age, known := s.Live.Age(); known {
 		h.Set(AgeHeader, strconv.FormatFloat(age.Seconds(), 'f', 3, 64))
 	}
-	if v.CommandVersion() >= state.KeyedRequests {
-		h.Set(KeysHeader, KeysKept)
-	}
+	h.Set(KeysHeader, KeysKept)
 	servers := make([]string, 0, len(v.Nodes))
 	for _, n := range v.NodeList() {
 		servers = append(servers, n.RESTAddress)

@@ -15,12 +15,8 @@ import (
 // orphanWarning begins the warning about tokens that outlast their owner's access.
 const orphanWarning = "tokens stay valid"
 
-// withTokenOwner returns a new token with the caller as its owner. Until an upgrade is committed it gets none,
-// because older nodes would store a different token.
-func withTokenOwner(ctx context.Context, v *state.View, t model.Token) model.Token {
-	if v.CommandVersion() < state.TokenOwners {
-		return t
-	}
+// withTokenOwner returns a new token with the caller as its owner.
+func withTokenOwner(ctx context.Context, t model.Token) model.Token {
 	owner := callerOf(ctx).Owner
 	if caller, atSocket := ownerOf(ctx); atSocket {
 		owner = access.OwnerAtSocket(caller.Actor, t.Label)

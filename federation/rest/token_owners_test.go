@@ -77,15 +77,3 @@ func TestRemovingAccessNamesTheTokensThatRemain(t *testing.T) {
 		}
 	}
 }
-
-func TestTokensHaveNoOwnerBesideOlderNodes(t *testing.T) {
-	g := newGroup(t)
-	old := node("follow", "us")
-	old.CommandMax = state.TokenOwners - 1
-	g.state = state.New(nil)
-	g.apply(state.InitFederation{Name: "acme", Root: []byte("root"), Node: old, OperatorToken: kept(g.operator)})
-	g.apply(state.PutNode{Node: node("lead", "eu")})
-	if made := g.createToken(""); made.Owner != "" {
-		t.Errorf("owner %q", made.Owner)
-	}
-}

@@ -101,7 +101,7 @@ func (s *service) createToken(ctx context.Context, in *struct {
 	kept.ExportNamespaces = slices.Clone(in.Body.ExportNamespaces)
 	kept.Role, kept.Namespaces, kept.Label = in.Body.Role, slices.Clone(in.Body.Namespaces), in.Body.Label
 	kept.LimitReads, kept.ClusterLabels = in.Body.LimitReads, in.Body.ClusterLabels
-	kept = withTokenOwner(ctx, s.Consensus.View(), stated(kept))
+	kept = withTokenOwner(ctx, stated(kept))
 	options, made := WriteOptions{DryRun: in.DryRun}, CreatedToken{Token: kept, Text: text}
 	made.Warnings = append(tokenWarnings(in.Body), s.joinWarnings(ctx, kept)...)
 	r, err := s.do(ctx, write{command: state.CreateToken{Token: kept}, verb: access.Administer, options: options, answer: &made})

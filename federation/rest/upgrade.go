@@ -10,6 +10,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/access"
 	"github.com/hanse-mesh/hanse/federation/state"
+	"github.com/hanse-mesh/hanse/federation/upgrade"
 )
 
 // Upgrade says which commands the federation writes, and which ones its nodes know. While those differ, the release before can run again.
@@ -25,13 +26,15 @@ func (s *service) registerUpgrade(api huma.API) {
 	const tag = "Members"
 	huma.Register(api, described(operation(tag, "get-upgrade", http.MethodGet, upgradePath, "Get the nodes' releases and whether an upgrade is committed"),
 		"The responding node queries all others. Until an upgrade is committed, nothing is written that the previous release cannot read."), s.getUpgrade)
-	huma.Register(api, described(operation(tag, "commit-upgrade", http.MethodPost, upgradePath+"/commit", "Commit to the release that all nodes run"),
-		"Requires the admin role. Enables the new release's features; afterwards the previous release can no longer run on these nodes. The request is rejected while "+
-			"a node is not responding or runs an older release."), s.commitUpgrade)
+	commit := operation(tag, "commit-upgrade", http.MethodPost, upgradePath+"/commit",
+		"Commit to the release that all nodes and agents run")
+	huma.Register(api, described(commit, "Requires the admin role. Enables the new release's features; afterwards "+
+		"no node or agent can run the previous release. The request is rejected while a node is not responding, or "+
+		"a node or an agent has not reported the new release."), s.commitUpgrade)
 }
 
 func (s *service) upgrade(ctx context.Context) Upgrade {
-	u := Upgrade{Written: s.Consensus.View().CommandVersion(), Known: model.CommandVersion, Nodes: s.Builds(ctx)}
+	u := Upgrade{Written: s.Consensus.View().CommandVersion(), Known: model.CurrentVersion, Nodes: s.Builds(ctx)}
 	for _, n := range u.Nodes {
 		u.Known = min(u.Known, n.CommandVersion)
 	}
@@ -43,24 +46,48 @@ func (s *service) getUpgrade(ctx context.Context, _ *struct{ ReadOptions }) (*st
 }
 
 func (s *service) commitUpgrade(ctx context.Context, in *struct {
-	DryRun bool `query:"dryRun" doc:"Validate the request and report the changes without writing anything"`
+	DryRun          bool                `query:"dryRun" doc:"Validate the request and report the changes without writing anything"`
+	ExcludeClusters []model.ClusterName `query:"excludeClusters" doc:"Clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded"`
 }) (*struct{ Body Written }, error) {
 	if err := callerOf(ctx).May(access.Administer, nil); err != nil {
 		return nil, huma.Error403Forbidden(err.Error())
 	}
 	u := s.upgrade(ctx)
-	for _, n := range u.Nodes {
-		if n.Problem != "" {
-			return nil, huma.Error409Conflict(fmt.Sprintf("node %s: %s. All nodes must run the new release, because the previous one cannot run after the commit; remove "+
-				"permanently lost nodes with 'hanse node remove'", n.Node, n.Problem))
+	if err := checkNodeBuilds(u); err != nil {
+		return nil, huma.Error409Conflict(err.Error())
+	}
+	at := s.view()
+	for _, name := range in.ExcludeClusters {
+		if _, member := at.State.Clusters[name]; !member {
+			return nil, missing(model.KindCluster, string(name))
 		}
 	}
 	if u.Known <= u.Written {
 		return &struct{ Body Written }{Written{Index: s.Consensus.View().Index, DryRun: in.DryRun}}, nil
+	}
+	if err := upgrade.CheckAgents(upgrade.Agents(at.Clusters()), u.Known, in.ExcludeClusters); err != nil {
+		return nil, huma.Error409Conflict("the upgrade cannot be committed yet: " + err.Error())
 	}
 	r, err := s.do(ctx, write{command: state.CommitUpgrade{Version: u.Known}, verb: access.Administer, options: WriteOptions{DryRun: in.DryRun}})
 	if err != nil {
 		return nil, err
 	}
 	return &struct{ Body Written }{Written{Index: r.Index, Changed: r.Changed, DryRun: in.DryRun}}, nil
+}
+
+// checkNodeBuilds returns an error unless all nodes are known to run this release.
+func checkNodeBuilds(u Upgrade) error {
+	const rule = "All nodes must run the new release, because the previous one cannot run after the commit"
+	for _, n := range u.Nodes {
+		if n.Problem != "" {
+			return fmt.Errorf("node %s: %s. %s; remove permanently lost nodes with 'hanse node remove'",
+				n.Node, n.Problem, rule)
+		}
+	}
+	for _, n := range u.Nodes {
+		if n.CommandVersion < model.CurrentVersion {
+			return fmt.Errorf("node %s runs %s. %s", n.Node, n.Version, rule)
+		}
+	}
+	return nil
 }

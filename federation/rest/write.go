@@ -157,7 +157,7 @@ func (s *service) propose(ctx context.Context, v *state.View, e state.Entry, dry
 
 // try applies an entry to a copy of the state.
 func (s *service) try(v *state.View, e state.Entry) (state.Result, error) {
-	e, err := e.Versioned(v.CommandVersion())
+	e, err := v.Versioned(e)
 	if err == nil {
 		err = v.Room(e)
 	}

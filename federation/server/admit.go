@@ -89,9 +89,10 @@ func (s *Server) JoinNode(ctx context.Context, r *hansev1.JoinNodeRequest) (*han
 	if err != nil {
 		return nil, err
 	}
-	if s.cfg.RaftGroup != "" && command.Node.CommandMax < recoveries {
-		return nil, status.Errorf(codes.FailedPrecondition, "this federation was recovered, and node %s runs a release that cannot join a recovered federation: "+
-			"upgrade it (this token remains valid)", command.Node.Name)
+	if command.Node.CommandMax < model.PreviousVersion {
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"node %s runs a release before %s: start it with this node's release (the token remains valid)",
+			command.Node.Name, model.PreviousRelease)
 	}
 	if _, err := s.askLeader(ctx, &hansev1.ForwardRequest{Request: &hansev1.ForwardRequest_JoinNode{JoinNode: r}}); err != nil {
 		s.cfg.Logger.Warn("node was not admitted", "node", command.Node.Name, "token", r.GetTokenId(), "error", err)

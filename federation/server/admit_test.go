@@ -197,7 +197,7 @@ func TestAnAgentReplacesItsKey(t *testing.T) {
 	f := newFederation(t)
 	for _, n := range f.nodes {
 		upgraded := n.Node
-		upgraded.CommandMax = model.CommandVersion
+		upgraded.CommandMax = model.CurrentVersion
 		f.propose(state.PutNode{Node: upgraded})
 	}
 	a, next := f.join("alpha"), fixture.Key()
@@ -257,7 +257,7 @@ func TestNodeJoins(t *testing.T) {
 	key, caKey := fixture.Key(), fixture.Key()
 	node := model.Node{
 		Name: "n3", GRPCAddress: "n3.example:7400", RaftAddress: "10.0.0.3:7402", GossipAddress: "10.0.0.3:7403", RESTAddress: "n3.example:7443",
-		ProtocolMin: 1, ProtocolMax: 1, CommandMax: 1,
+		ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
 	}
 	request := func() *hansev1.JoinNodeRequest {
 		return &hansev1.JoinNodeRequest{TokenId: "tok", Secret: secret, Csr: fixture.CSR(key), CaCsr: fixture.CSR(caKey), Node: codec.NodeToProto(node)}

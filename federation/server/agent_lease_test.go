@@ -9,7 +9,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/codec"
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 	"github.com/hanse-mesh/hanse/trust/records"
 )
@@ -25,14 +24,6 @@ func TestOneOfTwoAgentsGetsTheLease(t *testing.T) {
 		return codec.AgentLeaseFromProto(r.GetLease()), err
 	}
 	first := model.AgentLease{Revision: 1, Active: "a", Standby: "b", Current: true}
-	if _, err := (state.Entry{Command: state.PutAgentLease{Cluster: "alpha", Lease: first}}).Versioned(6); err == nil {
-		t.Error("nodes of the last release would be sent a lease")
-	}
-	for _, n := range f.nodes {
-		upgraded := n.Node
-		upgraded.CommandMax = model.CommandVersion
-		f.propose(state.PutNode{Node: upgraded})
-	}
 	_, err := swap(other, other.key, first)
 	refusedWith(t, err, codes.PermissionDenied, "belongs to beta")
 	_, err = swap(a, other.key, first)

@@ -78,14 +78,14 @@ func (s *Server) ownEntryRequest() *hansev1.ForwardRequest {
 	}}
 }
 
-// AnnounceAuthority has the federation list this node's issuing CA. It does nothing while a node runs a build that does not know of such lists. keysOrder is the
-// index of the last order for new keys that this node has carried out.
+// AnnounceAuthority has the federation list this node's issuing CA. It does nothing while the state cannot
+// be written. keysOrder is the index of the last order for new keys that this node has carried out.
 func (s *Server) AnnounceAuthority(ctx context.Context, own model.NodeAuthority, keysOrder uint64) error {
 	view, command := s.view(), state.PutAuthority{Node: s.cfg.Node.Name, Own: own.Own, ByRoot: own.ByRoot, KeysOrder: keysOrder}
 	held := view.Authorities[command.Node]
 	order, ordered := view.NodeKeys[command.Node]
 	known := slices.EqualFunc(held.Own, own.Own, bytes.Equal) && (len(own.ByRoot) == 0 || len(held.ByRoot) > 0) && !(ordered && order.Index <= keysOrder)
-	_, err := state.Entry{Command: command}.Versioned(view.CommandVersion())
+	_, err := view.Versioned(state.Entry{Command: command})
 	if _, member := view.Nodes[command.Node]; !member || err != nil || known {
 		return nil
 	}

@@ -55,13 +55,13 @@ func TestOnlyAMovedNodeAnnouncesItselfWithoutALeader(t *testing.T) {
 func TestAnUpgradedNodeIsSentWhatItWasBefore(t *testing.T) {
 	f := newFederation(t)
 	follower := f.nodes["n2"].Server
-	follower.cfg.Node.CommandMax, follower.cfg.Version = model.CommandVersion+1, "v2"
+	follower.cfg.Node.CommandMax, follower.cfg.Version = model.CurrentVersion+1, "v2"
 	before := f.raft.proposed()
 	if err := follower.Announce(f.ctx); err != nil || f.raft.proposed() != before {
 		t.Errorf("it has announced newer commands (%v)", err)
 	}
 	builds := f.nodes["n1"].Builds(f.ctx)
-	if len(builds) < 2 || builds[1] != (model.NodeBuild{Node: "n2", Version: "v2", CommandVersion: model.CommandVersion + 1}) {
+	if len(builds) < 2 || builds[1] != (model.NodeBuild{Node: "n2", Version: "v2", CommandVersion: model.CurrentVersion + 1}) {
 		t.Errorf("it runs %+v", builds)
 	}
 }

@@ -25,22 +25,13 @@ func (f *federation) selfSigned(domain string) []byte {
 func TestNodesAnnounceTheirIssuingCAs(t *testing.T) {
 	f := newFederation(t)
 	own, follower := [][]byte{f.selfSigned("acme")}, f.nodes["n2"].Server
-	before := f.raft.proposed()
-	if err := follower.AnnounceAuthority(f.ctx, model.NodeAuthority{Own: own}, 0); err != nil || f.raft.proposed() != before {
-		t.Errorf("it is announced to nodes that would not understand it (%v)", err)
-	}
-	for _, n := range f.nodes {
-		upgraded := n.Node
-		upgraded.CommandMax = model.CommandVersion
-		f.propose(state.PutNode{Node: upgraded})
-	}
 	if err := follower.AnnounceAuthority(f.ctx, model.NodeAuthority{Own: own}, 0); err != nil {
 		t.Fatal(err)
 	}
 	if held := follower.view().Authorities["n2"].Own; !slices.EqualFunc(held, own, slices.Equal) {
 		t.Errorf("the state holds %d certificates of n2", len(held))
 	}
-	before = f.raft.proposed()
+	before := f.raft.proposed()
 	if err := follower.AnnounceAuthority(f.ctx, model.NodeAuthority{Own: own}, 0); err != nil || f.raft.proposed() != before {
 		t.Errorf("announced twice (%v)", err)
 	}
@@ -68,7 +59,7 @@ func TestTheFirstNodeAnnouncesThatTheRootHasCertifiedIt(t *testing.T) {
 	f := newFederation(t)
 	for _, n := range f.nodes {
 		upgraded := n.Node
-		upgraded.CommandMax = model.CommandVersion
+		upgraded.CommandMax = model.CurrentVersion
 		f.propose(state.PutNode{Node: upgraded})
 	}
 	root := f.nodes["n1"].view().Root

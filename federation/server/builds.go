@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -27,10 +26,7 @@ func (s *Server) buildOf(ctx context.Context, n model.Node) model.NodeBuild {
 		return model.NodeBuild{Node: n.Name, Version: s.cfg.Version, CommandVersion: s.cfg.Node.CommandMax, Successors: s.cfg.Progress().Successors}
 	}
 	p, err := s.progressOf(ctx, n)
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return model.NodeBuild{Node: n.Name, Problem: "it runs an older release: upgrade it"}
-	case err != nil:
+	if err != nil {
 		return model.NodeBuild{Node: n.Name, Problem: "it is not responding: " + status.Convert(err).Message()}
 	}
 	return model.NodeBuild{Node: n.Name, Version: p.GetBuild(), CommandVersion: p.GetCommandMax(), Successors: int(p.GetSuccessors())}

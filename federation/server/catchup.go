@@ -7,8 +7,8 @@ import (
 	"github.com/hanse-mesh/hanse/federation/state"
 )
 
-// CatchUp returns when this node has applied all that the leader had when it was asked. The question is the node's own entry, which changes nothing: so
-// leaders of earlier releases answer it, too.
+// CatchUp returns when this node has applied all that the leader had when it was asked.
+// The question is the node's own entry, which changes nothing.
 func (s *Server) CatchUp(ctx context.Context) error {
 	answer, err := s.putOwnEntry(ctx)
 	if err != nil {

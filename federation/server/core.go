@@ -19,7 +19,7 @@ type SessionCore struct {
 
 // Open admits an agent that has authenticated as a cluster with a key, and sends the welcome. The session must be closed.
 func (s *Server) Open(cluster model.ClusterName, key []byte, hello *hansev1.SessionHello, send func(*hansev1.SessionResponse) error) (*SessionCore, error) {
-	protocol, err := negotiate(hello, cluster)
+	protocol, err := s.negotiate(hello, cluster)
 	if err != nil {
 		return nil, err
 	}

@@ -96,6 +96,8 @@ type federation struct {
 	store *store
 	root  *ca.Authority
 	nodes map[string]*peerNode
+	// committed is the command version in the entries of its nodes.
+	committed uint32
 }
 
 type peerNode struct {
@@ -110,6 +112,12 @@ type peerNode struct {
 
 func newFederation(t *testing.T) *federation {
 	t.Helper()
+	return newFederationAt(t, model.PreviousVersion)
+}
+
+// newFederationAt returns a federation that has committed to a version.
+func newFederationAt(t *testing.T, committed uint32) *federation {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	t.Cleanup(cancel)
 	c := tapClock{clock.NewFake(start), make(chan time.Duration, 1024)}
@@ -118,6 +126,7 @@ func newFederation(t *testing.T) *federation {
 		t.Fatal(err)
 	}
 	f := &federation{t: t, ctx: ctx, clock: c, raft: newRaft(c.Now), store: newStore(), root: root, nodes: map[string]*peerNode{}}
+	f.committed = committed
 	n1 := f.start("n1")
 	f.propose(state.InitFederation{Name: "acme", Root: root.Root(), Node: n1.Node, OperatorToken: f.token("op", model.TokenOperator, nil)})
 	f.propose(state.PutNode{Node: f.start("n2").Node})
@@ -129,7 +138,8 @@ func (f *federation) start(name string) *peerNode {
 	f.t.Helper()
 	l := fixture.Listen(f.t)
 	n := &peerNode{identity: f.identity("spiffe://acme/server/" + name), Node: model.Node{
-		Name: name, GRPCAddress: l.Addr().String(), RaftAddress: name + ".example:1", ProtocolMin: 1, ProtocolMax: 1, CommandMax: 1,
+		Name: name, GRPCAddress: l.Addr().String(), RaftAddress: name + ".example:1",
+		ProtocolMax: model.CurrentVersion, CommandMax: f.committed,
 	}}
 	n.Server = New(Config{
 		Node: n.Node, Consensus: f.raft, Store: f.store, Subscribe: f.store.subscribe, Issuer: issuer{f.subordinate()}, Peers: n.identity,

@@ -61,7 +61,7 @@ func newRotation(t *rapid.T) *rotation {
 }
 
 func aNode(name string) model.Node {
-	return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CommandVersion}
+	return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}
 }
 
 func (r *rotation) key() []byte {
@@ -71,7 +71,7 @@ func (r *rotation) key() []byte {
 
 func (r *rotation) apply(c state.Command) error {
 	v := r.held.View()
-	result := r.held.Apply(v.Index+1, state.Entry{Version: model.CommandVersion, At: r.now, Command: c})
+	result := r.held.Apply(v.Index+1, state.Entry{Version: model.CurrentVersion, At: r.now, Command: c})
 	r.log = append(r.log, r.held.View())
 	return result.Err
 }

@@ -8,8 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
-	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/federation/state"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -38,25 +36,6 @@ func TestTheLeaderCorrectsANodeThatClaimedTooMuch(t *testing.T) {
 	n2.lag.newest.Store(1 << 60)
 	if n2.measureLag(f.ctx); n2.Current(f.ctx) != nil {
 		t.Error("it still waits for an index that the leader does not have")
-	}
-}
-
-// lagging is the Raft of a follower that applies nothing after a view.
-type lagging struct {
-	Consensus
-	view *state.View
-}
-
-func (l lagging) Watch() (*state.View, <-chan struct{}) { return l.view, nil }
-
-func TestAJoiningNodeLearnsOfACommitThatAFollowerLacks(t *testing.T) {
-	f := newFederation(t)
-	n2 := f.nodes["n2"]
-	n2.cfg.Consensus = lagging{f.raft, n2.view()}
-	f.propose(state.CommitUpgrade{Version: model.CommandVersion})
-	p, err := hansev1.NewNodeServiceClient(f.dial("n2", nil)).GetProgress(f.ctx, &hansev1.GetProgressRequest{})
-	if err != nil || p.GetCommandVersion() != model.CommandVersion || n2.view().CommandVersion() == model.CommandVersion {
-		t.Errorf("a follower at version %d responds %v, %v", n2.view().CommandVersion(), p, err)
 	}
 }
 

@@ -67,7 +67,8 @@ func TestAMemberInheritsOnlyAnAbandonedAddress(t *testing.T) {
 	moved := n2.Node
 	moved.GRPCAddress = "127.0.0.1:1"
 	f.propose(state.PutNode{Node: moved})
-	f.propose(state.PutNode{Node: model.Node{Name: "n3", GRPCAddress: n2.GRPCAddress, RaftAddress: "n3:2", CommandMax: 1}})
+	n3 := model.Node{Name: "n3", GRPCAddress: n2.GRPCAddress, RaftAddress: "n3:2", CommandMax: f.committed}
+	f.propose(state.PutNode{Node: n3})
 	n2.cfg.Node.GRPCAddress = n2.GRPCAddress
 	if err := n2.Announce(f.ctx); err != nil || !reports(leader.Server, "nodes n2 and n3 both have --advertise") {
 		t.Errorf("%v; the leader reports %q", err, leader.membershipProblems())

@@ -14,9 +14,6 @@ import (
 // progressWait bounds the time that another node has to tell its progress.
 const progressWait = 3 * time.Second
 
-// recoveries is the command version from which on nodes know that a recovery makes another Raft group.
-const recoveries = 5
-
 // Progress is how far a node has come in its Raft group.
 type Progress struct {
 	Term, LastIndex, AppliedIndex uint64
@@ -28,11 +25,7 @@ type Progress struct {
 // no more asks without it. Agents are told the leader and the index, by which they choose a node.
 func (s *Server) GetProgress(ctx context.Context, r *hansev1.GetProgressRequest) (*hansev1.GetProgressResponse, error) {
 	if anonymous(ctx) {
-		out := s.standing(r.GetNode())
-		if r.GetNode() == "" {
-			out.CommandVersion = s.committedVersion(ctx, out.GetLeader())
-		}
-		return out, nil
+		return s.standing(r.GetNode()), nil
 	}
 	id, _, err := s.cfg.Peers.VerifyPeer(ctx, 0)
 	if err != nil {
@@ -65,29 +58,6 @@ func (s *Server) standing(node string) *hansev1.GetProgressResponse {
 		Node: s.cfg.Node.Name, Group: string(s.cfg.RaftGroup), GroupAgeSeconds: int64(age / time.Second), Leader: leader, Member: member, AppliedIndex: index,
 		CommandVersion: s.view().CommandVersion(),
 	}
-}
-
-// committedVersion returns the command version for a joining node, which chooses its ports by it for good. A follower may not have applied an acknowledged
-// commit yet, so it asks the leader. CatchUp would let anonymous callers write to the log.
-func (s *Server) committedVersion(ctx context.Context, leader string) uint32 {
-	view := s.view()
-	if n, known := view.Nodes[leader]; known && leader != s.cfg.Node.Name && view.CommandVersion() < model.CommandVersion {
-		if p, err := s.sharedProgressOf(ctx, n); err == nil {
-			return max(view.CommandVersion(), p.GetCommandVersion())
-		}
-	}
-	return view.CommandVersion()
-}
-
-// sharedProgressOf is progressOf with one request for all concurrent callers, so that anonymous ones cannot multiply
-// the connections to a node. It asks twice, because the first response may be older than this call.
-func (s *Server) sharedProgressOf(ctx context.Context, n model.Node) (*hansev1.GetProgressResponse, error) {
-	ask := func() (any, error) { return s.progressOf(context.WithoutCancel(ctx), n) }
-	if _, err, _ := s.progressRequests.Do(n.Name, ask); err != nil {
-		return nil, err
-	}
-	response, err, _ := s.progressRequests.Do(n.Name, ask)
-	return response.(*hansev1.GetProgressResponse), err
 }
 
 // progressOf asks another node for its progress.

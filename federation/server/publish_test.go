@@ -69,11 +69,6 @@ func TestConfirmationsReachImporters(t *testing.T) {
 	f.putRule("all", toAll)
 	from, to := f.connect(t, "n1", f.join("alpha"), "i1"), f.connect(t, "n1", f.join("beta"), "i2")
 	from.publish(nil, from.service("shop", "cart"))
-	gamma := f.join("gamma")
-	hello := f.hello(gamma, "i3")
-	hello.ProtocolMax = model.ConfirmationsProtocol - 1
-	older := f.open(t, "n1", gamma, hello)
-	older.sees("alpha", serviceKey("cart"))
 	to.sees("alpha", serviceKey("cart"))
 	from.send(&hansev1.SessionRequest{Message: &hansev1.SessionRequest_Batch{Batch: &hansev1.Batch{
 		Origin: "alpha", From: codec.VersionToProto(from.version), To: codec.VersionToProto(from.version), Instance: "i1", ProducedAt: timestamppb.New(start.Add(feed.FreshEvery)),
@@ -83,9 +78,6 @@ func TestConfirmationsReachImporters(t *testing.T) {
 	f.clock.Advance(RefreshEvery)
 	if got := find(to, (*hansev1.SessionResponse).GetConfirmations); fmt.Sprint(got.GetOrigins()) != "[alpha]" || got.GetUnixMillis()+got.GetOffsets()[0] != confirmed.UnixMilli() {
 		t.Errorf("got %v", got)
-	}
-	if got := find(older, (*hansev1.SessionResponse).GetImport); got.GetFull() || len(got.GetUpserts()) != 0 || !got.GetProducedAt().AsTime().Equal(confirmed) {
-		t.Errorf("an older agent got %v", got)
 	}
 }
 

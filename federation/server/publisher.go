@@ -3,17 +3,11 @@ package server
 import (
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/hanse-mesh/hanse/api/codec"
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/catalog"
 )
-
-// tellsPublisher is the first protocol in which an agent is told which process publishes; older ones learn it by the end of their sessions.
-const tellsPublisher = 2
 
 // publisherWord is a message to an agent about the process that publishes as its cluster.
 type publisherWord struct {
@@ -24,9 +18,6 @@ type publisherWord struct {
 // tellPublisher tells the agent which process publishes as its cluster: at first, when that is another process, when that one falls silent or
 // speaks again, and when the agent has published in vain. It returns the time at which the publisher will count as silent; zero when it does.
 func (w *writer) tellPublisher(inVain bool) (time.Time, error) {
-	if w.protocol < tellsPublisher {
-		return time.Time{}, nil
-	}
 	now, held := w.server.cfg.Clock.Now(), w.held()
 	word := publisherWord{instance: held.Instance}
 	var until time.Time
@@ -51,22 +42,15 @@ func (x *session) outrun(b model.Batch) (held catalog.Origin, yes bool) {
 	return held, other && (held.Version.SameEpoch(b.To) || held.Version.Compare(b.To) > 0)
 }
 
-// superseded leaves a batch aside because another process publishes, and reports that to both the agent and the operator. An agent that
-// cannot be told loses its session.
+// superseded leaves a batch aside because another process publishes, and reports that to both the agent and the operator.
 func (x *session) superseded(b model.Batch, held catalog.Origin) error {
 	if x.server.sessions.supersede(x, held.Instance) {
 		x.log.Error("two agents publish as one cluster: they run on copies of one data folder; stop one of them",
 			"publisher", held.Instance, "version", held.Version, "refused", b.To)
 	}
 	x.wait(true)
-	switch {
-	case x.protocol >= tellsPublisher:
-		return x.note(func(o *outbox) error { o.publisher = true; return nil })
-	case held.Version.SameEpoch(b.To):
-		return status.Errorf(codes.Aborted,
-			"epoch %d of cluster %s is published by another instance too (%s, this one is %s): two agents run on copies of one state; stop one, or restart this one",
-			b.To.Epoch, x.cluster, held.Instance, x.instance)
-	default:
-		return status.Errorf(codes.Aborted, "another instance of cluster %s's agent publishes with a newer epoch (%v, this one's is %v): it has taken over", x.cluster, held.Version, b.To)
-	}
+	return x.note(func(o *outbox) error {
+		o.publisher = true
+		return nil
+	})
 }

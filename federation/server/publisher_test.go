@@ -34,28 +34,6 @@ func (l *link) beats(after time.Duration) {
 	}}})
 }
 
-func TestAClonedAgentOfAnOldProtocolLosesItsSession(t *testing.T) {
-	f := newFederation(t)
-	a := f.join("alpha")
-	first := f.connect(t, "n1", a, "i1")
-	hello := f.hello(a, "i2")
-	hello.ProtocolMax = 1
-	second := f.open(t, "n2", a, hello)
-	second.version = first.version
-	find(second, (*hansev1.SessionResponse).GetState)
-	observer := f.connect(t, "n1", f.join("beta"), "o")
-	f.putRule("all", toAll)
-	first.publish(nil, first.service("shop", "cart"))
-	observer.sees("alpha", serviceKey("cart"))
-	second.publish(nil, second.service("shop", "cart"))
-	refusedWith(t, second.ended(), codes.Aborted, "i1", "i2", "epoch 1")
-	// A process that starts anew takes over with a newer epoch, and the first one learns it in the same way.
-	third := f.connect(t, "n2", a, "i3")
-	if third.version.Epoch != 2 {
-		t.Fatalf("a new process begins with epoch %d", third.version.Epoch)
-	}
-}
-
 func TestAnAgentIsToldWhoPublishes(t *testing.T) {
 	f := newFederation(t)
 	f.putRule("all", toAll)

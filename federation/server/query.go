@@ -15,13 +15,10 @@ import (
 // Ask puts a question to a cluster's agent that has a session here, and returns the JSON of its answer. Errors are *model.QueryError, or
 // ctx's own. Of several agents of one cluster the one that publishes is asked.
 func (s *Server) Ask(ctx context.Context, cluster model.ClusterName, kind model.QueryKind, request []byte) ([]byte, error) {
-	x, info, ok := s.sessions.toAsk(cluster)
+	x, ok := s.sessions.toAsk(cluster)
 	switch {
 	case !ok:
 		return nil, queryError(model.QueryDisconnected, "the agent of cluster %s is not connected to node %s", cluster, s.cfg.Node.Name)
-	case info.Protocol < kind.Protocol():
-		return nil, queryError(model.QueryOutdated, "the agent of cluster %s (version %s) uses protocol %d, but this requires %d: upgrade it",
-			cluster, info.AgentVersion, info.Protocol, kind.Protocol())
 	case len(request) > model.MaxQuery:
 		return nil, queryError(model.QueryInvalid, "the query has %d bytes, more than %d", len(request), model.MaxQuery)
 	}
@@ -147,7 +144,8 @@ func (q *questions) answered(a *hansev1.QueryAnswer) {
 }
 
 // toAsk returns the session of a cluster to ask: one that publishes, the newest, because those that were cut off end only later.
-func (r *sessions) toAsk(cluster model.ClusterName) (x *session, info Session, ok bool) {
+func (r *sessions) toAsk(cluster model.ClusterName) (x *session, ok bool) {
+	var info Session
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for candidate, of := range r.open {
@@ -158,7 +156,7 @@ func (r *sessions) toAsk(cluster model.ClusterName) (x *session, info Session, o
 			x, info, ok = candidate, of, true
 		}
 	}
-	return x, info, ok
+	return x, ok
 }
 
 func better(a, b Session) bool {

@@ -115,16 +115,6 @@ func TestWhatAnAgentSaysInsteadOfAnAnswer(t *testing.T) {
 	}
 }
 
-func TestAnOlderAgentIsNotAsked(t *testing.T) {
-	f := newFederation(t)
-	a := f.join("alpha")
-	hello := f.hello(a, "i1")
-	hello.ProtocolMax = 2
-	l := f.open(t, "n1", a, hello)
-	l.until("the state", func() bool { return l.state != nil })
-	f.settled(t, f.ask(f.ctx, "n1", "alpha", "")).failed(t, model.QueryOutdated, "alpha", "v1", "protocol 2", "upgrade")
-}
-
 func TestQuestionsAreBoundedAndEndWithTheirSession(t *testing.T) {
 	f := newFederation(t)
 	a := f.join("alpha")

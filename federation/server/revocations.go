@@ -17,9 +17,6 @@ type revocationFeed struct {
 // tellRevocations sends the revocation records of those origins whose list may have changed. They bypass the feed of imports: a cluster must reject the revoked
 // callers of a member from which it imports nothing, and an agent that was restored from a backup takes its own list back.
 func (w *writer) tellRevocations(origins []model.ClusterName) error {
-	if w.protocol < model.RevocationProtocol {
-		return nil
-	}
 	lists := []model.Batch{w.ownRevocations}
 	w.ownRevocations = model.Batch{}
 	for _, origin := range origins {

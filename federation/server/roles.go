@@ -7,9 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/state"
@@ -55,9 +52,6 @@ func (s *Server) hasCaughtUp(ctx context.Context, view *state.View, n model.Node
 	for {
 		p, err := s.progressOf(ctx, n)
 		switch {
-		case status.Code(err) == codes.Unimplemented:
-			// The first release cannot tell its progress.
-			return nil
 		case err != nil:
 			return fmt.Errorf("replica %s is not responding, and an unavailable voter weakens the quorum: start it, or check its log (%w)", n.Name, err)
 		case node.Group(p.GetGroup()) == s.cfg.RaftGroup && p.GetAppliedIndex() >= view.Index:

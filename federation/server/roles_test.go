@@ -51,7 +51,7 @@ func TestWhoeverIsNeededKeepsItsVote(t *testing.T) {
 	k.round(map[string]GroupMember{"n1": voter("n1.example:1"), "n2": voter("n2.example:1")})
 	refusedRole(t, leader.MayTakeRole(f.ctx, "n2", true), "")
 	for _, name := range []string{"n3", "n4"} {
-		f.propose(state.PutNode{Node: model.Node{Name: name, GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CommandVersion}})
+		f.propose(state.PutNode{Node: model.Node{Name: name, GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}})
 	}
 	// Of four voters two answer. Without n2 it would be one of three; without a dead one, two of three are enough.
 	refusedRole(t, leader.MayTakeRole(f.ctx, "n2", true), "1 of 3 voters would be available")
@@ -62,7 +62,7 @@ func TestVotersAreBounded(t *testing.T) {
 	f := newFederation(t)
 	for _, name := range []string{"n3", "n4", "n5", "n6", "n7", "r1"} {
 		f.propose(state.PutNode{Node: model.Node{
-			Name: name, Replica: name == "r1", GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CommandVersion,
+			Name: name, Replica: name == "r1", GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
 		}})
 	}
 	refusedRole(t, f.nodes["n1"].MayTakeRole(f.ctx, "r1", false), "7 voting nodes")
@@ -88,16 +88,16 @@ func TestANodeThatWasRemovedLearnsWhereTheFederationIs(t *testing.T) {
 	}
 }
 
-func TestARecoveredFederationTakesNoNodeOfAnOlderRelease(t *testing.T) {
+func TestAJoinNeedsASupportedReleaseAndNamesTheGroup(t *testing.T) {
 	f := newFederation(t)
 	f.nodes["n1"].cfg.RaftGroup = "1-abc"
 	f.createToken("new", model.TokenNode, nil)
 	request := joinNodeRequest(t, "new", "n3")
-	request.Node.CommandMax = recoveries - 1
-	if _, err := f.nodes["n1"].JoinNode(f.ctx, request); err == nil || !strings.Contains(err.Error(), "upgrade it") {
+	request.Node.CommandMax = model.PreviousVersion - 1
+	if _, err := f.nodes["n1"].JoinNode(f.ctx, request); err == nil || !strings.Contains(err.Error(), "release before") {
 		t.Errorf("it says %v", err)
 	}
-	request.Node.CommandMax = recoveries
+	request.Node.CommandMax = model.CurrentVersion
 	joined, err := f.nodes["n1"].JoinNode(f.ctx, request)
 	if err != nil || joined.GetGroup() != "1-abc" {
 		t.Errorf("it is told the group %q, %v", joined.GetGroup(), err)

@@ -23,7 +23,7 @@ func (l *link) policyAt(index uint64, name string) string {
 
 func TestAnAgentGetsOnlyItsRoutes(t *testing.T) {
 	f := newFederation(t)
-	f.propose(state.CommitUpgrade{Version: model.CommandVersion})
+	f.propose(state.CommitUpgrade{Version: model.CurrentVersion})
 	route := func(namespace string) uint64 {
 		text := `{"name":"route","spec":{"parentRefs":[{"namespace":"` + namespace + `"}]}}`
 		return f.propose(state.PutPolicy{Kind: "HTTPRoute", Name: "route", JSON: []byte(text)}).Index
@@ -58,17 +58,15 @@ func production(name model.ClusterName) state.LabelCluster {
 	return state.LabelCluster{Name: name, Labels: map[string]string{"env": "prod"}}
 }
 
-func TestImportsFollowLabelsAlsoAtAnOlderAgent(t *testing.T) {
+func TestImportsFollowLabels(t *testing.T) {
 	f := newFederation(t)
 	a, b := f.join("alpha"), f.join("beta")
-	hello := f.hello(b, "i2")
-	hello.ProtocolMax = model.ClusterLabelsProtocol - 1
-	from, to := f.connect(t, "n1", a, "i1"), f.open(t, "n2", b, hello)
+	from, to := f.connect(t, "n1", a, "i1"), f.connect(t, "n2", b, "i2")
 	f.putRule("prod", `{"from":["env=prod"],"namespaces":["shop"],"to":["env=prod"]}`)
 	to.policyAt(f.propose(production("alpha")).Index, "prod")
 	from.publish(nil, from.service("shop", "cart"), gateways())
-	if rule := to.policyAt(f.propose(production("beta")).Index, "prod"); !strings.Contains(rule, `"alpha","beta"`) {
-		t.Errorf("the older agent has the rule %s", rule)
+	if rule := to.policyAt(f.propose(production("beta")).Index, "prod"); !strings.Contains(rule, "env=prod") {
+		t.Errorf("the agent has the rule %s", rule)
 	}
 	to.sees("alpha", model.GatewaysKey, serviceKey("cart"))
 	f.propose(state.LabelCluster{Name: "beta"})

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"golang.org/x/sync/singleflight"
 	"google.golang.org/grpc"
 
 	"github.com/hanse-mesh/hanse/api/codec"
@@ -149,14 +148,12 @@ type Server struct {
 	refusals refusalBoard
 	feeds    feeds
 	accounts accounts
-	whole    wholeStates
+	whole    wholeState
 	recent   recentOrigins
 	rules    rulebooks
 	lag      lag
 	// admission bounds the sessions that are sending their first state.
 	admission overload.Admission
-	// progressRequests are the shared requests in flight, by node name.
-	progressRequests singleflight.Group
 	// stopped closes when Run ends: sessions end with it.
 	stopped chan struct{}
 }

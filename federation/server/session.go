@@ -40,7 +40,7 @@ type session struct {
 	key      []byte
 	protocol uint32
 	account  *account
-	// namespaces are the last that the agent has reported; nil for an agent of an older release.
+	// namespaces are the last that the agent has reported; nil before its first report.
 	namespaces atomic.Pointer[hansev1.LocalNamespaces]
 	// ownRevocations are the cluster's revocation records from before the session, until they are sent.
 	ownRevocations model.Batch
@@ -89,7 +89,7 @@ func (s *Server) Session(stream hansev1.FederationService_SessionServer) error {
 		return err
 	}
 	// A wrong hello is rejected without the wait.
-	if _, err := negotiate(hello, cluster); err != nil {
+	if _, err := s.negotiate(hello, cluster); err != nil {
 		return err
 	}
 	s.waitUntil(ctx, MemberWait, func(v *state.View) bool { _, err := member(v, cluster, key); return err == nil })
@@ -150,17 +150,18 @@ func (s *Server) hello(ctx context.Context, in <-chan run.Received[*hansev1.Sess
 var errStopping = status.Error(codes.Unavailable, "this node is stopping: use another node")
 
 // negotiate checks the hello and returns the newest protocol that both sides speak.
-func negotiate(h *hansev1.SessionHello, cluster model.ClusterName) (uint32, error) {
+func (s *Server) negotiate(h *hansev1.SessionHello, cluster model.ClusterName) (uint32, error) {
 	switch {
 	case h.GetCluster() != string(cluster):
 		return 0, status.Errorf(codes.PermissionDenied, "the hello message is from cluster %.80q, but the certificate belongs to %s", h.GetCluster(), cluster)
 	case h.GetInstance() == "" || len(h.GetInstance()) > maxName || len(h.GetAgentVersion()) > maxName:
 		return 0, status.Errorf(codes.InvalidArgument, "the hello message must have an instance, and strings of at most %d bytes", maxName)
-	case h.GetProtocolMin() > model.ProtocolMax || h.GetProtocolMax() < model.ProtocolMin:
-		return 0, status.Errorf(codes.FailedPrecondition, "the agent supports protocol versions %d to %d, this node %d to %d: upgrade the older one",
-			h.GetProtocolMin(), h.GetProtocolMax(), model.ProtocolMin, model.ProtocolMax)
+	case h.GetProtocolMin() > model.CurrentVersion:
+		return 0, s.refuseAgent(cluster, "is more than one release ahead of node "+s.cfg.Node.Name+
+			": upgrade the nodes first")
 	}
-	return min(h.GetProtocolMax(), model.ProtocolMax), nil
+	protocol := min(h.GetProtocolMax(), model.CurrentVersion)
+	return protocol, s.checkProtocol(s.view(), cluster, protocol)
 }
 
 // read handles the agent's messages until the stream ends or a message ends it.

@@ -37,9 +37,13 @@ type GroupMember struct {
 }
 
 // keepGroup brings the nodes of the state into the Raft group, each in its role. Nodes that the state has forgotten leave the group.
-// Only the leader acts.
+// Only the leader acts. It also raises the command version of old data.
 func (s *Server) keepGroup(ctx context.Context) error {
-	return reconcile.Run(ctx, s.cfg.Problems.Part("raft-group").WithGrace(ElectionGrace), s.completeGroup, reconcile.Every(groupEvery))
+	keep := func(ctx context.Context) error {
+		return errors.Join(s.completeGroup(ctx), within(ctx, addNodeWait, s.commitPrevious))
+	}
+	failures := s.cfg.Problems.Part("raft-group").WithGrace(ElectionGrace)
+	return reconcile.Run(ctx, failures, keep, reconcile.Every(groupEvery))
 }
 
 func (s *Server) completeGroup(ctx context.Context) error {

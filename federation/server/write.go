@@ -91,6 +91,10 @@ func (w *writer) round(view *state.View, origins []model.ClusterName, refresh bo
 	if err != nil {
 		return silent, err
 	}
+	// An upgrade may have been committed since the hello.
+	if err := w.server.checkProtocol(view, w.cluster, w.protocol); err != nil {
+		return silent, err
+	}
 	if w.server.cutOff(view) {
 		return silent, errBehind
 	}
@@ -152,40 +156,31 @@ func (w *writer) follow(view *state.View, own model.Cluster) error {
 // stateMessage returns how the state has changed since the agent was told of it, or all of it.
 func (w *writer) stateMessage(view *state.View, own model.Cluster) *hansev1.SessionResponse {
 	reselected := w.reselect(view, own)
-	// Changes carry policies as they are stored.
-	rewritten := func(v *state.View) bool {
-		return v.RewritesFailover(w.protocol) || v.RewritesAuthorization(w.protocol) ||
-			w.protocol < model.ClusterLabelsProtocol && v.RulesHaveLabels()
-	}
-	continues := w.view != nil && !reselected
-	if continues && w.protocol >= model.StateChangeProtocol && !rewritten(w.view) && !rewritten(view) {
+	if w.view != nil && !reselected {
 		if change, all := view.ChangeSince(w.view.Index); all {
 			w.selection.narrow(view, change)
 			return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_StateChange{StateChange: change}}
 		}
 	}
-	selected := w.selection.ofState(view, w.server.whole.of(view, w.protocol))
+	selected := w.selection.ofState(view, w.server.whole.of(view))
 	return &hansev1.SessionResponse{Message: &hansev1.SessionResponse_State{State: selected}}
 }
 
-// wholeStates are the newest view in the forms in which agents are told all of it: it is encoded once, however many connect at a time.
-type wholeStates struct {
-	mu   sync.Mutex
-	view *state.View
-	// byProtocol are the forms that somebody was told.
-	byProtocol map[uint32]*hansev1.State
+// wholeState is the newest view as agents get it: it is encoded once, however many connect at a time.
+type wholeState struct {
+	mu      sync.Mutex
+	view    *state.View
+	encoded *hansev1.State
 }
 
-func (s *wholeStates) of(view *state.View, protocol uint32) *hansev1.State {
+func (s *wholeState) of(view *state.View) *hansev1.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.view != view {
-		s.view, s.byProtocol = view, map[uint32]*hansev1.State{}
+		s.view = view
+		s.encoded = view.Proto(false)
 	}
-	if s.byProtocol[protocol] == nil {
-		s.byProtocol[protocol] = view.ProtoFor(protocol)
-	}
-	return s.byProtocol[protocol]
+	return s.encoded
 }
 
 func (w *writer) everyOrigin() []model.ClusterName {
@@ -220,19 +215,13 @@ func (w *writer) tell(origins []model.ClusterName, again map[model.ClusterName]b
 
 // confirm tells the agent which origins have confirmed their state since it last heard of them.
 func (w *writer) confirm() error {
-	var err error
-	changed := w.imports.Confirm(w.server.recent.origins(w.server.cfg.Store, w.server.cfg.Clock.Now()), func(b model.Batch) {
-		if w.protocol >= model.ConfirmationsProtocol {
-			w.confirmations.Add(b)
-		} else if err == nil && !b.ProducedAt.IsZero() {
-			err = w.send(&hansev1.SessionResponse{Message: &hansev1.SessionResponse_Import{Import: codec.BatchToProto(b)}})
-		}
-	})
+	origins := w.server.recent.origins(w.server.cfg.Store, w.server.cfg.Clock.Now())
+	changed := w.imports.Confirm(origins, w.confirmations.Add)
 	if all := w.confirmations.Take(); all != nil {
-		err = w.send(&hansev1.SessionResponse{Message: &hansev1.SessionResponse_Confirmations{Confirmations: all}})
-	}
-	if err != nil {
-		return err
+		message := &hansev1.SessionResponse_Confirmations{Confirmations: all}
+		if err := w.send(&hansev1.SessionResponse{Message: message}); err != nil {
+			return err
+		}
 	}
 	return w.tell(changed, nil)
 }
@@ -262,7 +251,7 @@ func (w *writer) update(origin model.ClusterName, force bool) feed.Update {
 	}
 	refused, _ := w.server.refusals.watch(origin)
 	f := feed.Filter{Origin: cluster, Importer: w.cluster, Rules: w.rules.exports, Takes: w.rules.takes, Sees: w.sees, Refused: refused}
-	f.Revision, f.SeesRevision, f.Global = w.revision, w.seesRevision, w.protocol >= model.GlobalProtocol
+	f.Revision, f.SeesRevision = w.revision, w.seesRevision
 	if !force {
 		return w.imports.Follow(f)
 	}

@@ -32,7 +32,7 @@ func (f *Followers) Took(stream string, b model.Batch, out catalog.Outcome, now 
 		return nil
 	}
 	f.counts.Redundant++
-	if f.streams[stream].protocol < lazyProtocol || !f.proved(o, stream) || l.pruned && now.Sub(l.prunedAt) < f.timing.Patience {
+	if !f.proved(o, stream) || l.pruned && now.Sub(l.prunedAt) < f.timing.Patience {
 		return nil
 	}
 	l.pruned, l.prunedAt, l.proved = true, now, false

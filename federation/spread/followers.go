@@ -35,7 +35,6 @@ type Counts struct {
 
 // followed is a stream from a node that this one follows.
 type followed struct {
-	protocol uint32
 	// links is the number of remembered links, which is bounded.
 	links   int
 	sweptAt time.Time
@@ -70,9 +69,9 @@ func NewFollowers(s Source, t Timing) *Followers {
 	}
 }
 
-// Opened notes a stream that has been welcomed with a protocol version. All its links are eager. Its name must not be open already.
-func (f *Followers) Opened(stream string, protocol uint32) {
-	f.streams[stream] = &followed{protocol: protocol}
+// Opened notes a stream that has been welcomed. All its links are eager. Its name must not be open already.
+func (f *Followers) Opened(stream string) {
+	f.streams[stream] = &followed{}
 }
 
 // Closed removes a stream. Origins for which it was the eager link are pulled from another one at once.

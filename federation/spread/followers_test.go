@@ -22,7 +22,7 @@ func newAsking(t *testing.T, l catalog.Limits) *asking {
 	c := catalog.New(l)
 	a := &asking{t, NewFollowers(c, DefaultTiming()), c, start}
 	for _, stream := range []string{"a", "b", "c"} {
-		a.Opened(stream, 2)
+		a.Opened(stream)
 	}
 	return a
 }

@@ -34,15 +34,9 @@ func TestWhateverIsLostAllConverge(t *testing.T) {
 			return time.Duration(1+h.Sum64()%200) * time.Millisecond
 		}
 		n.timing.Unasked = rapid.SampledFrom([]int{0, 1 << 20}).Draw(t, "unasked")
-		protocol := func(from string) uint32 {
-			if from == "n1" {
-				return 1
-			}
-			return 2
-		}
 		follow := func(to, from string) {
 			if to != from && n.nodes[from].told[to] == nil {
-				n.follow(to, from, protocol(from))
+				n.follow(to, from)
 			}
 		}
 		writers := []*writer{{name: "x"}, {name: "y"}}
@@ -96,7 +90,7 @@ func mesh(t fataler, n int) *network {
 	for i, name := range all {
 		far := int(math.Sqrt(float64(n)))
 		for _, d := range []int{1, n - far, n / 2} {
-			net.follow(name, all[(i+d)%n], 2)
+			net.follow(name, all[(i+d)%n])
 		}
 	}
 	return net
@@ -146,7 +140,7 @@ func TestALostLinkIsReplacedAtOnce(t *testing.T) {
 	n := newNetwork(t, "a", "b", "c")
 	n.latency = func(string, string) time.Duration { return time.Millisecond }
 	for _, pair := range [][2]string{{"b", "a"}, {"c", "a"}, {"c", "b"}} {
-		n.follow(pair[0], pair[1], 2)
+		n.follow(pair[0], pair[1])
 	}
 	w := &writer{name: "x"}
 	n.publish("a", w.full(n))
@@ -176,7 +170,7 @@ func TestAFrozenLinkIsReplaced(t *testing.T) {
 	n := newNetwork(t, "a", "b", "c")
 	n.latency = func(string, string) time.Duration { return time.Millisecond }
 	for _, pair := range [][2]string{{"b", "a"}, {"c", "a"}, {"c", "b"}} {
-		n.follow(pair[0], pair[1], 2)
+		n.follow(pair[0], pair[1])
 	}
 	w := &writer{name: "x"}
 	n.publish("a", w.full(n))
@@ -223,7 +217,7 @@ func TestAnEmptyNodeIsToldEverythingOnce(t *testing.T) {
 	n.run(time.Second)
 	n.received()
 	for _, name := range followed {
-		n.follow("n5", name, 2)
+		n.follow("n5", name)
 	}
 	n.run(10 * time.Second)
 	n.agree()

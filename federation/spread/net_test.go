@@ -100,10 +100,10 @@ func (n *network) run(d time.Duration) {
 }
 
 // follow opens a stream on which from tells to.
-func (n *network) follow(to, from string, protocol uint32) {
+func (n *network) follow(to, from string) {
 	s := &stream{from: n.nodes[from], to: n.nodes[to]}
-	s.to.followers.Opened(from, protocol)
-	s.teller = NewTeller(s.from.catalog, protocol, n.timing)
+	s.to.followers.Opened(from)
+	s.teller = NewTeller(s.from.catalog, n.timing)
 	s.from.told[to] = s
 	var haves []Have
 	for _, o := range s.to.catalog.Origins() {

@@ -51,9 +51,6 @@ type Request struct {
 	Prune   bool
 }
 
-// lazyProtocol is the first version of the streams' protocol with pruned links.
-const lazyProtocol = 2
-
 // maxOrigins bounds the origins that one peer makes a node remember: twice what a catalog holds by default.
 const maxOrigins = 20_000
 

@@ -15,10 +15,9 @@ const maxHaves = 1000
 //
 // Its owner calls Hello, then Changed, Pull and Prune as they come, and sends what Next returns whenever the stream takes more.
 type Teller struct {
-	source   Source
-	protocol uint32
-	timing   Timing
-	origins  map[model.ClusterName]*followerState
+	source  Source
+	timing  Timing
+	origins map[model.ClusterName]*followerState
 	// queue holds the origins of which a batch may have to be sent, each once.
 	queue []model.ClusterName
 	// Origins that wait to be announced: those in news have a new version, those in confirms only a newer timestamp. They are due at the times given.
@@ -43,16 +42,16 @@ type followerState struct {
 	answer bool
 }
 
-// NewTeller returns one for a follower that speaks the protocol version.
-func NewTeller(s Source, protocol uint32, t Timing) *Teller {
+// NewTeller returns one for a follower.
+func NewTeller(s Source, t Timing) *Teller {
 	return &Teller{
-		source: s, protocol: protocol, timing: t, origins: map[model.ClusterName]*followerState{}, sweepAt: 2 * maxOrigins,
+		source: s, timing: t, origins: map[model.ClusterName]*followerState{}, sweepAt: 2 * maxOrigins,
 		news: map[model.ClusterName]bool{}, confirms: map[model.ClusterName]bool{},
 	}
 }
 
 // Hello takes the follower's state, and is called first. What the follower lacks is announced, so that it can choose from which of the nodes
-// that it follows to pull it. A follower with protocol 1, which has no announcements, is sent every batch.
+// that it follows to pull it.
 func (t *Teller) Hello(haves []Have, now time.Time) {
 	for _, h := range haves[:min(len(haves), maxOrigins)] {
 		o := &followerState{version: h.Version, producedAt: h.ProducedAt, known: h.Version, confirmed: h.ProducedAt}
@@ -64,7 +63,7 @@ func (t *Teller) Hello(haves []Have, now time.Time) {
 	}
 	for _, held := range t.source.Origins() {
 		o := t.of(held.Name)
-		if t.protocol >= lazyProtocol && !o.answer && held.Version.Compare(o.version) > 0 {
+		if !o.answer && held.Version.Compare(o.version) > 0 {
 			t.news[held.Name], t.newsAt = true, now
 			continue
 		}
@@ -98,7 +97,7 @@ func (t *Teller) Pull(origin model.ClusterName, have model.Version) {
 
 // Prune takes the follower's request for no more changes of an origin, which it receives elsewhere.
 func (t *Teller) Prune(origin model.ClusterName) {
-	if _, held := t.source.Origin(origin); !held || t.protocol < lazyProtocol {
+	if _, held := t.source.Origin(origin); !held {
 		return
 	}
 	o := t.of(origin)
@@ -172,7 +171,7 @@ func (t *Teller) tell(origin model.ClusterName, now time.Time) (model.Batch, boo
 	b, newer := t.source.Since(origin, o.version)
 	switch {
 	case newer:
-		if !answer && !o.asked && t.protocol >= lazyProtocol && Size(b) > t.timing.Unasked {
+		if !answer && !o.asked && Size(b) > t.timing.Unasked {
 			t.note(origin, o, now)
 			return model.Batch{}, false
 		}

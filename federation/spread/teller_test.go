@@ -69,7 +69,7 @@ func expect(t *testing.T, what string, got []string, want ...string) {
 
 func TestATellerOffersPushesAndAnswers(t *testing.T) {
 	c := holding(fullState("x", version(1, 1), "1"), fullState("y", version(1, 1), "1"))
-	teller := NewTeller(c, 2, DefaultTiming())
+	teller := NewTeller(c, DefaultTiming())
 	teller.Hello([]Have{{Origin: "y", Version: version(1, 1), ProducedAt: start, Digest: c.Digest("y")}}, start)
 	expect(t, "what the hello lacks is offered", everything(teller, start), "haves x@1.1")
 	expect(t, "once", everything(teller, start))
@@ -90,7 +90,7 @@ func TestATellerOffersPushesAndAnswers(t *testing.T) {
 
 	// The same version with other content is stated in full.
 	other := holding(fullState("x", version(1, 1), "another"))
-	teller = NewTeller(c, 2, DefaultTiming())
+	teller = NewTeller(c, DefaultTiming())
 	teller.Hello([]Have{{Origin: "x", Version: version(1, 1), Digest: other.Digest("x")}, {Origin: "y", Version: version(1, 2), ProducedAt: start}}, start)
 	expect(t, "a clone", everything(teller, start), "full x@1.1")
 }
@@ -98,7 +98,7 @@ func TestATellerOffersPushesAndAnswers(t *testing.T) {
 func TestAPrunedLinkTellsOfWhatCouldBePulled(t *testing.T) {
 	c := holding(fullState("x", version(1, 1), "1"), fullState("y", version(1, 1), "1"))
 	timing := DefaultTiming()
-	teller := NewTeller(c, 2, timing)
+	teller := NewTeller(c, timing)
 	teller.Hello([]Have{{Origin: "x", Version: version(1, 1), ProducedAt: start}, {Origin: "y", Version: version(1, 1), ProducedAt: start}}, start)
 	teller.Prune("x")
 	teller.Prune("y")
@@ -139,7 +139,7 @@ func TestLargeStatesArePushedToThoseWhoAsked(t *testing.T) {
 	timing := DefaultTiming()
 	timing.Unasked = 100
 	c := holding(fullState("x", version(1, 1), string(make([]byte, 101))))
-	teller := NewTeller(c, 2, timing)
+	teller := NewTeller(c, timing)
 	teller.Hello(nil, start)
 	expect(t, "offer", everything(teller, start), "haves x@1.1")
 	c.Merge(fullState("x", version(2, 1), string(make([]byte, 101))))
@@ -153,25 +153,12 @@ func TestLargeStatesArePushedToThoseWhoAsked(t *testing.T) {
 	expect(t, "pushed from then on", everything(teller, start), "full x@3.1")
 }
 
-func TestAPeerOfProtocolOneIsToldBatchesOnly(t *testing.T) {
-	timing := DefaultTiming()
-	timing.Unasked = 0
-	c := holding(fullState("x", version(1, 1), "1"), fullState("y", version(1, 1), "1"))
-	teller := NewTeller(c, 1, timing)
-	teller.Hello(nil, start)
-	teller.Prune("x")
-	expect(t, "hello", everything(teller, start), "full x@1.1", "full y@1.1")
-	c.Merge(delta("x", version(1, 1), version(1, 2), "2"))
-	teller.Changed("x", start)
-	expect(t, "change", everything(teller, start), "delta x@1.2")
-}
-
 func TestATellerSendsManyHavesInParts(t *testing.T) {
 	c := catalog.New(catalog.Limits{})
 	for i := range maxHaves*2 + 1 {
 		c.Merge(fullState(model.ClusterName(fmt.Sprint("x", i)), version(1, 1)))
 	}
-	teller := NewTeller(c, 2, DefaultTiming())
+	teller := NewTeller(c, DefaultTiming())
 	teller.Hello(nil, start)
 	messages, told := 0, 0
 	for {
@@ -190,7 +177,7 @@ func TestATellerSendsManyHavesInParts(t *testing.T) {
 // TestATellerForgetsWhatNobodyHolds has a peer claim to hold far more than there is, and origins come and go.
 func TestATellerForgetsWhatNobodyHolds(t *testing.T) {
 	c := catalog.New(catalog.Limits{Origins: 10})
-	teller := NewTeller(c, 2, DefaultTiming())
+	teller := NewTeller(c, DefaultTiming())
 	claims := make([]Have, 3*maxOrigins)
 	for i := range claims {
 		claims[i] = Have{Origin: model.ClusterName(fmt.Sprint("claimed-", i)), Version: version(1, 1)}

@@ -3,8 +3,6 @@ package state
 import "github.com/hanse-mesh/hanse/api/model"
 
 const (
-	// agentLeases is the first command version with PutAgentLease.
-	agentLeases = 7
 	// maxAgentID bounds the name of an agent in a lease: a SHA-256 in hexadecimal.
 	maxAgentID = 64
 )

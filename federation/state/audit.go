@@ -31,9 +31,6 @@ func (s *State) audit(e model.AuditEntry) {
 	s.view.audit = s.view.audit[gone:]
 }
 
-// auditedTaps is the first command version in which a RecordDeed may be of a tap.
-const auditedTaps = 6
-
 // maxDeedName bounds the name in a RecordDeed, in bytes.
 const maxDeedName = 256
 

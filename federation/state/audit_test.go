@@ -41,7 +41,4 @@ func TestADeedIsRecorded(t *testing.T) {
 	if n := len(s.View().Audit()); n != 1 {
 		t.Errorf("%d entries, refused ones among them", n)
 	}
-	if _, err := (Entry{Command: deed}).Versioned(3); err == nil {
-		t.Error("a node that does not know deeds would be given one")
-	}
 }

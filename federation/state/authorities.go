@@ -16,9 +16,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// nodeAuthorities is the command version from which on the state lists the nodes' issuing CAs.
-const nodeAuthorities = 5
-
 func (s *State) putAuthority(c PutAuthority, at time.Time) (bool, error) {
 	if _, ok := s.view.Nodes[c.Node]; !ok {
 		return false, refuse(NotFound, "there is no node %.80q", c.Node)

@@ -15,7 +15,7 @@ func applyAll(s *State, commands ...Command) []Result {
 	var out []Result
 	for _, c := range commands {
 		index := s.View().Index + 1
-		out = append(out, s.Apply(index, Entry{Version: model.CommandVersion, At: clockTime(int(index)), Command: c}))
+		out = append(out, s.Apply(index, Entry{Version: model.CurrentVersion, At: clockTime(int(index)), Command: c}))
 	}
 	return out
 }
@@ -24,7 +24,7 @@ func twoNodes(t *testing.T) *State {
 	t.Helper()
 	s := New(fakeRule)
 	node := func(name string) model.Node {
-		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CommandVersion}
+		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}
 	}
 	for _, r := range applyAll(s,
 		InitFederation{Name: "hanse", Root: []byte("root"), Node: node("n1"), OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")}},

@@ -12,7 +12,7 @@ type Command interface{ isCommand() }
 
 // Entry is a command in the log, with the proposer's schema version and clock.
 type Entry struct {
-	// Version is the lowest command version that can apply this entry.
+	// Version is the command version that a node needs to apply this entry.
 	Version uint32
 	At      time.Time
 	Command Command

@@ -10,18 +10,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// foreignDomains is the first command version with foreign trust domains. Earlier nodes would admit a cluster with such a domain, and report an ExportRule
-// that names one as invalid.
-const foreignDomains = 6
-
-func namesForeign(c PutPolicy) bool {
-	if policy.Kind(c.Kind) == policy.KindExportRule {
-		d, _ := readDocument[policy.ExportRuleSpec](c)
-		return len(d.Spec.ForeignDomains()) > 0
-	}
-	return policy.Kind(c.Kind) == policy.KindForeignTrustDomain
-}
-
 // CheckForeign returns why a trust domain cannot be a foreign one.
 func (v *View) CheckForeign(domain string) error {
 	switch member, taken := v.ClusterByTrustDomain(domain); {

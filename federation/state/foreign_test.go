@@ -3,6 +3,8 @@ package state
 import (
 	"strings"
 	"testing"
+
+	"github.com/hanse-mesh/hanse/api/model"
 )
 
 func TestForeignTrustDomains(t *testing.T) {
@@ -10,8 +12,8 @@ func TestForeignTrustDomains(t *testing.T) {
 	rule := PutPolicy{Kind: "ExportRule", Name: "p", JSON: []byte(`{"name":"p","spec":{"to":["spiffe://p.example"]}}`)}
 	s := New(nil)
 	for _, put := range []PutPolicy{domain, rule} {
-		if _, err := s.putPolicy(put, versionOf(put)); err != nil || versionOf(put) != foreignDomains {
-			t.Fatalf("%s has version %d: %v", put.Kind, versionOf(put), err)
+		if _, err := s.putPolicy(put, model.PreviousVersion); err != nil {
+			t.Fatal(err)
 		}
 	}
 	if err := s.checkFree(JoinCluster{Cluster: "us", TrustDomain: "p.example"}); err == nil || !strings.Contains(err.Error(), "ForeignTrustDomain p") {

@@ -15,9 +15,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// ChangeHistory is the first command version with which nodes record changes of policies, and can undo them.
-const ChangeHistory = 8
-
 const (
 	// ChangesKept is the number of changes that the history keeps for each set of namespaces. Tools such as
 	// Terraform write one policy at a time, so a single deployment can make hundreds.

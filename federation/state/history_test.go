@@ -15,7 +15,8 @@ import (
 )
 
 func recordedWrite(s *State, namespace string, c Command) Result {
-	e := Entry{Version: ChangeHistory, Command: c, Actor: model.Actor{Name: "ci"}, Namespaces: []string{namespace}}
+	e := Entry{Version: model.PreviousVersion, Command: c, Actor: model.Actor{Name: "ci"}}
+	e.Namespaces = []string{namespace}
 	return s.Apply(s.view.Index+1, e)
 }
 
@@ -115,15 +116,5 @@ func TestAPruneLargerThanTheHistoryCanBeUndone(t *testing.T) {
 	r := recordedWrite(s, "shop", UndoChange{Index: recordedWrite(s, "shop", prune).Index})
 	if r.Err != nil || !slices.Equal(routesOf(s.View()), want) {
 		t.Errorf("%v; %d of %d routes are back", r.Err, s.View().Documents.Len(), len(want))
-	}
-}
-
-func TestOlderNodesGetNoHistory(t *testing.T) {
-	e, err := Entry{Command: routeWith("a", "1"), Namespaces: []string{"shop"}}.Versioned(ChangeHistory - 1)
-	if err != nil || e.Namespaces != nil || e.Version >= ChangeHistory {
-		t.Errorf("got %+v, %v", e, err)
-	}
-	if _, err := (Entry{Command: UndoChange{Index: 2}}).Versioned(ChangeHistory - 1); err == nil {
-		t.Error("an undo is accepted")
 	}
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// keyRotations is the command version from which on nodes rotate keys.
-const keyRotations = 5
-
 // GossipKeySize is the size of a gossip key, in bytes.
 const GossipKeySize = 32
 

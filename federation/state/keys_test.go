@@ -42,11 +42,3 @@ func TestGossipKeysAreForNodesOnly(t *testing.T) {
 		t.Errorf("a node's snapshot lacks a gossip key (%v)", err)
 	}
 }
-
-func TestOlderNodesAreNotGivenKeyRotations(t *testing.T) {
-	for _, c := range []Command{NewGossipKey{}, NextGossipRing{}, GossipRingTaken{}, RenewNodeKeys{}} {
-		if _, err := (Entry{Command: c}).Versioned(keyRotations - 1); CodeOf(err) != Conflict {
-			t.Errorf("%T: %v", c, err)
-		}
-	}
-}

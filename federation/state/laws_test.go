@@ -149,7 +149,7 @@ func genCommand() *rapid.Generator[Command] {
 		}),
 		genMemberCommand(), genMemberCommand(), genMemberCommand(),
 		genAuthorityCommand(),
-		rapid.Map(rapid.Uint32Range(0, model.CommandVersion+1), func(version uint32) Command { return CommitUpgrade{Version: version} }),
+		rapid.Map(rapid.Uint32Range(0, model.CurrentVersion+1), func(version uint32) Command { return CommitUpgrade{Version: version} }),
 		genKeyCommand(),
 		genPolicy(),
 		genPolicySet(),
@@ -196,11 +196,11 @@ func genLog() *rapid.Generator[[]Entry] {
 				e.Version, e.Expect = recorded, []Expectation{{Ref: ref, Index: rapid.Uint64Range(0, 8).Draw(t, "expected")}}
 			}
 			if rapid.IntRange(0, 3).Draw(t, "keyed") == 0 {
-				e.Version = KeyedRequests
+				e.Version = anyKind
 				e.Request = Request{Key: hash(genName("r").Draw(t, "request")), Content: hash(fmt.Sprint(c)), Answer: []byte("answer")}
 			}
 			if rapid.IntRange(0, 2).Draw(t, "in the history") == 0 {
-				e.Version = ChangeHistory
+				e.Version = model.PreviousVersion
 				e.Namespaces = []string{genName("ns").Draw(t, "namespace")}
 				if rapid.IntRange(0, 3).Draw(t, "undo") == 0 {
 					e.Command = UndoChange{Index: rapid.Uint64Range(1, uint64(len(log))).Draw(t, "undone")}
@@ -381,13 +381,13 @@ func TestUnmarshalEntryNeverPanics(t *testing.T) {
 
 func TestNewerVersionsAreFatal(t *testing.T) {
 	s := New(fakeRule)
-	if r := s.Apply(1, Entry{Version: model.CommandVersion + 1, Command: RevokeToken{ID: "t"}}); r.Fatal == nil {
+	if r := s.Apply(1, Entry{Version: model.CurrentVersion + 1, Command: RevokeToken{ID: "t"}}); r.Fatal == nil {
 		t.Error("an entry of a newer command version was applied")
 	}
 	if s.View().Index != 0 {
 		t.Error("a fatal entry moved the index")
 	}
-	if _, err := MarshalEntry(Entry{Version: model.CommandVersion + 1, At: clockTime(0), Command: RevokeToken{ID: "t"}}); err == nil {
+	if _, err := MarshalEntry(Entry{Version: model.CurrentVersion + 1, At: clockTime(0), Command: RevokeToken{ID: "t"}}); err == nil {
 		t.Error("an entry that this build cannot apply was encoded")
 	}
 	s.Apply(1, Entry{Version: 1, Command: RevokeToken{ID: "t"}})
@@ -405,7 +405,7 @@ func TestEntriesAreBounded(t *testing.T) {
 
 func TestCommandVersionIsTheSlowestNodes(t *testing.T) {
 	v := New(fakeRule).View()
-	if v.CommandVersion() != model.CommandVersion {
+	if v.CommandVersion() != model.CurrentVersion {
 		t.Errorf("without nodes: %d", v.CommandVersion())
 	}
 	v.Nodes["a"], v.Nodes["b"] = model.Node{CommandMax: 0}, model.Node{CommandMax: math.MaxUint32}

@@ -168,9 +168,6 @@ func (s *State) checkFree(c JoinCluster) error {
 // maxEndedCAs bounds the memory of CAs that have ended. Who has not heard of a forgotten one refuses its successor until an operator says otherwise.
 const maxEndedCAs = 100
 
-// endedCAs is the command version from which on nodes remember CAs that have ended.
-const endedCAs = 5
-
 func (s *State) removeCluster(r RemoveCluster) (bool, error) {
 	name := r.Name
 	c, ok := s.view.Clusters[name]

@@ -18,7 +18,7 @@ func TestEndedCAsAreRemembered(t *testing.T) {
 		if i == 0 {
 			c.CAEnd = nil
 		}
-		if r := s.Apply(uint64(i+1), Entry{Version: endedCAs, Command: c}); r.Err != nil || r.Fatal != nil {
+		if r := s.Apply(uint64(i+1), Entry{Version: anyKind, Command: c}); r.Err != nil || r.Fatal != nil {
 			t.Fatal(r.Err, r.Fatal)
 		}
 	}
@@ -30,20 +30,11 @@ func TestEndedCAsAreRemembered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	told, err := ViewFromProto(v.ProtoFor(model.ProtocolMax))
+	told, err := ViewFromProto(v.Proto(false))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := told.EndedCAs; len(got) != maxEndedCAs || got[0].TrustDomain != "c-1.hanse" || string(got[0].Signature) != "end" {
 		t.Errorf("agents are told of %d: %+v", len(got), got)
-	}
-}
-
-func TestAClusterLeavesNodesThatDoNotKnowOfEndedCAs(t *testing.T) {
-	for common, want := range map[uint32]string{endedCAs - 1: "", endedCAs: "end"} {
-		e, err := Entry{Command: RemoveCluster{Name: "eu", CAEnd: []byte("end")}}.Versioned(common)
-		if c, _ := e.Command.(RemoveCluster); err != nil || e.Version > common || string(c.CAEnd) != want || c.Name != "eu" {
-			t.Errorf("nodes that know version %d: %+v, %v", common, e, err)
-		}
 	}
 }

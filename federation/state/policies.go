@@ -160,16 +160,6 @@ func (s *State) applyPolicies(c ApplyPolicies, version uint32) (bool, error) {
 // anyKind is the command version from which on the state holds documents of every kind. Earlier ones know the kinds in namedKinds.
 const anyKind = 5
 
-// failoverSteps is the command version from which on nodes read failover policies with steps, a threshold or failback.
-const failoverSteps = 5
-
-// clusterSubjects is the command version from which on nodes know clusters as subjects of role bindings. Earlier ones could not write such a binding
-// back as it was read.
-const clusterSubjects = 5
-
-// keyRoots is the command version from which on nodes know authorities of an identity provider's own.
-const keyRoots = 5
-
 // namedKinds are the kinds of document that have a map of their own in a View.
 var namedKinds = []policy.Kind{
 	policy.KindFailoverPolicy, policy.KindExportRule, policy.KindImportRule, policy.KindRoleBinding, policy.KindIdentityProvider,

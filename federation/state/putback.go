@@ -8,9 +8,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// putsBack is the command version from which on nodes know PutBack.
-const putsBack = 5
-
 // putBack checks everything before it changes anything. Living members and nodes never change by it: to give a member its former key, remove it first.
 func (s *State) putBack(index uint64, c PutBack) (bool, error) {
 	if err := s.checkFormer(c.Clusters); err != nil {

@@ -50,8 +50,8 @@ func (v *View) Refound(first model.Node, tokens []model.Token, by model.Actor, a
 	if err := checkNode(first); err != nil {
 		return nil, err
 	}
-	// A backup commits to no upgrade.
-	first.CommandMax = min(first.CommandMax, v.CommandVersion())
+	// A backup commits to no upgrade that could still be rolled back.
+	first.CommandMax = min(first.CommandMax, max(v.CommandVersion(), model.PreviousVersion))
 	s := Restore(v, nil)
 	index := AfterLoss(v.Index, at)
 	clear(s.touched)
@@ -87,7 +87,7 @@ func (s *State) withdraw(refs []model.Ref) error {
 		case model.KindToken:
 			_, err = s.revokeToken(ref.Name)
 		default:
-			_, err = s.deletePolicy(DeletePolicy(ref), model.CommandVersion)
+			_, err = s.deletePolicy(DeletePolicy(ref), model.CurrentVersion)
 		}
 		if err != nil {
 			return err

@@ -10,9 +10,6 @@ import (
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 )
 
-// KeyedRequests is the command version from which on requests are recognised when they are sent again.
-const KeyedRequests = 5
-
 const (
 	// RequestRetention is the time for which a request is recognised, by the clock of the log.
 	RequestRetention = 24 * time.Hour

@@ -53,7 +53,8 @@ func TestRequestsAreForgottenInTime(t *testing.T) {
 	index := uint64(0)
 	apply := func(key string, at time.Time, c Command) Result {
 		index++
-		return s.Apply(index, Entry{Version: KeyedRequests, At: at, Command: c, Request: Request{Key: hash(key), Content: hash(fmt.Sprint(c))}})
+		request := Request{Key: hash(key), Content: hash(fmt.Sprint(c))}
+		return s.Apply(index, Entry{Version: model.PreviousVersion, At: at, Command: c, Request: request})
 	}
 	start := clockTime(0)
 	apply("init", start, InitFederation{
@@ -84,15 +85,5 @@ func TestRequestsAreForgottenInTime(t *testing.T) {
 	}
 	if _, known := s.View().Answered(Request{Key: hash("9"), Content: hash(fmt.Sprint(RevokeToken{ID: "op"}))}); known {
 		t.Error("the oldest is remembered")
-	}
-}
-
-func TestKeysCountWhenAllNodesKnowThem(t *testing.T) {
-	e := Entry{Command: RevokeToken{ID: "op"}, Request: Request{Key: hash("k"), Content: hash("c")}}
-	for common, want := range map[uint32]uint32{1: 1, 4: 3, 5: 5, 6: 5} {
-		got, err := e.Versioned(common)
-		if err != nil || got.Version != want || (got.Request.Key != nil) != (common >= KeyedRequests) {
-			t.Errorf("among nodes of version %d: %+v, %v", common, got, err)
-		}
 	}
 }

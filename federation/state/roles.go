@@ -6,9 +6,6 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// nodeRoles is the command version from which on a node's role can change.
-const nodeRoles = 5
-
 // setNodeRole gives a node another role. Whether it is fit for that is the leader's to judge: the state knows nothing of who lives.
 func (s *State) setNodeRole(c SetNodeRole) (bool, error) {
 	n, ok := s.view.Nodes[c.Name]
@@ -47,7 +44,7 @@ func (v *View) Recovered(survivor string, index uint64, at time.Time, actor mode
 			return nil, err
 		}
 	}
-	s.record(index, Entry{Version: model.CommandVersion, At: at, Actor: actor})
+	s.record(index, Entry{Version: model.CurrentVersion, At: at, Actor: actor})
 	s.view.Index = index
 	return s.View(), nil
 }

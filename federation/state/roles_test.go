@@ -10,9 +10,11 @@ import (
 
 func TestRolesChangeUntilOneVoterIsLeft(t *testing.T) {
 	s := New(fakeRule)
-	apply := func(index uint64, c Command) Result { return s.Apply(index, Entry{Version: nodeRoles, Command: c}) }
+	apply := func(index uint64, c Command) Result {
+		return s.Apply(index, Entry{Version: model.PreviousVersion, Command: c})
+	}
 	node := func(name string) model.Node {
-		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CommandVersion}
+		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}
 	}
 	apply(1, InitFederation{Name: "hanse", Root: []byte("root"), Node: node("a"), OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")}})
 	b := node("b")
@@ -37,9 +39,6 @@ func TestRolesChangeUntilOneVoterIsLeft(t *testing.T) {
 	}
 	if v := s.View(); v.Voters() != 1 || v.Nodes["b"].Replica {
 		t.Errorf("the nodes are %v", v.Nodes)
-	}
-	if _, err := (Entry{Command: SetNodeRole{Name: "b"}}).Versioned(nodeRoles - 1); CodeOf(err) != Conflict {
-		t.Errorf("with an old node it says %v", err)
 	}
 }
 

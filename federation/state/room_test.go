@@ -16,7 +16,7 @@ import (
 func founded() *State {
 	s := New(fakeRule)
 	s.Apply(1, Entry{Version: 1, Command: InitFederation{
-		Name: "hanse", Root: []byte("root"), Node: model.Node{Name: "n", GRPCAddress: "n:1", RaftAddress: "n:2", CommandMax: model.CommandVersion},
+		Name: "hanse", Root: []byte("root"), Node: model.Node{Name: "n", GRPCAddress: "n:1", RaftAddress: "n:2", CommandMax: model.CurrentVersion},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")},
 	}})
 	return s
@@ -36,7 +36,7 @@ func padded(action, namespace string, n, kib int) PutPolicy {
 
 func mustApply(t *testing.T, s *State, c Command) {
 	t.Helper()
-	r := s.Apply(s.View().Index+1, Entry{Version: model.CommandVersion, Command: c})
+	r := s.Apply(s.View().Index+1, Entry{Version: model.CurrentVersion, Command: c})
 	if r.Err != nil || r.Fatal != nil {
 		t.Fatal(r.Err, r.Fatal)
 	}
@@ -83,7 +83,7 @@ func TestAStoreOverItsQuota(t *testing.T) {
 	mustApply(t, s, putOf("FailoverPolicy", "db", fmt.Sprintf(writer, "")))
 	undo := UndoChange{Index: s.View().Index + 1}
 	deletion := DeletePolicy{Kind: "AuthorizationPolicy", Name: "shop-250-1"}
-	s.Apply(undo.Index, Entry{Version: model.CommandVersion, Command: deletion, Namespaces: []string{"shop"}})
+	s.Apply(undo.Index, Entry{Version: model.CurrentVersion, Command: deletion, Namespaces: []string{"shop"}})
 	v := fixture.Must(FromSnapshot(fixture.Must(s.View().Snapshot())))
 	held := padded("Allow", "shop", 0, 250)
 	allow, deny := padded("Allow", "shop", 0, 1), padded("Deny", "shop", 1, 1)

@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +15,7 @@ import (
 )
 
 // Proto encodes the view in a fixed order, so that equal states have equal bytes. Tokens, access rules and the audit log are
-// for snapshots only, as are labels: agents are told the state without them, in a form that older ones can read.
+// for snapshots only, as are labels: agents are told the state without them.
 func (v *View) Proto(withSecrets bool) *hansev1.State {
 	p := &hansev1.State{Index: v.Index, Federation: v.Federation, Version: v.CommandVersion()}
 	v.addAuthorities(p)
@@ -67,86 +66,6 @@ func withoutLabels(text json.RawMessage) json.RawMessage {
 	return encode(d)
 }
 
-// ProtoFor is Proto for an agent that speaks a protocol, without what it could not read: it would refuse the whole state. Nodes apply import rules
-// for agents that do not know them; nobody enforces other policies for them. Failover policies with steps are told by regions alone.
-func (v *View) ProtoFor(protocol uint32) *hansev1.State {
-	old := *v
-	if protocol < model.ClusterLabelsProtocol {
-		old.resolveRules()
-	}
-	if protocol < model.ShiftSlowProtocol {
-		old.omitShiftSlow()
-	}
-	if protocol < model.WriterProtocol {
-		old.replaceWriters()
-	}
-	if protocol < model.ImportRuleProtocol {
-		old.Imports = Map[policy.ImportRule]{}
-	}
-	for ref, text := range v.stricterDocuments(protocol) {
-		old.Documents = old.Documents.With(ref, text)
-	}
-	if protocol < model.DocumentsProtocol {
-		old.Documents = RefMap[json.RawMessage]{}
-	} else if protocol < model.ExtendedAuthorizationProtocol {
-		old.Documents = old.basicDocuments()
-	}
-	if protocol < model.FailoverStepsProtocol {
-		old.Failover = old.failoverByRegion()
-	}
-	return old.Proto(false)
-}
-
-// RewritesFailover reports whether ProtoFor replaces shiftSlow, or the fields of model.WriterProtocol, in some policy.
-func (v *View) RewritesFailover(protocol uint32) bool {
-	if protocol >= model.ShiftSlowProtocol {
-		return false
-	}
-	for _, p := range v.Failover.All() {
-		if p.Spec.ShiftsSlow() || protocol < model.WriterProtocol && p.Spec.NeedsWriterProtocol() {
-			return true
-		}
-	}
-	return false
-}
-
-// omitShiftSlow rewrites a copy of a view for agents before model.ShiftSlowProtocol.
-func (v *View) omitShiftSlow() {
-	for _, p := range v.FailoverList() {
-		if p.Spec.ShiftsSlow() {
-			v.Failover = v.Failover.With(p.Name, p.WithoutShiftSlow())
-		}
-	}
-}
-
-// replaceWriters rewrites a copy of a view for agents before model.WriterProtocol.
-func (v *View) replaceWriters() {
-	for _, p := range v.FailoverList() {
-		if !p.Spec.NeedsWriterProtocol() {
-			continue
-		}
-		v.Failover = v.Failover.With(p.Name, p.BySteps())
-		if spec, needed := p.Spec.StandbyDenial(v.ClusterList()); needed {
-			name := fmt.Sprintf("hanse-standby-%.8x", sha256.Sum256([]byte(p.Name)))
-			denial := document[policy.AuthorizationPolicySpec]{Name: name, Spec: spec}
-			v.Documents = v.Documents.With(model.Ref{Kind: string(policy.KindAuthorizationPolicy), Name: name}, encode(denial))
-		}
-	}
-}
-
-// failoverByRegion returns the failover policies for agents that know the order of regions only.
-func (v *View) failoverByRegion() Map[policy.FailoverPolicy] {
-	regions := make(map[string]string, len(v.Clusters))
-	for name, c := range v.Clusters {
-		regions[string(name)] = c.Region
-	}
-	out := v.Failover
-	for name, p := range v.Failover.All() {
-		out = out.With(name, p.ByRegion(regions))
-	}
-	return out
-}
-
 // addSecrets adds the parts that are for nodes only.
 func (v *View) addSecrets(p *hansev1.State) {
 	v.addKeys(p)
@@ -188,8 +107,8 @@ func FromSnapshot(data []byte) (*View, error) {
 	if err := proto.Unmarshal(data, &p); err != nil {
 		return nil, fmt.Errorf("decode state: %w", err)
 	}
-	if p.GetVersion() > model.CommandVersion {
-		return nil, fmt.Errorf("state needs command version %d, this build knows %d: upgrade this node", p.GetVersion(), model.CommandVersion)
+	if p.GetVersion() > model.CurrentVersion {
+		return nil, fmt.Errorf("state needs command version %d, this build knows %d: upgrade this node", p.GetVersion(), model.CurrentVersion)
 	}
 	v, err := ViewFromProto(&p)
 	if err != nil {
@@ -271,7 +190,7 @@ func (s *State) readPolicies(p *hansev1.State, before Decoded) error {
 	}
 	for _, e := range added {
 		ref := model.Ref{Kind: e.GetKind(), Name: e.GetName()}
-		if _, err := s.putPolicy(PutPolicy{Kind: ref.Kind, Name: ref.Name, JSON: e.GetJson()}, model.CommandVersion); err != nil {
+		if _, err := s.putPolicy(PutPolicy{Kind: ref.Kind, Name: ref.Name, JSON: e.GetJson()}, model.CurrentVersion); err != nil {
 			return err
 		}
 		v.Modified = v.Modified.With(ref, e.GetModifiedIndex())

@@ -15,9 +15,6 @@ import (
 // tokenRetention is the time for which an ended token is kept, so that its user is told "expired" and not "unknown".
 const tokenRetention = 30 * 24 * time.Hour
 
-// TokenOwners is the first command version in which tokens have an owner.
-const TokenOwners = 8
-
 func (s *State) createToken(t model.Token, at time.Time) (bool, error) {
 	if err := checkNewToken(t); err != nil {
 		return false, err

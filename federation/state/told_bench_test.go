@@ -14,7 +14,7 @@ import (
 func BenchmarkOneRuleOfManyChanges(b *testing.B) {
 	s := founded()
 	put := func(index uint64, name string) {
-		r := s.Apply(index, Entry{Version: model.CommandVersion, Command: PutPolicy{Kind: "ExportRule", Name: name, JSON: fmt.Appendf(nil,
+		r := s.Apply(index, Entry{Version: model.CurrentVersion, Command: PutPolicy{Kind: "ExportRule", Name: name, JSON: fmt.Appendf(nil,
 			`{"name":%q,"spec":{"from":["eu"],"namespaces":["shop-%d"],"to":["us","ap"]}}`, name, index)}})
 		if r.Err != nil || r.Fatal != nil {
 			b.Fatal(r.Err, r.Fatal)

@@ -2,14 +2,11 @@ package state
 
 import "github.com/hanse-mesh/hanse/api/model"
 
-// upgradeCommits is the command version from which on an operator commits to an upgrade.
-const upgradeCommits = 5
-
 // commitUpgrade lets each node be sent commands of the version. Until then the nodes' entries name the version of the build before, which can therefore run
 // again: it finds nothing that it does not know.
 func (s *State) commitUpgrade(c CommitUpgrade) (bool, error) {
-	if c.Version > model.CommandVersion {
-		return false, refuse(Invalid, "command version %d is not known: the newest is %d", c.Version, model.CommandVersion)
+	if c.Version > model.CurrentVersion {
+		return false, refuse(Invalid, "command version %d is not known: the newest is %d", c.Version, model.CurrentVersion)
 	}
 	changed := false
 	for name, n := range s.view.Nodes {

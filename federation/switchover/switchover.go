@@ -77,13 +77,9 @@ func (f Facts) Serves(c model.ClusterName) bool {
 
 // Doubts returns what acknowledgements do not show: agents and proxies that cannot enforce the policy, and lost proxies, whose Envoys may still run.
 func (f Facts) Doubts() (out []Doubt) {
-	required := policy.DocumentOf(f.Policy).Requires()
 	for _, c := range f.Clusters {
 		if c.Status == nil {
 			continue
-		}
-		if !slices.Contains(c.Status.Enforces, required) {
-			out = append(out, Doubt{c.Name, "its agent runs an older release: upgrade it"})
 		}
 		for _, p := range c.Status.Problems {
 			switch {

@@ -24,7 +24,6 @@ func TestObstacles(t *testing.T) {
 		"[{eu unregistered}]": func(f *Facts) {
 			f.Clusters[0].Status.Problems = []model.SiteProblem{{Code: model.ProblemProxyUnregistered, Subject: model.ProxySubject("eu", model.PodWorkloadID("shop", "db-0")), Text: "unregistered"}}
 		},
-		"older release":         func(f *Facts) { f.Clusters[2].Status.Enforces = nil },
 		"has no active cluster": func(f *Facts) { f.Policy.Spec.Failover[0].Active = "" },
 		"there is no cluster":   func(f *Facts) { f.Clusters = f.Clusters[:1] },
 		"us does not export":    func(f *Facts) { f.Services = nil },
@@ -38,7 +37,8 @@ func TestObstacles(t *testing.T) {
 			Services: []view.Service{{ServiceKey: db, Offers: []view.Offer{{Cluster: "eu", Capacity: ready}, {Cluster: "us", Capacity: ready}}}},
 		}
 		for _, name := range []model.ClusterName{"eu", "us", "ap"} {
-			f.Clusters = append(f.Clusters, view.Cluster{Cluster: model.Cluster{Name: name}, Status: &model.SiteStatus{Enforces: policy.Features()}})
+			member := view.Cluster{Cluster: model.Cluster{Name: name}, Status: &model.SiteStatus{}}
+			f.Clusters = append(f.Clusters, member)
 		}
 		change(&f)
 		if got := fmt.Sprintln(f.Check("us", false), f.Serves("ap"), f.Doubts(), f.Notes()); !strings.Contains(got, want) {

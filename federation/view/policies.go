@@ -44,10 +44,9 @@ func follow[P policy.Policy](s policy.Set, now, before state.Map[P]) policy.Set 
 	return s
 }
 
-// Index returns the clusters and their catalog, indexed for linting. It reads every record, but no policy.
-func (v *View) Index() ([]Cluster, lint.Catalog) {
-	clusters := v.Clusters()
-	return clusters, CatalogOf(clusters, v.services(nil, nil))
+// Index returns the clusters' catalog, indexed for linting. It reads every record, but no policy.
+func (v *View) Index() lint.Catalog {
+	return CatalogOf(v.Clusters(), v.services(nil, nil))
 }
 
 // CatalogOf indexes what clusters publish. others are services that are known in other ways.

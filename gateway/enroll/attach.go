@@ -196,7 +196,7 @@ func (c *Client) registration(w model.Workload, s proxyState) *hansev1.AttachReq
 		w.Capture = &model.WorkloadCapture{PodIPs: w.Capture.PodIPs, Destinations: *s.destinations}
 	}
 	r := codec.RegistrationToProto(w)
-	r.ProtocolMin, r.ProtocolMax, r.HanseVersion = model.ProtocolMin, model.ProtocolMax, c.cfg.Version
+	r.ProtocolMin, r.ProtocolMax, r.HanseVersion = model.PreviousVersion, model.CurrentVersion, c.cfg.Version
 	r.ProbesPeers = c.cfg.Probe != nil
 	if w.Ingress != nil {
 		// An older agent would ignore the field, and configure a sidecar.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestOnlyAnIngressExcludesOlderAgents(t *testing.T) {
-	for ingress, want := range map[*model.WorkloadIngress]uint32{nil: model.ProtocolMin, {Gateway: "public"}: 6} {
+	for ingress, want := range map[*model.WorkloadIngress]uint32{nil: model.PreviousVersion, {Gateway: "public"}: 6} {
 		if got := new(Client).registration(model.Workload{Ingress: ingress}, proxyState{}).GetRegistration().GetProtocolMin(); got != want {
 			t.Errorf("%v needs protocol %d, want %d", ingress, got, want)
 		}

@@ -49,6 +49,7 @@ var rules = []rule{
 	{path: "federation/auditlog/export", ours: []string{"api/model", "federation/auditlog", "federation/state", "internal/..."}},
 	{path: "federation/catalog", pure: true, ours: []string{"api/...", "trust/bundle", "trust/authz", "trust/records"}},
 	{path: "federation/view", pure: true, ours: []string{"api/...", "federation/catalog", "federation/state"}},
+	{path: "federation/upgrade", pure: true, ours: []string{"api/model", "federation/view"}},
 	{path: "federation/monitor", ours: []string{
 		"api/...", "federation/catalog", "federation/diagnose", "federation/graph", "federation/history",
 		"federation/overview", "federation/rollout", "federation/state", "federation/view", "internal/...",
@@ -100,6 +101,7 @@ var rules = []rule{
 	{path: "federation/consensus", ours: []string{"api/...", "federation/state", "internal/..."}},
 	{path: "federation/server", ours: []string{"api/...", "federation/catalog", "federation/feed", "federation/node", "federation/state", "trust/bundle", "trust/authz", "trust/records", "trust/token", "internal/..."}},
 	{path: "federation/rest", ours: []string{
+		"federation/upgrade",
 		"api/...", "federation/monitor", "federation/view", "federation/access", "federation/backup",
 		"federation/catalog", "federation/diagnose", "federation/graph", "federation/history", "federation/overview",
 		"federation/rollout", "federation/drain", "federation/simulate", "federation/state", "federation/tracing",

@@ -52,11 +52,7 @@ const (
 	NoEffect Code = "no-effect"
 	Limited  Code = "limited"
 
-	// These have one finding for each cluster: its agent is too old for the kind, for some fields of a failover policy or of an authorization policy, or
-	// is not connected.
-	NotEnforced  Code = "not-enforced"
-	Reduced      Code = "reduced"
-	Stricter     Code = "stricter"
+	// Disconnected has one finding for each cluster that a change does not reach now.
 	Disconnected Code = "disconnected"
 )
 
@@ -88,15 +84,11 @@ type Finding struct {
 	// Text begins with the field if there is one, such as "spec.to[0]: …".
 	Text     string
 	Evidence []string
-	// Cluster is set by the rules that have one finding for each.
-	Cluster *Cluster
 }
 
 // Cluster is a member.
 type Cluster struct {
 	model.Cluster
-	// Status is nil until its agent has reported one.
-	Status *model.SiteStatus
 	// Disconnected is set if a change would not reach its agent now.
 	Disconnected bool
 }

@@ -10,17 +10,12 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 )
 
-// shop returns a federation of the clusters eu and us, whose agents enforce everything. eu exports shop/cart.
+// shop returns a federation of the clusters eu and us. eu exports shop/cart.
 func shop() Federation {
-	enforces := []string{policy.ExtendedAuthorization}
-	for _, k := range policy.Kinds() {
-		enforces = append(enforces, string(k))
-	}
 	var f Federation
 	for _, name := range []string{"eu", "us"} {
 		f.Clusters = append(f.Clusters, Cluster{
 			Cluster: model.Cluster{Name: model.ClusterName(name), Region: name, TrustDomain: name + ".test", ExportNamespaces: []string{"shop"}},
-			Status:  &model.SiteStatus{AgentVersion: "v2", Enforces: enforces},
 		})
 	}
 	f.Services = policy.NewServiceIndex([]policy.Export{{Service: cart, Cluster: "eu", Ports: ports}})
@@ -31,11 +26,6 @@ var (
 	cart  = model.ServiceKey{Namespace: "shop", Name: "cart"}
 	ports = []model.Port{{Name: "http", Number: 80, Protocol: model.ProtocolHTTP}}
 )
-
-// usEnforces gives the cluster us an agent that enforces only some features.
-func usEnforces(features ...string) func(*Federation) {
-	return func(f *Federation) { f.Clusters[1].Status.Enforces = features }
-}
 
 func TestRules(t *testing.T) {
 	const (
@@ -53,9 +43,9 @@ func TestRules(t *testing.T) {
 		"no fault":         {document: allow},
 		"unknown cluster":  {document: toAsia, want: []string{"error unknown-cluster"}},
 		"unknown clusters": {document: toAsia, change: func(f *Federation) { f.Clusters = nil }},
-		"foreign export with an older agent": {
-			document: "ExportRule {from: [eu, us], namespaces: [shop], to: ['spiffe://partner.example']}", change: usEnforces(),
-			want: []string{"warning unknown-name", "error not-enforced us"},
+		"unknown foreign domain": {
+			document: "ExportRule {from: [eu, us], namespaces: [shop], to: ['spiffe://partner.example']}",
+			want:     []string{"warning unknown-name"},
 		},
 		"unknown region": {document: toNorth, want: []string{"error unknown-region"}},
 		"node region":    {document: toNorth, change: func(f *Federation) { f.NodeRegions = []string{"north"} }, want: []string{"warning node-region"}},
@@ -74,14 +64,14 @@ func TestRules(t *testing.T) {
 			document: allow, change: func(f *Federation) { f.Exposure.Add(policy.PlainService{Cluster: "eu", Service: cart, Ports: ports}) },
 			want: []string{"warning bypassed"},
 		},
-		"meshed service":         {document: allow, change: unmeshed("shop/pay", "other/*")},
-		"unmeshed service":       {document: allow, change: unmeshed("shop/cart"), want: []string{"info bypassed"}},
-		"unmeshed namespace":     {document: allow, change: unmeshed("shop/*"), want: []string{"info bypassed"}},
-		"old agent":              {document: allow, change: usEnforces(), want: []string{"error not-enforced us"}},
-		"agent without status":   {document: allow, change: func(f *Federation) { f.Clusters[1].Status = nil }},
-		"disconnected agent":     {document: allow, change: func(f *Federation) { f.Clusters[1].Disconnected = true }, want: []string{"warning disconnected us"}},
-		"negation":               {document: negation},
-		"negation and old agent": {document: negation, change: usEnforces(string(policy.KindAuthorizationPolicy)), want: []string{"error stricter us"}},
+		"meshed service":     {document: allow, change: unmeshed("shop/pay", "other/*")},
+		"unmeshed service":   {document: allow, change: unmeshed("shop/cart"), want: []string{"info bypassed"}},
+		"unmeshed namespace": {document: allow, change: unmeshed("shop/*"), want: []string{"info bypassed"}},
+		"disconnected agent": {
+			document: allow, change: func(f *Federation) { f.Clusters[1].Disconnected = true },
+			want: []string{"warning disconnected us"},
+		},
+		"negation": {document: negation},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kind, spec, _ := strings.Cut(c.document, " ")
@@ -100,8 +90,8 @@ func TestRules(t *testing.T) {
 				if one.Hint {
 					text += " hint"
 				}
-				if one.Cluster != nil {
-					text += " " + string(one.Cluster.Name)
+				if one.Code == Disconnected {
+					text += " " + strings.Fields(one.Text)[1]
 				}
 				got = append(got, text)
 			}

@@ -87,7 +87,8 @@ func (l *Linter) failover(p *policy.FailoverPolicy) {
 			l.add(NodeRegion, Warning, "refers to region "+region+", which appears only in Kubernetes node labels: clusters and workloads of the same region without that label are excluded")
 		}
 	}
-	if p.Spec.Extended() {
+	// Without steps there is nothing to find, and a federation can have a thousand clusters.
+	if slices.ContainsFunc(p.Spec.Failover, func(o policy.RegionOrder) bool { return len(o.Steps) > 0 }) {
 		regions := map[string]string{}
 		for _, c := range l.Clusters {
 			regions[string(c.Name)] = c.Region
@@ -133,34 +134,16 @@ func (l *Linter) unenforced(d policy.Document) {
 	if r, ok := d.Policy.(*policy.ExportRule); ok && len(r.Spec.ForeignDomains()) > 0 {
 		where, enforced = r.Spec.From, true
 	}
-	failover, _ := d.Policy.(*policy.FailoverPolicy)
-	authorization, _ := d.Policy.(*policy.AuthorizationPolicy)
-	if failover != nil {
+	if failover, ok := d.Policy.(*policy.FailoverPolicy); ok {
 		_, enforced = failover.Spec.Fence()
 	}
-	if !enforced && (failover == nil || !failover.Spec.Extended()) {
+	if !enforced {
 		return
 	}
-	for i := range l.Clusters {
-		c := &l.Clusters[i]
-		if len(where) > 0 && !policy.SelectsCluster(where, c.Cluster) {
-			continue
-		}
-		add := func(code Code, severity Severity, text string) {
-			l.found = append(l.found, Finding{Code: code, Severity: severity, Text: "cluster " + string(c.Name) + " " + text, Cluster: c})
-		}
-		switch old := c.Status != nil && !slices.Contains(c.Status.Enforces, d.Requires()); {
-		case old && !enforced:
-			add(Reduced, Warning, "uses only the order of regions: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
-		case old && d.Kind == policy.KindExportRule:
-			add(NotEnforced, Error, "denies its foreign trust domains: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
-		case old:
-			add(NotEnforced, Error, "does not enforce it: its agent ("+c.Status.AgentVersion+") runs an older release; upgrade it")
-		case c.Disconnected && enforced:
-			add(Disconnected, Warning, "is not connected: its proxies will not receive this change until it reconnects")
-		}
-		if authorization != nil && c.Status != nil && authorization.Spec.StricterIn(c.Name, c.Status.Enforces) {
-			add(Stricter, Error, policy.Stricter+"; upgrade it")
+	for _, c := range l.Clusters {
+		if c.Disconnected && (len(where) == 0 || policy.SelectsCluster(where, c.Cluster)) {
+			l.add(Disconnected, Warning, "cluster "+string(c.Name)+" is not connected: "+
+				"its proxies will not receive this change until it reconnects")
 		}
 	}
 }

@@ -32,9 +32,7 @@ func TestWriters(t *testing.T) {
 		f.Policies, f.Exporters = policy.NewSet(d, c.other), map[model.ServiceKey][]model.ClusterName{cart: {"eu"}}
 		var got []string
 		for _, one := range New(f).Document(d) {
-			if one.Cluster == nil {
-				got = append(got, fmt.Sprint(one.Severity, " ", one.Code))
-			}
+			got = append(got, fmt.Sprint(one.Severity, " ", one.Code))
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

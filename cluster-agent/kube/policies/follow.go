@@ -1,10 +1,8 @@
 package policies
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -58,8 +56,6 @@ func waiting(v *verdict, clusters []model.ClusterFollows) string {
 		switch {
 		case c.Silent:
 			out = append(out, fmt.Sprintf("cluster %s: its agent is not responding", c.Cluster))
-		case slices.Contains(policy.EnforcedKinds(), policy.Kind(v.kind)) && !slices.Contains(c.Enforces, cmp.Or(v.result.Requires, v.kind)):
-			out = append(out, fmt.Sprintf("cluster %s: its agent runs an older release that does not support this kind or its fields", c.Cluster))
 		case c.Index < v.result.Index && len(c.Envoys) > 0:
 			out = append(out, fmt.Sprintf("cluster %s: %d Envoys (%s)", c.Cluster, c.Waiting, strings.Join(c.Envoys, "; ")))
 		case c.Index < v.result.Index:

@@ -208,9 +208,7 @@ func TestTooManyObjects(t *testing.T) {
 }
 
 func TestWaitingNamesWhoIsConcerned(t *testing.T) {
-	old := following("old", 100)
-	old.Enforces = nil
-	clusters := []model.ClusterFollows{following("eu", 100), following("us", 50), {Cluster: "ap", Silent: true}, old}
+	clusters := []model.ClusterFollows{following("eu", 100), following("us", 50), {Cluster: "ap", Silent: true}}
 	for _, c := range []struct {
 		kind string
 		in   []string
@@ -218,17 +216,12 @@ func TestWaitingNamesWhoIsConcerned(t *testing.T) {
 	}{
 		{"ExportRule", nil, "cluster us: 0 Envoys, cluster ap: its agent is not responding"},
 		{"RateLimit", []string{"eu"}, ""},
-		{"RateLimit", []string{"eu", "old"}, "cluster old: its agent runs an older release that does not support this kind or its fields"},
 		{"RateLimit", []string{"nowhere"}, ""},
 	} {
 		v := &verdict{kind: c.kind, result: model.PolicyObjectResult{Index: 70, Clusters: c.in}}
 		if got := waiting(v, clusters); got != c.want {
 			t.Errorf("%s in %q: %q, want %q", c.kind, c.in, got, c.want)
 		}
-	}
-	newer := &verdict{kind: "RateLimit", result: model.PolicyObjectResult{Index: 70, Requires: "RateLimit/newer"}}
-	if waiting(newer, clusters[:1]) == "" {
-		t.Error("an object counts as programmed in a cluster that does not know its fields")
 	}
 }
 

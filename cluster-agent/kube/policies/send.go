@@ -164,10 +164,7 @@ func (k *Keeper) failed(err error) {
 		return
 	}
 	k.unreachable = "no federation node is accepting the objects at the moment; previously accepted policies remain in effect"
-	switch status.Code(err) {
-	case codes.Unimplemented:
-		k.unreachable = "the federation's nodes run an older release that does not support policy objects: upgrade them"
-	case codes.InvalidArgument, codes.PermissionDenied:
+	if code := status.Code(err); code == codes.InvalidArgument || code == codes.PermissionDenied {
 		k.unreachable = status.Convert(err).Message()
 	}
 	k.report("send", k.unreachable)

@@ -153,11 +153,11 @@ func (s *Site) tellProblems(stream hansev1.SiteService_AttachServer, a *attachme
 
 // negotiate picks the newest protocol that both sides speak.
 func negotiate(r *hansev1.Registration) (uint32, error) {
-	newest := min(r.GetProtocolMax(), model.ProtocolMax)
-	if newest < max(r.GetProtocolMin(), model.ProtocolMin) {
+	newest := min(r.GetProtocolMax(), model.CurrentVersion)
+	if newest < max(r.GetProtocolMin(), model.PreviousVersion) {
 		return 0, status.Errorf(codes.FailedPrecondition,
 			"the proxy supports protocol versions %d to %d, this agent %d to %d: upgrade the older of the two",
-			r.GetProtocolMin(), r.GetProtocolMax(), model.ProtocolMin, model.ProtocolMax)
+			r.GetProtocolMin(), r.GetProtocolMax(), model.PreviousVersion, model.CurrentVersion)
 	}
 	return newest, nil
 }

@@ -34,7 +34,7 @@ func TestRegistrationAndHealthArriveAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if welcome.GetCluster() != "hamburg" || welcome.GetTrustDomain() != domain || welcome.GetProtocol() != model.ProtocolMax {
+	if welcome.GetCluster() != "hamburg" || welcome.GetTrustDomain() != domain || welcome.GetProtocol() != model.CurrentVersion {
 		t.Errorf("welcome is %v", welcome)
 	}
 	want := payments()
@@ -212,7 +212,7 @@ func TestStreamsThatAreNotAdmitted(t *testing.T) {
 		"health first": {&hansev1.AttachRequest{Message: &hansev1.AttachRequest_Health{Health: &hansev1.WorkloadHealth{}}}, codes.InvalidArgument},
 		"nothing":      {&hansev1.AttachRequest{}, codes.InvalidArgument},
 		"future protocol": {&hansev1.AttachRequest{Message: &hansev1.AttachRequest_Registration{Registration: &hansev1.Registration{
-			ProtocolMin: model.ProtocolMax + 1, ProtocolMax: model.ProtocolMax + 2,
+			ProtocolMin: model.CurrentVersion + 1, ProtocolMax: model.CurrentVersion + 2,
 		}}}, codes.FailedPrecondition},
 		"no protocol": {&hansev1.AttachRequest{Message: &hansev1.AttachRequest_Registration{Registration: codec.RegistrationToProto(payments())}}, codes.FailedPrecondition},
 	} {

@@ -188,7 +188,7 @@ func (s *site) open(m *machine, w model.Workload) (*link, *hansev1.AttachWelcome
 
 func registering(w model.Workload) *hansev1.Registration {
 	r := codec.RegistrationToProto(w)
-	r.ProtocolMin, r.ProtocolMax = model.ProtocolMin, model.ProtocolMax
+	r.ProtocolMin, r.ProtocolMax = model.PreviousVersion, model.CurrentVersion
 	return r
 }
 

@@ -365,7 +365,7 @@ func TestAnOldEgressIsKeptForKubeProxy(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	for protocol, want := range map[uint32]error{noticeProtocol - 1: context.Canceled, model.ProtocolMax: nil} {
+	for protocol, want := range map[uint32]error{noticeProtocol - 1: context.Canceled, model.CurrentVersion: nil} {
 		if err := s.awaitUncalled(ended, &attachment{id: m.id, protocol: protocol}); !errors.Is(err, want) {
 			t.Errorf("protocol %d: %v", protocol, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/hanse-mesh/hanse/deploy/install"
 	"github.com/hanse-mesh/hanse/deploy/topology"
 	"github.com/hanse-mesh/hanse/federation/rest"
+	"github.com/hanse-mesh/hanse/federation/upgrade"
 	"github.com/hanse-mesh/hanse/federation/view"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -30,6 +31,7 @@ func (f installedFederation) State(ctx context.Context) (s topology.State, _ err
 	for _, n := range status.Nodes {
 		s.Nodes = append(s.Nodes, topology.Node{Name: n.Name, Address: n.RESTAddress, Voter: !n.Replica, Joining: n.Joining, Alive: n.Alive})
 	}
+	s.TooOld = upgrade.CheckStart(status.Nodes, status.Clusters)
 	s.Labels = map[string]map[string]string{}
 	for _, c := range status.Clusters {
 		s.Labels[string(c.Name)] = c.Labels

@@ -70,7 +70,7 @@ func ownVersion() clientVersion {
 	b := process.OwnBuild()
 	return clientVersion{
 		Version: b.Version, Revision: b.Revision, Modified: b.Modified, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
-		Protocol: model.ProtocolMax, Commands: model.CommandVersion,
+		Protocol: model.CurrentVersion, Commands: model.CurrentVersion,
 	}
 }
 

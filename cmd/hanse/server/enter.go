@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/internal/clock"
@@ -66,7 +67,7 @@ func whileUnready(ctx context.Context, address string, reason func() string, tas
 }
 
 // enter gives an empty data directory an identity, by a seed or a token.
-func (p *serverParts) enter(ctx context.Context, entries node.Entries) (own node.Identity, err error) {
+func (p *serverParts) enter(ctx context.Context, entry model.Node) (own node.Identity, err error) {
 	if p.opts.join == "" {
 		return own, process.UsageError("--data-dir %s is empty: run 'hanse server init' to create a federation, or pass --join TOKEN to join one", p.opts.dataDir)
 	}
@@ -75,7 +76,7 @@ func (p *serverParts) enter(ctx context.Context, entries node.Entries) (own node
 	task := func(ctx context.Context) error {
 		say := func(err error) { p.logger.Warn("waiting for the federation to let this node in", "error", err) }
 		return rpc.RetryUnavailable(ctx, say, func() (err error) {
-			own, err = node.Join(ctx, p.opts.dataDir, entries, p.opts.join)
+			own, err = node.Join(ctx, p.opts.dataDir, entry, p.opts.join)
 			return err
 		})
 	}
@@ -86,7 +87,7 @@ func (p *serverParts) enter(ctx context.Context, entries node.Entries) (own node
 			}
 		})
 		task = func(ctx context.Context) (err error) {
-			own, err = node.FoundFromSeed(ctx, p.opts.dataDir, entries.Shared, p.opts.join, founder)
+			own, err = node.FoundFromSeed(ctx, p.opts.dataDir, entry, p.opts.join, founder)
 			return err
 		}
 	}

@@ -23,7 +23,7 @@ func TestTheFirstTokensAreProposedOnce(t *testing.T) {
 	broken.ID, broken.SecretHash = "broken", nil
 	for _, age := range []time.Duration{0, 25 * time.Hour, 1000 * 24 * time.Hour} {
 		now := sitetest.Start.Add(age)
-		own := model.Node{Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CommandVersion}
+		own := model.Node{Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CurrentVersion}
 		replicated := state.New(bundle.Accept)
 		entries := 0
 		propose := func(_ context.Context, c state.Command) (state.Result, error) {

@@ -46,7 +46,7 @@ func TestFoundingRoundTrip(t *testing.T) {
 	if err != nil || begin == nil {
 		t.Fatalf("what the founding left cannot be read: %v", err)
 	}
-	n1, err := o.node(model.CommandVersion)
+	n1, err := o.node()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func TestTheNodesOwnIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n1, _ := o.node(model.CommandVersion)
+	n1, _ := o.node()
 	p := &serverParts{opts: o, node: n1, own: own, issuing: issuing, clock: clock.Real{}, identity: identity.NewSource(clock.Real{})}
 	if p.certifiedNames() {
 		t.Error("no certificate is valid for any name")

@@ -161,7 +161,7 @@ func foundFederation(opts serverOptions, federation, tokenFile, rootKeyFile stri
 	if at := slices.IndexFunc(foreign, node.Overwrites); at >= 0 {
 		return foundingReport{}, fmt.Errorf("--data-dir %s contains a file %s, which the node would overwrite: move it, or choose an empty directory", opts.dataDir, foreign[at])
 	}
-	own, err := opts.node(model.CommandVersion)
+	own, err := opts.node()
 	if err != nil {
 		return foundingReport{}, err
 	}

@@ -121,7 +121,7 @@ func (o *serverOptions) entries() (node.Entries, error) {
 	}
 	n := model.Node{
 		Name: o.name, Region: o.region, Replica: o.replica, GRPCAddress: address,
-		ProtocolMin: model.ProtocolMin, ProtocolMax: model.ProtocolMax, CommandMax: model.CommandVersion,
+		ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
 	}
 	out := node.Entries{Shared: n, Separate: n}
 	for _, e := range o.separatePorts() {
@@ -137,11 +137,8 @@ func (o *serverOptions) entries() (node.Entries, error) {
 	return out, nil
 }
 
-// node returns the entry of the first node of a federation with the command version.
-func (o *serverOptions) node(commandVersion uint32) (model.Node, error) {
+// node returns the entry of a new node.
+func (o *serverOptions) node() (model.Node, error) {
 	entries, err := o.entries()
-	if err != nil {
-		return model.Node{}, err
-	}
-	return entries.For(commandVersion)
+	return entries.Shared, err
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ func TestAReleasesNodeStartsWithAllItsData(t *testing.T) {
 					t.Errorf("%s %s", path, what)
 				}
 			}
+			p.acceptsAWrite(t, r.Operator)
 		})
 	}
 }
@@ -85,6 +87,23 @@ func startRecorded(t *testing.T, r recorded.Recording) *serverParts {
 		<-p.clock.After(10 * time.Millisecond)
 	}
 	return p
+}
+
+// acceptsAWrite checks that the node stores a policy once it has announced its release, as it does at every start.
+func (p *serverParts) acceptsAWrite(t *testing.T, operator string) {
+	t.Helper()
+	must(t, p.server.Announce(t.Context()))
+	const path = "/v1/rate-limits/after-the-upgrade"
+	const limit = `{"spec":{"target":{"namespaces":["shop"]},"limits":[{"per":"Caller","requests":1,"every":"1s"}]}}`
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodPut, path, strings.NewReader(limit))
+	request.Header.Set("Authorization", "Bearer "+operator)
+	request.Header.Set("Content-Type", "application/json")
+	response := httptest.NewRecorder()
+	p.api.ServeHTTP(response, request)
+	if response.Code != http.StatusOK {
+		t.Fatalf("a write gets status %d: %s", response.Code, response.Body)
+	}
+	p.answers(t, path, operator)
 }
 
 // answers asks the REST API with the recorded operator's token, and returns all pages of a list as one.

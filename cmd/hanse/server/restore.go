@@ -53,7 +53,7 @@ func (r *Refounding) Run(cmd *cobra.Command, out output.Output, b backup.Backup,
 	if err := out.CheckShownOnce(); err != nil {
 		return err
 	}
-	own, err := r.opts.node(b.View.CommandVersion())
+	own, err := r.opts.node()
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func lostFederation(t *testing.T, address string) (backup.Backup, string) {
 	}
 	s := state.New(nil)
 	r := s.Apply(1, state.Entry{Version: 1, At: time.Now(), Command: state.InitFederation{
-		Name: "example.org", Root: root.Root(), Node: model.Node{Name: "old", GRPCAddress: address, RaftAddress: "old:2", CommandMax: model.CommandVersion},
+		Name: "example.org", Root: root.Root(), Node: model.Node{Name: "old", GRPCAddress: address, RaftAddress: "old:2", CommandMax: model.CurrentVersion},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: make([]byte, 32)},
 	}})
 	if r.Err != nil {
@@ -72,7 +72,7 @@ func optionsIn(dir string) serverOptions {
 
 // refound makes a new first node as Run does, without asking anybody.
 func refound(opts serverOptions, key string, b backup.Backup, now time.Time) (recovery.Refounded, error) {
-	own, err := opts.node(model.CommandVersion)
+	own, err := opts.node()
 	if err != nil {
 		return recovery.Refounded{}, err
 	}

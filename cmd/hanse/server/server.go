@@ -213,7 +213,7 @@ func (p *serverParts) needingLeader(name string) *problems.Source {
 func (p *serverParts) becomeNode(ctx context.Context, entries node.Entries) error {
 	own, err := node.LoadIdentity(p.opts.dataDir, p.opts.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		own, err = p.enter(ctx, entries)
+		own, err = p.enter(ctx, entries.Shared)
 	}
 	if err == nil {
 		p.node = entries.Of(own)
@@ -298,9 +298,6 @@ func (p *serverParts) assemble() error {
 	})
 	if err != nil {
 		return err
-	}
-	if err := node.CheckPorts(p.node, p.consensus.View().CommandVersion()); err != nil {
-		return process.UsageError("%w", err)
 	}
 	p.store = gossip.NewStore(catalog.Limits{}, p.logger)
 	p.mesh, err = gossip.New(gossip.Config{

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/node/recovery"
@@ -47,7 +46,7 @@ func restoreVolume(cmd *cobra.Command, opts serverOptions) (any, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
-	own, err := opts.node(model.CommandVersion)
+	own, err := opts.node()
 	if err != nil {
 		return nil, err
 	}

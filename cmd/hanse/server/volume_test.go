@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/backup"
 	"github.com/hanse-mesh/hanse/federation/node"
 	"github.com/hanse-mesh/hanse/federation/node/recovery"
@@ -38,7 +37,7 @@ func TestASnapshotReplacesADamagedVolumeWithoutTheRootKey(t *testing.T) {
 	}
 	process.UnlockDataDir()
 
-	own := fixture.Must(opts.node(model.CommandVersion))
+	own := fixture.Must(opts.node())
 	fixture.Must(recovery.RestoreInto(t.Context(), opts.dataDir, own, restore, clock.Real{}))
 	if v := inspect(); !v.InUse {
 		t.Errorf("a locked volume is %+v", v)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -167,10 +166,6 @@ func fateOf(responses []progressResponse, own node.Group, index uint64, now time
 	var with, without uint64
 	for _, a := range responses {
 		group, at := node.Group(a.progress.GetGroup()), a.progress.GetAppliedIndex()
-		if at == 0 && (a.progress.GetMember() || a.progress.GetLeader() == a.from()) {
-			// Older releases tell no index to a node without a valid certificate. Their leader has all that is committed.
-			at = math.MaxUint64
-		}
 		switch {
 		case a.err != nil:
 		case group.Generation() > own.Generation():

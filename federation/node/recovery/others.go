@@ -127,7 +127,7 @@ func presenceOf(a progressResponse) Presence {
 	case noHandshake.MatchString(text):
 		return Silent
 	case code != codes.Unavailable && code != codes.DeadlineExceeded, slices.ContainsFunc(hungUp, func(sign string) bool { return strings.Contains(text, sign) }):
-		// An older release, or one that does not accept this node's certificate.
+		// One that does not accept this node's certificate.
 		return Alive
 	}
 	return Silent

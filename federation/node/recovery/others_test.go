@@ -124,7 +124,7 @@ func TestANodeLearnsWhatBecameOfIt(t *testing.T) {
 	}{
 		"nobody responses":     {[]progressResponse{{err: errors.New("gone")}}, fate{}},
 		"it is a member":       {[]progressResponse{says("", "a", true), says("", "a", false)}, fate{}},
-		"it was removed":       {[]progressResponse{says("", "a", false), {err: errors.New("gone")}}, fate{removed: true}},
+		"it was removed":       {[]progressResponse{at(51, false), {err: errors.New("gone")}}, fate{removed: true}},
 		"an empty joiner":      {[]progressResponse{at(0, false)}, fate{}},
 		"an older state":       {[]progressResponse{at(49, false)}, fate{}},
 		"a newer state":        {[]progressResponse{at(51, false), at(40, true)}, fate{removed: true}},

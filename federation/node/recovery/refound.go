@@ -143,7 +143,6 @@ func foundAgain(dir string, v *state.View, own model.Node, issuing *ca.Authority
 		return err
 	}
 	id.Group = node.NewGroup(state.Generation(v.Index), now)
-	id.SharedPort = node.SharesPorts(v.CommandVersion())
 	return node.SaveIdentity(dir, id)
 }
 

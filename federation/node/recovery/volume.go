@@ -73,9 +73,6 @@ func stage(dir string, own model.Node, r node.Restore) (*FirstNode, error) {
 	if err := node.AdoptRoots(&b, "the root key", r.Roots); err != nil {
 		return nil, err
 	}
-	if err := node.CheckPorts(own, b.View.CommandVersion()); err != nil {
-		return nil, err
-	}
 	issuing, err := ca.Parse(r.Issuing)
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func newGroup(t *testing.T) *group {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	g := &group{t: t, clock: clock.NewFake(start), state: state.New(nil), changed: make(chan struct{}), calls: map[string]model.Calls{}, passed: start}
 	g.leading.Store(true)
-	node := model.Node{Name: "n1", RaftAddress: "n1:1", GRPCAddress: "n1:2", CommandMax: model.CommandVersion}
+	node := model.Node{Name: "n1", RaftAddress: "n1:1", GRPCAddress: "n1:2", CommandMax: model.CurrentVersion}
 	token := model.Token{ID: "t1", Kind: model.TokenOperator, SecretHash: make([]byte, 32)}
 	if _, err := g.Write(t.Context(), state.Entry{Command: state.InitFederation{Name: "acme", Root: []byte("root"), Node: node, OperatorToken: token}}); err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func (g *group) Watch() (*state.View, <-chan struct{}) {
 func (g *group) Write(_ context.Context, e state.Entry) (state.Result, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	e, err := e.Versioned(model.CommandVersion)
+	e, err := g.state.View().Versioned(e)
 	if err != nil {
 		return state.Result{}, err
 	}

@@ -1188,7 +1188,9 @@ type SiteStatus struct {
 	// kubernetes is set when the site is a Kubernetes cluster. Agents of older releases do not report it.
 	Kubernetes bool `protobuf:"varint,11,opt,name=kubernetes,proto3" json:"kubernetes,omitempty"`
 	// totals counts all workloads, of which proxies has the most urgent. Agents of older releases do not report it.
-	Totals        *ProxyTotals `protobuf:"bytes,16,opt,name=totals,proto3" json:"totals,omitempty"`
+	Totals *ProxyTotals `protobuf:"bytes,16,opt,name=totals,proto3" json:"totals,omitempty"`
+	// protocol is the newest version that the agent and its standby support. 0.5.0 sends none.
+	Protocol      uint32 `protobuf:"varint,17,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1333,6 +1335,13 @@ func (x *SiteStatus) GetTotals() *ProxyTotals {
 		return x.Totals
 	}
 	return nil
+}
+
+func (x *SiteStatus) GetProtocol() uint32 {
+	if x != nil {
+		return x.Protocol
+	}
+	return 0
 }
 
 // ProxyTotals counts the workloads of a site.
@@ -2511,7 +2520,7 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\n" +
 	"GatewaySet\x12-\n" +
 	"\bgateways\x18\x01 \x03(\v2\x11.hanse.v1.GatewayR\bgateways\x122\n" +
-	"\arelayed\x18\a \x03(\v2\x18.hanse.v1.RelayedGatewayR\arelayed\"\x85\x05\n" +
+	"\arelayed\x18\a \x03(\v2\x18.hanse.v1.RelayedGatewayR\arelayed\"\xa1\x05\n" +
 	"\n" +
 	"SiteStatus\x12#\n" +
 	"\ragent_version\x18\x01 \x01(\tR\fagentVersion\x12/\n" +
@@ -2533,7 +2542,8 @@ const file_hanse_v1_catalog_proto_rawDesc = "" +
 	"\n" +
 	"kubernetes\x18\v \x01(\bR\n" +
 	"kubernetes\x12-\n" +
-	"\x06totals\x18\x10 \x01(\v2\x15.hanse.v1.ProxyTotalsR\x06totalsB\n" +
+	"\x06totals\x18\x10 \x01(\v2\x15.hanse.v1.ProxyTotalsR\x06totals\x12\x1a\n" +
+	"\bprotocol\x18\x11 \x01(\rR\bprotocolB\n" +
 	"\n" +
 	"\b_revoked\"q\n" +
 	"\vProxyTotals\x12\x10\n" +
