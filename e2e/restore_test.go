@@ -85,7 +85,7 @@ func TestRestoreIntoARunningFederation(t *testing.T) {
 	member := f.startAgent(ctx, "eu")
 	w := startWriters(t, ctx, f, seedOf(t))
 	suite.Sleep(ctx, 2*time.Second)
-	w.stop()
+	w.finish()
 	file := filepath.Join(f.dir, "good.snapshot")
 	// A follower's own socket does as well as the leader.
 	leader := f.waitLeader(ctx)

@@ -34,8 +34,9 @@ const policyPath = "/v1/failover-policies/"
 
 // writers write policies through all nodes until stop is called.
 type writers struct {
-	t      *testing.T
-	ledger *ledger
+	finishing atomic.Bool
+	t         *testing.T
+	ledger    *ledger
 	// pause is between two writes of a writer.
 	pause time.Duration
 	// first is the number of the first writer: writers with other numbers use other names.
@@ -71,10 +72,17 @@ func (w *writers) stop() {
 	w.group.Wait()
 }
 
+// finish is stop without cancelling the writes in flight, which could otherwise be applied after it has returned.
+func (w *writers) finish() {
+	w.finishing.Store(true)
+	w.group.Wait()
+	w.cancel()
+}
+
 // write is one writer: each write goes through another node, and each value is written once in the whole test.
 func (w *writers) write(ctx context.Context, f *federation, writer int, random *rand.Rand) {
 	names, fresh := make([]string, namesPerWriter), 0
-	for n := 0; ctx.Err() == nil; n++ {
+	for n := 0; ctx.Err() == nil && !w.finishing.Load(); n++ {
 		name := &names[n%namesPerWriter]
 		if *name == "" {
 			*name = fmt.Sprintf("w%d-%d", writer, fresh)
