@@ -221,6 +221,9 @@ type NodeBuild struct {
 // and listeners that fit them, until it is restarted: a changed listener closes its connections.
 const BootstrapVersion = 5
 
+// PreviousBootstrapVersion is that of PreviousRelease, and the oldest that gets listeners which fit it.
+const PreviousBootstrapVersion = 5
+
 // KubernetesUserLabel begins the label of an operator token that the CLI has created through a kubeconfig. The
 // Kubernetes user's name follows.
 const KubernetesUserLabel = "kubernetes:"

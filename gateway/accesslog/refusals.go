@@ -16,8 +16,8 @@ const MovedFormat = movedPrefix + "%UPSTREAM_CLUSTER_RAW%"
 // refusalSeparator follows the response flags in a format of WithRefusals.
 const refusalSeparator = ",+"
 
-// WithRefusals makes a format append a gate's cause to the response flags. A further field would keep the proxy of an
-// earlier release from reading it.
+// WithRefusals makes a format append a gate's cause to the response flags. A further field would change
+// released listeners.
 func WithRefusals(format string) string {
 	const cause = refusalSeparator + "%RESP(" + reflex.RefusedHeader + ")%"
 	return strings.Replace(format, formatOf(flags), formatOf(flags)+cause, 1)

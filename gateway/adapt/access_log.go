@@ -31,8 +31,7 @@ func addAccessLog(j job, f filter) {
 	f.http.AccessLog = []*accesslogv3.AccessLog{switchedLog(name, format, logged...)}
 	// Only the upstream log names the hosts of failed attempts. For it, Envoy copies the headers of every response,
 	// even while the log is off, so inbound listeners that do not retry go without.
-	retries := f.Kind != resource.InboundStat || j.purpose == resource.ForGateway
-	if retries || j.facts.Bootstrap < bootstrapWithLimits {
+	if f.Kind != resource.InboundStat || j.purpose == resource.ForGateway {
 		f.changeRouter(func(r *routerv3.Router) {
 			r.UpstreamLog = []*accesslogv3.AccessLog{switchedLog(name, format, failed...)}
 		})

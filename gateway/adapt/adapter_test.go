@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"pgregory.net/rapid"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
@@ -37,7 +36,6 @@ func TestTheCacheChangesNoResult(t *testing.T) {
 		var set resource.Set
 		for step := range 6 {
 			if step%4 == 0 {
-				facts.Bootstrap = rapid.Uint32Range(1, model.BootstrapVersion).Draw(t, "bootstrap")
 				facts.Minor = rapid.IntRange(38, CurrentEnvoy).Draw(t, "release")
 			}
 			local = nil

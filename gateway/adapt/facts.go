@@ -23,17 +23,6 @@ type Facts struct {
 	Reports string
 }
 
-// The bootstrap versions that have added passes.
-const (
-	bootstrapWithLogs      = 2
-	BootstrapWithOutcomes  = 3
-	bootstrapWithLimits    = 4
-	bootstrapWithPacing    = 5
-	bootstrapWithGates     = 5
-	bootstrapWithStreaming = 5
-	bootstrapWithSharedLua = 5
-)
-
 // The minor releases of Envoy that differ.
 const (
 	// envoyWithChains has conf.ChainFilter.

@@ -17,7 +17,7 @@ import (
 
 // isGated reports whether a filter's requests can be refused.
 func (j job) isGated(f filter) bool {
-	return j.facts.Bootstrap >= bootstrapWithGates && hasGates(j) && f.hasDistantClients()
+	return hasGates(j) && f.hasDistantClients()
 }
 
 // withRefusals adds the cause of a refusal to the format of a gated filter's log or counters.

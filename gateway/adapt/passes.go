@@ -11,9 +11,7 @@ type job struct {
 // pass is one change to a decoded resource.
 type pass struct {
 	run func(job)
-	// since is the first bootstrap version that gets the change.
-	since uint32
-	// when, if set, is a further condition. It cannot read the message: a resource without passes is not decoded.
+	// when, if set, is a condition. It cannot read the message: a resource without passes is not decoded.
 	when func(job) bool
 	// tcpOnly leaves UDP listeners out.
 	tcpOnly bool
@@ -26,53 +24,53 @@ type pass struct {
 // passes lists the changes to each type, in order.
 //
 // Envoy rejects a listener whose socket options change, and drains a filter chain that changes. So a released row
-// keeps its result, and a new change to listeners needs a new bootstrap version.
+// keeps its result, and a new change to listeners needs a new bootstrap version, which its condition checks.
 var passes = map[string][]pass{
 	resource.SecretType: {
 		{run: moveRootsToFile, when: isRootsOfGateway},
-		{run: renameCertificate, when: isCertificate, since: bootstrapWithPacing, alsoOwn: true},
+		{run: renameCertificate, when: isCertificate, alsoOwn: true},
 	},
 	resource.ClusterType: {
 		{run: sizeWindow, when: hasWindow},
-		{run: awaitClientCertificates, since: bootstrapWithPacing},
+		{run: awaitClientCertificates},
 	},
 	resource.EndpointType: {
 		{run: forwardEndpoints, when: hasForwardedEndpoints},
-		{run: nameLocalZones, when: isOfHTTPService, since: bootstrapWithLogs},
+		{run: nameLocalZones, when: isOfHTTPService},
 	},
 	resource.RouteType: {
 		{run: ignoreAddressesInRoutes, when: usesClusterIdentity},
-		{run: addGateRoutes, when: hasGates, since: bootstrapWithGates},
-		{run: streamBodiesInRoutes, when: hasBodyLimits, since: bootstrapWithStreaming},
+		{run: addGateRoutes, when: hasGates},
+		{run: streamBodiesInRoutes, when: hasBodyLimits},
 		{run: shareInterpretersInRoutes, when: hasSharableScripts},
-		{run: markRoutesMovable, when: isOfClient, since: bootstrapWithGates, extends: true},
+		{run: markRoutesMovable, when: isOfClient, extends: true},
 		{run: downgradeRoutes, when: isOlderEnvoy},
 	},
 	resource.ListenerType: {
 		{run: ignoreAddressesInListener, when: usesClusterIdentity},
-		{run: bindExclusively, since: bootstrapWithLogs, tcpOnly: true},
-		{run: eachFilter(addAccessLog), since: bootstrapWithLogs},
-		{run: eachFilter(countOutcomes), since: BootstrapWithOutcomes},
-		{run: eachManager(trace), when: isTraced, since: bootstrapWithLogs},
-		{run: eachManager(leaveOnErrorOnly), since: bootstrapWithLimits},
-		{run: eachManager(limitRepeats), since: bootstrapWithLimits},
-		{run: eachManager(markBrokenRetries), since: bootstrapWithLimits},
-		{run: eachManager(reportToGates), since: bootstrapWithGates},
-		{run: eachManager(followRefusals), since: bootstrapWithGates},
-		{run: eachManager(narrowForLocalClients), since: bootstrapWithLimits},
-		{run: limitUnsentBytes, since: bootstrapWithLimits, tcpOnly: true},
-		{run: copyChains, since: bootstrapWithLimits},
-		{run: logRejections, since: bootstrapWithLimits, tcpOnly: true},
-		{run: pace, since: bootstrapWithPacing, tcpOnly: true, alsoOwn: true},
-		{run: awaitServerCertificates, when: isOfIngress, since: bootstrapWithPacing},
-		{run: eachManager(streamBodiesInManager), when: hasBodyLimits, since: bootstrapWithStreaming},
-		{run: shareInterpretersInListener, when: isOfIngress, since: bootstrapWithSharedLua},
+		{run: bindExclusively, tcpOnly: true},
+		{run: eachFilter(addAccessLog)},
+		{run: eachFilter(countOutcomes)},
+		{run: eachManager(trace), when: isTraced},
+		{run: eachManager(leaveOnErrorOnly)},
+		{run: eachManager(limitRepeats)},
+		{run: eachManager(markBrokenRetries)},
+		{run: eachManager(reportToGates)},
+		{run: eachManager(followRefusals)},
+		{run: eachManager(narrowForLocalClients)},
+		{run: limitUnsentBytes, tcpOnly: true},
+		{run: copyChains},
+		{run: logRejections, tcpOnly: true},
+		{run: pace, tcpOnly: true, alsoOwn: true},
+		{run: awaitServerCertificates, when: isOfIngress},
+		{run: eachManager(streamBodiesInManager), when: hasBodyLimits},
+		{run: shareInterpretersInListener, when: isOfIngress},
 		{run: eachManager(downgradeManager), when: isOlderEnvoy},
 	},
 }
 
 func (p pass) applies(j job) bool {
-	return j.facts.Bootstrap >= p.since && (p.alsoOwn || !j.own) && (p.when == nil || p.when(j))
+	return (p.alsoOwn || !j.own) && (p.when == nil || p.when(j))
 }
 
 // eachFilter returns a pass over the HTTP connection managers and TCP proxies of a listener.

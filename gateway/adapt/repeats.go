@@ -22,12 +22,8 @@ func limitRepeats(j job, f filter) {
 	if !f.isClient() {
 		return
 	}
-	newFilter := conf.RepeatFilter
-	if j.facts.Bootstrap >= bootstrapWithGates {
-		newFilter = conf.RefusalFilter
-	}
 	f.changeRouter(func(r *routerv3.Router) {
-		r.UpstreamHttpFilters = []*hcmv3.HttpFilter{newFilter(!isOlderEnvoy(j)), conf.UpstreamCodec()}
+		r.UpstreamHttpFilters = []*hcmv3.HttpFilter{conf.RefusalFilter(!isOlderEnvoy(j)), conf.UpstreamCodec()}
 	})
 }
 

@@ -76,7 +76,7 @@ func (r round) followEndpoints() {
 	known := r.windows
 	r.windows = make(map[string]*window, len(known))
 	for _, e := range r.entries[resource.ClusterType] {
-		if !e.upstream.http2 || e.purpose == resource.ForAuthorizer || r.facts.Bootstrap < bootstrapWithLimits {
+		if !e.upstream.http2 || e.purpose == resource.ForAuthorizer {
 			continue
 		}
 		w := known[e.name]

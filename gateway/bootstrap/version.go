@@ -54,17 +54,26 @@ func Traced(text []byte) bool {
 	return json.Unmarshal(text, &s) == nil && s.Node.Metadata[tracedKey] == true
 }
 
-// releaseFields matches the fields that differ between releases for the same settings: the version, and heapInterval.
-var releaseFields = regexp.MustCompile(`"` + regexp.QuoteMeta(versionKey) + `": \d+|"refreshInterval": "[^"]*"`)
+// Outdated reports whether an Envoy with this bootstrap was started by a release before the previous one. No listeners
+// are made for it, so it must be replaced.
+func Outdated(text []byte) bool { return VersionOf(text) < model.PreviousBootstrapVersion }
 
-// SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be
-// older, and its heapInterval may differ. Such an Envoy can keep its listeners and their connections through an upgrade
-// and a rollback.
+// sameSockets is the first version whose listeners have the present socket options.
+const sameSockets = 4
+
+// AcceptsListeners reports whether an Envoy with this bootstrap accepts the present listeners, as it must during a hot
+// restart. Envoy rejects a listener whose socket options change, and the proxy then closes that port.
+func AcceptsListeners(text []byte) bool { return VersionOf(text) >= sameSockets }
+
+var versionField = regexp.MustCompile(`"` + regexp.QuoteMeta(versionKey) + `": \d+`)
+
+// SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be the
+// previous release's. Such an Envoy can keep its listeners and their connections through an upgrade and a rollback.
 func SameSettings(running, current []byte) bool {
-	if VersionOf(running) > VersionOf(current) {
+	if Outdated(running) || VersionOf(running) > VersionOf(current) {
 		return false
 	}
-	return bytes.Equal(releaseFields.ReplaceAll(running, nil), releaseFields.ReplaceAll(current, nil))
+	return bytes.Equal(versionField.ReplaceAll(running, nil), versionField.ReplaceAll(current, nil))
 }
 
 // SameNode reports whether two bootstraps are for the same node, so that they differ in settings at most.
@@ -72,10 +81,6 @@ func SameNode(a, b []byte) bool {
 	var x, y started
 	if json.Unmarshal(a, &x) != nil || json.Unmarshal(b, &y) != nil {
 		return false
-	}
-	for _, l := range []map[string]string{x.Node.Locality, y.Node.Locality} {
-		// Bootstraps of older releases have no zone then.
-		maps.DeleteFunc(l, func(key, value string) bool { return key == "zone" && value == noZone })
 	}
 	return x.Node.ID == y.Node.ID && x.Node.Cluster == y.Node.Cluster && maps.Equal(x.Node.Locality, y.Node.Locality)
 }

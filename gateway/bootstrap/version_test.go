@@ -1,7 +1,7 @@
 package bootstrap
 
 import (
-	"regexp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,36 +60,31 @@ func TestSameNode(t *testing.T) {
 	}
 }
 
-// asVersion3 returns a bootstrap with the version of an older release.
-func asVersion3(text []byte) []byte {
-	return regexp.MustCompile(`(hanse.bootstrap": )\d+`).ReplaceAll(text, []byte("${1}3"))
+// asVersion returns a bootstrap with another version.
+func asVersion(text []byte, version int) []byte {
+	return versionField.ReplaceAll(text, fmt.Appendf(nil, "%q: %d", versionKey, version))
 }
 
-func TestAnotherHeapIntervalLeavesSettingsTheSame(t *testing.T) {
+func TestOnlyThePreviousVersionLeavesSettingsTheSame(t *testing.T) {
 	current := build(t, func(*Config) {})
-	slower := strings.Replace(string(current), `"0.021s"`, `"0.100s"`, 1)
-	if slower == string(current) {
-		t.Fatal("the example's interval has changed")
-	}
-	released := asVersion3([]byte(slower))
-	if !SameSettings(released, current) {
+	previous := asVersion(current, model.PreviousBootstrapVersion)
+	if Outdated(previous) || !SameSettings(previous, current) {
 		t.Error("an upgrade replaces the Envoy")
 	}
-	if SameSettings(released, build(t, func(c *Config) { c.Memory /= 2 })) {
+	if SameSettings(previous, build(t, func(c *Config) { c.Memory /= 2 })) {
 		t.Error("an Envoy with another memory limit keeps running")
 	}
+	if older := asVersion(current, model.PreviousBootstrapVersion-1); !Outdated(older) || SameSettings(older, current) {
+		t.Error("an Envoy of a release before the previous one keeps running")
+	}
+	if SameSettings(asVersion(current, model.BootstrapVersion+1), current) {
+		t.Error("an Envoy of a newer release keeps running")
+	}
 }
 
-func TestOnlyAnOlderVersionLeavesSettingsTheSame(t *testing.T) {
-	c := Config{NodeID: "a", XDSSocket: "/x", AdminSocket: "/a"}
-	current, _ := Build(c)
-	c.MaxConnections = 10
-	other, _ := Build(c)
-	older := asVersion3(current)
-	if VersionOf(older) != 3 || !SameSettings(older, current) {
-		t.Error("an upgrade replaces the Envoy")
-	}
-	if SameSettings(older, other) || SameSettings(current, older) {
-		t.Error("an Envoy with other settings, or of a newer release, keeps running")
+func TestAnEnvoyWithOtherSocketOptionsGetsNoListeners(t *testing.T) {
+	current := build(t, func(*Config) {})
+	if AcceptsListeners(asVersion(current, 3)) || !AcceptsListeners(asVersion(current, 4)) {
+		t.Error("socket options have changed with version 4, and not since")
 	}
 }

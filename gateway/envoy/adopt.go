@@ -33,6 +33,10 @@ func (p *Process) adopt(ctx context.Context) *instance {
 	case p.stopping():
 		p.cfg.Logger.Warn("the running Envoy was being stopped, which can not be taken back; replacing it", "pid", pid)
 		err = p.terminate(in)
+	case unread == nil && p.needsColdRestart(in, bootstrap):
+		p.cfg.Logger.Warn("the running Envoy was started by an unsupported release, and cannot be hot-restarted; "+
+			"restarting it, which closes its connections", "pid", pid)
+		err = p.stop(ctx, in)
 	case unread != nil || !p.mayGoOn(bootstrap):
 		p.cfg.Logger.Info("the running Envoy has another bootstrap; replacing it", "pid", pid)
 		err = p.stop(ctx, in)
@@ -47,6 +51,11 @@ func (p *Process) adopt(ctx context.Context) *instance {
 		p.cfg.Logger.Error("the old Envoy goes on beside the new one", "pid", pid, "error", err)
 	}
 	return nil
+}
+
+// needsColdRestart reports whether a running Envoy is outdated, and no hot restart can replace it.
+func (p *Process) needsColdRestart(in *instance, bootstrap []byte) bool {
+	return p.cfg.Outdated != nil && p.cfg.Outdated(bootstrap) && (!p.canHandOver(in) || !p.mayGoOn(bootstrap))
 }
 
 // stopping reports whether the last process that ran this Envoy had begun to stop it. The state that an Envoy shows does not tell: it

@@ -101,10 +101,15 @@ func (p *Process) hotArgs(epoch int) []string {
 // Replacing reports whether a new Envoy is starting beside the old one. The old one serves meanwhile, but the admin interface is the new one's.
 func (p *Process) Replacing() bool { return p.replacing.Load() }
 
+// canHandOver reports whether a hot restart can replace an Envoy.
+func (p *Process) canHandOver(old *instance) bool {
+	return old.epoch != noEpoch && p.cfg.HandoverTime != 0
+}
+
 // renew replaces an adopted Envoy by hot restart if its binary or bootstrap is outdated. It returns the Envoy that runs afterwards, or nil.
 func (p *Process) renew(ctx context.Context, old *instance) *instance {
 	current := bytes.Equal(old.bootstrap, p.cfg.Bootstrap) || p.cfg.Equivalent != nil && p.cfg.Equivalent(old.bootstrap)
-	if old.epoch == noEpoch || p.cfg.HandoverTime == 0 || current && sameContent(exePath(old.pid), p.cfg.Binary) {
+	if !p.canHandOver(old) || current && sameContent(exePath(old.pid), p.cfg.Binary) {
 		return old
 	}
 	p.replacing.Store(true)

@@ -155,3 +155,35 @@ func TestEnvoyWithoutHotRestartIsKept(t *testing.T) {
 	}
 	r.stopAndWait()
 }
+
+func TestOutdatedEnvoyIsHotRestarted(t *testing.T) {
+	cfg, old, connect := abandonHot(t, fixture.Envoy(t))
+	session := connect()
+	cfg.Bootstrap = append(cfg.Bootstrap, '\n')
+	cfg.Outdated = func([]byte) bool { return true }
+	r := run(t, cfg)
+	r.live()
+	if r.Pid() == old {
+		t.Errorf("Envoy %d keeps running", old)
+	}
+	echo(t, session)
+	r.stopAndWait()
+}
+
+func TestOutdatedEnvoyWithoutHotRestartIsRestarted(t *testing.T) {
+	cfg := realConfig(fixture.Envoy(t), fixture.ShortDir(t))
+	old := abandon(t, cfg)
+	cfg = hotConfig(cfg.Binary, cfg.Dir)
+	cfg.Outdated = func([]byte) bool { return true }
+	cfg.Runs = func(text []byte, _ string) {
+		if !bytes.Equal(text, cfg.Bootstrap) {
+			t.Error("the outdated Envoy gets a configuration")
+		}
+	}
+	r := run(t, cfg)
+	r.live()
+	if r.Pid() == old || r.Adopted() {
+		t.Errorf("Envoy %d keeps running", old)
+	}
+	r.stopAndWait()
+}

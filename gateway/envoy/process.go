@@ -48,6 +48,9 @@ type Config struct {
 	Keeps func(running []byte) bool
 	// Equivalent reports whether such a bootstrap differs too little for a hot restart, which ends long connections. It may be nil.
 	Equivalent func(running []byte) bool
+	// Outdated reports whether an Envoy with such a bootstrap may only go on until a hot restart has replaced it. If
+	// there can be none, it is stopped. Outdated may be nil.
+	Outdated func(running []byte) bool
 	// Runs, when it is set, is called with the bootstrap and the release of each Envoy: before one is started, and when one is taken over.
 	Runs func(bootstrap []byte, release string)
 	// AdminSocket is the Unix socket that the bootstrap names.

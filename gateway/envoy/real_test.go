@@ -140,8 +140,8 @@ func TestAbandonedEnvoyIsTakenOver(t *testing.T) {
 	r.stopAndWait()
 }
 
-// An Envoy of an older release keeps its sessions. The next one has the bootstrap of this release.
-func TestEnvoyOfAnOlderReleaseIsTakenOver(t *testing.T) {
+// An Envoy of the previous release keeps its sessions. The next one has the bootstrap of this release.
+func TestEnvoyOfThePreviousReleaseIsTakenOver(t *testing.T) {
 	cfg := realConfig(fixture.Envoy(t), fixture.ShortDir(t))
 	pid, older := abandon(t, cfg), string(cfg.Bootstrap)
 	cfg.Bootstrap = append(cfg.Bootstrap, '\n')

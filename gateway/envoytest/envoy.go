@@ -169,9 +169,6 @@ func (e *Envoy) Set(set resource.Set) { e.change(func() { e.given = set }) }
 // UseClusterIdentity sets adapt.Facts.ClusterIdentity.
 func (e *Envoy) UseClusterIdentity(on bool) { e.change(func() { e.facts.ClusterIdentity = on }) }
 
-// SetBootstrap adapts the resources to another bootstrap version, as after a rollback or during a hot restart.
-func (e *Envoy) SetBootstrap(version uint32) { e.change(func() { e.facts.Bootstrap = version }) }
-
 // OnLogs sets the receiver of access logs.
 func (e *Envoy) OnLogs(take func(*logsv1.LogsData)) { e.change(func() { e.logs = take }) }
 

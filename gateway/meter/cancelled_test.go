@@ -12,6 +12,10 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
+// cancelledCounter is the counter of outcomes for requests that their clients have cancelled.
+const cancelledCounter = outcomePrefix + "out;http;p.80.cart.shop.svc.clusterset.local;" +
+	"p.80.cart.shop.svc.clusterset.local;0;;DC;;;;downstream_remote_disconnect"
+
 // underWay are calls that have not ended: those that wait for their answer, and those that are getting it.
 type underWay struct{ waiting, answering int }
 
@@ -20,6 +24,8 @@ type leaving struct {
 	numbers map[string]int
 	hosts   map[string]map[string]int
 	calls   map[string]*underWay
+	// cancelled is the value of cancelledCounter.
+	cancelled int
 }
 
 func newLeaving() *leaving {
@@ -48,6 +54,7 @@ func (e *leaving) answers() (now Counters, hosts []byte) {
 	for _, name := range slices.Sorted(maps.Keys(e.numbers)) {
 		fmt.Fprintf(&stats, "cluster.p_80_cart_shop.%s: %d\n", name, e.numbers[name])
 	}
+	fmt.Fprintf(&stats, "%s: %d\n", cancelledCounter, e.cancelled)
 	for cluster, numbers := range e.hosts {
 		fmt.Fprintf(&clusters, "p.80.cart.shop.svc.clusterset.local::10.0.0.%d:7721::zone::cluster/%s\n", cluster[0], cluster)
 		for what, n := range numbers {
@@ -72,11 +79,11 @@ func (e *leaving) read(m *Meter) map[model.ClusterName]int {
 	return out
 }
 
-// Laws of the estimate: no more calls are reported as cancelled than callers have left before an answer began, whatever else happens to calls. Once all answers have ended,
-// none is missing, unless connections have failed or another Meter has taken over. Where one cluster serves, they are its calls.
+// Law: exactly those requests are reported as cancelled that clients have left before a response began, whatever else
+// happens. Where one cluster serves, they are its requests.
 func TestLawCancelledCalls(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := Meter{Outdated: true}
+		m := Meter{}
 		e, gone, told := newLeaving(), 0, 0
 		clusters := rapid.SampledFrom([][]string{{"eu"}, {"eu", "us"}}).Draw(t, "clusters")
 		troubled := rapid.Bool().Draw(t, "troubled")
@@ -97,7 +104,7 @@ func TestLawCancelledCalls(t *testing.T) {
 			case what == "read":
 				read()
 			case what == "take over" && troubled:
-				m, gone, told = Meter{Outdated: true}, 0, 0
+				m, gone, told = Meter{}, 0, 0
 				m.Skip(e.answers())
 			case what == "call":
 				e.begin(at)
@@ -138,6 +145,7 @@ func TestLawCancelledCalls(t *testing.T) {
 					calls.answering--
 				} else {
 					calls.waiting--
+					e.cancelled++
 					gone++
 				}
 			}
@@ -149,7 +157,7 @@ func TestLawCancelledCalls(t *testing.T) {
 			}
 		}
 		read()
-		if told != gone && !troubled {
+		if told != gone {
 			t.Fatalf("%d calls are reported, and %d were cancelled", told, gone)
 		}
 	})

@@ -36,7 +36,7 @@ func (c Counters) mayCarryGRPC(stat string) bool {
 type failures struct {
 	all map[place]uint64
 	// coded are those with an HTTP error's status. others are further ones that are no gRPC errors, of any cluster: attempts after which Envoy tried
-	// elsewhere, and HTTP errors of clusters that Envoys of older releases do not tell.
+	// elsewhere, and HTTP errors whose cluster is not known.
 	coded  map[place]uint64
 	others uint64
 }

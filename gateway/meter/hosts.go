@@ -45,7 +45,7 @@ func (k hostKey) stat() string { return Name(k.name) }
 
 // host is what is known of an endpoint.
 type host struct {
-	zone, subZone                    string
+	zone                             string
 	connected, failed, openAtPresent uint64
 	// answered are the HTTP and gRPC calls that it answered without an error, errors those that it answered with one, or not at all. calls are the calls and
 	// sessions that are under way.
@@ -54,12 +54,12 @@ type host struct {
 
 type hosts map[hostKey]*host
 
-// place returns the place of an endpoint. Envoys of older releases keep it in another part of its locality.
+// place returns the place of an endpoint; empty if Hanse has not named its zone.
 func (h *host) place() place {
 	if c, ok := placeOf(h.zone); ok {
 		return c
 	}
-	return place(h.subZone)
+	return ""
 }
 
 // readHosts parses lines such as "p.5432.db.shop.svc.clusterset.local::10.0.0.1:7721::rq_total::5". It returns nil for no answer.
@@ -99,8 +99,6 @@ func (h *host) note(what, value string) {
 	switch what {
 	case "zone":
 		h.zone = value
-	case "sub_zone":
-		h.subZone = value
 	case "rq_total":
 		h.connected = n
 	case "cx_connect_fail":

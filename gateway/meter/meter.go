@@ -40,8 +40,6 @@ func Name(sni string) string {
 
 // Meter turns readings of one proxy's Envoys into calls. The zero value is ready. It is not safe for concurrent use.
 type Meter struct {
-	// Outdated is set for an Envoy that an older release has started. It has no counters of outcomes, so its cancellations are estimated.
-	Outdated bool
 	// Own is the service under which an ingress reports its denials.
 	Own model.ServiceKey
 
@@ -52,9 +50,9 @@ type Meter struct {
 	statuses map[string]*counted[model.Calls]
 	failures map[string]*failures
 	rules    map[string]*counted[model.Refusals]
-	// aborted counts the attempts that Envoy has ended itself since the last reading, by Envoy cluster, with 0 for those of which only connections have failed.
+	// aborted has the Envoy clusters whose attempts were cancelled or got no connection since the last reading.
 	// cancelled knows all clusters that were ever among them.
-	aborted   map[string]uint64
+	aborted   map[string]bool
 	cancelled map[string]*cancellations
 	// abandoned counts the requests that clients have cancelled since the last reading, by Envoy cluster, as the counters of outcomes say.
 	abandoned map[string]uint64
@@ -121,7 +119,7 @@ func (m *Meter) Read(now Counters, hostsAnswer []byte) Difference {
 	if m.cancelled == nil {
 		m.cancelled = map[string]*cancellations{}
 	}
-	m.failures, m.aborted, m.abandoned = map[string]*failures{}, map[string]uint64{}, map[string]uint64{}
+	m.failures, m.aborted, m.abandoned = map[string]*failures{}, map[string]bool{}, map[string]uint64{}
 	m.unzoned, m.unfinished = nil, map[uint16]application{}
 	m.addRefused(now.Refused)
 	d := differences{calls: map[callKey]model.Calls{}, refusals: map[model.CallRule]model.Refusals{}, outcomes: map[model.Outcome]model.Count{}, results: results{}}
@@ -222,10 +220,8 @@ func (m *Meter) count(d differences, sessions map[string]bool, name string, n ui
 		c := codes(what, n)
 		if sessions[portOf(stat)] {
 			c = session(what, n)
-		} else if aborts(what) {
-			m.aborted[stat] += n
-		} else if what == connectionFailed {
-			m.aborted[stat] += 0
+		} else if aborts(what) || what == connectionFailed {
+			m.aborted[stat] = true
 		}
 		of(m.services, stat).all = of(m.services, stat).all.Plus(c)
 		if c.ClientErrors+c.ServerErrors+c.Unavailable+c.Timeouts > 0 {
@@ -268,8 +264,8 @@ func (m *Meter) served(d differences, stat string, to place, c model.Calls) {
 	d.addCalls(stat, to, c)
 }
 
-// zoned splits a name such as "zone.eu-a.cluster/us.upstream_rq_5xx". The cluster is not known if the endpoints' zones have other names, which Envoys of
-// older releases keep.
+// zoned splits a name such as "zone.eu-a.cluster/us.upstream_rq_5xx". The cluster is not known if Hanse has not
+// named the zone.
 func zoned(what string) (to place, counter string, known, ok bool) {
 	parts := strings.Split(what, ".")
 	if len(parts) != 4 || parts[0] != "zone" {

@@ -42,7 +42,7 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 			m.unzoned = append(m.unzoned, unzoned{stat, c.ServingCluster, model.Calls{ServerErrors: n}})
 		case c.Cancelled:
 			m.abandoned[stat] += n
-			m.aborted[stat] += 0
+			m.aborted[stat] = true
 		case c.Errors == model.Calls{} && c.Reason != "" && !c.Reason.Fails():
 			// A rejected gRPC request has the HTTP status 200.
 			m.unzoned = append(m.unzoned, unzoned{stat, c.ServingCluster, model.Calls{ClientErrors: n}})

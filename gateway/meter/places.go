@@ -6,8 +6,8 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// The prefixes tell the zones that Hanse has named from those that a site's operator has, which have no slash. After a rollback, an older proxy ignores the
-// second one.
+// The prefixes tell the zones that Hanse has named from those that a site's operator has,
+// which have no slash.
 const clusterPrefix, localPrefix = "cluster/", "local/"
 
 // dot stands for a dot in a zone's name, where Envoy would take it for the end of the name.

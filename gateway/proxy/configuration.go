@@ -116,13 +116,6 @@ func (s *State) SetReports(path string) {
 	s.change(func(c *Configuration) { c.facts.Reports = path })
 }
 
-// Outdated reports whether Envoy was started by a release before the counters of outcomes. The agent gives it other listeners than a new one.
-func (s *State) Outdated() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.current.facts.Bootstrap != 0 && s.current.facts.Bootstrap < adapt.BootstrapWithOutcomes
-}
-
 // Digest returns the digest of the agent's resource set that Envoy is offered; empty before there is one.
 func (s *State) Digest() string {
 	s.mu.Lock()

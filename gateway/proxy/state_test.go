@@ -30,7 +30,7 @@ func TestReadyTakesEverything(t *testing.T) {
 		absent string
 	}{
 		{"configuration", func() {
-			s.SetBootstrap(1, false, "1.40.0")
+			s.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
 			s.SetRelayed(resource.Set{})
 			s.SetSecret(&resource.Resource{Name: resource.DefaultSecret})
 		}, "no configuration"},
@@ -116,26 +116,20 @@ func TestAnEnvoyIsGivenCompleteConfigurationsOnly(t *testing.T) {
 	}
 }
 
-// An Envoy refuses listeners whose socket differs from the one that it has, so nothing is given before it is known how it was started.
-func TestPortsAreTakenAsTheEnvoyWasStarted(t *testing.T) {
-	listener := resource.New("l", "1", &anypb.Any{})
-	for bootstrap, shared := range map[uint32]bool{1: true, model.BootstrapVersion: false} {
-		s := newState()
-		var given []resource.Set
-		s.OnConfiguration(func(c Configuration) { given = append(given, c.Adapted) })
-		s.SetRelayed(resource.Set{resource.ListenerType: {listener}})
-		s.SetSecret(&resource.Resource{Name: "own"})
-		s.SetCheckResult(true, "")
-		if len(given) != 0 || s.Settled() {
-			t.Errorf("before the Envoy is known: given %d times, settled %t", len(given), s.Settled())
-		}
-		s.SetBootstrap(bootstrap, false, "1.40.0")
-		if len(given) != 1 || (given[0][resource.ListenerType][0] == listener) != shared {
-			t.Errorf("bootstrap %d: %v", bootstrap, given)
-		}
-		if s.Outdated() != shared {
-			t.Errorf("bootstrap %d: outdated is %t", bootstrap, s.Outdated())
-		}
+// Listeners depend on how Envoy was started, so it gets none before that is known.
+func TestNothingIsServedBeforeTheEnvoyIsKnown(t *testing.T) {
+	s := newState()
+	given := 0
+	s.OnConfiguration(func(Configuration) { given++ })
+	s.SetRelayed(resource.Set{resource.ListenerType: {resource.New("l", "1", &anypb.Any{})}})
+	s.SetSecret(&resource.Resource{Name: "own"})
+	s.SetCheckResult(true, "")
+	if given != 0 || s.Settled() {
+		t.Errorf("before the Envoy is known: given %d times, settled %t", given, s.Settled())
+	}
+	s.SetBootstrap(model.BootstrapVersion, false, "1.40.0")
+	if given != 1 {
+		t.Errorf("afterwards: given %d times", given)
 	}
 }
 

@@ -81,13 +81,6 @@ func (r *Relay) Cached() bool {
 	return err == nil
 }
 
-// Forget removes the file, after Run has ended: the next Relay waits for an agent.
-func (r *Relay) Forget() {
-	if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.cfg.Logger.Warn("the last configuration stays on the disk", "file", r.path, "error", err)
-	}
-}
-
 // Connected reports whether a stream to an agent is open.
 func (r *Relay) Connected() bool { return r.connected.Load() }
 

@@ -19,7 +19,7 @@ const seenSuffix = ".state"
 // maxSeen bounds a mark, in bytes.
 const maxSeen = 128
 
-// see remembers an agent's mark. One that could not be sent back as a header is ignored, as is the empty one of earlier releases.
+// see remembers an agent's mark. One that could not be sent back as a header is ignored, as is an empty one.
 func (r *Relay) see(mark string) {
 	for _, c := range mark {
 		if c <= ' ' || c > '~' {

@@ -76,18 +76,6 @@ func TestAWarmingListenerGetsItsRoutesBeforeItsNextVersion(t *testing.T) {
 	c.expect("RouteConfiguration b=1", "Listener in=2")
 }
 
-func TestResourcesOfAnUnservedTypeAreNotRemoved(t *testing.T) {
-	r := newEnvoyRig(t)
-	r.cache.Set("w", nil)
-	c := r.open(t, "w")
-	c.send(&discovery.DeltaDiscoveryRequest{
-		TypeUrl:                 "type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration",
-		InitialResourceVersions: map[string]string{"scope": "1"},
-	})
-	c.expect("ScopedRouteConfiguration")
-	c.silent()
-}
-
 func TestAClusterThatStaysColdDelaysARouteOnly(t *testing.T) {
 	r, c := switching(t)
 	c.expect("RouteConfiguration own=2")

@@ -86,11 +86,6 @@ func newSubscription(req *discovery.DeltaDiscoveryRequest) *subscription {
 		typeURL: req.GetTypeUrl(), wildcard: len(named) == 0 || slices.Contains(named, everything), fresh: true,
 		names: map[string]struct{}{}, stale: req.GetInitialResourceVersions(),
 	}
-	if !slices.Contains(resource.Types, u.typeURL) {
-		// The client keeps what another release has sent. The draining connections of an ingress that 0.4.0 has started
-		// still need their scoped routes.
-		u.stale = nil
-	}
 	for _, n := range named {
 		if n == everything {
 			continue

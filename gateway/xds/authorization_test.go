@@ -41,11 +41,6 @@ type guardedCaller struct {
 }
 
 func startGuarded(t *testing.T, id string) *guarded {
-	return startGuardedOf(t, id, model.BootstrapVersion)
-}
-
-// startGuardedOf starts an Envoy whose listeners fit a version of the bootstrap.
-func startGuardedOf(t *testing.T, id string, bootstrap uint32) *guarded {
 	needEnvoy(t)
 	alpha, beta := newAuthority(t, "alpha.acme"), newAuthority(t, "beta.acme")
 	members := map[model.ClusterName]model.Cluster{
@@ -54,7 +49,7 @@ func startGuardedOf(t *testing.T, id string, bootstrap uint32) *guarded {
 	}
 	at := freePort(t)
 	web := model.Workload{ID: "web", Service: payments, Namespace: "shop", Locality: here, Address: "127.0.0.1", InboundPort: at, Export: true,
-		Bootstrap: bootstrap, Health: model.WorkloadHealth{Ready: true}, Ports: []model.WorkloadPort{
+		Health: model.WorkloadHealth{Ready: true}, Ports: []model.WorkloadPort{
 			{Port: httpPort(8080), Target: httpApp(t, "web").Listener.Addr().String()}, {Port: tcpPort(5432), Target: tcpApp(t)},
 		}}
 	g := &guarded{id: id, alpha: alpha, address: loopback(at), callers: map[string]*guardedCaller{}, in: snapshot.Inputs{
@@ -64,7 +59,8 @@ func startGuardedOf(t *testing.T, id string, bootstrap uint32) *guarded {
 	}}
 	if id == "gate" {
 		g.in.Workloads[0].Plain = true
-		g.in.Workloads = append(g.in.Workloads, model.Workload{ID: id, Locality: here, Bootstrap: bootstrap, Gateway: &model.WorkloadGateway{Bind: g.address}})
+		g.in.Workloads = append(g.in.Workloads,
+			model.Workload{ID: id, Locality: here, Gateway: &model.WorkloadGateway{Bind: g.address}})
 	}
 	set := generate(t, snapshot.Build(g.in), id)
 	set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, paymentsID)))

@@ -272,9 +272,9 @@ func askingGoldens() []golden {
 	return []golden{{"asking", "payments-1", seal(own)}, {"asking-gateway", "gateway-1", seal(pods)}}
 }
 
-// Calls to authorizers are not asked about, and Envoys that an older release has started ask, too.
+// Calls to authorizers are not asked about.
 func TestAuthorizersAreNotAskedAboutThemselves(t *testing.T) {
-	g := startGuardedOf(t, "web", 1)
+	g := startGuarded(t, "web")
 	startAuthorizer(t).serve(g)
 	everywhere := askPolicy("grpc", everyCall)
 	everywhere.Spec.Target = policy.Target{Namespaces: []string{policy.Any}}

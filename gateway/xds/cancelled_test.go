@@ -20,12 +20,7 @@ import (
 
 // Of calls whose callers leave, those count as cancelled that no answer had begun for, and each call counts once.
 func TestCancelledCallsAreCounted(t *testing.T) {
-	t.Run("exactly", func(t *testing.T) { testCancelledCalls(t, meter.Meter{}) })
-	t.Run("by the estimate", func(t *testing.T) { testCancelledCalls(t, meter.Meter{Outdated: true}) })
-}
-
-func testCancelledCalls(t *testing.T, m meter.Meter) {
-	t.Helper()
+	var m meter.Meter
 	f := startFederation(t)
 	eventually(t, "a call", expect(http.DefaultClient, "GET", f.url(), 200, ""))
 	var overHTTP2 http.Protocols
@@ -93,8 +88,7 @@ func testCancelledCopies(t *testing.T, s *split) {
 	rule := sharedBy(to("payments", 1))
 	rule.Filters = []policy.HTTPRouteFilter{{Type: policy.FilterMirror, RequestMirror: &policy.HTTPRequestMirrorFilter{BackendRef: policy.BackendReference{Name: "log"}, Percent: &all}}}
 	s.follow(t, rule)
-	// This Envoy has the agent's listeners, without counters of outcomes.
-	m := meter.Meter{Outdated: true}
+	var m meter.Meter
 	for range 2 {
 		if _, err := readMeter(s.envoy, &m); err != nil {
 			t.Fatal(err)

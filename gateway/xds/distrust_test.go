@@ -235,7 +235,7 @@ func TestARevocationAmongManyDomainsRebuildsNoHTTPPortOfAGateway(t *testing.T) {
 func testRevoked(t *testing.T, d *distrustingEnvoy, alpha siteCA) {
 	var entries []model.RevokedWorkload
 	// All have the same name.
-	for i, naming := range []ca.Naming{ca.InSubject, ca.InSubject, ca.InExtension, ca.InSecondName} {
+	for i, naming := range []ca.Naming{ca.InSubject, ca.InSubject, ca.InExtension} {
 		c := siteCA{alpha.Authority, naming}.enrol(t, "web-2", uint64(i)*1893553445000)
 		sibling, _ := d.connect(alpha.enrol(t, "web-1", 0))
 		web, session := d.connect(c)

@@ -42,7 +42,8 @@ func (e egressPorts) build(b *builder) none {
 	var tunnelled, called []*snapshot.ServicePort
 	for _, sni := range use(b, portsInput{}) {
 		sp := b.port(sni)
-		l := egressListener{address{host: e.bind, port: sp.EgressPort, udp: sp.Port.Protocol == model.ProtocolUDP}, sni, e.bootstrap1}
+		at := address{host: e.bind, port: sp.EgressPort, udp: sp.Port.Protocol == model.ProtocolUDP}
+		l := egressListener{at: at, sni: sni}
 		switch {
 		case sp.EgressPort == 0:
 		case l.at.udp:
@@ -68,9 +69,8 @@ func (e egressPorts) build(b *builder) none {
 
 // egressListener is the listener of one service port at an egress gateway.
 type egressListener struct {
-	at         address
-	sni        string
-	bootstrap1 bootstrap1
+	at  address
+	sni string
 }
 
 func (l egressListener) name() string { return resource.EgressPrefix + strconv.Itoa(int(l.at.port)) }
@@ -85,7 +85,7 @@ func (l egressListener) build(b *builder) none {
 	default:
 		r = sessionsListener(l.name(), l.at, sp, use(b, handOverCallers{}), b.clientsOf(sp), b.serversOf(sp))
 	}
-	b.add(resource.ListenerType, l.bootstrap1.listener(r))
+	b.add(resource.ListenerType, r)
 	return none{}
 }
 

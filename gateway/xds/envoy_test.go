@@ -46,10 +46,7 @@ type federation struct {
 	facts adapt.Facts
 }
 
-func startFederation(t *testing.T) *federation { return startFederationOf(t, model.BootstrapVersion) }
-
-// startFederationOf starts Envoys as proxies do whose cache is of the release that had the given version of the bootstrap.
-func startFederationOf(t *testing.T, bootstrap uint32, changes ...func(*federation)) *federation {
+func startFederation(t *testing.T, changes ...func(*federation)) *federation {
 	needEnvoy(t)
 	f := &federation{
 		t: t, alpha: newAuthority(t, "alpha.acme"), beta: newAuthority(t, "beta.acme"), gamma: newAuthority(t, "gamma.acme"),
@@ -60,7 +57,8 @@ func startFederationOf(t *testing.T, bootstrap uint32, changes ...func(*federati
 		envoys: map[string]*envoytest.Envoy{},
 	}
 	f.describe(tcpApp(t))
-	f.configuredFor(bootstrap)
+	seal(f.site)
+	seal(f.far)
 	for _, change := range changes {
 		change(f)
 	}
@@ -123,16 +121,6 @@ func (f *federation) push(s *snapshot.Snapshot, id string) {
 	held := f.envoys[id].Given()
 	set[resource.SecretType] = append(set[resource.SecretType], find(held[resource.SecretType], resource.DefaultSecret))
 	f.envoys[id].Set(set)
-}
-
-// configuredFor has all resources fit Envoys that were started with a version of the bootstrap.
-func (f *federation) configuredFor(bootstrap uint32) {
-	for _, s := range []*snapshot.Snapshot{f.site, f.far} {
-		for _, w := range s.Workloads {
-			w.Bootstrap = bootstrap
-		}
-		seal(s)
-	}
 }
 
 func (f *federation) url() string { return "http://" + loopback(f.http) + "/" }
@@ -216,29 +204,6 @@ func testDrainingCaller(t *testing.T, f *federation, client *http.Client) {
 		_ = res.Body.Close()
 		if res.StatusCode != 200 || res.Close {
 			t.Errorf("after %q: status %d, connection to be closed: %t", order, res.StatusCode, res.Close)
-		}
-	}
-}
-
-// An Envoy that is started anew begins with what its proxy has in its cache, which may be of the release before.
-func TestNewEnvoysTakeListenersOfBothReleases(t *testing.T) {
-	f := startFederationOf(t, 1)
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	eventually(t, "a call with the cached listeners", expect(client, "GET", f.url(), 200, "first"))
-	f.configuredFor(model.BootstrapVersion)
-	f.push(f.site, "web")
-	for _, w := range f.far.Workloads {
-		f.push(f.far, w.ID)
-	}
-	for name, envoy := range f.envoys {
-		eventually(t, name+" has the listeners of this release", envoy.Settled)
-	}
-	for range 50 {
-		if err := expect(client, "GET", f.url(), 200, "first")(); err != nil {
-			t.Fatalf("a call after the change: %v", err)
-		}
-		if err := echo(loopback(f.tcp)); err != nil {
-			t.Fatalf("a session after the change: %v", err)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func eastWest(b *builder, w *snapshot.Workload, c client) {
 	if at, err := parseBind(w.Gateway.Bind); err != nil {
 		b.problem("gateway", "bind %v", err)
 	} else {
-		share(b, gatewayListener{at, c, w.Bootstrap, w.Gateway.Relay})
+		share(b, gatewayListener{at: at, client: c, relay: w.Gateway.Relay})
 	}
 }
 
@@ -34,8 +34,7 @@ func eastWest(b *builder, w *snapshot.Workload, c client) {
 type gatewayListener struct {
 	at address
 	client
-	bootstrap uint32
-	relay     bool
+	relay bool
 }
 
 func (l gatewayListener) build(b *builder) none {
@@ -52,14 +51,14 @@ func (l gatewayListener) build(b *builder) none {
 	exported := use(b, exportsInput{})
 	for _, sni := range exported.passthrough {
 		chains = append(chains, passthroughChain(sni))
-		chains = append(chains, slotChains(sni, use(b, passthroughUpstream{sni, l.bootstrap}))...)
+		chains = append(chains, slotChains(sni, use(b, passthroughUpstream{sni: sni}))...)
 	}
 	for _, sni := range exported.terminated {
 		if t := use(b, terminatedUpstream{sni, l.client}); t.open {
 			chains = append(chains, t.chain(sni))
 		}
 	}
-	b.add(resource.ListenerType, l.bootstrap1.listener(resource.Encode(resource.GatewayListener, l.envoy(chains))))
+	b.add(resource.ListenerType, resource.Encode(resource.GatewayListener, l.envoy(chains)))
 	return none{}
 }
 
@@ -75,13 +74,12 @@ func (l gatewayListener) envoy(chains []*listenerv3.FilterChain) *listenerv3.Lis
 
 // passthroughUpstream is the cluster, with its endpoints, of one SNI whose connections a gateway forwards. It returns the number of their slots.
 type passthroughUpstream struct {
-	sni       string
-	bootstrap uint32
+	sni string
 }
 
 func (u passthroughUpstream) build(b *builder) uint32 {
 	p := use(b, passthroughInput{u.sni})
-	slots := gatewaySlots(p, u.bootstrap)
+	slots := gatewaySlots(p)
 	cluster := b.passthroughCluster(p, slots > 0)
 	b.add(resource.ClusterType, cluster)
 	workloads := lbEndpoints(p.Endpoints)

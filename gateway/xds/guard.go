@@ -48,8 +48,7 @@ type chainGuard struct {
 	// open is false if no client can be admitted.
 	open, http bool
 	// trust names the validation context; empty for clients without a certificate.
-	trust   string
-	filters policyFilters
+	trust string
 	// closing is snapshot.Access.Closing, and number and streams are those of snapshot.Listener.Requests and Streams.
 	closing         string
 	number, streams uint64
@@ -60,8 +59,7 @@ type chainGuard struct {
 // they need, and returns the settings of the filter chain.
 func (b *builder) guard(p guardedPort, c client) chainGuard {
 	a := p.access
-	old := c.bootstrap1 && p.at != atPod
-	g := chainGuard{http: p.routes != nil, filters: filtersFor(a, old), closing: a.Closing(), fence: b.fence(p)}
+	g := chainGuard{http: p.routes != nil, closing: a.Closing(), fence: b.fence(p)}
 	b.offerAuthorizers(a, c)
 	switch {
 	case p.at == atIngress:
@@ -77,7 +75,7 @@ func (b *builder) guard(p guardedPort, c client) chainGuard {
 	case g.http:
 		b.guardHTTP(&g, p)
 	default:
-		b.guardTCP(&g, p, old)
+		b.guardTCP(&g, p)
 	}
 	return g
 }
@@ -102,8 +100,8 @@ func (b *builder) guardHTTP(g *chainGuard, p guardedPort) {
 
 // guardTCP guards a TCP port with mTLS. It rejects denied clients in the handshake, or by its choice of filter chain,
 // because the application may speak before any filter sees a byte.
-func (b *builder) guardTCP(g *chainGuard, p guardedPort, old bootstrap1) {
-	g.trust, g.open = b.trustCallers(p.listener, p.suffix, p.callers, p.access.Guard, old, p.shared...)
+func (b *builder) guardTCP(g *chainGuard, p guardedPort) {
+	g.trust, g.open = b.trustCallers(p.listener, p.suffix, p.callers, p.access.Guard, p.shared...)
 	if p.at != atPod {
 		g.closing = "" // The name of the validation context changes instead: see snapshot.Admissions.
 	}
@@ -173,31 +171,12 @@ func (g chainGuard) complete(chain *listenerv3.FilterChain, filters ...*listener
 	return numbered(g.streams, chain)
 }
 
-// policyFilters are the HTTP filters of a port that policies configure through its routes.
-type policyFilters struct{ limits, tokens, authorizers bool }
-
-// filtersFor returns all filters, so that the first policy of a port closes no connection. An Envoy of bootstrap 1 keeps its listener until a policy needs one.
-func filtersFor(a snapshot.Access, old bootstrap1) policyFilters {
-	if !old {
-		return policyFilters{limits: true, tokens: true, authorizers: true}
-	}
-	return policyFilters{
-		limits:      !a.Limits.None(),
-		tokens:      len(providers(a))+len(a.Limits.Scopes())+len(reservedRead(a)) > 0,
-		authorizers: len(questions(a)) > 0 || len(a.Limits.Enforced) > 1,
-	}
-}
-
-func (f policyFilters) add(m *hcmv3.HttpConnectionManager) {
-	if f.limits {
-		withLimits(m)
-	}
-	if f.tokens {
-		withTokens(m)
-	}
-	if f.authorizers {
-		withAuthorizers(m)
-	}
+// withPolicyFilters adds the HTTP filters that policies configure through a port's routes. A port has all of them from
+// the start, so that its first policy closes no connection.
+func withPolicyFilters(m *hcmv3.HttpConnectionManager) {
+	withLimits(m)
+	withTokens(m)
+	withAuthorizers(m)
 }
 
 // disabledFilter is the route configuration that leaves a filter out of a request's filter chain.

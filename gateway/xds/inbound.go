@@ -57,7 +57,7 @@ func (l inboundListener) build(b *builder) none {
 	if len(chains) > 0 {
 		listener := resource.Encode(resource.InboundListener,
 			tlsListener(resource.InboundListener, l.at, append(chains, b.checked(w)...)))
-		b.add(resource.ListenerType, l.bootstrap1.listener(listener))
+		b.add(resource.ListenerType, listener)
 	}
 	return none{}
 }
@@ -104,7 +104,7 @@ func (b *builder) inboundPort(w *snapshot.Workload, p model.WorkloadPort, a snap
 	}
 	b.add(resource.RouteType, resource.Encode(port.routes.Name, port.routes))
 	m := movingOn(inboundManager(stat, port.routes.Name))
-	g.filters.add(m)
+	withPolicyFilters(m)
 	return g.complete(tlsChain(sni), conf.ManagerFilter(m)), true
 }
 

@@ -21,8 +21,7 @@ import (
 
 // ingress adds the resources of a proxy that serves a Gateway.
 func ingress(b *builder, w *snapshot.Workload, c client) {
-	c.consumer, c.routeFilters = "", w.Bootstrap >= bootstrapWithRouteFilters
-	c.routeLimits = w.Bootstrap >= bootstrapWithRouteLimits
+	c.consumer = ""
 	share(b, ingressPorts{w.IngressGateway(), w.Ingress.Bind, c})
 }
 

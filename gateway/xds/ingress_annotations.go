@@ -47,7 +47,10 @@ function envoy_on_request(request)
   check["x-original-url"], check["x-original-method"], check["x-auth-request-redirect"] = scheme .. "://" .. host .. uri, headers:get(":method"), uri
   check["x-original-uri"], check["x-scheme"] = uri, scheme
   check["x-forwarded-host"], check["x-forwarded-for"], check["x-real-ip"] = host, address, address
-` + loginAdditions + `  local signIn = expanded("signIn")
+  values.request_method, values.remote_addr = headers:get(":method"), address
+  check[":path"] = expanded("path")
+  for name, value in pairs(settings:get("sent") or {}) do check[name] = value:gsub("%$([%a_]+)", values) end
+  local signIn = expanded("signIn")
   local answer = request:httpCall(settings:get("cluster"), check, "", {timeout_ms = 10000, send_xff = false, return_duplicate_headers = true})
   local status = tonumber(answer[":status"])
   if status == 401 and signIn ~= "" then
@@ -70,42 +73,19 @@ function envoy_on_response(response)
   for cookie in (login and login.cookies or ""):gmatch("[^\n]+") do response:headers():add("set-cookie", cookie) end
 end`
 
-// loginAdditions is the part of loginScript that needs bootstrapWithRouteLimits.
-const loginAdditions = `  values.request_method, values.remote_addr = headers:get(":method"), address
-  check[":path"] = expanded("path")
-  for name, value in pairs(settings:get("sent") or {}) do check[name] = value:gsub("%$([%a_]+)", values) end
-`
-
-// enforces reports whether an ingress's Envoy has the filters for the guards of an Ingress, which may be nil.
-func (c client) enforces(s *policy.IngressSettings) bool {
-	if c.routeLimits || s == nil {
-		return true
-	}
-	login := cmp.Or(s.Login, &policy.Login{})
-	urls := login.Path + login.SignIn
-	return c.routeFilters && len(s.Limits)+len(login.Sent) == 0 &&
-		!strings.Contains(urls, "$request_method") && !strings.Contains(urls, "$remote_addr")
-}
-
 // loginPassed follows loginFilter, because Envoy lets a request go on when its script fails.
 const loginPassed = "hanse.route_login_passed"
 
 // routeGuardFilters returns the filters that withRouteGuards and reservePaths turn on.
-func routeGuardFilters(c client) []*hcmv3.HttpFilter {
+func routeGuardFilters() []*hcmv3.HttpFilter {
 	script := func(name, text string) *hcmv3.HttpFilter {
 		return conf.HTTPFilter(name, &luav3.Lua{
 			DefaultSourceCode: conf.InlineString(text), ClearRouteCache: wrapperspb.Bool(false),
 		})
 	}
 	denying := func(name string) *hcmv3.HttpFilter { return conf.HTTPFilter(name, &rbacfilterv3.RBAC{}) }
-	out := []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter)}
-	login := loginScript
-	if c.routeLimits {
-		out = append(out, routeLimitsFilter())
-	} else {
-		login = strings.Replace(login, loginAdditions, "", 1)
-	}
-	return append(out, script(loginFilter, login), script(loginPassed, `function envoy_on_request(request)
+	out := []*hcmv3.HttpFilter{denying(spellingsFilter), denying(sourcesFilter), routeLimitsFilter()}
+	return append(out, script(loginFilter, loginScript), script(loginPassed, `function envoy_on_request(request)
   if not request:streamInfo():dynamicMetadata():get("`+loginFilter+`") then request:respond({[":status"] = "500"}, "hanse: the login proxy could not be asked\n") end
 end`))
 }
@@ -117,8 +97,8 @@ func withRouteGuards(r *routev3.Route, rule snapshot.CallRule, enforceable bool)
 		return r
 	} else if !enforceable {
 		return conf.DirectResponse(r.GetMatch(), 503,
-			"hanse: the guards of this Ingress cannot be enforced: restart an outdated proxy, "+
-				"or move routes that match an authorizer's headers to another host\n")
+			"hanse: the guards of this Ingress cannot be enforced: "+
+				"move routes that match an authorizer's headers to another host\n")
 	}
 	filters := map[string]*anypb.Any{}
 	if len(s.Allowed)+len(s.Denied)+len(s.Unlimited) > 0 {

@@ -17,7 +17,6 @@ import (
 	"github.com/hanse-mesh/hanse/cluster-agent/kube/ingressv1"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
-	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/pemtext"
 )
 
@@ -217,19 +216,4 @@ func TestAnIngressReportsTheVerifiedCertificate(t *testing.T) {
 	if strings.Contains(got, "forged") {
 		t.Errorf("the application got:\n%s", got)
 	}
-}
-
-func TestAnOlderEnvoyClosesGuardedIngresses(t *testing.T) {
-	wantClosedBefore(t, bootstrapWithRouteFilters, "whitelist-source-range: 192.0.2.1")
-	wantClosedBefore(t, bootstrapWithRouteLimits, "limit-rps: '1'")
-}
-
-func wantClosedBefore(t *testing.T, bootstrap uint32, guard string) {
-	e := startEdge(t, gatewayWith("", plainListener))
-	e.serveIngresses(ingressObject("shop.example", guard, "", "Prefix / cart"))
-	e.in.Workloads[0].Bootstrap = bootstrap - 1
-	set, _ := Generate(snapshot.Build(e.in), Target{Workload: "edge"})
-	set[resource.SecretType] = append(set[resource.SecretType], e.secrets[""])
-	e.envoy.Set(set)
-	e.want(e.get, visit{}, "503 hanse: the guards")
 }

@@ -22,11 +22,6 @@ const (
 	forwardedHost, forwardedPort = "x-forwarded-host", "x-forwarded-port"
 	certificateHeaders           = `ssl[-_]client[-_].*`
 	grpcWebFilter                = "envoy.filters.http.grpc_web"
-	// bootstrapWithRouteFilters is the version of the bootstrap from which on an ingress has grpcWebFilter and routeGuardFilters. Adding them would close an
-	// older Envoy's connections.
-	bootstrapWithRouteFilters = 4
-	// bootstrapWithRouteLimits is the same for routeLimitsFilter and loginAdditions.
-	bootstrapWithRouteLimits = 5
 )
 
 // originHeaders returns the headers with the host and port that the client has requested. A trusted load balancer's values stay.

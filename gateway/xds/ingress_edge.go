@@ -65,12 +65,10 @@ func edgeManager(routes string, c client) *hcmv3.HttpConnectionManager {
 		},
 	}}
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(conf.RBACFilter, &rbacfilterv3.RBAC{}))
-	policyFilters{true, true, true}.add(m)
-	if c.routeFilters {
-		m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters(c)...)
-		// This one comes before the policies, whose denials it then translates too.
-		m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
-	}
+	withPolicyFilters(m)
+	m.HttpFilters = slices.Insert(m.HttpFilters, len(m.HttpFilters)-1, routeGuardFilters()...)
+	// This one comes before the policies, whose denials it then translates too.
+	m.HttpFilters = slices.Insert(m.HttpFilters, 0, conf.HTTPFilter(grpcWebFilter, &grpcwebv3.GrpcWeb{}))
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, closesConnections())
 	for _, f := range m.HttpFilters[:len(m.HttpFilters)-1] {
 		f.Disabled = true

@@ -124,7 +124,6 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 		host.Routes = append(host.Routes, dotSegmentRoutes(use(b, h.host).Rules)...)
 	}
 	for _, rule := range use(b, h.host).Rules {
-		enforceable := h.enforces(rule.Ingress) && !h.rerouted
 		sp := b.rulePort(rule, h.certificate, h.client)
 		// A canary keeps its cluster, so that no route arrives before it.
 		rule = b.withReadyCanary(rule)
@@ -138,18 +137,14 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 				byClientAddress(route)
 			}
 			annotate(route, rule, h.encrypted)
-			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, enforceable))
+			host.Routes = append(host.Routes, withRouteGuards(forBackend(route, sp, rule), rule, !h.rerouted))
 		}
 	}
 	if !h.forwarded && slices.ContainsFunc(use(b, h.host).Rules, func(r snapshot.CallRule) bool { return r.Ingress != nil }) {
 		guardHeaders(host, h.verified)
 	}
-	if h.routeFilters {
-		reservePaths(host, use(b, h.host).Reserved())
-	}
-	if h.routeLimits {
-		limitHost(host, use(b, h.host).Rules)
-	}
+	reservePaths(host, use(b, h.host).Reserved())
+	limitHost(host, use(b, h.host).Rules)
 	if h.rerouted {
 		host.Routes = forReroute(host.Routes)
 	}

@@ -231,14 +231,3 @@ func TestAnotherListenersHostIsMisdirected(t *testing.T) {
 }
 
 func numberedHost(n int) string { return fmt.Sprintf("h%d.example", n) }
-
-func TestCertificatesOutlastARollbackOfTheProxy(t *testing.T) {
-	e := startEdge(t, gatewayWith("", httpsListener("shop", "shop.example", "site")), toCart)
-	e.want(e.get, visit{sni: "shop.example"}, "200 cart")
-	e.envoy.MayReject = true // Release 0.4.0 has the timeout, of which a slow Envoy warns.
-	e.envoy.SetBootstrap(4)
-	for _, stat := range []string{"listener_modified: 1", "total_listeners_warming: 0"} {
-		eventually(t, stat, expect(e.envoy.AdminHTTP, "GET", "http://admin/stats?filter=listener_manager", 200, stat))
-	}
-	e.want(e.get, visit{sni: "shop.example"}, "200 cart")
-}

@@ -301,7 +301,6 @@ func drawSnapshot(t *rapid.T) *snapshot.Snapshot {
 		s.Withdrawn[snapshot.GatewayListener(s.Terminated[0].SNI)] = rapid.Uint64Range(0, 1).Draw(t, "withdrawn at the gateway")
 	}
 	w := model.Workload{ID: "w", Service: payments, Locality: here, Address: "10.0.0.1", InboundPort: 15006}
-	w.Bootstrap = rapid.Uint32Range(1, model.BootstrapVersion).Draw(t, "bootstrap")
 	for i := range rapid.IntRange(0, 3).Draw(t, "ports") {
 		port := model.Port{Number: uint16(i + 1), Protocol: protocols.Draw(t, "protocol")}
 		w.Ports = append(w.Ports, model.WorkloadPort{Port: port, Target: "127.0.0.1:3000"})

@@ -45,17 +45,19 @@ func (h handedOverPorts) build(b *builder) none {
 		}
 	}
 	use(b, egressRouteConfig{ruledOf(calls), true, h.consumer})
-	return use(b, handedOverListener{h.at, trust, listOf(sessions), h.consumer, slices.ContainsFunc(calls, filtered), h.bootstrap1})
+	return use(b, handedOverListener{
+		at: h.at, trust: trust, sessions: listOf(sessions), consumer: h.consumer,
+		steering: slices.ContainsFunc(calls, filtered),
+	})
 }
 
 // handedOverListener has a filter chain for all HTTP ports, and one for each TCP port in sessions.
 type handedOverListener struct {
-	at         address
-	trust      string
-	sessions   list
-	consumer   string
-	steering   bool
-	bootstrap1 bootstrap1
+	at       address
+	trust    string
+	sessions list
+	consumer string
+	steering bool
 }
 
 func (l handedOverListener) build(b *builder) none {
@@ -69,7 +71,7 @@ func (l handedOverListener) build(b *builder) none {
 	for _, chain := range chains {
 		chain.TransportSocket = serverTLSFor(model.WorkloadID(s.trustDomain, model.SystemNamespace, model.EgressServiceAccount), l.trust, "h2")
 	}
-	b.add(resource.ListenerType, l.bootstrap1.listener(resource.Encode("egress", tlsListener("egress", l.at, chains))))
+	b.add(resource.ListenerType, resource.Encode("egress", tlsListener("egress", l.at, chains)))
 	return none{}
 }
 

@@ -46,10 +46,6 @@ type Observed struct {
 
 // observation adds observedCalls, if any request at the Envoy is logged or traced. It must be the last part of a role.
 func observation(b *builder, w *snapshot.Workload, c client) {
-	if c.bootstrap1 {
-		// Its listeners have no log, and its proxy may be of that release, too.
-		return
-	}
 	for _, p := range w.Ports {
 		b.observe(b.port(model.PassthroughSNI(w.Service, p.Number)))
 	}

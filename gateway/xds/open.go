@@ -39,7 +39,7 @@ func openUpstreams(b *builder, w *snapshot.Workload, c client) {
 	if at, err := parseBind(w.Open.HTTPBind); err != nil {
 		b.problem("open.httpBind", "%v", err)
 	} else if b.claim(at, resource.OpenRoutes) {
-		use(b, openListener{at, all.steering, all.affinity, c.bootstrap1})
+		use(b, openListener{at: at, steering: all.steering, affinity: all.affinity})
 		share(b, all.hosts)
 	}
 }
@@ -116,7 +116,7 @@ func (o openServices) virtual(b *builder, sp *snapshot.ServicePort) {
 	case sp.Port.Number < lowestOpenPort:
 		b.serviceProblem(sp.Service, "port %d is privileged and cannot be bound on virtual address %s: declare it as an upstream, or reach it by Host header", sp.Port.Number, sp.VIP)
 	case b.claim(at, name):
-		use(b, upstreamListener{name, at, sp.SNI, o.consumer, o.bootstrap1})
+		use(b, upstreamListener{name: name, at: at, sni: sp.SNI, consumer: o.consumer})
 	}
 }
 
@@ -124,7 +124,6 @@ func (o openServices) virtual(b *builder, sp *snapshot.ServicePort) {
 type openListener struct {
 	at                 address
 	steering, affinity bool
-	bootstrap1         bootstrap1
 }
 
 func (l openListener) build(b *builder) none {
@@ -140,7 +139,7 @@ func (l openListener) build(b *builder) none {
 	}
 	filters = append(filters, conf.ManagerFilter(m))
 	listener := outboundListener(resource.OpenRoutes, l.at, b.withdrawn(snapshot.AnyServers), filters...)
-	b.add(resource.ListenerType, l.bootstrap1.listener(listener))
+	b.add(resource.ListenerType, listener)
 	return none{}
 }
 

@@ -19,11 +19,8 @@ import (
 func TestOwnListenersStayAsTheyAre(t *testing.T) {
 	set := generate(t, example(), "payments-1")
 	for name, facts := range map[string]adapt.Facts{
-		"own-listeners-traced": {Bootstrap: 2, Traced: true},
-		"own-listeners":        {Bootstrap: 2},
-		"own-listeners-3":      {Bootstrap: 3},
-		"own-listeners-4":      {Bootstrap: 4},
 		"own-listeners-5":      {Bootstrap: 5},
+		"own-listeners-traced": {Bootstrap: 5, Traced: true},
 	} {
 		compare(t, name, text(t, resource.Set{resource.ListenerType: adaptedListeners(set, facts)}, nil))
 	}

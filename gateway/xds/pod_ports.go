@@ -189,7 +189,7 @@ func (p podPort) manager(c podChain, stat string) *hcmv3.HttpConnectionManager {
 	if c.application.protocol == clientsHTTP {
 		m.Http2ProtocolOptions.ConnectionKeepalive, m.LocalReplyConfig.Mappers, m.HttpProtocolOptions.AllowCustomMethods = nil, nil, true
 	}
-	c.filters.add(movingOn(m))
+	withPolicyFilters(movingOn(m))
 	return m
 }
 

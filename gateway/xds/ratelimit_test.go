@@ -186,20 +186,6 @@ func TestGRPCCallersAreToldThatALimitIsReached(t *testing.T) {
 	}
 }
 
-// Envoys that an older release has started get the filters with the first limit of the port. That renews connections and loses no call.
-func TestTheFirstLimitAtAnOlderEnvoyLosesNoCall(t *testing.T) {
-	g := startGuardedOf(t, "web", 1)
-	g.in.Policies = &policy.Enforced{RateLimits: []policy.RateLimit{rateLimit("", inADay(policy.PerWorkload, 1))}}
-	g.push(t)
-	eventually(t, "the limit", func() error {
-		answered, refused := g.spend(t, 2)
-		if refused < 2*len(g.callers) {
-			return fmt.Errorf("answered %v", answered)
-		}
-		return nil
-	})
-}
-
 // testLimitedPods limits the calls to pods at the gateway that answers for them. The caller's Envoy does not repeat what is refused.
 func testLimitedPods(t *testing.T, p *pods, client *http.Client) {
 	p.far.Policies = &policy.Enforced{RateLimits: []policy.RateLimit{rateLimit("", inADay(policy.PerCluster, 1))}}

@@ -37,7 +37,7 @@ type proxyExample struct {
 // Another digest in the listeners column of a released bootstrap means that an upgrade closes connections.
 func TestWhatEnvoyReceives(t *testing.T) {
 	table := []byte("example bootstrap envoy secrets clusters endpoints listeners routes\n")
-	for bootstrap := uint32(1); bootstrap <= model.BootstrapVersion; bootstrap++ {
+	for bootstrap := uint32(model.PreviousBootstrapVersion); bootstrap <= model.BootstrapVersion; bootstrap++ {
 		for _, e := range proxyExamples(t) {
 			workload(e.s, e.workload).Bootstrap = bootstrap
 			set, problems := Generate(e.s, Target{Workload: e.workload})

@@ -37,9 +37,9 @@ func (p proxy) build(b *builder) proxyResult {
 		return proxyResult{}
 	}
 	denied := use(b, denials{w.Locality, w.Namespace, w.ServiceAccount})
-	c := client{from: w.Locality, bootstrap1: bootstrapOf(w), denied: listOf(slices.Sorted(maps.Keys(denied)))}
+	c := client{from: w.Locality, denied: listOf(slices.Sorted(maps.Keys(denied)))}
 	c.consumer = use(b, consumerInput{snapshot.ClientNamespace(&w.Workload)})
-	c.transparent = w.CapturesPod() && w.Bootstrap >= bootstrapTransparent
+	c.transparent = w.CapturesPod()
 	for _, add := range roles[w.Role()] {
 		add(b, w, c)
 	}
@@ -48,23 +48,15 @@ func (p proxy) build(b *builder) proxyResult {
 
 // client is all that the sections for upstream services know of an Envoy. Envoys that agree in it share those sections, so it holds no name or identity.
 type client struct {
-	from       model.Locality
-	bootstrap1 bootstrap1
+	from model.Locality
 	// denied are the SNIs of the ports outside the federation that the Envoy must not reach.
 	denied list
 	// consumer is the namespace of its applications, if that has consumer routes.
 	consumer string
-	// transparent is set for the sidecar of a captured pod, from bootstrapTransparent on.
+	// transparent is set for the sidecar of a captured pod. It keeps its streams when Services come and go, has the
+	// session affinity of kube-proxy, and reports rejected connections.
 	transparent bool
-	// routeFilters is set for an ingress, from bootstrapWithRouteFilters on.
-	routeFilters bool
-	// routeLimits is the same for bootstrapWithRouteLimits.
-	routeLimits bool
 }
-
-// bootstrapTransparent is the version of the bootstrap from which on a captured pod keeps its streams when Services come and go, has the session affinity of
-// kube-proxy, and reports rejected connections. An older Envoy would lose connections or its affinity by the change.
-const bootstrapTransparent = 4
 
 // denials returns, by SNI, why the workloads of a service account must not reach ports outside the federation.
 type denials struct {

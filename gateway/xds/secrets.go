@@ -125,13 +125,15 @@ func (b *builder) knownOf(domains []string) []string {
 // each port that shares a listener needs a context of its own. The context's name is part of the filter chain, and Envoy ends the sessions of a chain
 // that changes. So the name depends on the place and the listener's last withdrawal only: adding a caller changes the context's content alone. A
 // withdrawal at one of the other listeners, whose policies the guard includes, counts too.
-func (b *builder) trustCallers(e snapshot.Listener, port string, callers []string, g authz.Guard, old bootstrap1, others ...snapshot.Listener) (string, bool) {
+func (b *builder) trustCallers(
+	e snapshot.Listener, port string, callers []string, g authz.Guard, others ...snapshot.Listener,
+) (string, bool) {
 	foreign := use(b, foreignDomains{})
 	known, withdrawn := withoutDenied(b.knownOf(callers), foreign, g), b.withdrawn(e)
 	for _, o := range others {
 		withdrawn += b.withdrawn(o)
 	}
-	if len(known) == 0 || bool(old) && g.Open() && withdrawn == 0 {
+	if len(known) == 0 {
 		return b.trustOf(known)
 	}
 	name := fmt.Sprintf("%s|%s%s|%d", resource.TrustSecret, e, port, withdrawn)

@@ -24,11 +24,6 @@ import (
 // that does not know the slot picks any workload, so the two clusters need not agree on a release or a number.
 
 const (
-	// bootstrapWithSlots is the version of the bootstrap from which on gateways have slots. An Envoy that an older release has started gets none, because a
-	// rollback would remove their filter chains and end their streams.
-	bootstrapWithSlots = 3
-	// bootstrapWithDefaultSlots is the same for ports that no policy names.
-	bootstrapWithDefaultSlots = 4
 	// maxSlots also bounds a client's endpoints for one cluster.
 	maxSlots = snapshot.MaxSlots
 	slotKey  = "hanse.slot"
@@ -114,12 +109,12 @@ func addressHash(a *corev3.Address, seed uint32) string {
 	return string(sum[:])
 }
 
-// gatewaySlots returns the number of a port's slots at a gateway with a version of the bootstrap.
-func gatewaySlots(p *snapshot.Passthrough, bootstrap uint32) uint32 {
+// gatewaySlots returns the number of a port's slots at a gateway.
+func gatewaySlots(p *snapshot.Passthrough) uint32 {
 	switch {
-	case p.PerRequest && bootstrap >= bootstrapWithSlots:
+	case p.PerRequest:
 		return maxSlots
-	case p.Protocol.IsHTTP() && bootstrap >= bootstrapWithDefaultSlots:
+	case p.Protocol.IsHTTP():
 		return snapshot.DefaultSlots
 	}
 	return 0

@@ -30,10 +30,13 @@ func TestMemoryOfSlots(t *testing.T) {
 		for _, sp := range s.Services {
 			g := &sp.Assignments[0].Assignment.Priorities[0].Groups[0]
 			g.Sidecars, g.Slots, g.Endpoints = slots, slots, workloads[:2]
-			s.Passthrough = append(s.Passthrough, &snapshot.Passthrough{SNI: sp.SNI, Protocol: sp.Port.Protocol, Endpoints: workloads})
+			p := &snapshot.Passthrough{SNI: sp.SNI, Protocol: sp.Port.Protocol, Endpoints: workloads}
+			if slots == 0 {
+				p.Protocol = model.ProtocolTCP // A gateway has slots for every HTTP port.
+			}
+			s.Passthrough = append(s.Passthrough, p)
 		}
 		for _, w := range seal(s).Workloads {
-			w.Bootstrap = bootstrapWithSlots + min(1, slots)
 			set, _ := Generate(s, Target{Workload: w.ID})
 			set[resource.SecretType] = append(set[resource.SecretType], NewDefaultSecret(beta.issue(t, webID)))
 			envoy := startEnvoy(t, w.ID, set)

@@ -11,9 +11,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/adapt"
 )
 
 // TestCostOfLogsAndTraces prints what a call costs its three Envoys, with and without a line at both ends, and with and without a trace: make bench-logs.
@@ -22,18 +19,13 @@ func TestCostOfLogsAndTraces(t *testing.T) {
 	if os.Getenv("HANSE_BENCH_LOGS") == "" {
 		t.Skip("measures: make bench-logs")
 	}
-	plain, traced := startFederation(t), startFederationOf(t, model.BootstrapVersion, func(f *federation) {
+	plain, traced := startFederation(t), startFederation(t, func(f *federation) {
 		f.facts.Traced = true
 		// The other federation has the usual address.
 		service(f.site, payments, 8080).VIP = freeVIP(t)
 		seal(f.site)
 	})
-	uncounted := startFederationOf(t, model.BootstrapVersion, func(f *federation) {
-		f.facts.Bootstrap = adapt.BootstrapWithOutcomes - 1
-		service(f.site, payments, 8080).VIP = freeVIP(t)
-		seal(f.site)
-	})
-	for _, f := range []*federation{plain, traced, uncounted} {
+	for _, f := range []*federation{plain, traced} {
 		eventually(t, "call through the gateway", expect(http.DefaultClient, "GET", f.url(), 200, "first"))
 	}
 	plain.logged("web", webID, allLogged())
@@ -47,7 +39,6 @@ func TestCostOfLogsAndTraces(t *testing.T) {
 		off[key] = ""
 	}
 	cases := []*costCase{
-		{name: "no log, no counters of outcomes", f: uncounted, switches: off},
 		{name: "no log", f: plain, switches: off}, {name: "every call logged at both ends", f: plain, switches: on},
 		{name: "Envoys that trace, no call traced", f: traced, switches: none}, {name: "every call traced", f: traced, switches: every},
 	}

@@ -79,8 +79,11 @@ func (c terminatedChain) chain(sni string) *listenerv3.FilterChain {
 	m := inboundManager(resource.InboundStat+statName(sni), sni)
 	if c.udp {
 		m.UpgradeConfigs = append(m.UpgradeConfigs, upgradeUDP())
-	} else if c.filters.add(m); c.affinity {
-		withCaller(m)
+	} else {
+		withPolicyFilters(m)
+		if c.affinity {
+			withCaller(m)
+		}
 	}
 	return c.complete(tlsChain(sni), connectionLimit(terminatedPrefix+statName(sni)), conf.ManagerFilter(m))
 }

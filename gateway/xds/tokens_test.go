@@ -307,22 +307,6 @@ func TestGRPCCallersAreToldOfInvalidTokens(t *testing.T) {
 	}
 }
 
-// Envoys that an older release has started get what looks at tokens with the first rule about them.
-func TestOlderEnvoysLookAtTokens(t *testing.T) {
-	g := startGuardedOf(t, "web", 1)
-	corp := newTokenIssuer(t, "https://login.example.org", "k1")
-	g.in.Policies = &policy.Enforced{JWTProviders: []policy.JWTProvider{corp.provider("corp")}, Keys: map[string]string{"corp": corp.keys()}}
-	g.enforceAll(t, tokenPolicy(policy.ActionAllow, policy.TokenMatch{Provider: "corp"}))
-	eventually(t, "the token to count", func() error {
-		a, err := callWith(g.callers[anyCaller].http, "https://"+g.address+"/", "Authorization", "Bearer "+corp.token(nil))
-		if err != nil || a.status != 200 {
-			return fmt.Errorf("%+v, %w", a, err)
-		}
-		return nil
-	})
-	g.wantStatus(t, 401, "an expired token", "authorization", "Bearer "+corp.token(map[string]any{"exp": 1}))
-}
-
 // callWith is call for GET with a header.
 func callWith(client *http.Client, url, header, value string) (answer, error) {
 	return call(&http.Client{Transport: headerAdder{client.Transport, header, value}}, "GET", url, "")

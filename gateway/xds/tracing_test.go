@@ -12,7 +12,6 @@ import (
 	tracev1 "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
@@ -76,7 +75,7 @@ func (f *federation) collect(owners map[string]string) *collector {
 }
 
 func TestACallIsOneTrace(t *testing.T) {
-	f := startFederationOf(t, model.BootstrapVersion, func(f *federation) { f.facts.Traced = true })
+	f := startFederation(t, func(f *federation) { f.facts.Traced = true })
 	pooled := &http.Client{Transport: &http.Transport{}}
 	t.Cleanup(pooled.CloseIdleConnections)
 	eventually(t, "call through the gateway", expect(pooled, "GET", f.url(), 200, "first"))

@@ -39,9 +39,9 @@ func (e egressPorts) tunnels(b *builder, services []*snapshot.ServicePort) {
 	if e.inboundPort == 0 || !b.claim(in, tunnels) {
 		return
 	}
-	b.add(resource.ListenerType, e.bootstrap1.listener(tunnelListener(in)))
+	b.add(resource.ListenerType, tunnelListener(in))
 	if b.claim(out, tunnels+"|calls") {
-		b.add(resource.ListenerType, e.bootstrap1.listener(tunnelCalls(out, b.withdrawn(snapshot.UDPServers))))
+		b.add(resource.ListenerType, tunnelCalls(out, b.withdrawn(snapshot.UDPServers)))
 	}
 	b.add(resource.ClusterType, tunnelCluster(out))
 	b.add(resource.RouteType, tunnelConfig(services, e.inboundPort))

@@ -43,7 +43,7 @@ func (e egressPorts) datagrams(b *builder, sp *snapshot.ServicePort) (tunnelled 
 	case b.offer(sp, e.client):
 		tunnelEntrance, tunnelled = tunnelAddress(sp, e.inboundPort), true
 	}
-	use(b, datagramUpstream{sp.SNI, e.from, tunnelEntrance, e.bootstrap1})
+	use(b, datagramUpstream{sni: sp.SNI, from: e.from, tunnelEntrance: tunnelEntrance})
 	return tunnelled
 }
 
@@ -52,7 +52,6 @@ type datagramUpstream struct {
 	sni            string
 	from           model.Locality
 	tunnelEntrance address
-	bootstrap1     bootstrap1
 }
 
 func (u datagramUpstream) build(b *builder) none {
@@ -62,7 +61,7 @@ func (u datagramUpstream) build(b *builder) none {
 	b.add(resource.ClusterType, cluster)
 	assignment := assignmentResource(cluster.Name, cluster.Version, mergeRemote(local.Assignment, u.tunnelEntrance),
 		nil)
-	b.add(resource.EndpointType, u.bootstrap1.endpoints(assignment, cluster.Version))
+	b.add(resource.EndpointType, assignment)
 	return none{}
 }
 

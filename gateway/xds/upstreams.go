@@ -25,7 +25,7 @@ func declaredUpstreams(b *builder, w *snapshot.Workload, c client) {
 		case err != nil:
 			b.problem("upstream "+call.Bind, "%v", err)
 		case b.offer(sp, c) && b.claim(at, name):
-			use(b, upstreamListener{name, at, sp.SNI, c.consumer, c.bootstrap1})
+			use(b, upstreamListener{name: name, at: at, sni: sp.SNI, consumer: c.consumer})
 			b.offerBackends(sp, c)
 		}
 	}
@@ -37,12 +37,11 @@ type upstreamListener struct {
 	name          string
 	at            address
 	sni, consumer string
-	bootstrap1    bootstrap1
 }
 
 func (l upstreamListener) build(b *builder) none {
 	sp := b.port(l.sni).From(l.consumer)
-	b.add(resource.ListenerType, l.bootstrap1.listener(callListener(l.name, l.at, sp, b.serversOf(sp))))
+	b.add(resource.ListenerType, callListener(l.name, l.at, sp, b.serversOf(sp)))
 	if sp.Routed || routed(sp) {
 		use(b, upstreamRoutes{l.sni, l.consumer})
 	}
@@ -59,7 +58,7 @@ func (r upstreamRoutes) build(b *builder) none {
 // offer adds the cluster and endpoints of a service port, and reports whether requests can be sent there.
 func (b *builder) offer(sp *snapshot.ServicePort, c client) (ok bool) {
 	if sp.External == nil {
-		ok = use(b, upstream{sp.SNI, c.from, c.bootstrap1, c.transparent && sp.Affinity})
+		ok = use(b, upstream{sni: sp.SNI, from: c.from, kubeProxy: c.transparent && sp.Affinity})
 	} else {
 		ok = b.permitted(sp, c) && use(b, externalUpstream{sni: sp.SNI, from: c.from})
 	}
@@ -91,9 +90,8 @@ func (b *builder) offerBackend(to snapshot.Backend, c client) bool {
 
 // upstream is the cluster of a service port of the federation, with its endpoints for clients in a locality. It returns whether there is such a cluster.
 type upstream struct {
-	sni        string
-	from       model.Locality
-	bootstrap1 bootstrap1
+	sni  string
+	from model.Locality
 	// kubeProxy is set for clients that leave session affinity to kube-proxy where they can.
 	kubeProxy bool
 }
@@ -124,7 +122,7 @@ func (u upstream) build(b *builder) bool {
 	cluster := resource.Encode(sp.SNI, withConnect(c, endpoints))
 	b.add(resource.ClusterType, cluster)
 	assignment := assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds))
-	b.add(resource.EndpointType, u.bootstrap1.endpoints(assignment, cluster.Version))
+	b.add(resource.EndpointType, assignment)
 	return true
 }
 

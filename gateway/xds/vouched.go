@@ -32,15 +32,8 @@ import (
 // the route configuration, and sni the port's.
 func afterPermit(filters map[string]*anypb.Any, name, sni string, domains []string, a snapshot.Access) map[string]*anypb.Any {
 	before, after := a.LimitStages()
-	filters = conf.Chained(limited(filters, name, before), conf.AskFilter,
+	return conf.Chained(limited(filters, name, before), conf.AskFilter,
 		slices.Concat(asking(sni, a), secondStage(sni, domains, a), lateLimits(name, after)))
-	if _, second := a.Stages(); !second.Open() || len(after.Enforced) > 0 {
-		idle := []*corev3.TypedExtensionConfig{{Name: conf.StagesMark, TypedConfig: conf.Pack(without(nil))}}
-		filters[conf.StagesMark] = conf.Pack(&routev3.FilterConfig{
-			Config: conf.Chained(nil, conf.StagesMark, idle)[conf.StagesMark],
-		})
-	}
-	return filters
 }
 
 // lateTrial reports whether the dry run reads a header of an authorizer. All of it then runs in the second stage, so that no request is counted twice.

@@ -184,7 +184,6 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 	}
 	if pid != c.pid {
 		c.meter.Anew()
-		c.meter.Outdated = p.core.Outdated()
 	}
 	now := meter.Parse(answer)
 	var hosts []byte

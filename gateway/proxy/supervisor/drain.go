@@ -94,12 +94,12 @@ const (
 	lateDrain = 5 * time.Second
 )
 
-// leave takes the workload out of rotation and gives callers a moment to learn of it, before the Envoy is drained and stopped. It reports whether
-// the agent has confirmed the withdrawal.
+// leave takes the workload out of rotation and gives callers a moment to learn of it, before the Envoy is drained and
+// stopped.
 //
 // An egress waits for the agent even if that is away: only the agent takes it out of the cluster's EndpointSlices, and whoever is led to an Envoy that has
 // ended is refused.
-func (p *Supervisor) leave() bool {
+func (p *Supervisor) leave() {
 	began := p.clock.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.DrainTime+noticeTime)
 	defer cancel()
@@ -108,7 +108,7 @@ func (p *Supervisor) leave() bool {
 	p.applyHealth(ctx)
 	p.giveNotice(ctx)
 	if p.workload.Egress == nil && !p.core.Client.Attached() {
-		return false
+		return
 	}
 	p.countLast()
 	err := p.core.Client.Withdraw(ctx)
@@ -119,7 +119,6 @@ func (p *Supervisor) leave() bool {
 		p.giveNotice(ctx)
 	}
 	p.process.DrainWithin(p.cfg.DrainTime + lateDrain - p.clock.Now().Sub(began))
-	return err == nil
 }
 
 // giveNotice waits until callers have learned of a change.

@@ -126,12 +126,11 @@ func isLive(ctx context.Context, ask func(context.Context) (string, error), work
 	return false
 }
 
-// envoyStarts records the bootstrap configuration of the Envoy that is about to run. An Envoy that an older release started keeps its settings until it
-// ends.
+// envoyStarts records the bootstrap configuration of the Envoy that is about to run, or is taken over.
 func (p *Supervisor) envoyStarts(text []byte, release string) {
 	version := bootstrap.VersionOf(text)
 	if version < model.BootstrapVersion {
-		p.logger.Warn("the Envoy was started by an older release: it keeps the settings of that release until it is restarted", "workload", p.cfg.Workload)
+		p.logger.Warn("the running Envoy was started by an older release", "workload", p.cfg.Workload)
 	}
 	traced, untraced := bootstrap.Traced(text), ""
 	if p.traces != nil && !traced {

@@ -46,7 +46,9 @@ func startGuarded(t *testing.T, upstreams ...model.Upstream) *guarded {
 	if err := errors.Join(err, p.assemble()); err != nil {
 		t.Fatal(err)
 	}
-	p.relay.Forget()
+	if err := os.RemoveAll(p.cfg.Dir + "/xds.cache"); err != nil {
+		t.Fatal(err)
+	}
 	p.checkDeclaredPorts()
 	fixture.Start(context.Background(), t, p.live)
 	return &guarded{Supervisor: p, t: t, port: uint16(freeport.Port()), roots: strconv.Quote(string(roots))}

@@ -78,12 +78,12 @@ func (p *Supervisor) fetchKeys(ctx context.Context) error {
 }
 
 // leaveIngress keeps a terminating ingress serving until load balancers and DNS caches have noticed that it is not ready, and then leaves.
-func (p *Supervisor) leaveIngress() bool {
+func (p *Supervisor) leaveIngress() {
 	if p.served.Load() {
 		p.logger.Info("not ready, but still serving", "shutdown_delay", p.cfg.ShutdownDelay)
 		p.core.SetDraining(true)
 		p.applyHealth(context.Background())
 		<-p.clock.After(p.cfg.ShutdownDelay)
 	}
-	return p.leave()
+	p.leave()
 }

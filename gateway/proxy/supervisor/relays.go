@@ -36,9 +36,9 @@ func (p *Supervisor) withTunnels(r role) role {
 		p.core.SetRelaySocket(socket)
 		p.registry.MustRegister(tunnelMetrics{relay})
 		follow := p.followRelays("--relay", func(_ context.Context, t resource.RelayTable) { relay.Set(t) })
-		r.drain = func() bool {
+		r.drain = func() {
 			relay.Leave()
-			return p.leave()
+			p.leave()
 		}
 		r.run = p.whileEnvoyRuns(func(ctx context.Context) error {
 			l, err := process.ListenSocket(socket)
@@ -95,7 +95,7 @@ func (p *Supervisor) followRelays(
 			}
 			table, trouble := p.core.Relayed().Relays(), ""
 			if table == nil {
-				trouble = flag + " has no effect, because the site's agent has not confirmed it: upgrade the agent if it is of an older release"
+				trouble = flag + " has no effect, because the site's agent has not confirmed it"
 			} else if table.Version != version {
 				if t := resource.ReadTable(table).Relays; t != nil {
 					set(ctx, *t)

@@ -16,8 +16,8 @@ type role struct {
 	run   func(context.Context) error
 	// ready judges Envoy's active listeners, and reports whether readiness has changed. It is nil for a proxy that only sends requests.
 	ready func(listeners []string) (changed bool)
-	// drain takes the proxy out of service, and reports whether the agent has confirmed that.
-	drain func() (withdrawn bool)
+	// drain takes the proxy out of service.
+	drain func()
 	// handlers are further routes of the health port, and envoyArgs further flags of Envoy.
 	handlers  map[string]http.Handler
 	envoyArgs []string

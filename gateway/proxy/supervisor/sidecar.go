@@ -128,7 +128,7 @@ const unsentFilter = `\.downstream_rq_active$|_cx_tx_bytes_buffered$`
 
 // leavePod is leave for a sidecar, which Kubernetes stops after the application has ended. Clients have long moved on, so it waits only for what Envoy
 // has not sent yet. Idle connections would delay the completion of every Job.
-func (p *Supervisor) leavePod() bool {
+func (p *Supervisor) leavePod() {
 	p.logger.Info("proxy stops")
 	p.core.SetDraining(true)
 	p.applyHealth(context.Background())
@@ -139,12 +139,13 @@ func (p *Supervisor) leavePod() bool {
 	}
 	p.process.DrainWithin(0)
 	if !p.core.Client.Attached() {
-		return false
+		return
 	}
 	p.countLast()
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTime)
 	defer cancel()
-	return p.core.Client.Withdraw(ctx) == nil
+	// Otherwise the agent withdraws the workload when its pod is gone.
+	_ = p.core.Client.Withdraw(ctx)
 }
 
 func (p *Supervisor) holdsUnsent(ctx context.Context) bool {

@@ -233,7 +233,10 @@ func (p *Supervisor) assemble() error {
 	})
 	p.process = envoy.New(envoy.Config{
 		Binary: p.cfg.Envoy, Checker: p.checked, Dir: dir, Bootstrap: config, AdminSocket: adminSocket, LogPath: filepath.Join(dir, "envoy.log"),
-		Keeps: func(running []byte) bool { return bootstrap.SameNode(running, config) }, Runs: p.envoyStarts,
+		Keeps: func(running []byte) bool {
+			return bootstrap.SameNode(running, config) && bootstrap.AcceptsListeners(running)
+		},
+		Outdated: bootstrap.Outdated, Runs: p.envoyStarts,
 		Equivalent:   func(running []byte) bool { return bootstrap.SameSettings(running, config) },
 		HandoverTime: p.cfg.HandoverTime, Kept: func(err error) { p.core.SetProblem("hot restart", err.Error()) },
 		ExtraArgs: append(keeper.EnvoyArgs(), p.role.envoyArgs...), Changed: p.pollEnvoy, Failed: p.envoyFailed,
@@ -265,7 +268,6 @@ func (p *Supervisor) live(ctx context.Context) error {
 	// The Envoy tells of calls until it has ended, which is later than the end of all else.
 	telling, told := context.WithCancel(context.WithoutCancel(ctx))
 	defer told()
-	withdrawn := false
 	p.logger.Info("proxy starts", "workload", p.cfg.Workload, "identity", p.core.Identity.ID().String())
 	err = run.Group(life,
 		func(context.Context) error { return rpc.ServeGRPC(telling, xdsServer, socket) },
@@ -304,15 +306,11 @@ func (p *Supervisor) live(ctx context.Context) error {
 				return life.Err()
 			case <-ctx.Done():
 			}
-			withdrawn = p.role.drain()
+			p.role.drain()
 			end()
 			return nil
 		},
 	)
-	if withdrawn && p.core.Outdated() {
-		// The next Envoy has other settings, and would end the sessions on these listeners once it is given its own.
-		p.relay.Forget()
-	}
 	if life.Err() != nil && (errors.Is(err, context.Canceled) || err == nil) {
 		return nil
 	}

@@ -39,9 +39,8 @@ const (
 	// a script may pick after the filter has run. The proxy replaces both if its Envoy can limit a streamed body.
 	BufferFilter = "envoy.filters.http.buffer"
 	MaxBytesKey  = "max_bytes"
-	// StagesMark names a configuration that no filter uses, that Envoy 1.38 rejects, and that the proxy removes. A
-	// proxy of release 0.3.0 keeps it, and so closes the port instead of letting that Envoy skip what follows the
-	// authorizers.
+	// StagesMark names a configuration that an agent of 0.5.0 sends. No filter uses it, and Envoy 1.38 rejects it, so
+	// the proxy removes it.
 	StagesMark = "hanse.needs_newer_proxy_or_envoy"
 )
 

@@ -50,7 +50,7 @@ type Table struct {
 	Extent  *capture.Extent  `json:"extent,omitempty"`
 	Relays  *RelayTable      `json:"relays,omitempty"`
 	Proxied []netip.AddrPort `json:"proxied,omitempty"`
-	// Hosts has the advertised host names of Proxied. Older agents send none.
+	// Hosts has the advertised host names of Proxied.
 	Hosts map[netip.AddrPort]string `json:"hosts,omitempty"`
 }
 
