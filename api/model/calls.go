@@ -58,8 +58,8 @@ type Calls struct {
 	Cancelled uint64 `json:"cancelled,omitempty" doc:"HTTP and gRPC requests that the client cancelled before the response started, because it timed out or disconnected. Not included in requests"`
 	// Latency has no part in calls that got no answer from the service.
 	Latency Latency `json:"latency,omitzero" doc:"Response counts by latency bucket: up to 5, 10, 25, 50, 100, 250, 1000 and 5000 ms, and longer"`
-	// Durations has the same responses as Latency, except those of proxies of older releases.
-	Durations Durations `json:"durations,omitempty" doc:"Response counts in finer buckets, as space-separated LOWER_BOUND_MS:COUNT. A bucket ends at most 22 % above its lower bound. Proxies of older releases do not report them" example:"280:12 330:4"`
+	// Durations has the same responses as Latency.
+	Durations Durations `json:"durations,omitempty" doc:"Response counts in finer buckets, as space-separated LOWER_BOUND_MS:COUNT. A bucket ends at most 22 % above its lower bound" example:"280:12 330:4"`
 	// Connections are the TCP sessions that applications opened. Refused are those that could not be connected to any endpoint.
 	Connections uint64 `json:"connections,omitempty" doc:"TCP connections that clients opened, including refused ones"`
 	Refused     uint64 `json:"refused,omitempty" doc:"TCP connections that could not be forwarded to any endpoint"`
@@ -131,7 +131,7 @@ type PairCalls struct {
 	CallPair
 	Calls
 	// Open are the calls and sessions that have not ended yet; nil if a proxy of the callers does not tell.
-	Open *uint64 `json:"open,omitempty" doc:"Requests in flight and open TCP connections. Absent if unknown, as with proxies of older releases"`
+	Open *uint64 `json:"open,omitempty" doc:"Requests in flight and open TCP connections. Absent if unknown"`
 }
 
 // Open is a number of calls and TCP sessions that have not ended yet.
@@ -234,12 +234,12 @@ type CallReport struct {
 	Refusals []RuleRefusals `json:"refusals,omitempty"`
 	// Outcomes lack what the agent knows of the proxy, too.
 	Outcomes []OutcomeCount `json:"outcomes,omitempty"`
-	// Answers are those of the workload's own application in the last seconds, by port. Proxies of older releases do not report them.
+	// Answers are those of the workload's own application in the last seconds, by port.
 	Answers []PortAnswers `json:"answers,omitempty"`
-	// Open are the calls that are under way now. They count if TellsOpen is set: proxies of older releases do not report them.
+	// Open are the calls that are under way now. They count if TellsOpen is set, after a reading of the Envoy.
 	Open      []OpenCalls `json:"open,omitempty"`
 	TellsOpen bool        `json:"tellsOpen,omitempty"`
-	// Results are those of the Envoy's own requests in the last seconds. Proxies of older releases do not set TellsResults.
+	// Results are those of the Envoy's own requests in the last seconds. Only 0.5.0 reads TellsResults.
 	Results      []PortResults `json:"results,omitempty"`
 	TellsResults bool          `json:"tellsResults,omitempty"`
 	// Pinning is set while the proxy keeps servers from refusing its requests, because its Envoy is short of CPU.
@@ -287,7 +287,7 @@ type SiteCalls struct {
 	Outcomes []OutcomeCount `json:"outcomes,omitempty"`
 	Backends []Backend      `json:"backends,omitempty"`
 	// Uncounted is the number of connected proxies that do not count calls.
-	Uncounted int `json:"uncounted,omitempty" doc:"Connected proxies that do not report request counts, because they run an older release or have just started"`
+	Uncounted int `json:"uncounted,omitempty" doc:"Connected proxies that do not report request counts, because they have just started"`
 	// CountedSeconds is 0 once the agent has counted for the whole window.
 	CountedSeconds int `json:"countedSeconds,omitempty" doc:"Seconds of data collected since the agent started. Set only while this is shorter than the window, which means that the counts are too low"`
 }

@@ -157,6 +157,8 @@ const (
 	ProblemStoredFile ProblemCode = "stored-file"
 	// ProblemEnvoyRestarting: the proxy's Envoy keeps exiting, or cannot be started again.
 	ProblemEnvoyRestarting ProblemCode = "envoy-restarting"
+	// ProblemProxyUnsupported: the agent rejects the proxy, because its release is older than the previous one.
+	ProblemProxyUnsupported ProblemCode = "proxy-unsupported"
 	// ProblemConfigUndecodable: the proxy cannot decode a resource from its agent.
 	ProblemConfigUndecodable ProblemCode = "config-undecodable"
 	// ProblemRequestsRefused: the proxy refuses or sheds requests, as its application fails, hangs or is overloaded.
@@ -222,7 +224,7 @@ func ProblemTexts(list []SiteProblem) []string {
 }
 
 // CodesOfProblems returns the problems' codes, in the order of ProblemTexts. Proxies and nodes send the two as separate
-// lists, because older releases read only the texts.
+// lists, as 0.5.0 reads them.
 func CodesOfProblems(list []SiteProblem) []string {
 	var out []string
 	for _, p := range list {
@@ -231,7 +233,8 @@ func CodesOfProblems(list []SiteProblem) []string {
 	return out
 }
 
-// SetProblems puts the problems of a site into its status, shortened: with their codes, and as the texts that releases without codes read.
+// SetProblems puts the problems of a site into its status, shortened: with their codes, and as the texts that the REST
+// API and 0.5.0 read.
 func (s *SiteStatus) SetProblems(list []SiteProblem) {
 	list = ShortenProblems(list, MaxListed)
 	held := func(p SiteProblem) bool { return p.Code == ProblemRemovalsHeld }

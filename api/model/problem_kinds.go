@@ -48,6 +48,7 @@ var problemKinds = map[ProblemCode]ProblemKind{
 	ProblemObjectRejected:      {"object-rejected", SeverityError, 0},
 	ProblemPodsCutOff:          {"pods-cut-off", SeverityError, 0},
 	ProblemPortConflict:        {"port-conflict", SeverityError, 0},
+	ProblemProxyUnsupported:    {Finding: "protocol-gap", Severity: SeverityError},
 	ProblemRecordRefused:       {"record-refused", SeverityError, 0},
 	ProblemRemovalKept:         {"removal-undone", SeverityError, 0},
 	ProblemSocketLBBypass:      {"socket-lb", SeverityError, 0},

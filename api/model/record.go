@@ -155,7 +155,7 @@ type Nack struct {
 type ProxyStatus struct {
 	Workload string `json:"workload"`
 	// Namespace decides who may read the workload.
-	Namespace string `json:"namespace,omitempty" doc:"The workload's namespace. Agents of older releases do not report it"`
+	Namespace string `json:"namespace,omitempty" doc:"The workload's namespace"`
 	// Owner is Workload.Owner.
 	Owner string `json:"owner,omitempty" doc:"For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME"`
 	// Ingress is the path of Workload.IngressGateway.
@@ -180,7 +180,7 @@ type ProxyStatus struct {
 type SiteStatus struct {
 	AgentVersion string        `json:"agentVersion"`
 	Proxies      []ProxyStatus `json:"proxies" doc:"Up to 100 workloads, those with faults first; /v1/workloads lists all"`
-	Totals       *ProxyTotals  `json:"totals,omitempty" doc:"Counts of all workloads; agents of older releases do not report them"`
+	Totals       *ProxyTotals  `json:"totals,omitempty" doc:"Counts of all workloads"`
 	// EarliestExpiry is the time at which the cluster's first certificate expires: until then, it can do without a control plane.
 	EarliestExpiry time.Time `json:"earliestExpiry,omitzero"`
 	// CertificateSeconds is 0 from agents of releases that do not tell it.
@@ -204,7 +204,7 @@ type SiteStatus struct {
 	Protocol uint32 `json:"protocol,omitempty" doc:"The newest protocol version that the cluster's agent and its standby support. Absent for agents of 0.5.0"`
 	// Enforces is policy.Features.
 	Enforces   []string `json:"enforces,omitempty" doc:"The policy kinds that the cluster's proxies fully enforce, in addition to export and import rules"`
-	Kubernetes bool     `json:"kubernetes,omitempty" doc:"The site is a Kubernetes cluster; agents of older releases do not report it"`
+	Kubernetes bool     `json:"kubernetes,omitempty" doc:"The site is a Kubernetes cluster"`
 }
 
 // VerdictSet holds the results of a cluster's own probes of one other cluster's gateways.

@@ -13,23 +13,20 @@ const maxWaiting = 1000
 // sets answers questions about the resource sets that proxies were sent, from publish.Publisher and serve.Cache.
 type sets struct {
 	// derived returns the state index from which the served configuration was derived. sent returns that of a set which a proxy was sent lately.
-	// settled reports whether a proxy, if not yet its Envoy, has all that it was sent.
 	derived func() uint64
 	sent    func(proxy, set string) (uint64, bool)
-	settled func(proxy string) bool
 }
 
 // acknowledged returns up to which index of the federation's state the site's proxies have acknowledged, and which are
 // behind index. A disconnected proxy counts until its workload is withdrawn, because clients still reach its Envoy.
 func (v *serving) acknowledged(index uint64) model.SiteAcknowledgement {
-	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged, settled: v.cache.Settled}
+	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged}
 	out := s.acknowledged(index, v.site.Reports())
 	out.Known = v.core.StateIndex()
 	return out
 }
 
 func (s sets) acknowledged(index uint64, reports []proxies.Report) model.SiteAcknowledgement {
-	// Read first: a proxy that is found settled afterwards has at least the configuration of this state.
 	out := model.SiteAcknowledgement{Derived: s.derived(), Waiting: []model.ProxyAcknowledgement{}}
 	for _, r := range reports {
 		if r.Connected {
@@ -37,7 +34,7 @@ func (s sets) acknowledged(index uint64, reports []proxies.Report) model.SiteAck
 		} else if !r.Away {
 			continue
 		}
-		one := s.of(r, out.Derived)
+		one := s.of(r)
 		if one.Index >= index {
 			continue
 		}
@@ -54,13 +51,9 @@ func (s sets) acknowledged(index uint64, reports []proxies.Report) model.SiteAck
 }
 
 // of returns the state index that one proxy has acknowledged, and the reason why it is not a newer one.
-func (s sets) of(r proxies.Report, derived uint64) model.ProxyAcknowledgement {
+func (s sets) of(r proxies.Report) model.ProxyAcknowledgement {
 	out := model.ProxyAcknowledgement{Proxy: r.Workload, Nacks: r.Nacks}
-	switch {
-	case r.Acknowledged == nil && !r.Away && s.settled(r.Workload) && len(r.Nacks) == 0:
-		// A proxy of an older version does not tell what its Envoy has accepted, only what it has refused.
-		out.Index = derived
-	case r.Acknowledged != nil:
+	if r.Acknowledged != nil {
 		out.Index, _ = s.sent(r.Workload, *r.Acknowledged)
 	}
 	switch {

@@ -16,7 +16,6 @@ func TestWhichProxiesFollow(t *testing.T) {
 			index, ok := map[string]uint64{"web old": 20, "web new": 40, "gw new": 40}[proxy+" "+set]
 			return index, ok
 		},
-		settled: func(proxy string) bool { return proxy == "calm" },
 	}
 	told := func(set string) *string { return &set }
 	nacks := []model.Nack{{TypeURL: "type/Cluster", Reason: "bad field"}}
@@ -27,17 +26,15 @@ func TestWhichProxiesFollow(t *testing.T) {
 		want uint64
 		says string
 	}{
-		"follows":                     {proxies.Report{Workload: "web", Acknowledged: told("new")}, 40, 40, ""},
-		"behind":                      {proxies.Report{Workload: "web", Acknowledged: told("old")}, 40, 20, "not acknowledged the newest"},
-		"behind, but far enough":      {proxies.Report{Workload: "web", Acknowledged: told("old")}, 20, 20, ""},
-		"a set that nobody knows":     {proxies.Report{Workload: "web", Acknowledged: told("other")}, 1, 0, "not acknowledged the newest"},
-		"another proxy's set":         {proxies.Report{Workload: "gw", Acknowledged: told("old")}, 1, 0, "not acknowledged the newest"},
-		"no Envoy yet":                {proxies.Report{Workload: "web", Acknowledged: told("")}, 1, 0, "is it running"},
-		"refuses":                     {proxies.Report{Workload: "web", Acknowledged: told("old"), Nacks: nacks}, 40, 20, "bad field"},
-		"older, settled":              {proxies.Report{Workload: "calm"}, 40, 40, ""},
-		"older, settled, but refuses": {proxies.Report{Workload: "calm", Nacks: nacks}, 1, 0, "bad field"},
-		"older, not settled":          {proxies.Report{Workload: "web"}, 1, 0, "not acknowledged"},
-		"the agent is behind":         {proxies.Report{Workload: "web", Acknowledged: told("new")}, 41, 40, "index 40 and has not reached 41"},
+		"follows":                 {proxies.Report{Workload: "web", Acknowledged: told("new")}, 40, 40, ""},
+		"behind":                  {proxies.Report{Workload: "web", Acknowledged: told("old")}, 40, 20, "not acknowledged the newest"},
+		"behind, but far enough":  {proxies.Report{Workload: "web", Acknowledged: told("old")}, 20, 20, ""},
+		"a set that nobody knows": {proxies.Report{Workload: "web", Acknowledged: told("other")}, 1, 0, "not acknowledged the newest"},
+		"another proxy's set":     {proxies.Report{Workload: "gw", Acknowledged: told("old")}, 1, 0, "not acknowledged the newest"},
+		"no Envoy yet":            {proxies.Report{Workload: "web", Acknowledged: told("")}, 1, 0, "is it running"},
+		"refuses":                 {proxies.Report{Workload: "web", Acknowledged: told("old"), Nacks: nacks}, 40, 20, "bad field"},
+		"no report yet":           {proxies.Report{Workload: "web"}, 1, 0, "not acknowledged"},
+		"the agent is behind":     {proxies.Report{Workload: "web", Acknowledged: told("new")}, 41, 40, "index 40 and has not reached 41"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.report.Connected = true
@@ -62,7 +59,6 @@ func TestADisconnectedProxyIsWaitedFor(t *testing.T) {
 	s := sets{
 		derived: func() uint64 { return 40 },
 		sent:    func(_, set string) (uint64, bool) { return map[string]uint64{"old": 20, "new": 40}[set], true },
-		settled: func(string) bool { return true },
 	}
 	older, newer := "old", "new"
 	got := s.acknowledged(40, []proxies.Report{

@@ -80,7 +80,7 @@ func plainProblems(service model.ServiceKey, namespaces []string, imports []snap
 
 // inForce returns which configuration a proxy's Envoy has acknowledged; nil if the proxy is not registered.
 func (v *serving) inForce(proxy string) *explain.InForce {
-	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged, settled: v.cache.Settled}
+	s := sets{derived: v.publisher.Derived, sent: v.publisher.Acknowledged}
 	derived := s.derived()
 	reports := v.site.Reports()
 	i := slices.IndexFunc(reports, func(r proxies.Report) bool { return r.Workload == proxy })
@@ -96,7 +96,7 @@ func (v *serving) inForce(proxy string) *explain.InForce {
 		at := r.CertificateExpiry.UTC()
 		out.CertificateExpiresAt = &at
 	}
-	one := s.of(r, derived)
+	one := s.of(r)
 	out.Acknowledged = one.Index
 	out.Newest = r.Acknowledged == nil && one.Index == derived ||
 		r.Acknowledged != nil && v.publisher.Newest(proxy, *r.Acknowledged)

@@ -229,7 +229,7 @@ func (a *agentParts) followMember(held model.Cluster) {
 func (a *agentParts) assembleTaps() {
 	a.taps = taps.New(taps.Config{
 		Cluster: a.member.Cluster, Now: a.clock.Now,
-		Order: func(workload string, o model.TapOrder) uint32 { return a.site.OrderTap(workload, o) },
+		Order: func(workload string, o model.TapOrder) bool { return a.site.OrderTap(workload, o) },
 		Site: func() (snapshot.Inputs, *snapshot.Snapshot) {
 			in, _ := a.core.Inputs()
 			return in, a.serving.publisher.Current()

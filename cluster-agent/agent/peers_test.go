@@ -4,16 +4,20 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/cluster-agent/source/proxies"
 	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/internal/recorded"
 	"github.com/hanse-mesh/hanse/trust/ca"
 	"github.com/hanse-mesh/hanse/trust/identity/identitytest"
@@ -71,5 +75,17 @@ func TestARevokedWorkloadGetsNoConfiguration(t *testing.T) {
 	fixture.Must(a.site.Revoke(model.RevokeRequest{Workload: "web-eu"}))
 	if _, err := a.serving.classOf(caller); err == nil || !strings.Contains(err.Error(), "was revoked") {
 		t.Errorf("after the revocation: %v", err)
+	}
+}
+
+func TestAProxyBeforeThePreviousReleaseGetsNoConfiguration(t *testing.T) {
+	a := assembleRecorded(t, recorded.All(t)[0])
+	caller := a.callerAs(t, "web-eu")
+	if _, err := a.serving.classOf(caller); !errors.Is(err, proxies.ErrUnsupported) {
+		t.Errorf("an old proxy: %v", err)
+	}
+	sent, _ := metadata.FromOutgoingContext(overload.WithBackoff(t.Context()))
+	if class, err := a.serving.classOf(metadata.NewIncomingContext(caller, sent)); err != nil || class != "web-eu" {
+		t.Errorf("a present proxy: %q, %v", class, err)
 	}
 }

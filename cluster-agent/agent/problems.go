@@ -16,7 +16,6 @@ import (
 // deriveProblems registers the parts whose problems follow from their state.
 func (a *agentParts) deriveProblems() {
 	a.known.Derive("snapshot", func() []model.SiteProblem { return siteProblems(a.serving.publisher.Current()) })
-	a.known.Derive("fences", a.serving.fenceProblems)
 	a.known.Derive("stranded", a.serving.strandedProblems)
 	a.known.Derive("claims", a.site.Doubts)
 	a.known.Derive("proxies", a.site.Troubles)

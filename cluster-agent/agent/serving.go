@@ -18,6 +18,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 	"github.com/hanse-mesh/hanse/internal/clock"
+	"github.com/hanse-mesh/hanse/internal/overload"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/rpc"
 )
@@ -93,6 +94,10 @@ func (v *serving) classOf(ctx context.Context) (string, error) {
 	}
 	if v.site.IsRevoked(c.Workload, c.Generation) {
 		return "", status.Errorf(codes.PermissionDenied, "workload %q was revoked by an operator", c.Workload)
+	}
+	if !overload.BacksOff(ctx) {
+		// Every proxy since 0.5.0 does. The stream may open before the registration, which has the protocol version.
+		return "", proxies.ErrUnsupported
 	}
 	return c.Workload, v.noStepBack(ctx)
 }

@@ -14,9 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/hanse-mesh/hanse/api/codec"
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/api/model"
@@ -246,9 +243,6 @@ func askForLease(ctx context.Context, servers []string, own *identity.Source, fe
 	resp, err := hansev1.NewFederationServiceClient(conn).SwapAgentLease(ctx, r)
 	if err == nil {
 		return resp, nil
-	}
-	if status.Code(err) == codes.Unimplemented {
-		return nil, errors.New("a node runs a release without standby agents: upgrade all nodes, then run 'hanse upgrade commit'")
 	}
 	return nil, rpc.PlainStatus(err)
 }

@@ -4,25 +4,8 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
-
-// fenceProblems reports the proxies that cannot close the open connections to a single writer at once.
-func (v *serving) fenceProblems() (out []model.SiteProblem) {
-	s := v.publisher.Current()
-	for _, r := range v.site.Reports() {
-		if w := s.Workload(r.Workload); w != nil && (r.NoFences || w.Bootstrap < 2) {
-			for _, name := range s.FencedBy(w) {
-				out = append(out, model.SiteProblem{
-					Code: model.ProblemPolicyIneffective, Subject: model.PolicySubject(string(policy.KindFailoverPolicy), name),
-					Text: model.Text("FailoverPolicy %s: the open connections of %s in cluster %s cannot be closed at once: run a proxy of this release there, and restart its Envoy", name, w.ID, s.Cluster),
-				})
-			}
-		}
-	}
-	return out
-}
 
 // strandedProblems reports the connections that a failover has left in another cluster. 'hanse cluster drain' reports
 // those in a drained one.

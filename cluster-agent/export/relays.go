@@ -56,7 +56,7 @@ func (r Relays) unusable(own, relay model.ClusterName) string {
 	case !member:
 		return fmt.Sprintf("its relay %s is not a member of the federation", relay)
 	case len(gateways) == 0:
-		return fmt.Sprintf("its relay %s offers no gateway with --relay: none has the flag, all are gone, or that cluster or the nodes run an older release", relay)
+		return fmt.Sprintf("its relay %s offers no gateway with --relay: none has the flag, or all are gone", relay)
 	}
 	return ""
 }

@@ -16,14 +16,14 @@ func TestUnfitStandbys(t *testing.T) {
 		standby profile
 		want    string
 	}{
-		"an older release": {profile{}, ""},
-		"a newer release":  {profile{Settings: map[string]string{"--region": "eu", "--new": "1"}}, ""},
-		"a slow request":   {profile{Time: received}, ""},
-		"a slow response":  {profile{Time: sent}, ""},
-		"a missing value":  {profile{Settings: map[string]string{"--region": ""}}, `its --region is "", but`},
-		"a fast clock":     {profile{Time: received.Add(6 * time.Second)}, "5s ahead"},
-		"a slow clock":     {profile{Time: sent.Add(-6 * time.Second)}, "5s behind"},
-		"a failed check":   {profile{Obstacles: []string{"no node responds"}}, "no node responds"},
+		"no profile yet":  {profile{}, ""},
+		"a newer release": {profile{Settings: map[string]string{"--region": "eu", "--new": "1"}}, ""},
+		"a slow request":  {profile{Time: received}, ""},
+		"a slow response": {profile{Time: sent}, ""},
+		"a missing value": {profile{Settings: map[string]string{"--region": ""}}, `its --region is "", but`},
+		"a fast clock":    {profile{Time: received.Add(6 * time.Second)}, "5s ahead"},
+		"a slow clock":    {profile{Time: sent.Add(-6 * time.Second)}, "5s behind"},
+		"a failed check":  {profile{Obstacles: []string{"no node responds"}}, "no node responds"},
 	} {
 		got := strings.Join(c.standby.unfit(settings, sent, received), "; ")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

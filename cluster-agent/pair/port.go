@@ -85,8 +85,9 @@ func (p *port) divide(ctx context.Context, conn net.Conn, decided func()) {
 	}
 }
 
-// forward connects a proxy with the active agent, for those that know only this address: older releases, and machines that are not enrolled yet. It does so
-// only just after a push, because two standbys would otherwise forward to each other without end.
+// forward connects a proxy with the active agent, for machines that are not enrolled yet and so know only this
+// address. It does so only just after a push, because two standbys would otherwise
+// forward to each other without end.
 func (p *port) forward(ctx context.Context, conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	var pushed time.Time

@@ -35,7 +35,8 @@ func (p *Prober) open(ctx context.Context, t task, dial func(context.Context, ne
 	case ctx.Err() != nil:
 		return nil, false, relayError(fmt.Sprintf("the relay %s accepts connections but does not respond: its gateway is frozen or overloaded", t.target.Via))
 	}
-	return nil, false, relayError(fmt.Sprintf("the relay %s closed the connection: its 'hanse proxy' is down, lacks --relay, or is of an older release", t.target.Via))
+	return nil, false, relayError(fmt.Sprintf(
+		"the relay %s closed the connection: its 'hanse proxy' is down or lacks --relay", t.target.Via))
 }
 
 // relayError is the failure of a relay that was reached.

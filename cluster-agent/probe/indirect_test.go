@@ -36,13 +36,13 @@ func TestIndirectProbes(t *testing.T) {
 		proxied       bool
 		err           string
 	}{
-		"direct comes first":    {direct: respond(), proxy: respond("403 No")},
-		"only the proxy works":  {proxy: respond("200 OK"), proxied: true},
-		"one direct failure":    {proxy: respond("200 OK"), own: verdict.Own{State: verdict.Good}, err: "refused"},
-		"wrong credentials":     {proxy: respond("407 Who"), err: "407 Who: put valid credentials"},
-		"a relay behind it":     {proxy: respond("200 OK", "200 OK"), via: "cloud", proxied: true},
-		"no tunnel":             {direct: respond("503 No Tunnel"), proxy: respond(), via: "cloud", err: "the relay cloud responded with 503 No Tunnel"},
-		"a relay of no release": {direct: respond(), proxy: respond(), via: "cloud", err: "older release"},
+		"direct comes first":   {direct: respond(), proxy: respond("403 No")},
+		"only the proxy works": {proxy: respond("200 OK"), proxied: true},
+		"one direct failure":   {proxy: respond("200 OK"), own: verdict.Own{State: verdict.Good}, err: "refused"},
+		"wrong credentials":    {proxy: respond("407 Who"), err: "407 Who: put valid credentials"},
+		"a relay behind it":    {proxy: respond("200 OK", "200 OK"), via: "cloud", proxied: true},
+		"no tunnel":            {direct: respond("503 No Tunnel"), proxy: respond(), via: "cloud", err: "the relay cloud responded with 503 No Tunnel"},
+		"a relay that is down": {direct: respond(), proxy: respond(), via: "cloud", err: "lacks --relay"},
 	} {
 		p := New(Config{
 			Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler), Patience: verdict.Patience{Connect: time.Minute, Answer: time.Minute},

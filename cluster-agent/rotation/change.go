@@ -92,12 +92,8 @@ func (r *Rotator) install(keys ca.Keyring, text []byte) (ca.Keyring, error) {
 
 // warnings names the proxies that would not follow the replacement of a compromised key.
 func (r *Rotator) warnings(action model.CAAction) []string {
-	switch older := r.cfg.Site.Issued(nil).Older; {
-	case action != model.CAReplace:
-	case r.Outdated() != nil:
+	if action == model.CAReplace && r.Outdated() != nil {
 		return []string{"the agent lacks the CA's current key: after the confirmation, the site's requests fail until each VM's proxy is restarted with a new token"}
-	case len(older) > 0:
-		return []string{"proxies of an older release fail until they are upgraded or restarted with a new token: " + model.Few(older, 5)}
 	}
 	return nil
 }

@@ -133,8 +133,7 @@ func (r *Rotator) Step(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	view := r.cfg.Site.CAView()
-	r.cfg.Signer.Rollback.Store(view.Rollback)
-	r.cfg.Signer.MembersOnly.Store(view.Index > 0 && !view.Foreign && !view.Rollback)
+	r.cfg.Signer.MembersOnly.Store(view.Index > 0 && !view.Foreign)
 	keys, err := r.advance(r.cfg.Signer.Keyring(), view)
 	if err == nil {
 		err = r.store(ctx, keys)
@@ -151,7 +150,7 @@ func (r *Rotator) advance(keys ca.Keyring, view site.CAView) (_ ca.Keyring, err 
 	if keys, err = r.withRenewedRoot(keys).Age(now); err != nil {
 		return keys, err
 	}
-	// The file and the bundle of an upgraded site stay unchanged while it can roll back.
+	// A bundle of format 1 or 2 has no JWT keys. It stays unchanged until the nodes can follow it.
 	if _, held := r.cfg.Site.OwnBundle(); view.Committed || !held {
 		if keys.JWT, _, err = keys.JWT.Step(now); err != nil {
 			return keys, err
@@ -173,7 +172,7 @@ func (r *Rotator) advance(keys ca.Keyring, view site.CAView) (_ ca.Keyring, err 
 	return keys.Activate(now, clock.Later(now.Add(r.cfg.TTL), issued.LastExpiry))
 }
 
-// withRenewedRoot adopts the renewed certificate that an older release has kept in the bundle alone.
+// withRenewedRoot adopts the renewed certificate that formats 1 and 2 keep in the bundle alone.
 func (r *Rotator) withRenewedRoot(keys ca.Keyring) ca.Keyring {
 	own, _ := r.cfg.Site.OwnBundle()
 	for _, root := range content(own).Roots {
@@ -239,13 +238,11 @@ func (r *Rotator) scheduled(keys ca.Keyring, view site.CAView) time.Time {
 
 // prerequisite returns what must happen before a rotation can begin; empty if nothing.
 func (r *Rotator) prerequisite(view site.CAView) string {
-	switch older := r.cfg.Site.Issued(nil).Older; {
+	switch {
 	case !view.Committed:
-		return "'hanse upgrade commit'"
+		return "the agent to reach a node of an upgraded federation: see 'hanse upgrade status'"
 	case r.outdatedBy(view.Bundle) != nil:
 		return "the agent to get the CA's current keys: see 'hanse check'"
-	case len(older) > 0:
-		return "the upgrade of proxies that would lose their certificate at a restart: " + model.Few(older, 5)
 	}
 	return ""
 }

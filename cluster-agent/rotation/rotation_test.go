@@ -154,18 +154,14 @@ func TestTwentyYears(t *testing.T) {
 	}
 }
 
-func TestRotationWaitsForOlderReleases(t *testing.T) {
-	for cause, set := range map[string]func(*world){
-		"upgrade commit": func(w *world) { w.view.Committed = false },
-		"web-1":          func(w *world) { w.issued.Older = []string{"web-1"} },
-	} {
-		w := newWorld(t)
-		before := w.Status().Fingerprint
-		set(w)
-		w.pass(400 * day)
-		if _, err := w.order(model.CARotate); err == nil || !strings.Contains(err.Error(), cause) || w.Status().Fingerprint != before {
-			t.Errorf("%s: %v, %+v", cause, err, w.Status())
-		}
+func TestRotationWaitsForAnUpgradedState(t *testing.T) {
+	w := newWorld(t)
+	before := w.Status().Fingerprint
+	w.view.Committed = false
+	w.pass(400 * day)
+	_, err := w.order(model.CARotate)
+	if err == nil || !strings.Contains(err.Error(), "upgrade status") || w.Status().Fingerprint != before {
+		t.Errorf("%v, %+v", err, w.Status())
 	}
 }
 

@@ -15,10 +15,9 @@ type CAView struct {
 	Bundle model.SignedBundle
 	// Confirmed is model.Cluster.ConfirmedCA.
 	Confirmed string
-	// Committed is set once no node can return to a release without rotations.
+	// Committed is set once the state has the previous release's command version, to which the leader commits by
+	// itself. A cached state may be older, and nodes that apply it do not follow a rotation.
 	Committed bool
-	// Rollback is set until the upgrade from 0.3.0 is committed.
-	Rollback bool
 	// Foreign is set if there are foreign trust domains, which poll for the bundle.
 	Foreign bool
 }
@@ -32,7 +31,7 @@ func (c *Core) CAView() CAView {
 	}
 	return CAView{
 		Index: c.view.Index, Bundle: c.view.Bundles[c.cfg.Member.TrustDomain], Confirmed: c.own().ConfirmedCA,
-		Committed: c.view.CommandVersion() >= model.CACommands, Rollback: c.view.CommandVersion() < model.SubjectCommands, Foreign: len(c.foreign) > 0,
+		Committed: c.view.CommandVersion() >= model.PreviousVersion, Foreign: len(c.foreign) > 0,
 	}
 }
 

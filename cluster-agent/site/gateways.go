@@ -29,7 +29,8 @@ func (c *Core) Gateways() []model.GatewayFinding {
 			Draining: p.Draining, Via: p.Via, Proxied: p.Proxied, Reachable: j.State.String(), Own: p.State.String(), LastError: p.LastError,
 			ConnectSeconds: p.Connect.Seconds(), ProbeSeconds: p.RTT.Seconds(),
 			GoodFor: voices.Good, BadFor: voices.Bad, Suspicious: j.Against > 0,
-			Degraded: p.Degraded, DistanceSeconds: c.distance(p).Seconds(), Unused: c.attention.levels[p.Cluster] == verdict.Unused,
+			Degraded: p.Degraded, DistanceSeconds: p.Distance.Seconds(),
+			Unused: c.attention.levels[p.Cluster] == verdict.Unused,
 		}
 		if !p.Probed.IsZero() {
 			v.Probed = &p.Probed

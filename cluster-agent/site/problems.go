@@ -46,7 +46,8 @@ func (c *Core) problems() []model.SiteProblem {
 	if c.saveFailure != "" {
 		out = append(out, model.SiteProblem{Code: model.ProblemDiskFailing, Subject: model.ClusterSubject(c.cfg.Member.Cluster), Text: c.saveFailure})
 	}
-	return slices.Concat(out, c.keyProblems(), c.foreignProblems(), c.olderProblems(), c.revocationProblems(), c.avoided(), c.pendingFailbacks(), c.global.problems, c.shifts.problems)
+	return slices.Concat(out, c.keyProblems(), c.foreignProblems(), c.laggingProblems(), c.revocationProblems(),
+		c.avoided(), c.pendingFailbacks(), c.global.problems, c.shifts.problems)
 }
 
 // pendingFailbacks returns the capacity that waits for 'hanse failback'; the lock is held.

@@ -1,20 +1,16 @@
 package site
 
 import (
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 	"github.com/hanse-mesh/hanse/gateway/route"
 )
 
 const (
 	// retellAfter is the age from which the figures in the problems about shifts are renewed. Each change is published to all nodes.
 	retellAfter = 6 * time.Second
-	// olderProxyMemory is the time for which the requests of a proxy that reports no results count.
-	olderProxyMemory = 10 * time.Minute
 )
 
 // shiftState is the outcome of the shift rule's last step.
@@ -23,17 +19,13 @@ type shiftState struct {
 	saved    []route.SavedShift
 	problems []model.SiteProblem
 	toldAt   time.Time
-	// unmeasuredUntil is in the future while some proxy sends requests and reports no results.
-	unmeasuredUntil time.Time
 }
 
 // Hear takes the requests and results in a proxy's report.
 func (c *Core) Hear(w model.Workload, r model.CallReport) {
 	if len(r.Calls)+len(r.Open) > 0 {
 		c.mu.Lock()
-		if c.noteUse(r); !r.TellsResults && slices.ContainsFunc(r.Calls, func(c model.PairCalls) bool { return c.Requests > 0 }) {
-			c.shifts.unmeasuredUntil = c.cfg.Clock.Now().Add(olderProxyMemory)
-		}
+		c.noteUse(r)
 		c.mu.Unlock()
 	}
 	if len(r.Results) > 0 && !r.Delayed {
@@ -48,15 +40,6 @@ func (c *Core) Shifts() map[route.Flow]route.Shifted {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.shifts.current
-}
-
-// distance returns the round trip by which a gateway's cluster is ordered. There is none while older proxies send requests: nobody would notice if they
-// overloaded the nearest region. The lock is held.
-func (c *Core) distance(p verdict.Point) time.Duration {
-	if until := c.shifts.unmeasuredUntil; !until.IsZero() && c.cfg.Clock.Now().Before(until) {
-		return 0
-	}
-	return p.Distance
 }
 
 // shift steps the rule at each multiple of model.CountPause, shortly before which proxies report. It returns whether weights change, and when to look again.

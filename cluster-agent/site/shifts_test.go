@@ -3,11 +3,9 @@ package site
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cluster-agent/site/sitetest"
-	"github.com/hanse-mesh/hanse/cluster-agent/verdict"
 )
 
 func TestAShiftReachesSnapshotStatusAndDisk(t *testing.T) {
@@ -30,7 +28,7 @@ func TestAShiftReachesSnapshotStatusAndDisk(t *testing.T) {
 	for _, delayed := range []bool{true, false} {
 		for range 8 {
 			n, port := uint64(atHome(s)), sick.Ports[0].Number
-			s.Hear(sick, model.CallReport{Delayed: delayed, TellsResults: true, Results: []model.PortResults{
+			s.Hear(sick, model.CallReport{Delayed: delayed, Results: []model.PortResults{
 				{Service: sick.Service, Port: port, Cluster: "eu", Zone: sick.Locality.Zone, Requests: n, Failed: n},
 				{Service: sick.Service, Port: port, Cluster: "eu", Zone: "z", Requests: 10_000 - n},
 			}})
@@ -45,15 +43,5 @@ func TestAShiftReachesSnapshotStatusAndDisk(t *testing.T) {
 	s.Save()
 	if got := atHome(start()); got != 100 {
 		t.Errorf("after a restart, the weight at home is %d", got)
-	}
-}
-
-func TestOlderProxiesSuspendTheOrderByDistance(t *testing.T) {
-	s, p := newSite(t, t.TempDir(), sitetest.NewPeer(t, "eu", 1)), verdict.Point{}
-	p.Distance = time.Second
-	s.Hear(model.Workload{}, model.CallReport{Calls: []model.PairCalls{{Calls: model.Calls{Requests: 1}}}})
-	during := s.distance(p)
-	if s.clock.Advance(olderProxyMemory); during != 0 || s.distance(p) != time.Second {
-		t.Errorf("the distance is %v, and later %v", during, s.distance(p))
 	}
 }

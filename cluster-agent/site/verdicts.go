@@ -52,7 +52,7 @@ func (c *Core) judge(now time.Time) (changed bool, next time.Time) {
 	}
 	for p := range c.gatewayPoints {
 		j := verdict.Judge(p.State, c.beliefs.others.On(p.Judged()))
-		ways[p.Judged()] = gatewayHealth{j.State, p.Degraded, c.distance(p)}
+		ways[p.Judged()] = gatewayHealth{j.State, p.Degraded, p.Distance}
 		if n := j.Against + silent[p.Cluster]; n > 0 {
 			signs[p.Judged()] = n
 		}
@@ -149,7 +149,7 @@ func (c *Core) routePoints(points []verdict.Point) []route.GatewayPoint {
 		out[i] = route.GatewayPoint{
 			Address: p.Address.String(), Port: p.Port, Locality: p.Locality, Draining: p.Draining,
 			Reach:    reachability(verdict.Judge(p.State, c.beliefs.others.On(p.Judged())).State),
-			Degraded: p.Degraded, Distance: c.distance(p), Relayed: p.Via != "", Slack: p.Slack,
+			Degraded: p.Degraded, Distance: p.Distance, Relayed: p.Via != "", Slack: p.Slack,
 		}
 	}
 	return out

@@ -20,8 +20,6 @@ const (
 	renewEvery = 2 * time.Second
 	// silence is the time without a report after which a proxy no longer counts as tapped.
 	silence = 8 * time.Second
-	// firstLoggingBootstrap is the first version of Envoy's bootstrap whose listeners have an access log.
-	firstLoggingBootstrap = 2
 	// namedWorkloads is the number of workloads that a gap names.
 	namedWorkloads = 3
 )
@@ -32,8 +30,8 @@ type Config struct {
 	Now     func() time.Time
 	// Site returns the site's present state; the snapshot is nil while the agent starts.
 	Site func() (snapshot.Inputs, *snapshot.Snapshot)
-	// Order sends an order to a workload's proxy without waiting, and returns its protocol version; 0 if it is not connected.
-	Order func(workload string, o model.TapOrder) (protocol uint32)
+	// Order sends an order to a workload's proxy without waiting, and reports whether it is connected.
+	Order func(workload string, o model.TapOrder) (connected bool)
 }
 
 // Taps are the taps of a site. It is safe for concurrent use.
@@ -128,13 +126,8 @@ func (t *Taps) order(w target, o model.TapOrder) (problem string) {
 	if w.Plain {
 		return "no sidecar: only requests through a client's proxy or a gateway are shown"
 	}
-	switch protocol := t.cfg.Order(w.ID, o); {
-	case protocol == 0:
+	if !t.cfg.Order(w.ID, o) {
 		return "the proxy is not connected to its agent"
-	case protocol < model.TapProtocol:
-		return "the proxy runs an older release: upgrade it"
-	case w.Bootstrap < firstLoggingBootstrap:
-		return "an older release started the Envoy: restart it"
 	}
 	return ""
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/fixture"
+	"github.com/hanse-mesh/hanse/internal/overload"
 )
 
 const (
@@ -255,6 +256,7 @@ func awaitCluster(ctx context.Context, m *suite.Member, text string) error {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
+	ctx = overload.WithBackoff(ctx)
 	stream, err := discoveryv3.NewAggregatedDiscoveryServiceClient(conn).DeltaAggregatedResources(ctx)
 	request := &discoveryv3.DeltaDiscoveryRequest{Node: &corev3.Node{Id: m.Workload.ID}, TypeUrl: "type.googleapis.com/" + string(proto.MessageName(&clusterv3.Cluster{}))}
 	for err == nil {

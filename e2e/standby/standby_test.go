@@ -247,23 +247,6 @@ func (a *agent) fill() func() {
 	return func() { must(a.t, os.Remove(f.Name())) }
 }
 
-// A proxy of 0.3.0 knows one address, and reaches the active agent through the standby there.
-func TestOlderProxy(t *testing.T) {
-	released := filepath.Join(t.TempDir(), "hanse")
-	_, err := suite.BuildCommit(t.Context(), suite.Release030, released)
-	must(t, err)
-	w := newWorld(t)
-	first, second := w.raise()
-	old := w.Define(&local.Workload{Name: "cart-2", Site: "us", Namespace: "shop", Service: "cart", Export: true})
-	must(t, w.Using(released).RaiseWorkloads(t.Context(), old))
-	w.withoutFailures(func() {
-		second.takeOver("SIGKILL", first.kill)
-		w.finds("agent-isolated", old.Name)
-		first.start()
-		second.serves(old.Name)
-	})
-}
-
 // Each of the two builds takes over with what the other has sent it.
 func TestPairWithTheLastRelease(t *testing.T) {
 	released := filepath.Join(t.TempDir(), "hanse")

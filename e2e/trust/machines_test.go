@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,16 +44,11 @@ type machineSite struct {
 	issuerUp atomic.Bool
 }
 
-// raiseMachineSite starts the agent from another binary, if one is given.
-func raiseMachineSite(t *testing.T, agent string) *machineSite {
+func raiseMachineSite(t *testing.T) *machineSite {
 	w := &machineSite{Federation: suite.Federation(t, "trust.test"), t: t}
 	must(t, w.RaiseNodes(t.Context(), w.NewNode("node", "eu")))
-	own := w.Hanse
-	if w.eu = w.NewSite("eu"); agent != "" {
-		w.Hanse = agent
-	}
+	w.eu = w.NewSite("eu")
 	must(t, w.Join(t.Context(), w.eu))
-	w.Hanse = own
 	var bundles []site.BelievedBundle
 	must(t, w.Read(t.Context(), &bundles, "trust", "list", "--data-dir", w.Data(w.eu.AgentName())))
 	w.pin = bundles[0].Roots[0]
@@ -143,7 +137,7 @@ func (w *machineSite) refuses(token, reason string) {
 }
 
 func TestMachinesServeRequests(t *testing.T) {
-	w := raiseMachineSite(t, "")
+	w := raiseMachineSite(t)
 	app, upstream, token := w.Ports.Address(), w.Ports.Address(), machineIssuer.JWT("cart-1", time.Now(), nil)
 	must(t, w.StartApp("app", "-service", "cart", "-instance", "the-cart", "-http", app, "-tcp", w.Ports.Address()))
 	cart := []string{"--identity-token-command", "cat " + w.write("cart.jwt", token), "--service", "cart", "--port", "name=http,number=80,protocol=http,target=" + app}
@@ -198,7 +192,7 @@ func TestMachinesServeRequests(t *testing.T) {
 
 // The machines are proxies' cores in this process, without Envoys.
 func TestMachinesOfOneImage(t *testing.T) {
-	w := raiseMachineSite(t, "")
+	w := raiseMachineSite(t)
 	w.issuerUp.Store(true)
 	w.restartAgent()
 	pin, err := hex.DecodeString(w.pin)
@@ -224,19 +218,4 @@ func TestMachinesOfOneImage(t *testing.T) {
 	w.responds(w.eu.Health+"/metrics", "hanse_workloads 100 ")
 	t.Log("100 machines enrolled and registered in", time.Since(began).Round(10*time.Millisecond))
 	w.responds(w.eu.Health+"/metrics", `hanse_machine_enrolments_total{result="enrolled"} 100 `)
-}
-
-func TestMachinesAtOlderAgent(t *testing.T) {
-	older := filepath.Join(t.TempDir(), "hanse")
-	tree, err := suite.BuildRelease(t.Context(), older)
-	must(t, err)
-	if _, err := os.Stat(filepath.Join(tree, "trust", "proof")); err == nil {
-		t.Skip("the release has EnrolmentRules")
-	}
-	w := raiseMachineSite(t, older)
-	w.run("delete enrolmentrule carts")
-	w.prints("apply --dry-run -o json -f "+w.Data("carts.json"), "older release")
-	w.prints("check --only policy-not-enforced", "webs")
-	health := w.boot("vm", "carts", "--identity-token-file", w.write("jwt", machineIssuer.JWT("vm", time.Now(), nil)))
-	w.responds(health+"/readyz", "older release without EnrolmentRules")
 }

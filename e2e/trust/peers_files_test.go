@@ -14,13 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/keypair/keypairtest"
-	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/fixture"
-	"github.com/hanse-mesh/hanse/internal/pemtext"
-	"github.com/hanse-mesh/hanse/trust/ca"
 )
 
 // fileServers are nginx and PostgreSQL, which use the files of eu.
@@ -157,13 +152,5 @@ func (w *peerWorld) nameGrantsNothing() {
 	}
 	w.Processes.Kill("owner")
 	must(w.t, w.sh(fmt.Sprintf("mkdir proxy; cat %s/svid.pem %[1]s/key.pem >proxy/svid_combined.pem", w.Data("owner"))))
-	must(w.t, svidFails(w.login(filepath.Join(w.dir, "proxy"), "owner"), "certificate authentication failed"))
-
-	// The machine can also ask as a proxy of 0.3.0 does.
-	signer, key := &ca.WorkloadSigner{Clock: clock.Real{}}, fixture.Key()
-	signer.Set(w.keys())
-	chain, _, err := signer.Issue(fixture.CSR(key), model.WorkloadCertificate{Workload: "owner", SPIFFEID: model.WorkloadID(w.eu.id.TrustDomain().Name(), "sandbox", "web")}, time.Hour)
-	must(w.t, err)
-	w.write("proxy/svid_combined.pem", string(pemtext.Encode(chain[0]))+string(fixture.KeyPEM(key)))
 	must(w.t, svidFails(w.login(filepath.Join(w.dir, "proxy"), "owner"), "certificate authentication failed"))
 }

@@ -147,21 +147,23 @@ var (
 		remedy: "upgrade it one release at a time; 'hanse upgrade status' lists the releases",
 	}
 
-	certificateExpired    = kind{"certificate-expired", Error, Certificates, "check that the process that renews the certificate is running and can reach the issuer, and read its log"}
-	certificateExpiring   = kind{"certificate-expiring", Warning, Certificates, "renewal is overdue: check the log of the process that renews the certificate"}
-	tokenExpired          = kind{"token-expired", Info, Certificates, "revoke it with 'hanse token revoke ID', and create a new token if one is still needed"}
-	tokenExpiring         = kind{"token-expiring", Warning, Certificates, "create a new token with 'hanse token create operator' before this one expires"}
-	credentialRefused     = kind{"credential-refused", Info, Certificates, "identify the client at that address: it may be a script with an expired credential, or an attempt to guess one; 'hanse events --server HOST:PORT' shows details"}
-	backupOutdated        = kind{"agent-backup-outdated", Info, Certificates, "run 'hanse agent backup' on the agent's machine"}
-	backupUnusable        = kind{"agent-backup-unusable", Warning, Certificates, "run 'hanse agent backup' on the agent's machine, and repeat that daily"}
-	standbyStale          = kind{"standby-stale", Warning, Certificates, "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if the active agent is lost, run 'hanse agent promote --force' on the standby's machine"}
-	revocationKept        = kind{"revocation-kept", Warning, Certificates, "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME --force' again"}
-	revocationNotEnforced = kind{"revocation-not-enforced", Error, Certificates, "upgrade the listed agent or node; until then, deny the workloads' service account there with an AuthorizationPolicy"}
-	foreignMissing        = kind{"foreign-bundle-missing", Error, Certificates, "fix the bundle endpoint or the ForeignTrustDomain; 'hanse keys status' shows each cluster's bundle"}
-	foreignOld            = kind{"foreign-bundle-old", Warning, Certificates, "fix the bundle endpoint before the foreign CA rotates; 'hanse keys status' shows each bundle's age"}
-	caInvalid             = kind{"ca-invalid", Error, Certificates, "follow the advice in the message; 'hanse keys status' shows the cluster's CA"}
-	caRotation            = kind{"ca-rotation", Warning, Certificates, "the present key keeps signing; 'hanse keys status' shows what the rotation or renewal waits for"}
-	bundleRefused         = kind{"bundle-refused", Error, Certificates,
+	certificateExpired  = kind{"certificate-expired", Error, Certificates, "check that the process that renews the certificate is running and can reach the issuer, and read its log"}
+	certificateExpiring = kind{"certificate-expiring", Warning, Certificates, "renewal is overdue: check the log of the process that renews the certificate"}
+	tokenExpired        = kind{"token-expired", Info, Certificates, "revoke it with 'hanse token revoke ID', and create a new token if one is still needed"}
+	tokenExpiring       = kind{"token-expiring", Warning, Certificates, "create a new token with 'hanse token create operator' before this one expires"}
+	credentialRefused   = kind{"credential-refused", Info, Certificates, "identify the client at that address: it may be a script with an expired credential, or an attempt to guess one; 'hanse events --server HOST:PORT' shows details"}
+	backupOutdated      = kind{"agent-backup-outdated", Info, Certificates, "run 'hanse agent backup' on the agent's machine"}
+	backupUnusable      = kind{"agent-backup-unusable", Warning, Certificates, "run 'hanse agent backup' on the agent's machine, and repeat that daily"}
+	standbyStale        = kind{"standby-stale", Warning, Certificates, "start or repair the standby, which then catches up, or run 'hanse agent remove-standby'; if the active agent is lost, run 'hanse agent promote --force' on the standby's machine"}
+	revocationKept      = kind{"revocation-kept", Warning, Certificates, "if this persists, upgrade that cluster's agent, or run 'hanse workload revoke CLUSTER/NAME --force' again"}
+	// No rule reports this code. It stays because scripts may pass it to --only.
+	revocationNotEnforced = kind{"revocation-not-enforced", Error, Certificates,
+		"none: every supported release enforces revocations"}
+	foreignMissing = kind{"foreign-bundle-missing", Error, Certificates, "fix the bundle endpoint or the ForeignTrustDomain; 'hanse keys status' shows each cluster's bundle"}
+	foreignOld     = kind{"foreign-bundle-old", Warning, Certificates, "fix the bundle endpoint before the foreign CA rotates; 'hanse keys status' shows each bundle's age"}
+	caInvalid      = kind{"ca-invalid", Error, Certificates, "follow the advice in the message; 'hanse keys status' shows the cluster's CA"}
+	caRotation     = kind{"ca-rotation", Warning, Certificates, "the present key keeps signing; 'hanse keys status' shows what the rotation or renewal waits for"}
+	bundleRefused  = kind{"bundle-refused", Error, Certificates,
 		"if an operator replaced the CA, or its cluster left and rejoined, " +
 			"run 'hanse trust accept DOMAIN --fingerprint SHA256' on the agent of each listed cluster; " +
 			"otherwise find out who publishes this CA"}

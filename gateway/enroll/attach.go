@@ -198,10 +198,6 @@ func (c *Client) registration(w model.Workload, s proxyState) *hansev1.AttachReq
 	r := codec.RegistrationToProto(w)
 	r.ProtocolMin, r.ProtocolMax, r.HanseVersion = model.PreviousVersion, model.CurrentVersion, c.cfg.Version
 	r.ProbesPeers = c.cfg.Probe != nil
-	if w.Ingress != nil {
-		// An older agent would ignore the field, and configure a sidecar.
-		r.ProtocolMin = model.IngressProtocol
-	}
 	return &hansev1.AttachRequest{Message: &hansev1.AttachRequest_Registration{Registration: r}}
 }
 
@@ -246,7 +242,6 @@ func (c *Client) hear(m *hansev1.AttachResponse) {
 	switch m := m.GetMessage().(type) {
 	case *hansev1.AttachResponse_Welcome:
 		c.setWelcome(true)
-		c.hearCallers(func() { c.unconfirming = !m.Welcome.GetConfirmsCallers() })
 		c.cfg.Logger.Info("attached to the agent", "workload", c.cfg.Workload, "cluster", m.Welcome.GetCluster())
 		if c.cfg.OnWelcome != nil {
 			c.cfg.OnWelcome(model.ClusterName(m.Welcome.GetCluster()), m.Welcome.GetTrustDomain())
@@ -266,14 +261,14 @@ func (c *Client) hear(m *hansev1.AttachResponse) {
 	case *hansev1.AttachResponse_Counted:
 		c.confirmed(m.Counted.GetSequence())
 	case *hansev1.AttachResponse_Callers:
-		c.hearCallers(func() { c.callers = c.cfg.Clock.Now().Add(-m.Callers.GetAge().AsDuration()) })
+		c.hearCallers(m.Callers)
 	}
 }
 
 // hearCallers notes what an agent says of callers' addresses.
-func (c *Client) hearCallers(note func()) {
+func (c *Client) hearCallers(m *hansev1.CallersConfirmed) {
 	c.mu.Lock()
-	note()
+	c.callers = c.cfg.Clock.Now().Add(-m.GetAge().AsDuration())
 	c.mu.Unlock()
 	if c.cfg.OnCallers != nil {
 		c.cfg.OnCallers()

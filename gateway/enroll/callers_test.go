@@ -11,7 +11,6 @@ import (
 	"github.com/hanse-mesh/hanse/internal/clock"
 )
 
-// An agent of an older release does not confirm callers' addresses: its open stream counts.
 func TestWhenCallersWereConfirmed(t *testing.T) {
 	now := clock.NewFake(time.Unix(1000, 0))
 	told := 0
@@ -22,21 +21,13 @@ func TestWhenCallersWereConfirmed(t *testing.T) {
 			t.Errorf("%s: confirmed for %v, want %d", what, got, at)
 		}
 	}
-	welcome := func(confirms bool) {
-		c.hear(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Welcome{Welcome: &hansev1.AttachWelcome{ConfirmsCallers: confirms}}})
-	}
 	want("before there is an agent", 0)
-	welcome(true)
+	c.hear(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Welcome{Welcome: &hansev1.AttachWelcome{}}})
 	want("before a word", 0)
 	c.hear(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Callers{Callers: &hansev1.CallersConfirmed{Age: durationpb.New(3 * time.Second)}}})
 	now.Advance(time.Minute)
 	want("confirmed", 997)
-	welcome(false)
-	want("an older agent", 1060)
-	c.setWelcome(false)
-	now.Advance(time.Minute)
-	want("an older agent that is gone", 997)
-	if told != 3 {
+	if told != 1 {
 		t.Errorf("told %d times", told)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/hanse-mesh/hanse/internal/run"
 )
 
-// outbox holds the calls that the agent has not confirmed: one report that is on its way, and what has been counted since. While the agent is away, or is
-// of an older release, it sums up, within the bounds of a report.
+// outbox holds the calls that the agent has not confirmed: one report that is on its way, and what has been counted
+// since. While the agent is away, it sums up, within the bounds of a report.
 type outbox struct {
 	// instance identifies this counting; it is empty until something is counted.
 	instance string
@@ -118,6 +118,7 @@ func (c *Client) nextReport(last uint64) *model.CallReport {
 		return nil
 	}
 	o.sequence++
+	// An agent of 0.5.0 reads TellsResults.
 	o.sent = &model.CallReport{Instance: o.instance, Sequence: o.sequence, Answers: o.answers, Results: o.results, TellsResults: true}
 	o.sent.Pinning = o.pinning
 	o.answers, o.results = nil, nil

@@ -162,12 +162,9 @@ func (c *Client) request(ctx context.Context, key crypto.Signer) (*hansev1.Enrol
 	return req, err
 }
 
-// explainToMachine rewords the errors that speak of a workload token.
+// explainToMachine rewords the error that speaks of a workload token.
 func explainToMachine(err error) error {
-	switch {
-	case status.Code(err) == codes.NotFound:
-		return status.Error(codes.Unimplemented, "the agent runs an older release without EnrolmentRules: upgrade it")
-	case err != nil && strings.Contains(err.Error(), "the token pins"):
+	if err != nil && strings.Contains(err.Error(), "the token pins") {
 		return status.Error(codes.Unavailable, "the agent's certificate does not lead to --site-pin: compare it with 'hanse trust list' on the agent's host")
 	}
 	return err
@@ -216,7 +213,7 @@ func (c *Client) adoptName(leaf *x509.Certificate) {
 }
 
 func workloadOf(leaf *x509.Certificate) string {
-	name, _, _ := pki.Workload(leaf.Subject, leaf.Extensions)
+	name, _ := pki.Workload(leaf.Subject, leaf.Extensions)
 	return name
 }
 

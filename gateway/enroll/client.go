@@ -118,9 +118,8 @@ type Client struct {
 	proxyState proxyState
 	outbox     outbox
 	welcome    bool
-	// callers is the time for which the addresses of callers were confirmed last. unconfirming is true while an agent is attached that never confirms them.
-	callers      time.Time
-	unconfirming bool
+	// callers is the time for which the addresses of callers were confirmed last.
+	callers time.Time
 	// wake signals that proxyState has changed, retry that another attempt to attach may succeed; they hold at most one signal.
 	wake, retry chan struct{}
 	// due signals that the renewal was brought forward, because of formerIssuers.
@@ -231,14 +230,11 @@ func (c *Client) Attached() bool {
 	return c.welcome
 }
 
-// CallersConfirmed returns the time for which an agent has confirmed last that its configuration names the present addresses of callers; zero before. An
-// agent of an older release does not confirm: its open stream counts.
+// CallersConfirmed returns the time for which an agent has confirmed last that its configuration names the present
+// addresses of callers; zero before.
 func (c *Client) CallersConfirmed() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.welcome && c.unconfirming {
-		return c.cfg.Clock.Now()
-	}
 	return c.callers
 }
 

@@ -5,9 +5,6 @@ import (
 	"crypto"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	hansev1 "github.com/hanse-mesh/hanse/api/gen/hanse/v1"
 	"github.com/hanse-mesh/hanse/internal/backoff"
 )
@@ -79,14 +76,12 @@ func (c *Client) nextKey() crypto.Signer {
 	return key
 }
 
-// prolong asks the agent for a certificate for a new key. An agent of an older release renews the present key only.
+// prolong asks the agent for a certificate for a new key. If none can be stored, the present key stays.
 func (c *Client) prolong(ctx context.Context) error {
 	c.certifying.Lock()
 	defer c.certifying.Unlock()
 	if key := c.nextKey(); key != nil {
-		if err := c.prolongWith(ctx, key); status.Code(err) != codes.InvalidArgument {
-			return err
-		}
+		return c.prolongWith(ctx, key)
 	}
 	return c.prolongWith(ctx, c.Key())
 }

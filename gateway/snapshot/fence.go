@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -53,27 +52,4 @@ func (f Fence) addresses(own []server) (out []string) {
 	}
 	slices.Sort(out)
 	return out
-}
-
-// FencedBy returns the names of the policies whose fences a workload's proxy enforces.
-func (s *Snapshot) FencedBy(w *Workload) (names []string) {
-	add := func(a Access) {
-		if a.Fence.On() && !slices.Contains(names, a.Fence.Policy) {
-			names = append(names, a.Fence.Policy)
-		}
-	}
-	add(w.AccessTo(0))
-	if w.Gateway != nil {
-		for _, t := range s.Terminated {
-			add(t.Access)
-		}
-	}
-	if pod := s.Pods.At(w.ID); pod != nil {
-		for _, p := range pod.Ports {
-			if i, ok := slices.BinarySearchFunc(s.Served, model.PassthroughSNI(p.Service, p.Number), func(o *Served, sni string) int { return strings.Compare(o.SNI, sni) }); ok {
-				add(s.Served[i].Access)
-			}
-		}
-	}
-	return names
 }

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"reflect"
 	"slices"
 	"testing"
 
@@ -43,7 +42,8 @@ func TestOnlyActiveAndReadyWorkloadsAreEndpoints(t *testing.T) {
 			if slices.Sort(got); !slices.Equal(got, want) || (len(s.Passthrough[0].Endpoints) > 0) != slices.Contains(want, "a") {
 				t.Fatalf("clients use %v and the gateway %v, want %v", got, s.Passthrough[0].Endpoints, want)
 			}
-			if w := s.Workloads[0]; w.AccessTo(0).Fence.Closed != o.Excludes("a") || !reflect.DeepEqual(s.FencedBy(w), []string{"writer"}) {
+			w := s.Workloads[0]
+			if w.AccessTo(0).Fence.Closed != o.Excludes("a") || w.AccessTo(0).Fence.Policy != "writer" {
 				t.Fatalf("the sidecar has %+v", w.Access)
 			}
 		}

@@ -223,7 +223,7 @@ func (p *Private) open(ctx context.Context, to resource.RelayAddress) (*link, er
 func (p *Private) greet(ctx context.Context, conn *tls.Conn) (*tunnel, error) {
 	switch err := conn.HandshakeContext(ctx); {
 	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
-		return nil, errors.New("it closed the connection: its 'hanse proxy' is down, lacks --relay, or is of an older release")
+		return nil, errors.New("it closed the connection: its 'hanse proxy' is down or lacks --relay")
 	case err != nil:
 		return nil, fmt.Errorf("the TLS handshake failed: %w", err)
 	}

@@ -98,7 +98,8 @@ func (s server) FetchX509SVID(_ *workload.X509SVIDRequest, stream workload.Spiff
 func (s *state) x509SVIDs(bundle []byte) []*workload.X509SVID {
 	id, served, upstream := s.svid.ID.String(), concat(s.svid.Certificates), concat(s.upstream)
 	out := []*workload.X509SVID{{SpiffeId: id, X509Svid: served, X509SvidKey: s.Key, Bundle: bundle}}
-	// Libraries reject the whole response for one invalid SVID, and an earlier release may have installed CAs without a key usage.
+	// Libraries reject the whole response for one invalid SVID,
+	// and a keyring of format 3 may have CAs without a key usage.
 	if _, err := x509svid.ParseRaw(upstream, s.Key); err == nil && !bytes.HasPrefix(served, upstream) {
 		out = append(out, &workload.X509SVID{SpiffeId: id, X509Svid: upstream, X509SvidKey: s.Key, Bundle: bundle, Hint: upstreamHint})
 	}

@@ -99,9 +99,7 @@ func (s *Source) Run(ctx context.Context) error {
 			continue
 		}
 		reason := status.Convert(err).Message()
-		if code := status.Code(err); code == codes.Unimplemented {
-			reason = "the site's agent runs an older release: upgrade it"
-		} else if code == codes.PermissionDenied && s.current.Load().Denied == "" {
+		if status.Code(err) == codes.PermissionDenied && s.current.Load().Denied == "" {
 			_ = s.update(stored{Denied: reason}) // A denial is always valid.
 		}
 		if failures++; failures > quietFailures && ctx.Err() == nil {

@@ -37,7 +37,7 @@ type Admission struct {
 func (a *Admission) Enter(ctx context.Context, client string, limit int, now time.Time) (started func(), err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.starting) >= limit && len(metadata.ValueFromIncomingContext(ctx, header)) > 0 {
+	if len(a.starting) >= limit && BacksOff(ctx) {
 		return nil, Error(a.delay(now))
 	}
 	if a.starting == nil {
@@ -78,6 +78,11 @@ func Error(delay time.Duration) error {
 // WithBackoff returns the context for the stream of a client that obeys Delay.
 func WithBackoff(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, header, "true")
+}
+
+// BacksOff reports whether the client of an incoming stream has used WithBackoff.
+func BacksOff(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, header)) > 0
 }
 
 // Delay returns the time for which a server has asked its client to wait; 0 for any other error.

@@ -19,14 +19,16 @@ type attribute struct {
 	Values []string `asn1:"set"`
 }
 
-// WorkloadExtension returns the extension with a workload's name and generation. In a CSR, it tells the agent that the proxy reads its name there.
+// WorkloadExtension returns the extension with a workload's name and generation. An agent of 0.5.0 reads it in a
+// CSR, as the sign that the proxy finds its name there.
 func WorkloadExtension(name string, generation uint64) (pkix.Extension, error) {
 	value, err := asn1.Marshal([]attribute{{oidPseudonym, []string{name}}, {oidSerialNumber, []string{strconv.FormatUint(generation, 10)}}})
 	return pkix.Extension{Id: oidDirectoryAttributes, Value: value}, err
 }
 
-// Workload returns the name and generation in a proxy's certificate or CSR, and whether they come from the extension. Up to 0.3.0, they were in the subject.
-func Workload(subject pkix.Name, extensions []pkix.Extension) (name string, generation uint64, extended bool) {
+// Workload returns the name and generation in a proxy's certificate. They are in the subject of one that has
+// format 1 to 3, or was issued before the upgrade from those was committed.
+func Workload(subject pkix.Name, extensions []pkix.Extension) (name string, generation uint64) {
 	name, serial := subject.CommonName, subject.SerialNumber
 	for _, e := range extensions {
 		var attributes []attribute
@@ -34,12 +36,12 @@ func Workload(subject pkix.Name, extensions []pkix.Extension) (name string, gene
 			continue
 		}
 		if _, err := asn1.Unmarshal(e.Value, &attributes); err == nil && len(attributes) >= 2 {
-			name, serial, extended = attributes[0].value(oidPseudonym), attributes[1].value(oidSerialNumber), true
+			name, serial = attributes[0].value(oidPseudonym), attributes[1].value(oidSerialNumber)
 		}
 	}
 	// Without the attribute, the generation is 0.
 	generation, _ = strconv.ParseUint(serial, 10, 64)
-	return name, generation, extended
+	return name, generation
 }
 
 func (a attribute) value(of asn1.ObjectIdentifier) string {

@@ -2,6 +2,7 @@ package pki
 
 import (
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/hex"
 	"testing"
 )
@@ -20,8 +21,12 @@ func FuzzWorkload(f *testing.F) {
 	f.Add(valid)
 	f.Add(valid[:20])
 	f.Fuzz(func(t *testing.T, value []byte) {
-		name, generation, extended := Workload(pkix.Name{CommonName: "old", SerialNumber: "3"}, []pkix.Extension{{Id: oidDirectoryAttributes, Value: value}})
-		if !extended && (name != "old" || generation != 3) || string(value) == string(valid) && (name != "web-1" || generation != 7) {
+		extensions := []pkix.Extension{{Id: oidDirectoryAttributes, Value: value}}
+		name, generation := Workload(pkix.Name{CommonName: "old", SerialNumber: "3"}, extensions)
+		var attributes []attribute
+		_, invalid := asn1.Unmarshal(value, &attributes)
+		if invalid != nil && (name != "old" || generation != 3) ||
+			string(value) == string(valid) && (name != "web-1" || generation != 7) {
 			t.Errorf("%q, generation %d", name, generation)
 		}
 	})

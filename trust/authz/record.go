@@ -22,7 +22,8 @@ const (
 	MaxLocalities = 256
 )
 
-// ErrIdentity means that a record names an identity of somebody else. CheckRecord wraps it. Package diagnose matches its text, also in older releases.
+// ErrIdentity means that a record names an identity of somebody else. CheckRecord wraps it. Package diagnose
+// matches its text.
 var ErrIdentity = errors.New("is not the cluster's to claim")
 
 // Problem is the kind of problem that a refused record is, by the error that refuses it.

@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/asn1"
 	"errors"
 	"fmt"
 	"net"
@@ -50,12 +49,10 @@ type LeafRequest struct {
 type Naming uint8
 
 const (
-	// InSubject is for names that Hanse has granted, and for workloads while their agent can roll back to 0.3.0.
+	// InSubject is for names that Hanse has granted.
 	InSubject Naming = iota
 	// InExtension gives the subject only the granted identity, and a hash by which Envoys recognize a revoked workload.
 	InExtension
-	// InSecondName is InExtension for a proxy of 0.3.0, which reads its name from the last common name. PostgreSQL reads the first.
-	InSecondName
 )
 
 // IntermediateOptions describe a subordinate CA's certificate.
@@ -120,16 +117,11 @@ func (a *Authority) issue(r LeafRequest) ([][]byte, error) {
 	return a.sign(template, public)
 }
 
-var oidCommonName, oidSerialNumber = asn1.ObjectIdentifier{2, 5, 4, 3}, asn1.ObjectIdentifier{2, 5, 4, 5}
-
 func (r LeafRequest) subject(id spiffeid.ID) pkix.Name {
 	subject := pkix.Name{CommonName: r.CommonName, Organization: []string{"Hanse"}}
 	switch serial := model.SubjectSerial(r.CommonName, r.Generation); {
 	case r.Application || r.Naming == InExtension:
 		subject.CommonName, subject.SerialNumber = grantedName(id), serial
-	case r.Naming == InSecondName:
-		// These replace CommonName.
-		subject.ExtraNames = []pkix.AttributeTypeAndValue{{Type: oidCommonName, Value: grantedName(id)}, {Type: oidCommonName, Value: r.CommonName}, {Type: oidSerialNumber, Value: serial}}
 	case r.Generation != 0:
 		subject.SerialNumber = strconv.FormatUint(r.Generation, 10)
 	}

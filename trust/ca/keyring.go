@@ -132,7 +132,7 @@ func (r Keyring) Text() ([]byte, error) {
 		pem.EncodeToMemory(&pem.Block{Type: keyringBlock, Bytes: whole})), err
 }
 
-// ParseKeyring reads the CA's file, also that of an older release.
+// ParseKeyring reads the CA's file, also that of formats 1 and 2, which has one key.
 func ParseKeyring(text []byte) (Keyring, error) {
 	active, err := Parse(text)
 	if err != nil {

@@ -99,30 +99,20 @@ func TestApplicationsSubjectSaysOnlyWhatWasGranted(t *testing.T) {
 
 func TestProxysSubject(t *testing.T) {
 	const serial = "serialNumber=506db92e2dc33ae0b1559de0"
-	extension := fixture.Must(pki.WorkloadExtension("", 0))
-	current := fixture.Must(x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{ExtraExtensions: []pkix.Extension{extension}}, fixture.Key()))
-	for name, c := range map[string]struct {
-		csr      []byte
-		rollback bool
-		want     string
-	}{
-		"present proxy":     {current, false, "O=Hanse CN=sandbox/app " + serial},
-		"proxy of 0.3.0":    {fixture.CSR(fixture.Key()), false, "O=Hanse CN=sandbox/app CN=owner " + serial},
-		"before the commit": {current, true, "O=Hanse CN=owner"},
-	} {
-		s := &WorkloadSigner{Authority: fixture.Must(rotatingKeyring(t).Active.Authority()), Clock: clock.Real{}}
-		s.Rollback.Store(c.rollback)
-		chain, _, err := s.Issue(c.csr, model.WorkloadCertificate{Workload: "owner", SPIFFEID: model.WorkloadID("eu.acme", "sandbox", "app")}, time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
-		leaf, got := certificate(chain[0]), []string(nil)
-		for _, a := range leaf.Subject.Names {
-			got = append(got, fmt.Sprint(map[int]string{3: "CN=", 5: "serialNumber=", 10: "O="}[a.Type[3]], a.Value))
-		}
-		if workload, _, _ := pki.Workload(leaf.Subject, leaf.Extensions); workload != "owner" || strings.Join(got, " ") != c.want {
-			t.Errorf("%s: workload %q, subject %q", name, workload, got)
-		}
+	s := &WorkloadSigner{Authority: fixture.Must(rotatingKeyring(t).Active.Authority()), Clock: clock.Real{}}
+	c := model.WorkloadCertificate{Workload: "owner", SPIFFEID: model.WorkloadID("eu.acme", "sandbox", "app")}
+	chain, _, err := s.Issue(fixture.CSR(fixture.Key()), c, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf := certificate(chain[0])
+	var got []string
+	for _, a := range leaf.Subject.Names {
+		got = append(got, fmt.Sprint(map[int]string{3: "CN=", 5: "serialNumber=", 10: "O="}[a.Type[3]], a.Value))
+	}
+	workload, _ := pki.Workload(leaf.Subject, leaf.Extensions)
+	if workload != "owner" || strings.Join(got, " ") != "O=Hanse CN=sandbox/app "+serial {
+		t.Errorf("workload %q, subject %q", workload, got)
 	}
 }
 

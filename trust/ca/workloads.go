@@ -9,7 +9,6 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/internal/clock"
-	"github.com/hanse-mesh/hanse/internal/pki"
 	"github.com/hanse-mesh/hanse/trust/bundle"
 )
 
@@ -18,8 +17,6 @@ type WorkloadSigner struct {
 	// Authority is the CA until Set is called.
 	Authority *Authority
 	Clock     clock.Clock
-	// Rollback is set while the agent can return to 0.3.0, which reads a workload's name from the subject.
-	Rollback atomic.Bool
 	// MembersOnly is set if every peer is known to be a member, and so has the bundle. Others may trust only the root of the upstream CA.
 	MembersOnly atomic.Bool
 
@@ -61,9 +58,9 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 	if err != nil {
 		return nil, c, err
 	}
-	naming := s.naming(request, c)
 	chain, err := active.Issue(LeafRequest{
-		PublicKey: request.PublicKey, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation, Naming: naming, Application: c.Application, TTL: ttl, Now: now,
+		PublicKey: request.PublicKey, SPIFFEID: c.SPIFFEID, CommonName: c.Workload, Generation: c.Generation,
+		Naming: InExtension, Application: c.Application, TTL: ttl, Now: now,
 	})
 	if err != nil {
 		return nil, c, err
@@ -76,8 +73,8 @@ func (s *WorkloadSigner) Issue(csr []byte, c model.WorkloadCertificate, ttl time
 	if c.Application {
 		return slices.Concat(chain[:1], r.Active.upstreamPath(), r.crossPath(now)), c, nil
 	}
-	if r.Active.Upstream != nil && naming == InExtension && s.MembersOnly.Load() {
-		// Java would need the upstream CA's root for its path. Older proxies keep the path, because they do not renew when it is needed again.
+	if r.Active.Upstream != nil && s.MembersOnly.Load() {
+		// Java would need the upstream CA's root for its path.
 		return chain, c, nil
 	}
 	return slices.Insert(chain, 1, r.Intermediates(now)...), c, nil
@@ -89,16 +86,6 @@ func (s *WorkloadSigner) UpstreamExpiry() time.Time {
 		return time.Time{}
 	}
 	return s.Keyring().Status().UpstreamExpiry
-}
-
-func (s *WorkloadSigner) naming(request *x509.CertificateRequest, c model.WorkloadCertificate) Naming {
-	switch _, _, extended := pki.Workload(request.Subject, request.Extensions); {
-	case s.Rollback.Load():
-		return InSubject
-	case extended || c.Application:
-		return InExtension
-	}
-	return InSecondName
 }
 
 // SignCRL returns each root's signature over the CRL that lists the serial numbers.

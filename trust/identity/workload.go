@@ -30,7 +30,7 @@ func WorkloadPeer(ctx context.Context) (model.WorkloadCertificate, error) {
 // DescribeWorkload returns what a verified certificate says of a workload.
 func DescribeWorkload(cert *x509.Certificate) model.WorkloadCertificate {
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
-	workload, generation, _ := pki.Workload(cert.Subject, cert.Extensions)
+	workload, generation := pki.Workload(cert.Subject, cert.Extensions)
 	return model.WorkloadCertificate{
 		Workload: workload, SPIFFEID: name(cert), Generation: generation, KeyHash: sum[:], Serial: cert.SerialNumber.Bytes(), NotAfter: cert.NotAfter,
 		Application: isApplication(cert),

@@ -47,7 +47,7 @@ func serveEcho(t *testing.T, authority *ca.Authority, limits Limits) string {
 func TestReplicasHaveConnectionLimitsOfTheirOwn(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	for _, naming := range []ca.Naming{ca.InSubject, ca.InExtension, ca.InSecondName} {
+	for _, naming := range []ca.Naming{ca.InSubject, ca.InExtension} {
 		authority := fixture.Must(ca.NewRoot(ca.RootOptions{TrustDomain: "acme", Now: time.Now()}))
 		address := serveEcho(t, authority, Workloads)
 		connect := func(workload string) error {

@@ -47,6 +47,10 @@ func (s *Site) begin(ctx context.Context, messages <-chan run.Received[*hansev1.
 	if r == nil {
 		return nil, status.Error(codes.InvalidArgument, "the first message of an attach stream must be a registration")
 	}
+	if r.GetProtocolMax() < model.PreviousVersion {
+		s.rejectUnsupported(who, r.GetHanseVersion())
+		return nil, ErrUnsupported
+	}
 	protocol, err := negotiate(r)
 	if err != nil {
 		return nil, err
@@ -70,6 +74,7 @@ func (s *Site) begin(ctx context.Context, messages <-chan run.Received[*hansev1.
 }
 
 func (s *Site) welcome(stream hansev1.SiteService_AttachServer, a *attachment) error {
+	// A proxy of 0.5.0 reads ConfirmsCallers.
 	welcome := &hansev1.AttachWelcome{Protocol: a.protocol, Cluster: string(s.cfg.Cluster), TrustDomain: s.cfg.TrustDomain, ConfirmsCallers: true}
 	if err := stream.Send(&hansev1.AttachResponse{Message: &hansev1.AttachResponse_Welcome{Welcome: welcome}}); err != nil {
 		return err
@@ -154,7 +159,7 @@ func (s *Site) tellProblems(stream hansev1.SiteService_AttachServer, a *attachme
 // negotiate picks the newest protocol that both sides speak.
 func negotiate(r *hansev1.Registration) (uint32, error) {
 	newest := min(r.GetProtocolMax(), model.CurrentVersion)
-	if newest < max(r.GetProtocolMin(), model.PreviousVersion) {
+	if newest < r.GetProtocolMin() {
 		return 0, status.Errorf(codes.FailedPrecondition,
 			"the proxy supports protocol versions %d to %d, this agent %d to %d: upgrade the older of the two",
 			r.GetProtocolMin(), r.GetProtocolMax(), model.PreviousVersion, model.CurrentVersion)

@@ -86,8 +86,6 @@ func (s *Site) WatchIssuers(_ *hansev1.WatchIssuersRequest, stream hansev1.SiteS
 type Issued struct {
 	// Proxies is the number of connected proxies, and Renewed of those with a certificate from the given key.
 	Proxies, Renewed int
-	// Older are the connected proxies of releases that cannot follow a rotation, sorted.
-	Older []string
 	// LastExpiry is that of the longest certificate.
 	LastExpiry time.Time
 	// Revocations is set if other clusters may hold a CRL of this one.
@@ -98,19 +96,15 @@ type Issued struct {
 func (s *Site) Issued(keyID []byte) (out Issued) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id, e := range s.entries {
+	for _, e := range s.entries {
 		if e.stream == nil {
 			continue
 		}
-		if out.Proxies++; e.stream.protocol < model.CAProtocol {
-			out.Older = append(out.Older, id)
-		}
-		// Older proxies do not report their issuer.
+		out.Proxies++
 		if e.report.issuer == string(keyID) || s.formerIssuers == nil {
 			out.Renewed++
 		}
 	}
-	slices.Sort(out.Older)
 	for _, e := range s.enrolments {
 		out.LastExpiry = clock.Later(out.LastExpiry, e.lastExpiry())
 	}

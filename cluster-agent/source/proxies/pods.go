@@ -42,10 +42,6 @@ type Pods interface {
 const (
 	// calledInterval is the time between two looks whether an egress pod that ends is still called.
 	calledInterval = 100 * time.Millisecond
-	// kubeProxyNotice is the time in which kube-proxy follows a changed EndpointSlice: it writes its rules at most once a second.
-	kubeProxyNotice = 2 * time.Second
-	// noticeProtocol is the first protocol version in which an egress waits for kube-proxy itself, after its withdrawal was confirmed.
-	noticeProtocol = 5
 )
 
 // awaitUncalled returns when nobody is led to an egress pod any more, so that it may end; for other workloads at once. It fails when ctx ends before.
@@ -60,9 +56,6 @@ func (s *Site) awaitUncalled(ctx context.Context, a *attachment) error {
 		if err := clock.Sleep(ctx, s.cfg.Clock, calledInterval); err != nil {
 			return err
 		}
-	}
-	if a.protocol < noticeProtocol {
-		return clock.Sleep(ctx, s.cfg.Clock, kubeProxyNotice)
 	}
 	return nil
 }

@@ -355,23 +355,6 @@ func TestAnEgressStaysWhileItIsCalled(t *testing.T) {
 	})
 }
 
-// TestAnOldEgressIsKeptForKubeProxy: one of the first release ends as soon as its withdrawal is confirmed.
-func TestAnOldEgressIsKeptForKubeProxy(t *testing.T) {
-	cluster := newCluster()
-	s := newSiteOf(t, t.TempDir(), cluster)
-	m, err := s.enrollPod("egress", cluster.tokens["egress"])
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	for protocol, want := range map[uint32]error{noticeProtocol - 1: context.Canceled, model.CurrentVersion: nil} {
-		if err := s.awaitUncalled(ended, &attachment{id: m.id, protocol: protocol}); !errors.Is(err, want) {
-			t.Errorf("protocol %d: %v", protocol, err)
-		}
-	}
-}
-
 // TestAnEnrolledPodOutlivesARestart loads what the disk has of it.
 func TestAnEnrolledPodOutlivesARestart(t *testing.T) {
 	cluster := newCluster()

@@ -55,7 +55,7 @@ type attachment struct {
 	wake chan struct{}
 	// taps holds the tap orders that are to be sent.
 	taps chan *model.TapOrder
-	// prober is nil for a proxy of a release without peer probes.
+	// prober is nil for a proxy that does not probe its peers.
 	prober *prober
 	// registered is set once the stream has held its entry; it is guarded by Site.mu.
 	registered bool

@@ -87,7 +87,7 @@ func (s *Site) applyServices() {
 		}
 		e.Services = s.rules.byName[e.Rule].Services
 		if e.Credentials == nil {
-			// An older release has enrolled it.
+			// An enrolment of format 3 has none.
 			e.Credentials = [][]byte{proof.Credential(s.rules.byName[e.Rule], id)}
 		}
 		s.enrolments[id] = e

@@ -114,6 +114,8 @@ type Site struct {
 	revokedSent uint64
 	// refused are the proxies whose registration was refused lately; they try again and again.
 	refused map[string]refusal
+	// unsupported are the proxies that were rejected for their release, which is the reason.
+	unsupported map[string]refusal
 	// copied are the workloads whose key a second holder has tried to renew.
 	copied map[string]refusal
 	// lost are the workloads that did not come back.
@@ -155,8 +157,9 @@ func New(cfg Config) (*Site, error) {
 	s := &Site{
 		cfg: cfg, files: newFiles(cfg.Store),
 		tokens: map[string]*storedToken{}, enrolments: map[string]enrolment{}, entries: map[string]*entry{}, refused: map[string]refusal{}, lost: map[string]lostWorkload{},
-		rules:   ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
-		counted: map[string]countedReport{}, copied: map[string]refusal{}, unenrolled: map[subject]enrolment{},
+		unsupported: map[string]refusal{},
+		rules:       ruleBook{keys: oidc.New(oidc.Config{Clock: cfg.Clock, Logger: cfg.Logger}), counts: map[string]uint64{}, refused: map[[2]string]refusal{}},
+		counted:     map[string]countedReport{}, copied: map[string]refusal{}, unenrolled: map[subject]enrolment{},
 		dirty: map[string]struct{}{}, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
 		issuersChanged: make(chan struct{}), renewals: newRenewalQueue(),
 	}

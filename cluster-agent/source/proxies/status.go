@@ -208,7 +208,7 @@ func (s *Site) Troubles() []model.SiteProblem {
 	now := s.cfg.Clock.Now()
 	maps.DeleteFunc(s.refused, func(_ string, r refusal) bool { return now.Sub(r.at) >= refusalTTL })
 	out := slices.Concat(s.losses(now), s.lostMarks(), s.socketLBProblems(), s.ruleProblems(now),
-		s.absenceProblems(now))
+		s.absenceProblems(now), s.unsupportedProblems(now))
 	maps.DeleteFunc(s.copied, func(_ string, r refusal) bool { return now.Sub(r.at) >= s.cfg.SVIDTTL })
 	for id, r := range s.copied {
 		out = append(out, TroubleOf(s.cfg.Cluster, id, r.reason))
@@ -260,8 +260,6 @@ type Report struct {
 	Acknowledged *string
 	// MetricsAddress is the host:port at which other machines read its metrics; empty if they cannot.
 	MetricsAddress string
-	// NoFences is set for a connected proxy of a release before model.WriterProtocol.
-	NoFences bool
 }
 
 // Reports returns the last report of each registered workload's proxy, sorted by workload.
@@ -273,7 +271,6 @@ func (s *Site) Reports() []Report {
 		out = append(out, Report{
 			Workload: id, Connected: e.stream != nil, Away: e.stream == nil && !e.declared && !s.leftWithPod(e), CertificateExpiry: e.report.certificateExpiry,
 			Nacks: e.report.nacks, Acknowledged: e.report.acknowledged, MetricsAddress: e.report.metricsAddress,
-			NoFences: e.stream != nil && e.stream.protocol < model.WriterProtocol,
 		})
 	}
 	slices.SortFunc(out, func(a, b Report) int { return strings.Compare(a.Workload, b.Workload) })

@@ -7,22 +7,20 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// OrderTap queues an order for a workload's proxy, and returns the proxy's protocol version; 0 if it is not connected. It does not wait: an order that is
-// dropped is repeated by the next renewal.
-func (s *Site) OrderTap(workload string, o model.TapOrder) (protocol uint32) {
+// OrderTap queues an order for a workload's proxy, and reports whether that is connected. It does not wait: an order
+// that is dropped is repeated by the next renewal.
+func (s *Site) OrderTap(workload string, o model.TapOrder) (connected bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.entries[workload]
 	if e == nil || e.stream == nil {
-		return 0
+		return false
 	}
-	if e.stream.protocol >= model.TapProtocol {
-		select {
-		case e.stream.taps <- &o:
-		default:
-		}
+	select {
+	case e.stream.taps <- &o:
+	default:
 	}
-	return e.stream.protocol
+	return true
 }
 
 func sendTap(stream hansev1.SiteService_AttachServer, o *model.TapOrder) error {

@@ -102,8 +102,8 @@ func withoutRemoved(p *hansev1.State, known *state.View, self model.ClusterName)
 	return out, names
 }
 
-// olderProblems reports what the agent does not take from the federation because it knows better; c.mu is held.
-func (c *Core) olderProblems() []model.SiteProblem {
+// laggingProblems reports what the agent does not take from the federation because it knows better; c.mu is held.
+func (c *Core) laggingProblems() []model.SiteProblem {
 	var out []model.SiteProblem
 	for _, name := range c.keptOut {
 		out = append(out, model.SiteProblem{
@@ -130,7 +130,7 @@ func (c *Core) olderProblems() []model.SiteProblem {
 const proxyAheadShown = 3 * time.Second
 
 // markFormat is the form of a mark: the time of the cluster's join, which tells its federations apart, an index, and the number of the newest revocation
-// list, which older releases omit and ignore.
+// list, which a mark of format 3 or earlier lacks.
 const markFormat = "%d/%d/%d"
 
 // Mark names the state in force, for proxies to remember and present to Reaches; it is empty before any.
