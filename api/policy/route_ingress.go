@@ -14,10 +14,6 @@ type IngressSettings struct {
 	Rules []IngressRule
 	// TLS makes the ingress connect to backends with TLS. Without a BackendTLSPolicy it does not verify them.
 	TLS bool
-	// Deprecated: Idle has no effect. Use Traffic.
-	Idle Duration
-	// Deprecated: MaxBody has no effect. Use Traffic.
-	MaxBody int32
 	// Traffic may have an idle timeout, a body limit and a session, which apply as in the backend's TrafficPolicy.
 	Traffic TrafficPolicySpec
 	// CookieAttributes are those of the session's cookie, such as SameSite=Lax.

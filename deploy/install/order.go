@@ -4,16 +4,12 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/hanse-mesh/hanse/deploy/helm"
 )
 
 // ApplyInOrder is Apply, except that egress pods are replaced only once all others are, for which it waits up to patience.
 //
-// Only an agent takes an ending egress pod out of the EndpointSlices of imported services. The pods of the first release do not wait for that: they refuse
-// connections if they end while the agents hand over, or while kube-proxy is busy with other pods. And agents that do not start leave the egress as it is.
+// Only an agent takes an ending egress pod out of the EndpointSlices of imported services. Without one,
+// the pod stops waiting for that and refuses connections. And agents that do not start leave the egress as it is.
 func (i *Installer) ApplyInOrder(ctx context.Context, p Plan, patience time.Duration) error {
 	// A webhook that is turned off goes first: the new agents do not serve it.
 	unwanted := func(s Step) bool { return s.Kind == webhookKind && s.Action == Remove }
@@ -42,32 +38,7 @@ func (i *Installer) ApplyInOrder(ctx context.Context, p Plan, patience time.Dura
 	if err := i.Wait(waiting, early); err != nil {
 		return err
 	}
-	if err := i.awaitOldEgress(ctx); err != nil {
-		return err
-	}
 	return i.Apply(ctx, p.only(late))
-}
-
-// reattachTime is the time that a proxy of the first release may need to find the next agent: its first dial can go to the pod that has gone, and takes 20 s.
-const reattachTime = 30 * time.Second
-
-// awaitOldEgress gives egress pods of the first release the time to attach to the new agent, which keeps them until nobody is led to them. They are told by
-// the lack of an annotation that all later charts give them.
-func (i *Installer) awaitOldEgress(ctx context.Context) error {
-	egress, err := i.get(ctx, "Deployment", helm.Namespace, "hanse-egress")
-	if err != nil || egress == nil {
-		return err
-	}
-	if _, newer, _ := unstructured.NestedString(egress.Object, "spec", "template", "metadata", "annotations", "cluster-autoscaler.kubernetes.io/safe-to-evict"); newer {
-		return nil
-	}
-	i.Say("hanse-egress runs the first release: waiting %s for its pods to find the new agent", reattachTime)
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-i.Clock.After(reattachTime):
-		return nil
-	}
 }
 
 func (s Step) replacesEgress() bool {

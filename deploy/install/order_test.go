@@ -4,13 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
-
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/hanse-mesh/hanse/deploy/helm"
 )
 
 // upgrade installs Hanse, and returns values that replace all of its pods.
@@ -59,26 +54,5 @@ func TestNothingIsWaitedForAtAFirstInstallationOrWithoutPatience(t *testing.T) {
 	}
 	if err := hurried.ApplyInOrder(t.Context(), hurried.plan(t, hurried.upgrade(t)), 0); err != nil || !hurried.changed("hanse-egress") {
 		t.Errorf("%v, said %q", err, hurried.said)
-	}
-}
-
-func TestOnlyAnEgressOfTheFirstReleaseGetsTimeToFindTheAgent(t *testing.T) {
-	for _, first := range []bool{false, true} {
-		l := newLab(t)
-		wanted := l.upgrade(t)
-		if first {
-			egress := l.Get("apps/v1", "deployments", helm.Namespace, "hanse-egress")
-			unstructured.RemoveNestedField(egress.Object, "spec", "template", "metadata", "annotations")
-			l.Put("apps/v1", "deployments", helm.Namespace, "hanse-egress", egress.Object)
-		}
-		l.paused = func() {
-			for name, n := range deployments {
-				l.status(name, n, n)
-			}
-		}
-		err := l.ApplyInOrder(t.Context(), l.plan(t, wanted), time.Hour)
-		if err != nil || !l.changed("hanse-egress") || strings.Contains(strings.Join(l.said, "\n"), "to find the new agent") != first {
-			t.Errorf("of the first release: %t: %v, said %q", first, err, l.said)
-		}
 	}
 }

@@ -40,7 +40,7 @@ func CheckOf(federation string, r Report, findings []Finding) Check {
 // WithOwnClock adds a finding if this machine's clock is wrong. The times are those of the request for the check, and of its response.
 func (c Check) WithOwnClock(sent, received time.Time) Check {
 	d := &diagnosis{found: map[[2]string]*Finding{}}
-	d.ownClock(ClockOf(c.At, 0, sent, received))
+	d.ownClock(ClockOf(c.At, sent, received))
 	c.Findings = Weighed(append(d.sorted(), c.Findings...), nil)
 	return c
 }

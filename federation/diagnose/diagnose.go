@@ -66,7 +66,6 @@ func Diagnose(r Report) []Finding {
 	d.services()
 	d.failover()
 	d.policies()
-	d.revocations()
 	d.providers()
 	d.authorizers()
 	d.problems()

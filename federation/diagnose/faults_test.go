@@ -116,6 +116,10 @@ var faults = map[string]fault{
 		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemStoredFile, Text: "text"}))),
 		severity: Warning, code: "agent-stored-file", subject: "cluster/eu",
 	},
+	"a proxy of a release before the previous one": {
+		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemProxyUnsupported, Text: "text"}))),
+		severity: Error, code: "protocol-gap", subject: "cluster/eu",
+	},
 	"an Envoy that keeps exiting": {
 		report:   with(cluster("eu", reports(model.SiteProblem{Code: model.ProblemEnvoyRestarting, Text: "text"}))),
 		severity: Warning, code: "envoy-restarting", subject: "cluster/eu",
@@ -408,22 +412,27 @@ var faults = map[string]fault{
 	},
 	"too much": {with(node("n1", sees(Sight{Cluster: "eu", SlowedDown: true})), cluster("eu")), Warning, "slowed-down", "cluster/eu", []string{"n1"}, 0},
 	"mass removal": {
-		with(cluster("us", status(func(s *model.SiteStatus) {
-			s.Held = []string{"12 of 13 services of cluster eu vanished at once; held until 12:00; if that was meant, confirm it"}
-		}))),
+		with(cluster("us", reported(model.ProblemRemovalsHeld, "cluster/eu",
+			"12 of 13 services of cluster eu vanished at once"))),
 		Warning, "mass-removal-held", "cluster/eu", []string{"12 of 13", "agent of us"}, 0,
 	},
 	"a refused record": {
 		with(cluster("eu", func(c *Cluster) { c.Refused = []string{`gateways: gateway "g": port is 0`} })), Error, "record-refused", "record/eu/gateways", []string{"port is 0"}, 0,
 	},
 	"a refused record, by its agent": {
-		with(cluster("eu", dropped(`the federation refuses gateways: gateway "g": port is 0`))), Error, "record-refused", "record/eu/gateways", []string{"port is 0"}, 0,
+		with(cluster("eu", reported(model.ProblemRecordRefused, "record/eu/gateways",
+			`the federation refuses gateways: gateway "g": port is 0`))),
+		Error, "record-refused", "record/eu/gateways", []string{"port is 0"}, 0,
 	},
 	"a record that importers refuse": {
-		with(cluster("us", dropped("service/shop/cart of eu: the signature is not its agent's"))), Error, "record-refused", "record/eu/service/shop/cart", []string{"by cluster us"}, 0,
+		with(cluster("us", reported(model.ProblemRecordRefused, "record/eu/service/shop/cart",
+			"service/shop/cart of eu: the signature is not its agent's"))),
+		Error, "record-refused", "record/eu/service/shop/cart", []string{"by cluster us"}, 0,
 	},
 	"a service that importers refuse": {
-		with(cluster("us", dropped(`service cart.shop of cluster "eu" is refused: the cluster is not a member`))), Error, "record-refused", "record/eu/service/shop/cart", nil, 0,
+		with(cluster("us", reported(model.ProblemRecordRefused, "record/eu/service/shop/cart",
+			`service cart.shop of cluster "eu" is refused: the cluster is not a member`))),
+		Error, "record-refused", "record/eu/service/shop/cart", nil, 0,
 	},
 	"a foreign identity": {
 		with(cluster("eu", func(c *Cluster) {
@@ -449,18 +458,22 @@ var faults = map[string]fault{
 		with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Connected: true, Ready: true, RestartPending: true}))),
 		Info, "envoy-outdated", "proxy/eu/w", nil, 0,
 	},
-	"proxy draining":    {with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Connected: true, Draining: true}))), Info, "proxy-draining", "proxy/eu/w", nil, 0},
-	"a proxy's trouble": {with(cluster("eu", dropped("proxy w says: it may open 1024 files: too few"))), Warning, "proxy-trouble", "proxy/eu/w", []string{"1024 files"}, 0},
+	"proxy draining": {with(cluster("eu", proxy(model.ProxyStatus{Workload: "w", Connected: true, Draining: true}))), Info, "proxy-draining", "proxy/eu/w", nil, 0},
+	"a proxy's trouble": {with(cluster("eu", reported(model.ProblemProxyTrouble, "proxy/eu/w",
+		"proxy w says: it may open 1024 files: too few"))),
+		Warning, "proxy-trouble", "proxy/eu/w", []string{"1024 files"}, 0},
 	"an unknown upstream": {
-		with(cluster("eu", dropped(`w: upstream carrt.shop: service is not known here: is it registered, or exported to cluster "eu"?`))),
+		with(cluster("eu", unknownUpstream("carrt"))),
 		Warning, "upstream-unknown", "proxy/eu/w", []string{"shop/carrt"}, 0,
 	},
 	"a caller that no rule lets in": {
-		with(cluster("eu", dropped(`w: upstream cart.shop: service is not known here: is it registered, or exported to cluster "eu"?`)),
+		with(cluster("eu", unknownUpstream("cart")),
 			cluster("us", gateway("g", false)), openShop, service("cart", offer("us", model.ProtocolHTTP, "ap"))),
 		Error, "caller-denied", "proxy/eu/w", []string{"shop/cart", "cluster us exports it to: ap"}, 0,
 	},
-	"a wrong port of an upstream": {with(cluster("eu", dropped(`w: upstream cart.shop: service has no port "x": give one of http`))), Error, "upstream-wrong", "proxy/eu/w", []string{`no port "x"`}, 0},
+	"a wrong port of an upstream": {with(cluster("eu", reported(model.ProblemUpstreamWrong, "proxy/eu/w",
+		`w: upstream cart.shop: service has no port "x": give one of http`))),
+		Error, "upstream-wrong", "proxy/eu/w", []string{`no port "x"`}, 0},
 
 	"no gateway": {with(cluster("eu"), cluster("us"), openShop, service("cart", offer("eu", "", "us"))), Error, "gateway-missing", "cluster/eu", []string{"(1)"}, 0},
 	"a gateway that nobody reaches": {
@@ -491,19 +504,23 @@ var faults = map[string]fault{
 		with(cluster("eu", says(Path{To: "us", Gateway: "gw-1", State: Unreached})), cluster("ap", says(Path{To: "us", Gateway: "gw-1", State: Reached}))),
 		Error, "gateway-unreachable", "gateway/us/gw-1", nil, 0,
 	},
-	"unreachable, by words alone": {
-		with(cluster("eu", unasked, dropped("gateway gw-1 of us at 10.0.0.1 port 7722 is unreachable since 2026-05-01T12:00:00Z")), func(r *Report) { r.Verdicts = Lack[[]Path]("old") }),
+	"unreachable, as its agent reports": {
+		with(cluster("eu", unasked, reported(model.ProblemGatewayUnreachable, "gateway/us/gw-1",
+			"gateway gw-1 of us is unreachable")), func(r *Report) { r.Verdicts = Lack[[]Path]("old") }),
 		Error, "gateway-unreachable", "gateway/us/gw-1", []string{"unreachable from eu"}, 2,
 	},
 	"a shift":            {with(cluster("eu", shift(model.ProblemTrafficShifted))), Warning, "traffic-shifted", "service/shop/cart", []string{"eu fails"}, 0},
 	"a gateway drains":   {with(cluster("eu", gateway("gw-1", true), gateway("gw-2", false))), Warning, "gateway-draining", "gateway/eu/gw-1", nil, 0},
 	"all gateways drain": {with(cluster("eu", gateway("gw-1", true))), Error, "no-gateway-in-rotation", "cluster/eu", nil, 1},
 	"a gateway that is not published": {
-		with(cluster("eu", dropped("gateway gw-1 is not published: it advertises no address or no port"))), Error, "gateway-not-published", "gateway/eu/gw-1", []string{"no address"}, 0,
+		with(cluster("eu", reported(model.ProblemGatewayNotPublished, "gateway/eu/gw-1",
+			"gateway gw-1 is not published: it advertises no address or no port"))),
+		Error, "gateway-not-published", "gateway/eu/gw-1", []string{"no address"}, 0,
 	},
 	"a bad way": {with(cluster("eu", says(Path{To: "us", Gateway: "gw-1", State: Reached, Degraded: true}))), Warning, "path-degraded", "path/eu/us", []string{"gw-1"}, 0},
-	"a bad way, by words alone": {
-		with(cluster("eu", unasked, dropped("the path to gateway gw-1 of us at 10.0.0.1 port 7722 is degraded: calls go elsewhere where they can"))),
+	"a bad way, as its agent reports": {
+		with(cluster("eu", unasked, reported(model.ProblemPathDegraded, "gateway/us/gw-1",
+			"the path to gateway gw-1 of us is degraded"))),
 		Warning, "path-degraded", "path/eu/us", []string{"gw-1"}, 1,
 	},
 
@@ -554,23 +571,27 @@ var faults = map[string]fault{
 		with(cluster("eu"), openShop, service("cart", view.Offer{Cluster: "eu"}), func(r *Report) { r.Calls = Lack[Calls]("old nodes") }),
 		Warning, "not-looked-at", "calls", []string{"old nodes"}, 1,
 	},
-	"a port of two protocols, by words": {
-		with(cluster("eu", dropped("port 80 of service cart.shop is http in cluster eu but tcp in cluster us: only those that say http are called; make them agree"))),
+	"a port of two protocols, as an agent reports": {
+		with(cluster("eu", reported(model.ProblemPortConflict, "service/shop/cart",
+			"port 80 is http in cluster eu but tcp in cluster us"))),
 		Error, "port-conflict", "service/shop/cart", []string{"tcp in cluster us"}, 0,
 	},
 	"a port of two protocols in one site": {
-		with(cluster("eu", dropped(`service cart.shop: workload c-2 declares port 80 (name "x", protocol tcp), which is 80 (name "x", protocol http) since workload c-1 declared it first`))),
+		with(cluster("eu", reported(model.ProblemPortConflict, "service/shop/cart",
+			"workload c-2 declares port 80 as tcp"))),
 		Error, "port-conflict", "service/shop/cart", []string{"c-2"}, 0,
 	},
 	"no rule": {
-		with(cluster("eu", dropped("service cart.shop is not exported: no export rule opens it: add an ExportRule that names the cluster, the namespace and who may call"))),
+		with(cluster("eu", reported(model.ProblemExportRuleMissing, "service/shop/cart",
+			"no export rule opens it"))),
 		Error, "export-rule-missing", "service/shop/cart/eu", []string{"no export rule"}, 0,
 	},
 	"no rule, but it is published": {
 		with(cluster("eu"), service("cart", offer("eu", ""))), Error, "export-rule-missing", "service/shop/cart/eu", []string{"no export rule"}, 0,
 	},
 	"a closed namespace": {
-		with(cluster("eu", dropped("service cart.hr is not exported: the join token of cluster eu does not let it export namespace hr"))),
+		with(cluster("eu", reported(model.ProblemNamespaceClosed, "service/hr/cart",
+			"the join token does not allow namespace hr"))),
 		Error, "namespace-closed", "service/hr/cart/eu", []string{"namespace hr"}, 0,
 	},
 	"nobody may call": {
@@ -591,7 +612,9 @@ var faults = map[string]fault{
 		Warning, "unknown-service", "ImportRule/r", []string{"carrt"}, 0,
 	},
 	"a workload that is not exported": {
-		with(cluster("eu", dropped("workload c-1 is not exported: it declares no port"))), Error, "workload-not-exported", "proxy/eu/c-1", []string{"no port"}, 0,
+		with(cluster("eu", reported(model.ProblemWorkloadNotExported, "proxy/eu/c-1",
+			"workload c-1 is not exported: it declares no port"))),
+		Error, "workload-not-exported", "proxy/eu/c-1", []string{"no port"}, 0,
 	},
 
 	"a wrong region": {
@@ -726,16 +749,18 @@ var faults = map[string]fault{
 		}), Error, "unknown-cluster", "TrafficPolicy/slow", []string{"mon"}, 0,
 	},
 
-	"an agent that does not know revocations": {
-		with(cluster("eu", func(c *Cluster) { c.Status.Revoked = new(uint32(1)) }), cluster("us")), Error, "revocation-not-enforced", "cluster/us", []string{"agent"}, 0,
-	},
 	"a CA that was replaced": {
-		with(cluster("eu", dropped("the bundle that trust domain us.test shows now is refused: no signature"))),
+		with(cluster("eu", reported(model.ProblemBundleRefused, "trust/us.test",
+			"the bundle that trust domain us.test shows now is refused: no signature"))),
 		Error, "bundle-refused", "trust/us.test", []string{"cluster eu"}, 0,
 	},
 
-	"words that nobody knows": {with(cluster("eu", dropped("the harbour is frozen"))), Warning, "site-problem", "cluster/eu", []string{"harbour"}, 0},
-	"nothing was asked":       {with(func(r *Report) { r.Services = Known[[]view.Service]{} }), Warning, "not-looked-at", "services", []string{"not requested"}, 0},
+	"an unknown code": {
+		with(cluster("eu", reported("ice", "", "the harbour is frozen"))),
+		Warning, "site-problem", "cluster/eu", []string{"harbour"}, 0,
+	},
+
+	"nothing was asked": {with(func(r *Report) { r.Services = Known[[]view.Service]{} }), Warning, "not-looked-at", "services", []string{"not requested"}, 0},
 	"an agent that is too old for one question": {
 		with(cluster("eu", func(c *Cluster) { c.Paths = Lack[[]Path]("old") })), Warning, "not-looked-at", "agent/eu/gateways", []string{"old"}, 0,
 	},

@@ -51,7 +51,11 @@ func TestLawAnUnrelatedClusterChangesNothing(t *testing.T) {
 	unrelated := map[string]func(*Cluster){
 		"silent": func(c *Cluster) { c.Feed = nil }, "unasked": unasked, "away": proxy(model.ProxyStatus{Workload: "w"}),
 		"skewed": agent(func(a *AgentSelf) { a.Clock.Ahead = 3600e9 }), "old": agent(func(a *AgentSelf) { a.Version = "v0" }),
-		"words": dropped("service x.zz is not exported: no export rule opens it", "what?"), "drained": gateway("gw", true),
+		"reported": reports(
+			model.SiteProblem{Code: model.ProblemExportRuleMissing, Subject: "service/zz/x"},
+			model.SiteProblem{Code: "unknown", Text: "what?"},
+		),
+		"drained": gateway("gw", true),
 		"expired": holds1("proxy w", -1), "refused": func(c *Cluster) { c.Refused = []string{"gateways: no"} },
 	}
 	rapid.Check(t, func(t *rapid.T) {

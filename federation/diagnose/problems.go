@@ -18,14 +18,11 @@ const noKeys = "its keys cannot be fetched by all clusters"
 // problems looks at what agents report of their sites.
 func (d *diagnosis) problems() {
 	for _, c := range d.report.Clusters.Value() {
-		switch {
-		case c.Status == nil:
-		case len(c.Status.Problems) > 0:
-			for _, p := range c.Status.Problems {
-				d.problem(c, p)
-			}
-		default:
-			d.texts(c)
+		if c.Status == nil {
+			continue
+		}
+		for _, p := range c.Status.Problems {
+			d.problem(c, p)
 		}
 	}
 }

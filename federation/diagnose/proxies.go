@@ -14,7 +14,9 @@ func (d *diagnosis) proxies() {
 				d.add(nack, subject, "its Envoy rejected a configuration: "+n.Reason, about(c), fmt.Sprintf("%s: %s", n.TypeURL, n.Reason))
 			}
 			if p.RestartPending {
-				d.add(envoyOutdated, subject, "its Envoy was started by an older release and keeps the settings of that release until it is restarted", about(c))
+				d.add(envoyOutdated, subject,
+					"its Envoy was started by an older release, and lacks newer settings until it is restarted",
+					about(c))
 			}
 			switch {
 			case !p.Connected && !p.Declared && p.Reason != "":

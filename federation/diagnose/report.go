@@ -101,7 +101,7 @@ type Node struct {
 // NodeSelf is what a node says of itself. Nodes exchange it as JSON.
 type NodeSelf struct {
 	Version string `json:"version,omitempty"`
-	// CommandVersion is the newest version of commands that it knows. Nodes of older releases do not say.
+	// CommandVersion is the newest version of commands that it knows.
 	CommandVersion uint32 `json:"commandVersion,omitempty"`
 	// Installed is set if 'hanse install' manages it.
 	Installed bool `json:"installed,omitempty"`
@@ -116,11 +116,11 @@ type NodeSelf struct {
 	Certificate Known[Validity] `json:"-"`
 	// Sights are what it holds of the clusters' feeds.
 	Sights []Sight `json:"sights,omitempty"`
-	// Providers are how it gets the identity providers' keys. Nodes of older versions do not say.
+	// Providers are how it gets the identity providers' keys.
 	Providers []Provider `json:"providers,omitempty"`
 	// Troubles are what it cannot do now.
 	Troubles []string `json:"troubles,omitempty"`
-	// TroubleCodes are the problem codes of Troubles, in the same order. Older nodes send none.
+	// TroubleCodes are the problem codes of Troubles, in the same order.
 	TroubleCodes []string `json:"troubleCodes,omitempty"`
 	// RefusedAgents are its problems with the code model.ProblemAgentRefused, which are about a cluster.
 	RefusedAgents []model.SiteProblem `json:"refusedAgents,omitempty"`

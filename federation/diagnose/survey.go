@@ -13,8 +13,6 @@ type Survey struct {
 	Nodes  map[string]Known[NodeSelf]
 	Agents map[model.ClusterName]Known[AgentSelf]
 	Paths  map[model.ClusterName]Known[[]Path]
-	// OlderNodes is set if some node's release does not respond to surveys.
-	OlderNodes bool
 }
 
 // Complete returns a single node's report with the responses.
@@ -106,10 +104,10 @@ func (f Finding) Confidential() bool {
 	}, f.Code)
 }
 
-// ClockOf compares a clock with this machine's. It was read between a request and its response, and is cut to a resolution.
-func ClockOf(now time.Time, resolution time.Duration, sent, received time.Time) Clock {
+// ClockOf compares a clock with this machine's. It was read between a request and its response.
+func ClockOf(now, sent, received time.Time) Clock {
 	trip := received.Sub(sent)
-	return Clock{Ahead: now.Add(resolution / 2).Sub(sent.Add(trip / 2)), Within: (trip + resolution) / 2}
+	return Clock{Ahead: now.Sub(sent.Add(trip / 2)), Within: trip / 2}
 }
 
 // ErrNoTime is the reason why a response without a timestamp is ignored.
@@ -123,7 +121,7 @@ func AgentOf(self model.AgentClock, sent, received time.Time, err error) Known[A
 	if err != nil {
 		return Lack[AgentSelf](err.Error())
 	}
-	out := AgentSelf{Outdated: self.Outdated, Version: self.Version, Clock: ClockOf(self.Now, 0, sent, received)}
+	out := AgentSelf{Outdated: self.Outdated, Version: self.Version, Clock: ClockOf(self.Now, sent, received)}
 	for _, c := range self.Certificates {
 		out.Certificates = append(out.Certificates, Certificate{Of: c.Of, Until: c.ExpiresAt, Life: time.Duration(c.LifeSeconds * float64(time.Second))})
 	}

@@ -276,9 +276,6 @@ func (o observation) noteRecords(ref model.Ref, r reading, v *state.View) {
 // reports returns the problems that a cluster reports, but for held removals, gateways that it does not reach,
 // shifts and refusals: these are conditions of their own.
 func reports(s *model.SiteStatus) []string {
-	if len(s.Problems) == 0 {
-		return s.Dropped
-	}
 	others := slices.DeleteFunc(slices.Clone(s.Problems), func(p model.SiteProblem) bool {
 		return p.Code == model.ProblemRemovalsHeld || p.Code == model.ProblemGatewayUnreachable ||
 			p.Code == model.ProblemTrafficShifted || p.Code == model.ProblemRequestsRefused

@@ -41,7 +41,7 @@ func (m *Monitor) survey(ctx context.Context, look Look, only model.ClusterName,
 	// Traffic is judged separately, and an agent that does not respond is a finding already.
 	r.Traffic, r.Calls = diagnose.Have[[]diagnose.Finding](nil), diagnose.Have(r.Calls.Value())
 	found := slices.DeleteFunc(diagnose.Diagnose(r), func(f diagnose.Finding) bool {
-		return f.Subject == diagnose.ThisMachine || responses.OlderNodes && f.Group == diagnose.Unseen && len(f.Clusters) == 0
+		return f.Subject == diagnose.ThisMachine
 	})
 	return survey{responses, diagnose.Amend(look.local, found)}
 }
@@ -96,8 +96,8 @@ func (m *Monitor) sharedEvidence(ctx context.Context, only model.ClusterName) ev
 }
 
 // Check diagnoses the federation from a survey, which concurrent checks share. If only is set, no other cluster's agent
-// is surveyed. supported is false while some node is too old for surveys.
-func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool) (c diagnose.Check, supported bool) {
+// is surveyed.
+func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool) diagnose.Check {
 	e := m.sharedEvidence(ctx, only)
 	look, s, calls := e.look, e.survey, e.calls
 	// One at a time, so that many clients occupy only one core.
@@ -113,7 +113,7 @@ func (m *Monitor) Check(ctx context.Context, only model.ClusterName, admin bool)
 		r.Tokens = diagnose.Lack[[]model.Token]("this needs the admin role")
 		found = append(found, diagnose.Unobserved("tokens", r.Tokens.Missing(), "whether operator tokens expire soon"))
 	}
-	return diagnose.CheckOf(m.Consensus.View().Federation, r, diagnose.Weighed(found, nil)), !s.OlderNodes
+	return diagnose.CheckOf(m.Consensus.View().Federation, r, diagnose.Weighed(found, nil))
 }
 
 // Distances returns the round trips from one cluster to another by which agents order regions, as of the last survey.

@@ -19,8 +19,8 @@ type Traffic struct {
 	Failing float64 `json:"failing" doc:"Requests and connections per second that failed with a server error or found no endpoint"`
 	// Elsewhere are those that left the callers' region although a cluster there offers the service.
 	Elsewhere float64 `json:"elsewhere" doc:"Requests and connections per second sent to another region although the client's region also runs the service"`
-	P50       int     `json:"p50" doc:"Median latency in milliseconds; 0 means unknown. With proxies of older releases, a bucket's upper bound, or 5001 for over 5000"`
-	P99       int     `json:"p99" doc:"99th percentile latency in milliseconds; 0 means unknown. With proxies of older releases, a bucket's upper bound, or 5001 for over 5000"`
+	P50       int     `json:"p50" doc:"Median latency in milliseconds; 0 means unknown"`
+	P99       int     `json:"p99" doc:"99th percentile latency in milliseconds; 0 means unknown"`
 }
 
 // way is a pair of clusters.

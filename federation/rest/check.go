@@ -19,16 +19,12 @@ import (
 
 func (s *service) registerCheck(api huma.API) {
 	op := described(operation("Status", "get-check", http.MethodGet, "/v1/check", "Check the whole federation for problems"),
-		"The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.")
-	op.Errors = []int{http.StatusNotFound}
+		"The node queries all other nodes and all agents, which have five seconds to respond.")
 	huma.Register(api, op, func(ctx context.Context, in *struct {
 		ReadOptions
 		Cluster string `query:"cluster" maxLength:"63" doc:"Query only this cluster's agent" example:"eu"`
 	}) (*struct{ Body diagnose.Check }, error) {
-		out, supported := s.monitor.Check(ctx, model.ClusterName(in.Cluster), isAdmin(ctx))
-		if !supported {
-			return nil, huma.Error404NotFound("a node runs a release that cannot be checked through another node: upgrade it, or use 'hanse check'")
-		}
+		out := s.monitor.Check(ctx, model.ClusterName(in.Cluster), isAdmin(ctx))
 		recent := s.suspects(ctx, out.Findings)
 		for i, f := range out.Findings {
 			out.Findings[i] = recent.name(f, s.monitor.Began(f))
@@ -106,7 +102,8 @@ func (s *service) surveyNode(ctx context.Context, n model.Node) (diagnose.NodeSe
 			return r.NodeSelf, fmt.Errorf("a different node, %s, responds at its REST address %s", r.Name, n.RESTAddress)
 		}
 	}
-	r.Clock, r.Certificate = diagnose.Have(diagnose.ClockOf(r.Now, 0, sent, s.Clock.Now())), diagnose.Lack[diagnose.Validity]("it reports none")
+	r.Clock = diagnose.Have(diagnose.ClockOf(r.Now, sent, s.Clock.Now()))
+	r.Certificate = diagnose.Lack[diagnose.Validity]("it reports none")
 	if v, known := ReportCertificate(r.Certificates); known {
 		r.Certificate = diagnose.Have(v)
 	}

@@ -148,7 +148,7 @@ type Calls struct {
 	Seconds  int                  `json:"seconds" doc:"Length of the window used to compute rates, in seconds. 0 for total"`
 	Calls    []model.PairCalls    `json:"calls"`
 	Refusals []model.RuleRefusals `json:"refusals"`
-	Outcomes []model.OutcomeCount `json:"outcomes,omitempty" doc:"Failed and rejected requests by reason, counted at clients and at servers. Envoys that an older release started do not count them"`
+	Outcomes []model.OutcomeCount `json:"outcomes,omitempty" doc:"Failed and rejected requests by reason, counted at clients and at servers"`
 	Backends []model.Backend      `json:"backends,omitempty" doc:"The services that clients serve, where their names differ"`
 	Clusters []CallsOfCluster     `json:"clusters" doc:"The clusters whose agents were queried, and any gaps in their data"`
 }
@@ -157,7 +157,7 @@ type Calls struct {
 type CallsOfCluster struct {
 	Cluster model.ClusterName `json:"cluster"`
 	// Uncounted is the number of proxies whose calls nobody counts.
-	Uncounted int `json:"uncounted,omitempty" doc:"Connected proxies that do not report request counts, because they run an older release or have just started"`
+	Uncounted int `json:"uncounted,omitempty" doc:"Connected proxies that do not report request counts, because they have just started"`
 	// CountedSeconds is 0 once the agent has counted for the whole window.
 	CountedSeconds int `json:"countedSeconds,omitempty" doc:"Seconds of data collected since the agent started. Set only while this is shorter than the window, which means that the counts are too low"`
 	// Problem says why its agent cannot be asked; empty when it has answered.

@@ -80,7 +80,9 @@ var rules = []rule{
 	{path: "federation/drain", pure: true, ours: []string{"api/...", "federation/simulate", "federation/view"}},
 	{path: "federation/switchover", pure: true, ours: []string{"api/...", "federation/view", "gateway/route"}},
 	{path: "federation/simulate", pure: true, ours: []string{"api/model", "federation/view", "api/policy", "gateway/route"}},
-	{path: "federation/diagnose/gather", ours: []string{"api/...", "federation/monitor", "federation/view", "federation/analyze", "federation/diagnose", "federation/rest", "internal/..."}},
+	{path: "federation/diagnose/gather", ours: []string{
+		"api/...", "federation/view", "federation/analyze", "federation/diagnose", "federation/rest", "internal/...",
+	}},
 	{path: "federation/node", ours: []string{
 		"api/...", "federation/backup", "federation/state", "trust/ca", "trust/identity", "trust/rpc", "trust/token",
 		"internal/...",

@@ -23,7 +23,7 @@ type applied struct {
 	Index   uint64          `json:"index"`
 	DryRun  bool            `json:"dryRun"`
 	Results []appliedResult `json:"results"`
-	// Impact is absent if nothing changes, and from nodes of older releases.
+	// Impact is absent if nothing changes.
 	Impact *impact.Impact `json:"impact,omitempty"`
 	// Verification is added by --verify.
 	Verification *verification `json:"verification,omitempty"`

@@ -108,7 +108,7 @@ func runCheck(cmd *cobra.Command, opts *client.Options, out output.Output, o che
 	if err != nil {
 		return err
 	}
-	g := &gather.Gatherer{Api: checkAPI{c, clock.Real{}}, Clock: clock.Real{}, Say: sayLate(cmd.ErrOrStderr(), clock.Real{}), Only: model.ClusterName(o.cluster)}
+	g := &gather.Gatherer{Api: checkAPI{c, clock.Real{}}, Only: model.ClusterName(o.cluster)}
 	got, err := g.Gather(cmd.Context())
 	if err != nil {
 		return err

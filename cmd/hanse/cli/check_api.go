@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
@@ -35,12 +34,6 @@ func (a checkAPI) ask(ctx context.Context, c *client.Client, path string, out an
 	if err != nil {
 		return m, err
 	}
-	m.Received, m.Header = a.clock.Now(), resp.Header
-	if t := resp.TLS; t != nil && len(t.PeerCertificates) > 0 {
-		m.Certificate = t.PeerCertificates[0]
-	}
-	if err = client.DecodeAnswer(resp, out); err != nil && resp.StatusCode == http.StatusNotFound {
-		err = errors.Join(gather.ErrNoSuchPath, err)
-	}
-	return m, err
+	m.Received = a.clock.Now()
+	return m, client.DecodeAnswer(resp, out)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
-// A check tries the nodes that it knows in turn, waits if a node asks for that, and records which node answered.
+// A check tries the nodes that it knows in turn, waits if a node asks for that, and records when it got the response.
 func TestCheckAsksNodes(t *testing.T) {
 	var asked atomic.Int32
 	node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -27,7 +27,6 @@ func TestCheckAsksNodes(t *testing.T) {
 			w.Header().Set("Retry-After", "1")
 			http.Error(w, "later", http.StatusTooManyRequests)
 		default:
-			w.Header().Set(rest.AgeHeader, "0.5")
 			_, _ = w.Write([]byte(`{"leader": "n1"}`))
 		}
 	}))
@@ -41,7 +40,7 @@ func TestCheckAsksNodes(t *testing.T) {
 	if err != nil || st.Leader != "n1" || asked.Load() != 2 {
 		t.Fatalf("%+v, %v after %d requests", st, err, asked.Load())
 	}
-	if m.Certificate == nil || m.Header.Get(rest.AgeHeader) != "0.5" || m.Received.Before(m.Sent) {
+	if m.Received.Before(m.Sent) {
 		t.Errorf("it took note of %+v", m)
 	}
 	if _, err := api.At(t.Context(), "127.0.0.1:1", "/v1/status", &st); process.CodeOf(err) != process.ExitUnavailable || !strings.Contains(err.Error(), "127.0.0.1:1") {

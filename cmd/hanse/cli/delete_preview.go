@@ -18,7 +18,7 @@ import (
 
 // deleteTogether deletes several policies as one change, which is previewed and undone as a whole: of two rules that
 // allow the same requests, each alone is harmless to delete. It returns nothing if the targets must be deleted one at a
-// time, because some are no policies, or one deletion will fail, or the nodes run an older release.
+// time, because some are no policies, or one deletion will fail.
 func (d *deleteOptions) deleteTogether(cmd *cobra.Command, held *administrators, targets []target) ([]deleted, error) {
 	request := rest.Apply{Documents: []json.RawMessage{}}
 	for _, t := range targets {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -76,9 +75,6 @@ func listChanges(ctx context.Context, c *client.Client, limit int, query url.Val
 	query.Set("limit", strconv.Itoa(limit))
 	var list rest.List[rest.PolicyChange]
 	err := c.Call(ctx, http.MethodGet, "/v1/changes?"+query.Encode(), nil, &list)
-	if process.CodeOf(err) == process.ExitNotFound {
-		err = errors.New("the node runs a release that does not record changes: upgrade the nodes")
-	}
 	return list.Items, err
 }
 

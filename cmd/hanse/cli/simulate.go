@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -49,8 +48,6 @@ insufficient. The assumptions are listed below the table.`,
 			}
 			var s rest.Simulation
 			switch err := client.DecodeAnswer(resp, &s); {
-			case resp.StatusCode == http.StatusNotFound:
-				return errors.New("the node runs a release that does not support simulation: upgrade the nodes")
 			case resp.StatusCode == http.StatusUnprocessableEntity:
 				return process.UsageError("--fail: %s", strings.TrimPrefix(err.Error(), "query.fail: "))
 			case err != nil:

@@ -32,7 +32,6 @@ func (r *restoreOptions) run(cmd *cobra.Command, b backup.Backup, data []byte) e
 	if err := backup.Revoke(grants, r.revoke); err != nil {
 		return process.UsageError("nothing was done: --revoke %w", err)
 	}
-	scope := backup.Scope{PoliciesOnly: r.policiesOnly, Revoked: backup.Revoked(grants)}
 	c, err := r.Client()
 	if err != nil {
 		return err
@@ -41,10 +40,7 @@ func (r *restoreOptions) run(cmd *cobra.Command, b backup.Backup, data []byte) e
 	if err != nil {
 		return err
 	}
-	returning, err := returningBy(plan, b, scope)
-	if err != nil {
-		return err
-	}
+	returning := returningBy(plan, b)
 	if r.dryRun || len(plan.Changes) == 0 {
 		// Without --dry-run, that nothing changes is the result.
 		plan.DryRun = r.dryRun
@@ -63,18 +59,13 @@ func (r *restoreOptions) run(cmd *cobra.Command, b backup.Backup, data []byte) e
 	return r.print(cmd, done)
 }
 
-// returningBy lists the grants that a plan brings back. Nodes of earlier releases ignore --revoke and --policies-only, which shows here.
-func returningBy(plan rest.Restored, b backup.Backup, scope backup.Scope) ([]backup.Grant, error) {
+// returningBy lists the grants that a plan brings back.
+func returningBy(plan rest.Restored, b backup.Backup) []backup.Grant {
 	changes := make([]backup.Change, len(plan.Changes))
 	for i, o := range plan.Changes {
 		changes[i] = backup.Change{Ref: model.Ref{Kind: o.Kind, Name: o.Name}, Action: o.Action}
 	}
-	for _, c := range changes {
-		if scope.Leaves(c.Kind, c.Name) {
-			return nil, fmt.Errorf("nothing was done: the leader would change %s, because it does not support --revoke and --policies-only: upgrade the nodes first", c.Ref)
-		}
-	}
-	return backup.Returning(b.View, changes, time.Now()), nil
+	return backup.Returning(b.View, changes, time.Now())
 }
 
 func (r *restoreOptions) send(ctx context.Context, c *client.Client, data []byte, dryRun bool) (rest.Restored, error) {

@@ -52,14 +52,9 @@ The exit code is 0 even if there are problems. In scripts, read "problems" in th
 				return err
 			}
 			if out.ForPeople() {
-				var o rest.Overview
-				err := c.Call(cmd.Context(), http.MethodGet, "/v1/overview", nil, &o)
-				// Nodes of older releases have no overview.
-				if process.CodeOf(err) != process.ExitNotFound {
-					return tellOverview(cmd, c, out, short, o, err)
-				}
+				return tellOverview(cmd, c, out, short)
 			}
-			return tellStatus(cmd, c, out, short)
+			return tellStatus(cmd, c, out)
 		},
 	}
 	cmd.Flags().BoolVar(&short, "short", false, "print a one- or two-line summary without colors, for pasting into a chat")
@@ -67,10 +62,11 @@ The exit code is 0 even if there are problems. In scripts, read "problems" in th
 	return cmd
 }
 
-// tellOverview shows an overview, or returns why there is none.
-func tellOverview(cmd *cobra.Command, c *client.Client, out output.Output, short bool, o rest.Overview, failure error) error {
-	if failure != nil {
-		return failure
+// tellOverview shows a node's overview to a person.
+func tellOverview(cmd *cobra.Command, c *client.Client, out output.Output, short bool) error {
+	var o rest.Overview
+	if err := c.Call(cmd.Context(), http.MethodGet, "/v1/overview", nil, &o); err != nil {
+		return err
 	}
 	if short {
 		return printShort(cmd.OutOrStdout(), o)
@@ -89,9 +85,8 @@ func tellOverview(cmd *cobra.Command, c *client.Client, out output.Output, short
 	})
 }
 
-// tellStatus shows a node's status with what one node knows of further problems: in the formats for programs, and for people when the node is of an older
-// release.
-func tellStatus(cmd *cobra.Command, c *client.Client, out output.Output, short bool) error {
+// tellStatus prints a node's status for programs, with the further problems of its overview.
+func tellStatus(cmd *cobra.Command, c *client.Client, out output.Output) error {
 	var text json.RawMessage
 	if err := client.Into(&text)(c.API().GetStatus(cmd.Context(), nil)); err != nil {
 		return err
@@ -100,35 +95,16 @@ func tellStatus(cmd *cobra.Command, c *client.Client, out output.Output, short b
 	if err := json.Unmarshal(text, &s); err != nil {
 		return fmt.Errorf("this version of hanse cannot parse the response ('hanse version' shows the node's version): %w", err)
 	}
-	if more := furtherProblems(cmd.Context(), checkAPI{c, clock.Real{}}, s); len(more) > 0 {
-		s.Problems = append(s.Problems, more...)
-		var err error
-		if text, err = withProblems(text, s.Problems); err != nil {
+	more, err := furtherProblems(cmd.Context(), checkAPI{c, clock.Real{}}, s)
+	if err != nil {
+		return err
+	}
+	if len(more) > 0 {
+		if text, err = withProblems(text, append(s.Problems, more...)); err != nil {
 			return err
 		}
 	}
-	if short {
-		return printShortStatus(cmd.OutOrStdout(), s)
-	}
-	return out.PrintNamed(cmd, text, []string{"federation/" + s.Federation}, func(w io.Writer) { printStatus(w, s, out.Wide()) })
-}
-
-func printStatus(w io.Writer, s rest.Status, wide bool) {
-	paint := output.PaletteOf(w)
-	fmt.Fprintf(w, "federation %s, seen from node %s (leader %s, index %d)\n", s.Federation, s.Node, orNone(s.Leader), s.Index)
-	if s.OutageBudgetSeconds != nil {
-		fmt.Fprintf(w, "outage budget: %s until the first certificate expires\n", output.ShortDuration(seconds(*s.OutageBudgetSeconds)))
-	}
-	printMembers(w, s, wide)
-	fmt.Fprintln(w)
-	if len(s.Problems) == 0 {
-		fmt.Fprintf(w, "%s\n(as seen by node %s; 'hanse check' queries every node and agent)\n", paint.Green("no problems"), s.Node)
-		return
-	}
-	fmt.Fprintln(w, paint.Red("problems:"))
-	for _, p := range s.Problems {
-		fmt.Fprintf(w, "  %s\n", p)
-	}
+	return out.PrintNamed(cmd, text, []string{"federation/" + s.Federation}, nil)
 }
 
 // printMembers writes the tables of nodes and clusters, with an empty line before each.

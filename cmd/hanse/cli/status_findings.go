@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,13 +10,8 @@ import (
 
 	"github.com/hanse-mesh/hanse/federation/diagnose"
 	"github.com/hanse-mesh/hanse/federation/diagnose/gather"
-	"github.com/hanse-mesh/hanse/federation/overview"
 	"github.com/hanse-mesh/hanse/federation/rest"
 )
-
-// statusServices is the maximum number of services for which "status" looks for problems with services and policies. To read more would take too long
-// for a quick look.
-const statusServices = 5000
 
 // statusAlike is the number of findings with the same code that "status" shows. A federation without export rules has one for each service.
 const statusAlike = 5
@@ -28,32 +22,16 @@ var seenByNode = []diagnose.Code{
 	"upstream-wrong", "gateway-not-published", "namespace-closed", "workload-not-exported",
 }
 
-// findingsOf returns the problems of a node's overview. For a node that has none, it diagnoses that node's data.
-func findingsOf(ctx context.Context, api gather.API, st rest.Status) (out []diagnose.Finding) {
+// furtherProblems returns the problems of a node's overview that fail a check, and that its status does not contain.
+func furtherProblems(ctx context.Context, api gather.API, st rest.Status) ([]string, error) {
 	var o rest.Overview
-	if _, err := api.Get(ctx, "/v1/overview", &o); err == nil && o.State != "" {
-		for _, p := range o.Problems {
-			out = append(out, p.Finding)
-		}
-		return out
+	if _, err := api.Get(ctx, "/v1/overview", &o); err != nil {
+		return nil, err
 	}
-	views := make([]gather.NodeView, len(st.Nodes))
-	for i := range views {
-		views[i].Err = errOnlyOne
-	}
-	r := diagnose.Report{At: st.Now, Nodes: diagnose.Have(gather.ReportNodes(st.Nodes, views))}
-	r.Clusters = gather.Known(gather.ReportClusters([]gather.NodeView{{Status: st, Clusters: st.Clusters}}))
-	if st.Services <= statusServices {
-		(&gather.Gatherer{Api: api}).AskPolicies(ctx, &r)
-	}
-	return overview.Faults(diagnose.Diagnose(r))
-}
-
-// furtherProblems returns the findings that fail a check and that a node's status does not contain.
-func furtherProblems(ctx context.Context, api gather.API, st rest.Status) []string {
 	var out []string
 	alike := map[diagnose.Code]int{}
-	for _, f := range findingsOf(ctx, api, st) {
+	for _, problem := range o.Problems {
+		f := problem.Finding
 		if f.Severity != diagnose.Error && !f.MayHideErrors() || len(st.Problems) > 0 && alreadyTold(f, st.Problems) {
 			continue
 		}
@@ -66,10 +44,8 @@ func furtherProblems(ctx context.Context, api gather.API, st rest.Status) []stri
 			out = append(out, fmt.Sprintf("%d more %s problems: 'hanse check --only %s' lists them", more, code, code))
 		}
 	}
-	return out
+	return out, nil
 }
-
-var errOnlyOne = errors.New("only one node was queried")
 
 // alreadyTold reports whether a node's problems already contain a finding.
 func alreadyTold(f diagnose.Finding, problems []string) bool {

@@ -300,15 +300,3 @@ func printShort(w io.Writer, o rest.Overview) error {
 	_, err := io.WriteString(w, text)
 	return err
 }
-
-// printShortStatus is printShort for nodes of older releases, which do not count calls in their status.
-func printShortStatus(w io.Writer, s rest.Status) error {
-	text := fmt.Sprintf("%s at %s: ", s.Federation, s.Now.UTC().Format("2006-01-02 15:04 UTC"))
-	if len(s.Problems) == 0 {
-		text += "no problems\n"
-	} else {
-		text += count(len(s.Problems), "problem") + "\n" + oneLine("worst: "+s.Problems[0]) + "\n"
-	}
-	_, err := io.WriteString(w, text)
-	return err
-}

@@ -37,7 +37,7 @@ agent's admin socket, which works without the federation.`
 		}
 		tokens, err := site.workloadTokens(cmd, opts)
 		if err != nil {
-			// A node of an older release does not know them, and the federation's tokens were listed.
+			// The federation's tokens were listed, so the command has not failed.
 			tokens.Warnings = []string{"workload tokens are not listed: " + err.Error()}
 		}
 		if len(tokens.Items) == 0 {

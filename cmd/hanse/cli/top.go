@@ -149,7 +149,7 @@ func printCalls(w io.Writer, calls rest.Calls, wide bool) {
 			fmt.Fprintf(w, "figures for cluster %s are incomplete: its agent started only %d s ago\n", c.Cluster, c.CountedSeconds)
 		}
 		if c.Uncounted > 0 {
-			fmt.Fprintf(w, "traffic from %d proxies in cluster %s is not counted: upgrade them if they run an older release\n", c.Uncounted, c.Cluster)
+			fmt.Fprintf(w, "traffic from %d proxies in cluster %s is not counted yet\n", c.Uncounted, c.Cluster)
 		}
 	}
 }

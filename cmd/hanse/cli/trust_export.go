@@ -138,9 +138,6 @@ func memberBundle(ctx context.Context, c *client.Client, cluster string) (model.
 	}
 	b := model.Bundle{TrustDomain: domain.Name, Sequence: domain.Bundle.Sequence}
 	for _, root := range domain.Bundle.Roots {
-		if len(root.Certificate) == 0 {
-			return model.Bundle{}, fmt.Errorf("the node runs an older release, which does not return the bundle of %s: upgrade the nodes", cluster)
-		}
 		b.Roots = append(b.Roots, root.Certificate)
 	}
 	b.Roots = append(b.Roots, domain.Bundle.Linked...)

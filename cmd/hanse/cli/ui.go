@@ -2,10 +2,8 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"time"
@@ -61,9 +59,6 @@ host with --server. Do not add the federation's root to a browser: every node co
 			if err := client.Into(&st)(c.API().GetStatus(cmd.Context(), nil)); err != nil {
 				return err
 			}
-			if err := havePage(cmd.Context(), c, st); err != nil {
-				return err
-			}
 			page := "https://" + cmp.Or(c.LastAddress(), pageServer(c, st)) + ui.Path
 			if store, ok := c.Login(); ok && !cmd.Flags().Changed("role") && !cmd.Flags().Changed("ttl") {
 				return printOwnLink(cmd, out, page, store)
@@ -104,18 +99,6 @@ func printOwnLink(cmd *cobra.Command, out output.Output, page string, store logi
 	}
 	link := signIn{URL: page + "#token=" + url.QueryEscape(session.IDToken), ExpiresAt: session.Expiry.UTC()}
 	return out.Print(cmd, link, func(w io.Writer) { fmt.Fprintln(w, link.URL) })
-}
-
-// havePage returns an error if the nodes are of a release without the page. The browser would only show that there is nothing at its address.
-func havePage(ctx context.Context, c *client.Client, st rest.Status) error {
-	resp, err := c.Answer(ctx, http.MethodGet, ui.Path, nil)
-	if err != nil {
-		return err
-	}
-	if resp.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("node %s runs %s, a release without the web UI: upgrade the nodes, or use 'hanse status'", st.Node, st.Version)
-	}
-	return nil
 }
 
 // pageServer returns the REST address of the node that has answered, if the client has reached it there; else the first one that the client uses, which may

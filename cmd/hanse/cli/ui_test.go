@@ -1,31 +1,12 @@
 package cli
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/federation/rest"
-	"github.com/hanse-mesh/hanse/internal/clock"
 )
-
-func TestNodesWithoutThePageAreNamed(t *testing.T) {
-	mux := http.NewServeMux()
-	node := httptest.NewTLSServer(mux)
-	defer node.Close()
-	c := &client.Client{Nodes: []string{node.URL}, HTTP: node.Client(), Clock: clock.Real{}, Progress: io.Discard}
-	if err := havePage(t.Context(), c, rest.Status{Node: "n1", Version: "v0"}); err == nil || !strings.Contains(err.Error(), "node n1 runs v0") {
-		t.Errorf("of an old node: %v", err)
-	}
-	mux.HandleFunc("/ui/", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<!doctype html>") })
-	if err := havePage(t.Context(), c, rest.Status{}); err != nil {
-		t.Errorf("of a node with the page: %v", err)
-	}
-}
 
 func TestTheAddressOfThePageIsOneThatAnswers(t *testing.T) {
 	st := rest.Status{Node: "two", Nodes: []rest.NodeView{{Node: model.Node{Name: "one", RESTAddress: "a:7701"}}, {Node: model.Node{Name: "two", RESTAddress: "b:7701"}}}}

@@ -2,7 +2,6 @@ package gather
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -18,9 +17,13 @@ func (g *Gatherer) ForDocuments(ctx context.Context) (f analyze.Federation, miss
 	if err != nil {
 		return f, nil, err
 	}
-	f.Report.Clusters = Known(ReportClusters([]NodeView{{Clusters: clusters}}))
+	members := make([]diagnose.Cluster, len(clusters))
+	for i, c := range clusters {
+		members[i].Cluster = c
+	}
+	f.Report.Clusters = diagnose.Have(members)
 	f.Report.At = g.Clock.Now()
-	g.AskPolicies(ctx, &f.Report)
+	g.askPolicies(ctx, &f.Report)
 	if why := f.Report.Services.Missing(); why != "" {
 		missing = append(missing, "services: "+why)
 	}
@@ -32,9 +35,6 @@ func (g *Gatherer) ForDocuments(ctx context.Context) (f analyze.Federation, miss
 	g.Say("querying the agents of %d clusters for recent traffic", len(clusters))
 	var calls rest.Calls
 	_, err = g.Api.Get(ctx, "/v1/calls", &calls)
-	if errors.Is(err, ErrNoSuchPath) {
-		err = errors.New("the nodes run an older release")
-	}
 	if err != nil {
 		return f, append(missing, "recent traffic: "+err.Error()), ctx.Err()
 	}

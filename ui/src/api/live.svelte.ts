@@ -57,7 +57,7 @@ class Live {
 
 function reason(error: Error): string {
   if (error instanceof Refusal && error.status === 404) {
-    return "the node runs an older release that does not support this web UI. Open it on an upgraded node, or use 'hanse status'"
+    return 'the node runs an older release that does not support this web UI: upgrade it, one release at a time'
   }
   return error.message
 }

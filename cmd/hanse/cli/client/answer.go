@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
@@ -81,7 +82,8 @@ func answerError(status int, data []byte) error {
 		text = strings.Join(lines, "\n  ")
 	}
 	if request, unknown := strings.CutSuffix(text, notInAPI); unknown {
-		text = fmt.Sprintf("the node runs an older release that does not support %s: upgrade the nodes", request)
+		text = "the node runs an older release that does not support " + request +
+			": upgrade the nodes, first to " + model.PreviousRelease + " if they are older than that"
 	}
 	if problemType(data) == rest.TypeUnknownOutcome {
 		return process.WithCode(process.ExitUnknown, errors.New(text))

@@ -30,7 +30,8 @@ func TestAnswersThatAreErrors(t *testing.T) {
 		"plain text":    {502, "bad gateway\n", process.ExitFailure, "bad gateway"},
 		"no leader":     {503, `{"title":"Service Unavailable","detail":"no leader"}`, process.ExitUnavailable, "no leader"},
 		"an older node": {404, `{"title":"Not Found","detail":"GET /v1/calls is not part of this API: /openapi.json describes it"}`, process.ExitNotFound,
-			"the node runs an older release that does not support GET /v1/calls: upgrade the nodes"},
+			"the node runs an older release that does not support GET /v1/calls: upgrade the nodes, " +
+				"first to 0.5.0 if they are older than that"},
 		"no answer yet": {504, "", process.ExitUnavailable, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
