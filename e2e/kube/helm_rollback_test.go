@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,7 +47,7 @@ func TestHelmRollback(t *testing.T) {
 // installReleaseWithHelm replaces a cluster's installation with the newest release's chart, as the manual says.
 func (o *operator) installReleaseWithHelm(m *member) {
 	t, binary := o.t, filepath.Join(o.home, "hanse")
-	tree, err := suite.BuildCommit(o.ctx, os.Getenv("HANSE_RELEASE"), binary)
+	tree, err := suite.BuildRelease(o.ctx, binary)
 	must(t, err)
 	must(t, importReleased(o.ctx, m, binary))
 	must(t, leave(o.ctx, m))

@@ -21,10 +21,6 @@ import (
 // releasedImage has the newest release.
 const releasedImage = lab.HanseImage + "-released"
 
-// lostByTheRelease bounds the calls that the pods of the first release cost a plain pod as they end, which their successors cannot prevent. Its DNS pods can end while
-// they are still asked.
-const lostByTheRelease = 5
-
 // A cluster that the newest release has joined gets this build's chart and image, goes back, and is upgraded again, under calls. It stays the same member.
 func TestFromTheReleaseAndBack(t *testing.T) {
 	needLab(t)
@@ -37,7 +33,7 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	back := func(ctx context.Context, m *member, _ int) error {
 		return federation.JoinBy(ctx, released, m.Cluster, releasedImage)
 	}
-	must(t, importRelease(ctx, m, os.Getenv("HANSE_RELEASE"), released))
+	must(t, importRelease(ctx, m, released))
 	must(t, leave(ctx, m))
 	must(t, back(ctx, m, 0))
 	s, err := newStage(ctx, world.members[:2])
@@ -50,7 +46,9 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	must(t, err)
 
 	table := s.upgradeEach(t, 1, []way{
-		{"from the release", forward, lostByTheRelease}, {"back to the release", back, 0}, {"from the release again", forward, lostByTheRelease},
+		{name: "from the release", do: forward},
+		{name: "back to the release", do: back},
+		{name: "from the release again", do: forward},
 	})
 	publish(t, "release.txt", table)
 	if now, err := incarnation(ctx, m); err != nil || now != joined {
@@ -58,12 +56,12 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 	}
 }
 
-// Strict pods with the sidecars of 0.3.0 get this build's agent, and then its sidecars, without a failed request or a cut stream. A policy
-// object that had no effect does not gain one.
+// Strict pods with the newest release's sidecars get this build's agent, and then its sidecars, without a failed
+// request or a cut stream.
 func TestSidecarsOfTheRelease(t *testing.T) {
 	needLab(t)
 	m, released := world.members[0], filepath.Join(t.TempDir(), "hanse")
-	must(t, importRelease(world.ctx, m, suite.Release030, released))
+	must(t, importRelease(world.ctx, m, released))
 	must(t, leave(world.ctx, m), world.lab.Federation.JoinBy(world.ctx, released, m.Cluster, releasedImage))
 	s := &side{stage: labStage(t, 15*time.Minute).another(t, "released", capture.LabelMesh+": strict"), labelled: true}
 	s.expectInjection(t)
@@ -77,7 +75,6 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 	s.pod("client").awaitServed(t, "front:80", "blue:80")
 	client, blue := s.pod("client").visitor(t), s.pod("blue").addresses(t)[0]
 	s.held = map[string]*visit{"HTTP": client.hold(t, target{blue + ":8080", true}), "TCP": client.hold(t, target{blue + ":7000", false})}
-	s.run(t, manifest("policy.hanse.dev/v1", "AuthorizationPolicy", "dormant", "spec: {target: {services: [front]}, action: Deny, rules: [{}]}"))
 	calls := calling{stage: s.stage, from: m, pod: "load", began: time.Now()}
 	s.run(t, app{name: "load", script: "exec /sample load --address=front:80 --rate=50 --kept=2 --timeout=10s --for=1h"}.pod(), "load")
 	must(t, world.lab.Federation.Join(s.ctx, m.Cluster, lab.HanseImage), s.restartAll(m), s.awaitRollouts(m))
@@ -90,9 +87,9 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 	}
 }
 
-// importRelease builds a release, by default the newest, into a file, and gives a cluster its image.
-func importRelease(ctx context.Context, m *member, commit, binary string) error {
-	if _, err := suite.BuildCommit(ctx, commit, binary); err != nil {
+// importRelease builds the newest release into a file, and gives a cluster its image.
+func importRelease(ctx context.Context, m *member, binary string) error {
+	if _, err := suite.BuildRelease(ctx, binary); err != nil {
 		return err
 	}
 	return importReleased(ctx, m, binary)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -155,17 +154,9 @@ func (c *cluster) loseLeader(how string, lose func(*node)) {
 	c.awaitHealthy()
 }
 
-// The federation begins with 0.3.0, and with --advertise as its only advertise flag.
-func TestOnePortAfterAnUpgrade(t *testing.T) {
-	released := filepath.Join(t.TempDir(), "hanse")
-	_, err := suite.BuildCommit(t.Context(), suite.Release030, released)
-	suite.Must(t, err)
-	c := newHosts(t, 4)
-	current := c.Federation
-	c.Federation, c.restPort = current.Using(released), 7701
-	c.found(c.add("n1"))
-	c.grow(2)
-	c.Federation = current
+// Members with separate ports move to one port, one at a time.
+func TestFromSeparatePortsToOnePort(t *testing.T) {
+	c := newSeparateCluster(t, 3)
 	restart := func(n *node, flags ...string) {
 		suite.Must(t, c.Stop(n.name))
 		c.start(n, flags...)
@@ -175,39 +166,18 @@ func TestOnePortAfterAnUpgrade(t *testing.T) {
 		return []string{"--rest-advertise", n.advertised(), "--raft-advertise", n.advertised(), "--gossip-advertise", n.advertised()}
 	}
 
-	t.Log("beside older nodes, a new node and an upgraded one advertise separate ports")
-	c.grow(3)
-	restart(c.nodes[1])
 	for _, n := range c.nodes {
 		c.awaitPorts(n, 7700, 7701, 7702, 7703)
 	}
-	c.awaitCatalog("mixed", "h1")
-
-	t.Log("one port is rejected until the commit")
-	restart(c.nodes[0])
-	suite.Must(t, c.Stop("n1"))
-	c.start(c.nodes[0], onePort(c.nodes[0])...)
-	c.nodes[0].down = true
-	c.awaitLog("n1", "run 'hanse upgrade commit'")
-	c.eventually("n1 exits", func() error { return suite.Expect(!c.Processes.Running("n1"), "it is running") })
-	c.start(c.nodes[0])
-	c.awaitWrite(c.nodes[0])
-	c.eventually("the upgrade is committed", func() error { _, err := c.Run(t.Context(), "upgrade", "commit"); return err })
-
-	t.Log("afterwards a new node has one port, and a member keeps its ports")
-	c.grow(4)
-	restart(c.nodes[2])
-	c.awaitPorts(c.nodes[3], 7700, 7700, 7700, 7700)
-	c.awaitPorts(c.nodes[2], 7700, 7701, 7702, 7703)
-	c.awaitHealthy()
+	c.awaitCatalog("separate", "h1")
 
 	t.Log("the members move to one port")
-	for _, n := range c.nodes[:3] {
+	for _, n := range c.nodes {
 		restart(n, onePort(n)...)
 		c.awaitPorts(n, 7700, 7700, 7700, 7700)
 	}
 	// The CLI learns the addresses from a response.
-	_, err = c.Run(t.Context(), "node", "list")
+	_, err := c.Run(t.Context(), "node", "list")
 	suite.Must(t, err)
 	c.restPort = 0
 	c.net.Firewall(sharedPort, healthPort)

@@ -3,7 +3,6 @@ package suite
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 )
@@ -11,20 +10,8 @@ import (
 // BuildRelease builds the hanse binary of a release from the repository's history into a file, and returns the release's source tree. The release
 // is the commit in HANSE_RELEASE, or else the newest.
 func BuildRelease(ctx context.Context, to string) (tree string, err error) {
-	return BuildCommit(ctx, os.Getenv("HANSE_RELEASE"), to)
-}
-
-// Release030 is the commit of 0.3.0, the last release without one port for nodes and without standby agents.
-const Release030 = "f2ba5c967d824206f7506457f700c1dbe8ec63fa"
-
-// Release040 is the commit of release 0.4.0.
-const Release040 = "0c9a80531a79715eba0aa8df6df7825fb9bc7577"
-
-// BuildCommit is BuildRelease for a test that needs one particular release.
-func BuildCommit(ctx context.Context, commit, to string) (tree string, err error) {
 	var complaint strings.Builder
 	script := exec.CommandContext(ctx, "../../deploy/scripts/released.sh")
-	script.Env = append(os.Environ(), "HANSE_RELEASE="+commit)
 	script.Stderr = &complaint
 	out, err := script.Output()
 	if err != nil {
