@@ -105,7 +105,7 @@ func (c Calls) Quantile(percent uint64) int {
 	return 0
 }
 
-// Coarse reports whether Durations lacks more than a tenth of the responses, because proxies of older releases count Latency alone.
+// Coarse reports whether Durations lacks more than a tenth of the responses, as it may in a stored history.
 func (c Calls) Coarse() bool {
 	counts := c.Durations.Counts()
 	return total(counts[:])*10 < total(c.Latency[:])*9

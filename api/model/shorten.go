@@ -60,7 +60,7 @@ func (s *SiteStatus) SetProxies(all []ProxyStatus) {
 	s.Proxies = shorten(s.Proxies, MaxListed, ProxyStatus.urgency)
 }
 
-// CountProxies returns the totals. An agent of an older release sends none, so its list is counted.
+// CountProxies returns the totals. A status without them has a complete list, which is counted.
 func (s *SiteStatus) CountProxies() ProxyTotals {
 	if s.Totals != nil {
 		return *s.Totals

@@ -16,8 +16,8 @@ import (
 	"github.com/hanse-mesh/hanse/trust/svid"
 )
 
-// keyringBlock follows the active key and its certificate in the CA's file. So each step is one atomic write, backups and Secrets need no further file, and
-// older releases still read the active key. Redaction recognises the type by its ending.
+// keyringBlock follows the active key and its certificate in the CA's file. So each step is one atomic write, and
+// backups and Secrets need no further file. Redaction recognises the type by its ending.
 const keyringBlock = "HANSE KEYRING PRIVATE KEY"
 
 // Keyring holds the keys of a cluster's CA. It is a value: its methods return the next one.
@@ -102,7 +102,7 @@ func (r Keyring) sound() []Key {
 	return slices.DeleteFunc(r.lineage(), func(k Key) bool { return k.Compromised })
 }
 
-// published returns the keys of the bundle. The active one is first, where older releases expect it.
+// published returns the keys of the bundle. The active one is first.
 func (r Keyring) published() []Key {
 	keys := slices.DeleteFunc(r.lineage(), func(k Key) bool { return k.Private == nil })
 	if r.NextStep == model.CAPublishing {

@@ -16,7 +16,7 @@ import (
 	"github.com/hanse-mesh/hanse/internal/ttl"
 )
 
-// The headers in which a client declares its Mark. Older clients omit them, and older servers ignore them.
+// The headers in which a client declares its Mark.
 const ttlHeader, requiredHeader, socketLBHeader = "hanse-ttl", "hanse-ttl-required", "hanse-socket-lb"
 
 // Mark is the IP TTL with which a proxy connects to its agent, so that the agent sees whether the network preserves it. The zero value marks nothing.

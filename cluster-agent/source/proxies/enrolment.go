@@ -31,7 +31,8 @@ type enrolment struct {
 	Generation uint64 `json:"generation,omitempty"`
 	// Certificates are the unexpired ones that were issued under its name, to any key.
 	Certificates []certificate `json:"certificates,omitempty"`
-	// UnlistedUntil is the time until which there may be others, which an older release issued, or this agent after the backup that it was restored from.
+	// UnlistedUntil is the time until which there may be others: enrolments of formats 1 and 2 list none, and a
+	// restored agent lacks those that it issued after its backup.
 	UnlistedUntil time.Time `json:"unlistedUntil,omitzero"`
 	// TokenID is the workload token that it was enrolled with last; empty for a pod.
 	TokenID string `json:"tokenId,omitempty"`

@@ -224,8 +224,8 @@ func (a *applyOptions) clear(cmd *cobra.Command, s *submission) (applied, error)
 	if err = cmp.Or(err, would.denied()); err != nil {
 		return would, err
 	}
-	if s.since == 0 && s.client.Known.KeepsKeys() {
-		// Write only what was previewed. A federation that supports idempotency keys supports this condition, too.
+	if s.since == 0 {
+		// Write only what was previewed.
 		s.since = would.Index
 	}
 	return would, a.pass(cmd, would)

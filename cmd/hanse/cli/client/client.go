@@ -265,7 +265,6 @@ func (c *Client) ask(ctx context.Context, by *http.Client, node string, o outgoi
 		c.source.discard(bearer)
 	}
 	c.Known.save(resp.Header.Get(rest.ServersHeader))
-	c.Known.saveKeys(resp.Header.Get(rest.KeysHeader) == rest.KeysKept)
 	return resp, nil
 }
 

@@ -26,7 +26,7 @@ func TestAWriteDoesNotWaitForASilentNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Known.saveKeys(true)
+	c.Known.save(silent.Addr().String() + ",127.0.0.1:1")
 	err = c.Call(sitetest.Patience(t), http.MethodPost, "/v1/tokens", nil, nil)
 	if !errors.Is(err, ErrNoNode) || !strings.Contains(err.Error(), "127.0.0.1:1:") {
 		t.Errorf("the second node was not tried: %v", err)

@@ -21,18 +21,17 @@ import (
 // oncePause is the pause before a request is sent to all nodes again.
 const oncePause = 300 * time.Millisecond
 
-// once sends a request that changes something, and returns its whole answer. The request is repeated only if it was certainly not sent, or if it has
-// an idempotency key, by which the federation recognises it: then until --timeout is over, as a new leader may have to be elected first.
+// once sends a request that changes something, and returns its whole answer. The request has an idempotency key, by
+// which the federation recognises it. So it is repeated until --timeout is over, as a leader may have to be elected.
 func (c *Client) once(ctx context.Context, request outgoing) (*http.Response, error) {
 	// A missing token is not the failure of each node.
 	if _, err := c.bearer(ctx); err != nil {
 		return nil, err
 	}
-	if kept, err := c.keepsKeys(ctx); err != nil {
+	if err := c.findNode(ctx); err != nil {
 		return nil, err
-	} else if kept {
-		request.key = rand.Text()
 	}
+	request.key = rand.Text()
 	// doubt is the error because of which it is not known whether the request was carried out; nil while it certainly was not.
 	var doubt error
 	var since time.Time
@@ -61,9 +60,6 @@ func (c *Client) once(ctx context.Context, request outgoing) (*http.Response, er
 			}
 			if unreachable = append(unreachable, err); sent && doubt == nil {
 				doubt, since = err, c.Clock.Now()
-			}
-			if doubt != nil && request.key == "" {
-				return nil, unknownOutcome(doubt)
 			}
 		}
 		switch {
@@ -120,22 +116,21 @@ func problemType(data []byte) string {
 	return p.Type
 }
 
-// keepsKeys reports whether the federation recognises repeated requests by their idempotency keys. Once it does, it always will; before that, an
-// older node might carry out a request twice.
-func (c *Client) keepsKeys(ctx context.Context) (bool, error) {
-	// A forwarded dial takes long to fail, so a read first finds a node that responds. It waits for each as long as a write would: sooner after the loss
-	// of a leader, the next node would still forward the write to it.
-	if c.Known.KeepsKeys() && (!c.forwards || c.answered() != "") {
-		return true, nil
+// findNode sends a read before the first write, to find a node that responds and to learn of the others. That is needed
+// if no addresses are stored, or if connections are forwarded, because such a dial takes long to fail.
+func (c *Client) findNode(ctx context.Context) error {
+	if c.answered() != "" || len(c.Known.load()) > 0 && !c.forwards {
+		return nil
 	}
 	interval := slow
 	if c.forwards {
+		// As long as a write would wait: sooner after the loss of a leader, the next node would still forward to that.
 		interval = dialTimeout
 	}
 	resp, err := c.race(ctx, c.HTTP, interval, outgoing{method: http.MethodGet, path: "/v1/whoami"})
 	if err != nil {
-		return false, err
+		return err
 	}
 	_ = resp.Body.Close()
-	return c.Known.KeepsKeys() || resp.Header.Get(rest.KeysHeader) == rest.KeysKept, nil
+	return nil
 }

@@ -21,7 +21,6 @@ import (
 // deeds records the requests that fake nodes have carried out. As in a federation, a request with a known key gets the first one's answer.
 type deeds struct {
 	mu    sync.Mutex
-	keeps bool
 	done  int
 	byKey map[string]int
 }
@@ -34,9 +33,6 @@ func (d *deeds) count() int {
 
 func (d *deeds) node(fail func(w http.ResponseWriter, carryOut func())) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if d.keeps {
-			w.Header().Set(rest.KeysHeader, rest.KeysKept)
-		}
 		if r.Method == http.MethodGet {
 			return
 		}
@@ -70,21 +66,18 @@ func TestAChangeIsMadeOnce(t *testing.T) {
 	}
 	unknown := func(w http.ResponseWriter) { rest.WriteUnknownOutcome(w, "the leader was lost") }
 	for _, c := range []struct {
-		name         string
-		keeps, first bool
-		then         func(http.ResponseWriter)
-		code, done   int
+		name       string
+		first      bool
+		then       func(http.ResponseWriter)
+		code, done int
 	}{
-		{"dies after it has carried it out", true, true, abort, process.ExitOK, 1},
-		{"dies before", true, false, abort, process.ExitOK, 1},
-		{"does not know", true, true, unknown, process.ExitOK, 1},
-		{"takes nothing now", true, false, again, process.ExitOK, 1},
-		{"is old and dies after it", false, true, abort, process.ExitUnknown, 1},
-		{"is old and dies before", false, false, abort, process.ExitUnknown, 0},
-		{"does not know, and others are old", false, true, unknown, process.ExitUnknown, 1},
+		{"dies after it has carried it out", true, abort, process.ExitOK, 1},
+		{"dies before", false, abort, process.ExitOK, 1},
+		{"does not know", true, unknown, process.ExitOK, 1},
+		{"takes nothing now", false, again, process.ExitOK, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := &deeds{keeps: c.keeps, byKey: map[string]int{}}
+			d := &deeds{byKey: map[string]int{}}
 			broken := d.node(func(w http.ResponseWriter, carryOut func()) {
 				if c.first {
 					carryOut()
@@ -99,16 +92,13 @@ func TestAChangeIsMadeOnce(t *testing.T) {
 			if code := process.CodeOf(err); code != c.code || d.count() != c.done || err == nil && made.Name != "1" {
 				t.Errorf("exit code %d (%v), made %q, carried out %d times", code, err, made.Name, d.count())
 			}
-			if client.Known.KeepsKeys() != c.keeps {
-				t.Errorf("it is remembered that keys count: %t", client.Known.KeepsKeys())
-			}
 		})
 	}
 }
 
 // While the result of the first attempt is unknown, the client waits for a new leader, and ignores refusals that only concern the repetition.
 func TestDoubtIsSettledOrSaid(t *testing.T) {
-	d := &deeds{keeps: true, byKey: map[string]int{}}
+	d := &deeds{byKey: map[string]int{}}
 	var tries atomic.Int32
 	node := d.node(func(w http.ResponseWriter, carryOut func()) {
 		switch tries.Add(1) {
@@ -137,7 +127,7 @@ func TestDoubtIsSettledOrSaid(t *testing.T) {
 
 func TestAnInterruptedChangeMayStillTakeEffect(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
-	d := &deeds{keeps: true, byKey: map[string]int{}}
+	d := &deeds{byKey: map[string]int{}}
 	client, _, _ := clientOf(t, d.node(func(http.ResponseWriter, func()) { interrupt() }))
 	if err := client.Call(ctx, http.MethodDelete, "/v1/tokens/x", nil, nil); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "may still take effect") {
 		t.Errorf("it says %v", err)
@@ -145,7 +135,7 @@ func TestAnInterruptedChangeMayStillTakeEffect(t *testing.T) {
 }
 
 func TestANodeThatKnowsANewLeaderIsAskedAgainFirst(t *testing.T) {
-	d := &deeds{keeps: true, byKey: map[string]int{}}
+	d := &deeds{byKey: map[string]int{}}
 	var first, second atomic.Int32
 	follower := d.node(func(w http.ResponseWriter, _ func()) {
 		if first.Add(1) == 1 {

@@ -41,21 +41,6 @@ func (k KnownServers) save(servers string) {
 	_ = atomicfile.Write(k.Path, []byte(servers+"\n"), 0o600)
 }
 
-// KeepsKeys reports whether the federation is known to recognise requests by their idempotency keys. An empty file beside that of the servers, which
-// holds addresses only, says so.
-func (k KnownServers) KeepsKeys() bool {
-	_, err := os.Stat(k.keysPath())
-	return k.Path != "" && err == nil
-}
-
-func (k KnownServers) saveKeys(kept bool) {
-	if kept && k.Path != "" && !k.KeepsKeys() {
-		_ = atomicfile.Write(k.keysPath(), nil, 0o600)
-	}
-}
-
-func (k KnownServers) keysPath() string { return k.Path + ".keys" }
-
 // Unique returns the list without repetitions, in the same order.
 func Unique[T comparable](list []T) []T {
 	seen := map[T]bool{}
