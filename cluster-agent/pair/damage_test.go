@@ -12,6 +12,7 @@ import (
 func (a *agent) lose(name string) { storetest.Damages["removed"](a.t, a.dir, name) }
 
 func TestEveryFileIsOnTheStandbysDiskAfterACommit(t *testing.T) {
+	t.Parallel()
 	first, second := new(federation).pair(t)
 	for _, name := range storetest.Names(store.Replicated) {
 		storetest.Write(t, first.cfg.Store, name, 2)
@@ -21,6 +22,7 @@ func TestEveryFileIsOnTheStandbysDiskAfterACommit(t *testing.T) {
 }
 
 func TestTheStandbyKeepsItsCopyOfDamagedFiles(t *testing.T) {
+	t.Parallel()
 	for how, damage := range storetest.Damages {
 		t.Run(how, func(t *testing.T) {
 			first, second := new(federation).pair(t)
@@ -42,6 +44,7 @@ func TestTheStandbyKeepsItsCopyOfDamagedFiles(t *testing.T) {
 
 // The damage comes between a write and the next push.
 func TestAVersionThatTheStandbyLacksIsNotPushedDamaged(t *testing.T) {
+	t.Parallel()
 	first, second := new(federation).pair(t)
 	first.deciding.Lock()
 	defer first.deciding.Unlock()
@@ -60,6 +63,7 @@ func TestAVersionThatTheStandbyLacksIsNotPushedDamaged(t *testing.T) {
 }
 
 func TestAStandbyWithoutTheLastVersionIsStale(t *testing.T) {
+	t.Parallel()
 	f := new(federation)
 	first, second := f.pair(t)
 	second.stop()
@@ -78,6 +82,7 @@ func TestAStandbyWithoutTheLastVersionIsStale(t *testing.T) {
 }
 
 func TestAnAgentDoesNotStartWithoutAnEssentialFile(t *testing.T) {
+	t.Parallel()
 	f := new(federation)
 	first, second := f.pair(t)
 	// A push that the stop interrupts would make the standby stale.
@@ -98,6 +103,7 @@ func TestAnAgentDoesNotStartWithoutAnEssentialFile(t *testing.T) {
 }
 
 func TestAnAgentRestoresTheFilesThatAreNotMirrored(t *testing.T) {
+	t.Parallel()
 	first, _ := new(federation).pair(t)
 	key := first.read(store.PairKeyFile)
 	first.lose(store.PairKeyFile)

@@ -278,6 +278,7 @@ func (s *simulation) heal() {
 
 // Under kills, partitions, full disks and delayed requests, whoever may serve has every acknowledged change, and no token admits two workloads.
 func TestNoAcknowledgedChangeIsLost(t *testing.T) {
+	t.Parallel()
 	var takeovers, forced, acknowledged int
 	// In these, a restart on a full disk once hid a forced promotion.
 	seeds := []uint64{13680, 17208}

@@ -126,6 +126,7 @@ func (f *federation) pair(t *testing.T) (first, second *agent) {
 }
 
 func TestCommitMirrorsFilesAndAStandbyForwards(t *testing.T) {
+	t.Parallel()
 	first, second := new(federation).pair(t)
 	storetest.Plant(t, second.dir, "notes", []byte("the operator's"))
 	const journaled = "site/recent/web-1.json"
@@ -144,6 +145,7 @@ func TestCommitMirrorsFilesAndAStandbyForwards(t *testing.T) {
 }
 
 func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
+	t.Parallel()
 	f := new(federation)
 	first, second := f.pair(t)
 	third, earlier := f.agent(t, t.TempDir()), fixture.Must(first.Invite())
@@ -176,6 +178,7 @@ func TestOnlyTheInvitedAgentGetsFiles(t *testing.T) {
 }
 
 func TestARestoredAgentNeedsForce(t *testing.T) {
+	t.Parallel()
 	f, dir := new(federation), t.TempDir()
 	first, _ := f.pair(t)
 	must(t, os.WriteFile(filepath.Join(dir, store.PairFile), []byte(first.read(store.PairFile)), 0o600))

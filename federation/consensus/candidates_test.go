@@ -9,6 +9,7 @@ import (
 
 // Three of five voters run, but one of them was down while the other two became voters, and so has the shortest log.
 func TestAVoterThatMissedAnAdditionElectsTheNewVoter(t *testing.T) {
+	t.Parallel()
 	for name, replicas := range map[string]int{"unknown": 0, "known as replicas": 2} {
 		t.Run(name, func(t *testing.T) {
 			voters, all := withReplicas(t, replicas)
@@ -38,6 +39,7 @@ func TestAVoterThatMissedAnAdditionElectsTheNewVoter(t *testing.T) {
 }
 
 func TestAnUnknownCandidateWithAnOlderLogDoesNotRaiseTheTerm(t *testing.T) {
+	t.Parallel()
 	leader := start(t, config(t, "n0"))
 	term, index := leader.lastEntry()
 	for _, last := range []struct{ term, index uint64 }{{term, index - 1}, {term - 1, index + 1}} {

@@ -41,6 +41,7 @@ func copyOf(t *testing.T, m *member) (putBack func()) {
 
 // With a node that was put back from an older copy, the others can lose what was committed. The node that still has it does not drop it.
 func TestCommittedEntriesAreNotDropped(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -21,6 +21,7 @@ import (
 
 // A crash in the middle of a write leaves anything behind the last complete one.
 func TestATornTailLosesNothingCommitted(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -98,6 +99,7 @@ func (b *brokenStore) SetUint64(k []byte, v uint64) error {
 }
 
 func TestALeaderWithAFullDiskStops(t *testing.T) {
+	t.Parallel()
 	broken := &brokenStore{full: make(chan struct{})}
 	cfg := config(t, "n1")
 	cfg.wrapStore = func(s logStore) logStore { broken.logStore = s; return broken }
@@ -118,6 +120,7 @@ func TestALeaderWithAFullDiskStops(t *testing.T) {
 
 // Raft itself would hide the failure of a follower's log, and panic when it cannot write its term.
 func TestAFollowerWithAFullDiskStops(t *testing.T) {
+	t.Parallel()
 	broken := &brokenStore{full: make(chan struct{})}
 	group := trio(t, func(c *Config) {
 		if c.Name == "n3" {
@@ -132,6 +135,7 @@ func TestAFollowerWithAFullDiskStops(t *testing.T) {
 }
 
 func TestANodeThatCannotWriteItsTermStops(t *testing.T) {
+	t.Parallel()
 	broken := &brokenStore{full: make(chan struct{})}
 	group := trio(t, func(c *Config) {
 		if c.Name == "n3" {
@@ -158,6 +162,7 @@ func stopsByItself(t *testing.T, m *member, want error) {
 }
 
 func TestAnEntryOfANewerBuildStopsTheNode(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	index := m.View().Index
 	// Version 99 of the command schema, at the epoch.
@@ -228,6 +233,7 @@ func closeLog(t *testing.T, w *wal.WAL, meta types.MetaStore) {
 }
 
 func TestALogWithItsEndCutOffIsReadAgain(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -259,6 +265,7 @@ func (f *forgetful) CommitState(s types.PersistentState) error {
 }
 
 func TestACrashBetweenFillingAndNotingASegment(t *testing.T) {
+	t.Parallel()
 	dir, meta := t.TempDir(), &forgetful{MetaStore: &metadb.BoltMetaDB{}}
 	w := logOf(t, dir, meta, 1)
 	meta.crashed = true
@@ -273,6 +280,7 @@ func TestACrashBetweenFillingAndNotingASegment(t *testing.T) {
 }
 
 func TestADamagedListOfSegmentsIsAnError(t *testing.T) {
+	t.Parallel()
 	dir, meta := t.TempDir(), &metadb.BoltMetaDB{}
 	closeLog(t, logOf(t, dir, meta, 10), meta)
 	whole, err := os.ReadFile(filepath.Join(dir, metadb.FileName))
@@ -296,6 +304,7 @@ func TestADamagedListOfSegmentsIsAnError(t *testing.T) {
 }
 
 func TestAnEmptyLogNeedsNoRepair(t *testing.T) {
+	t.Parallel()
 	dir, meta := t.TempDir(), &metadb.BoltMetaDB{}
 	if err := repair(dir, meta); err != nil {
 		t.Fatal(err)

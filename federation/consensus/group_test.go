@@ -15,6 +15,7 @@ import (
 )
 
 func TestThreeNodesAgree(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("all"))
 	if _, ok := leader.View().Exports.Get("all"); !ok {
@@ -32,6 +33,7 @@ func TestThreeNodesAgree(t *testing.T) {
 }
 
 func TestFollowersNameTheLeader(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("all"))
 	follower := others(group, leader)[0]
@@ -60,6 +62,7 @@ func TestFollowersNameTheLeader(t *testing.T) {
 }
 
 func TestRefusalsComeBackTyped(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	_, err := m.Propose(bounded(t), state.RemoveCluster{Name: "nobody"})
 	if state.CodeOf(err) != state.NotFound {
@@ -72,6 +75,7 @@ func TestRefusalsComeBackTyped(t *testing.T) {
 }
 
 func TestAnotherTakesOver(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("before"))
 	if err := leader.end(); err != nil {
@@ -91,6 +95,7 @@ func TestAnotherTakesOver(t *testing.T) {
 
 // A new leader that has settled shows all that was committed before, and settles with one entry.
 func TestANewLeaderSettles(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("before"))
 	if err := leader.end(); err != nil {
@@ -115,6 +120,7 @@ func TestANewLeaderSettles(t *testing.T) {
 }
 
 func TestAMinorityKnowsThatItIsOne(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	propose(t, group, rule("before"))
 	for _, m := range group[1:] {
@@ -138,6 +144,7 @@ func TestAMinorityKnowsThatItIsOne(t *testing.T) {
 }
 
 func TestAnEndedContextLeavesTheOutcomeOpen(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -150,6 +157,7 @@ func TestAnEndedContextLeavesTheOutcomeOpen(t *testing.T) {
 }
 
 func TestRemovedNodesLeaveTheGroup(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("before"))
 	gone := others(group, leader)[0]
@@ -165,6 +173,7 @@ func TestRemovedNodesLeaveTheGroup(t *testing.T) {
 }
 
 func TestRestartReadsEverythingBack(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	for i := range 50 {
 		propose(t, []*member{m}, rule(fmt.Sprintf("r%d", i)))
@@ -187,6 +196,7 @@ func TestRestartReadsEverythingBack(t *testing.T) {
 }
 
 func TestALaggingNodeGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -219,6 +229,7 @@ func TestALaggingNodeGetsASnapshot(t *testing.T) {
 }
 
 func TestAQuorumFormsWithANodeThatMoved(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	leader := propose(t, group, rule("all"))
 	moved, lost := others(group, leader)[0], others(group, leader)[1]
@@ -240,6 +251,7 @@ func TestAQuorumFormsWithANodeThatMoved(t *testing.T) {
 }
 
 func TestANewAddressMustNotMakeTwoNodesOne(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	propose(t, group, rule("all"))
 	moved := group[1]
@@ -262,6 +274,7 @@ func TestANewAddressMustNotMakeTwoNodesOne(t *testing.T) {
 }
 
 func TestALoneNodeMayMove(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	if err := m.end(); err != nil {
 		t.Fatal(err)
@@ -279,6 +292,7 @@ func TestALoneNodeMayMove(t *testing.T) {
 }
 
 func TestAForeignDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "n1"))
 	if _, err := Open(m.cfg); err == nil || !strings.Contains(err.Error(), "another process") {
 		t.Errorf("a directory in use: %v", err)
@@ -299,6 +313,7 @@ func TestAForeignDirectoryIsRefused(t *testing.T) {
 }
 
 func TestANodeThatHasNoTermIsNotSettled(t *testing.T) {
+	t.Parallel()
 	if err := open(t, config(t, "n2")).Settle(bounded(t)); !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrNoQuorum) {
 		t.Errorf("it settles: %v", err)
 	}

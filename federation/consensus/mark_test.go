@@ -66,6 +66,7 @@ func newestSegment(t *testing.T, dir string) string {
 }
 
 func TestALogThatWasOverwrittenIsNotTakenForWhole(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -98,6 +99,7 @@ func TestALogThatWasOverwrittenIsNotTakenForWhole(t *testing.T) {
 }
 
 func TestALogThatIsGoneIsNotTakenForANewOne(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -153,6 +155,7 @@ func TestALogThatIsGoneIsNotTakenForANewOne(t *testing.T) {
 }
 
 func TestAnOlderCopyOfTheLogIsNoticed(t *testing.T) {
+	t.Parallel()
 	m := stopped(t)
 	old := t.TempDir()
 	if err := os.CopyFS(old, os.DirFS(m.cfg.Dir)); err != nil {
@@ -175,6 +178,7 @@ func TestAnOlderCopyOfTheLogIsNoticed(t *testing.T) {
 
 // Builds before this mark keep it in the log's folder. What such a build wrote last is what counts.
 func TestTheFormerMarkIsTakenOver(t *testing.T) {
+	t.Parallel()
 	m := stopped(t)
 	if err := os.Rename(m.cfg.Mark, filepath.Join(m.cfg.Dir, formerMark)); err != nil {
 		t.Fatal(err)
@@ -199,6 +203,7 @@ func TestTheFormerMarkIsTakenOver(t *testing.T) {
 }
 
 func TestADamagedMarkAccusesNobody(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -304,6 +309,7 @@ func (l *syncedLog) DeleteRange(from, to uint64) error {
 // Whatever is appended and cut off, and wherever in it the power fails: the mark never names an entry that the disk lacks. While the
 // power is on it names the last one.
 func TestTheMarkIsNeverAheadOfTheDisk(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p := &power{steps: rapid.IntRange(0, 60).Draw(t, "steps")}
 		log, file := &syncedLog{power: p}, &cachedFile{power: p}
@@ -350,6 +356,7 @@ type sealed struct{ logStore }
 func (sealed) StoreLogs([]*raft.Log) error { return wal.ErrSealed }
 
 func TestAClosedSegmentIsExplained(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		next error
 		want error
@@ -366,6 +373,7 @@ func TestAClosedSegmentIsExplained(t *testing.T) {
 }
 
 func TestTryingTheNextSegmentLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "next.tmp"), []byte("of a crash"), 0o600); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 // A node that starts again without the others has the end of its log, which it may not know to be committed.
 func TestWithoutALeaderTheNewestStateIsThatOfTheLog(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -39,6 +40,7 @@ func TestWithoutALeaderTheNewestStateIsThatOfTheLog(t *testing.T) {
 
 // After a power cut one node returns first. Its snapshot has a rule that was deleted since.
 func TestWithoutALeaderANodeServesAllThatItHadApplied(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	left := others(group, propose(t, group, rule("deleted")))[0]
 	left.awaitRule("deleted")

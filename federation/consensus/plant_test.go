@@ -29,6 +29,7 @@ func seed(cfg Config, v *state.View) Seed {
 
 // A node with a planted log leads, goes on from its state, survives restarts, and brings others up to date.
 func TestAPlantedLogGoesOn(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, "n1")
 	v := lost(t, cfg)
 	if err := Plant(seed(cfg, v)); err != nil {
@@ -55,6 +56,7 @@ func TestAPlantedLogGoesOn(t *testing.T) {
 
 // A planted log that is gone is missed: the node must not begin with nothing.
 func TestALostPlantedLogIsMissed(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, "n1")
 	if err := Plant(seed(cfg, lost(t, cfg))); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestConcurrentWritesShareOneQuota(t *testing.T) {
+	t.Parallel()
 	m := start(t, config(t, "a"))
 	propose(t, []*member{m}, rule("first"))
 	const fitting = 5

@@ -47,6 +47,7 @@ func endAll(t *testing.T, group []*member) {
 }
 
 func TestOneOfThreeGoesOnAlone(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -91,6 +92,7 @@ func TestOneOfThreeGoesOnAlone(t *testing.T) {
 
 // A crash can come before the old log is removed: the snapshot alone makes the recovery.
 func TestARecoveryThatWasCutShortIsFinished(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -111,6 +113,7 @@ func TestARecoveryThatWasCutShortIsFinished(t *testing.T) {
 }
 
 func TestARecoveryThatFailsChangesNothingAndCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -146,6 +149,7 @@ func TestARecoveryThatFailsChangesNothingAndCanBeRepeated(t *testing.T) {
 }
 
 func TestOnlyTheOwnLogIsRecovered(t *testing.T) {
+	t.Parallel()
 	m := stopped(t)
 	n := StoppedNode{Dir: m.cfg.Dir, Mark: m.cfg.Mark, Name: "n2", Federation: "hanse", BundleRule: noBundles, Logger: m.cfg.Logger}
 	if _, err := OpenSurvivor(n); err == nil || !strings.Contains(err.Error(), "belongs to node n1") {
@@ -161,6 +165,7 @@ func TestOnlyTheOwnLogIsRecovered(t *testing.T) {
 }
 
 func TestAVoteCanBeTaken(t *testing.T) {
+	t.Parallel()
 	voters := trio(t, nil)
 	leader := propose(t, voters, rule("all"))
 	other := others(voters, leader)[0]

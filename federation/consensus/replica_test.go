@@ -24,6 +24,7 @@ func withReplicas(t *testing.T, replicas int) (voters, all []*member) {
 }
 
 func TestReplicasFollowAndDoNotCount(t *testing.T) {
+	t.Parallel()
 	voters, all := withReplicas(t, 2)
 	leader := propose(t, voters, rule("all"))
 	for _, m := range all {
@@ -50,6 +51,7 @@ func TestReplicasFollowAndDoNotCount(t *testing.T) {
 
 // A node that comes back learns how far the log is committed also when nothing new is written.
 func TestAReplicaThatComesBackIsToldWhatItKnew(t *testing.T) {
+	t.Parallel()
 	voters, all := withReplicas(t, 1)
 	propose(t, voters, rule("before"))
 	all[3].awaitRule("before")
@@ -57,6 +59,7 @@ func TestAReplicaThatComesBackIsToldWhatItKnew(t *testing.T) {
 }
 
 func TestReplicasDoNotElect(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -85,6 +88,7 @@ func TestReplicasDoNotElect(t *testing.T) {
 }
 
 func TestAddingAVoterAsReplicaTakesNoVoteAway(t *testing.T) {
+	t.Parallel()
 	voters, _ := withReplicas(t, 0)
 	leader := propose(t, voters, rule("all"))
 	other := others(voters, leader)[0]

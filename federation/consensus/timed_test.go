@@ -7,6 +7,7 @@ import (
 )
 
 func TestWritesAndLeadersAreMeasured(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, "n1")
 	var writes atomic.Int64
 	cfg.Written = func(took time.Duration) {

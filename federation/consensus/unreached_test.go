@@ -10,6 +10,7 @@ import (
 )
 
 func TestTheLeaderNamesWhomItDoesNotReach(t *testing.T) {
+	t.Parallel()
 	group := trio(t, nil)
 	gone := others(group, propose(t, group, rule("before")))[0]
 	if err := gone.end(); err != nil {
@@ -27,6 +28,7 @@ func TestTheLeaderNamesWhomItDoesNotReach(t *testing.T) {
 }
 
 func TestFailuresCountFromTheFirstUntilSomethingEndsThem(t *testing.T) {
+	t.Parallel()
 	first := time.Unix(1000, 0)
 	for _, end := range []any{
 		raft.ResumedHeartbeatObservation{PeerID: "n2"}, raft.PeerObservation{Removed: true, Peer: raft.Server{ID: "n2"}}, raft.LeaderObservation{},

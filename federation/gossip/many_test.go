@@ -105,6 +105,7 @@ func TestManyNodes(t *testing.T) {
 }
 
 func TestACutOffNodeConvergesByItself(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -23,6 +23,7 @@ func publish(t *testing.T, want *Store, n *node, batches ...model.Batch) {
 }
 
 func TestNodesConverge(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	want := NewStore(catalog.Limits{}, w.logger())
 	a, b := w.start("a"), w.start("b")
@@ -73,6 +74,7 @@ func TestOneChangeIsOneDelta(t *testing.T) {
 }
 
 func TestANodeThatComesBackEmptyIsToldEverything(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	want := NewStore(catalog.Limits{}, w.logger())
 	a, b, c := w.start("a"), w.start("b"), w.start("c")
@@ -89,6 +91,7 @@ func TestANodeThatComesBackEmptyIsToldEverything(t *testing.T) {
 }
 
 func TestADeadPeerWithdrawsNothingAndIsFollowedAgain(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	want := NewStore(catalog.Limits{}, w.logger())
 	a, b, c := w.start("a"), w.start("b"), w.start("c")
@@ -121,6 +124,7 @@ func TestAnotherGossipKeyKeepsANodeOut(t *testing.T) {
 }
 
 func TestKeysAreReplacedWhileNodesGossip(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	former, next := []byte("0123456789abcdef"), []byte("fedcba9876543210")
 	a, b := w.start("a"), w.start("b")
@@ -142,6 +146,7 @@ func TestKeysAreReplacedWhileNodesGossip(t *testing.T) {
 }
 
 func TestNodesThatShareNoProtocolSaySo(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.start("a")
 	w.start("b", func(c *Config) { c.Node.ProtocolMin, c.Node.ProtocolMax = 7, 9 })

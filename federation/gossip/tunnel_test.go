@@ -26,6 +26,7 @@ func TestSharedAndSeparatePortsMix(t *testing.T) {
 }
 
 func TestAMovedNodeIsFoundThoughItsFormerAddressWorks(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a, b := w.start("a", onSharedPort), w.start("b", onSharedPort)
 	w.joined(a, b)
