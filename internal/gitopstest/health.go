@@ -4,7 +4,6 @@ package gitopstest
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 
 	"github.com/fluxcd/cli-utils/pkg/kstatus/status"
@@ -40,8 +39,7 @@ func ArgoCD(t testing.TB, object *unstructured.Unstructured) string {
 
 func script(t testing.TB, object *unstructured.Unstructured) string {
 	t.Helper()
-	_, source, _, _ := runtime.Caller(0)
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(source), "../../deploy/argocd/health.yaml"))
+	text, err := os.ReadFile(filepath.Join(repository(t), "deploy/argocd/health.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,6 +52,23 @@ func script(t testing.TB, object *unstructured.Unstructured) string {
 		t.Fatalf("deploy/argocd/health.yaml lacks the key %s", key)
 	}
 	return patch.Data[key]
+}
+
+// repository returns the nearest directory above the test's that has a go.mod. A binary that is built with -trimpath
+// does not know where its sources are.
+func repository(t testing.TB) string {
+	t.Helper()
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	t.Fatal("the test does not run in the repository")
+	return ""
 }
 
 func luaValue(vm *lua.LState, value any) lua.LValue {
