@@ -3,17 +3,22 @@ SHELL := /bin/bash
 GO    ?= go
 BIN   := bin/hanse
 export CGO_ENABLED ?= 0
+export GOFLAGS := $(shell GO="$(GO)" deploy/scripts/goflags.sh)
+MAKEFLAGS += --no-print-directory
+
+# PLAN prints what e2e/checks says: it has the table of suites, and selects the steps of "make check".
+PLAN = GO="$(GO)" $(GO) run ./e2e/checks/plan
 
 # A target with "##" is listed by "make help", and one with "#:" by "make help-all".
 .PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
-describe = sed -nE 's/^$(1)([a-z0-9-]+):.* \#$(2) /\1\t/p' Makefile | expand -t $(3)
+describe = sed -nE 's/^([a-z0-9-]+):.* \#$(1) /\1\t/p' Makefile
 
 help:
-	@$(call describe,,[^:],16)
+	@$(call describe,[^:]) | expand -t 16
 
 help-all: ## Show the other targets, and the suites of e2e and bench
-	@$(call describe,,:,20) | grep -vE '^(e2e|bench)-'
-	@for kind in e2e bench; do printf '\nmake %s SUITE=NAME\n' $$kind; $(call describe,'$$kind'-,:,20); done
+	@all="$$($(call describe,:) && $(PLAN) help)" && grep -vE '^(e2e|bench)-' <<<"$$all" | expand -t 20 && \
+	for kind in e2e bench; do printf '\nmake %s SUITE=NAME\n' $$kind; sed -n "s/^$$kind-//p" <<<"$$all" | expand -t 20; done
 
 build: ## Build bin/hanse, and on Linux bin/hanse-proxy and bin/demo
 	@GO="$(GO)" deploy/scripts/build.sh ./cmd/hanse $(if $(filter linux,$(shell $(GO) env GOOS)),./cmd/hanse-proxy ./e2e/demo)
@@ -29,24 +34,31 @@ LOUD  = $(TESTS) $(if $(QUIET),,-v) -count=1 -timeout 60m $(if $(RUN),-run '$(RU
 
 # Go runs as many packages, and tests of each, as it has cores, also under a cgroup's limit; JOBS sets another number.
 # GOGC trades memory for CPU time. The longest packages start first. Vet is part of make lint.
-GO_TEST = GOGC=$(or $(GOGC),400) $(TESTS) $(if $(JOBS),-p $(JOBS) -parallel $(JOBS))
-ALL     = ./gateway/xds ./cmd/hanse ./federation/rest ./federation/consensus ./federation/node ./federation/gossip ./e2e/sim ./gateway/envoy ./gateway/proxy ./...
+GO_TEST = GOGC=$(or $(GOGC),400) $(TESTS) $(if $(JOBS),-p $(JOBS) -parallel $(JOBS)) $(if $(FAILFAST),-failfast)
+LONGEST = ./gateway/xds ./cmd/hanse ./federation/rest ./federation/consensus ./federation/node ./federation/gossip ./e2e/sim ./gateway/envoy ./gateway/proxy
+ALL     = $(if $(PACKAGES),$(filter $(PACKAGES),$(LONGEST)) $(PACKAGES),$(LONGEST) ./...)
 
 # One target skips exactly the tests that the other runs, so none is lost between them.
 SCENARIOS = $(shell grep '^Test' deploy/scripts/scenarios.txt | paste -s -d '|' -)
 SCENARIO_PACKAGES = $$($(GO) list -f '{{range .TestGoFiles}}{{$$.Dir}}/{{println .}}{{end}} \
 	{{- range .XTestGoFiles}}{{$$.Dir}}/{{println .}}{{end}}' $(ALL) | sed "s|^$$PWD|.|" | \
-	xargs grep -lE '^func ($(SCENARIOS))[(]' | xargs -n 1 dirname | uniq)
+	xargs grep -lE '^func ($(SCENARIOS))[(]' | xargs -r -n 1 dirname | uniq)
 
-test: ## Run the tests that need at most an Envoy, except the long scenarios
+test: ## Run the tests that need at most an Envoy, except the long scenarios (PACKAGES=./gateway/... for some)
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" $(GO_TEST) -timeout 30m -skip '^($(SCENARIOS))$$' $(ALL)
 
 test-scenarios: ## Run the long scenarios: federations of real processes, Envoys under load, years of certificates
-	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" $(GO_TEST) -timeout 30m -run '^($(SCENARIOS))$$' \
-	$(SCENARIO_PACKAGES)
+	@packages="$(SCENARIO_PACKAGES)"; [ -n "$$packages" ] || [ -z "$(PACKAGES)" ] || exec echo "these packages have no scenarios"; \
+	envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" $(GO_TEST) -timeout 30m -run '^($(SCENARIOS))$$' $$packages
+
+check: ## Run the tests, checks and suites that the uncommitted changes call for, or else the last commit (SINCE=COMMIT for all changes since then)
+	@. deploy/scripts/steps.sh && fix_seeds && export FAILFAST=1 && plan_steps check '$(SINCE)' '' && conclude
+
+check-plan: #: Print the steps of make check, and what it leaves out (SINCE=COMMIT; UNTIL=COMMIT in place of the working tree)
+	@$(PLAN) check '$(SINCE)' '$(UNTIL)'
 
 test-long: ## Run the suites that CI omits, as root, and record each result in .run/results.tsv (ONLY='sim|trust')
-	@deploy/scripts/long.sh '$(ONLY)'
+	@. deploy/scripts/steps.sh && plan_steps long '$(ONLY)' && conclude
 
 test-outages: #: Simulate 2,000 generated incidents beside shift: false, in ten minutes (SEEDS=200, FIRST=0)
 	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents -control \
@@ -80,7 +92,7 @@ golden: ## Update golden files and the generated reference pages
 	$(GO) test -short $$(grep -rlE --exclude-dir=.cache --include='*_test.go' 'flag.Bool."update"|processtest.(Update|Golden)' . | xargs -n 1 dirname | sort -u) -update
 
 race: #: Run all tests with the race detector (needs a C compiler; SHORT=1 for those of make quick; PACKAGES=./gateway/... for some)
-	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" CGO_ENABLED=1 $(GO_TEST) -race -timeout 60m $(if $(SHORT),-short) $(or $(PACKAGES),$(ALL))
+	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" CGO_ENABLED=1 $(GO_TEST) -race -timeout 60m $(if $(SHORT),-short) $(ALL)
 
 race-build: #: Compile for make race, without linking or running anything
 	@CGO_ENABLED=1 $(GO) list -race -export -test $(or $(PACKAGES),./...) >/dev/null
@@ -88,8 +100,8 @@ race-build: #: Compile for make race, without linking or running anything
 lint: #: Run go vet and Staticcheck on all Go code, and further linters on new code (PACKAGES=./gateway/xds for some)
 	@deploy/scripts/lint.sh $(PACKAGES)
 
-verify: ## Check format, vet, lint, chart, generated files, import rules, package comments
-	deploy/scripts/verify.sh
+verify: ## Check format, vet, lint, chart, generated files, import rules, package comments (PARTS='format lint' for some)
+	@deploy/scripts/verify.sh $(PARTS)
 
 chart: #: Lint the Helm chart, and compare what Helm renders with what 'hanse cluster join' applies
 	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && HANSE_HELM="$$helm" $(GO) test -count=1 ./deploy/helm
@@ -113,7 +125,7 @@ test-packages: #: Install, run, upgrade and remove the deb in a fresh Debian wit
 
 demo: ## Run three regions with real Envoys through failovers and a control plane outage (KEEP=1 leaves it running)
 	@echo "The demo starts three regions on this machine and injects faults under load. It takes about three minutes after the build."
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) build
 	@envoy="$$(deploy/scripts/envoy.sh)" && exec bin/demo -hanse $(BIN) -envoy "$$envoy" $(if $(KEEP),-keep)
 
 dev: build #: Run the demo's three regions, and restart their processes one by one after each 'make build'
@@ -127,21 +139,20 @@ bench-outages: build #: Compare whole incidents with shift: false and a bare Env
 bench-propagation: build #: Measure how fast a change travels from one region's workload to another region's Envoy
 	@envoy="$$(deploy/scripts/envoy.sh)" && exec bin/demo -hanse $(BIN) -envoy "$$envoy" -bench
 
-# One suite at a time: each wants the machine for itself.
-E2E = mkdir -p .run && envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BINARY="$(CURDIR)/$(BIN)" \
-	HANSE_MATRIX_JSON="$(CURDIR)/.run/matrix.json" $(1) $(LOUD) -tags e2e -p 1 -parallel 3
+# A suite without a recipe here runs as its row in e2e/checks/table.go says. One suite at a time: each wants the machine for itself.
+RUN_SUITE = set -e; mkdir -p .run; script="$$($(PLAN) suite $@)"; eval "$$script"; $(LOUD) "$$@"
 
-bench-cost: build #: Measure the costs of idle processes, large federations and requests against the last release, as root, with valgrind (RUN=TestProbes for some rows, RUN=/this for one build)
-	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)") -timeout 3h ./e2e/cost
+e2e-%: build
+	@$(RUN_SUITE)
+
+bench-%: build
+	@$(RUN_SUITE)
 
 bench-policy: build #: Measure how soon an authorization policy is in force at 50 Envoys (BENCH="-workloads 50 -policies 1000")
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/refusal -hanse $(BIN) -envoy "$$envoy" $(BENCH)
 
 bench-steering: build #: Measure what a slow service costs its clients' other requests, and how rollouts judge versions (BENCH="-good 20 -deaths 8"; 15 minutes. BENCH="-faulty 27" injects random faults)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/steering -hanse $(BIN) -envoy "$$envoy" $(BENCH)
-
-bench-relay: build #: Measure what a relay costs, and how soon its loss or a site's removal takes effect
-	@$(call E2E,) -run '^$$' -bench . -benchtime 1x ./e2e/relay
 
 bench-logs: #: Measure what access logs and traces cost per request
 	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BENCH_LOGS=1 $(GO) test ./gateway/xds -count=1 -run TestCostOfLogsAndTraces -v | grep -E 'per call|^---'
@@ -158,72 +169,21 @@ bench-proxies: build #: Measure what an agent costs with 200 proxies and 1,000 s
 
 bench-ingress: build #: Measure an ingress with thousands of routes and beside a bare Envoy, then take one through changes and failures (needs nginx and wrk)
 	@$(PEERS) -rows ingress -rounds 5 $(BENCH)
-	@$(call E2E,) ./e2e/ingress
+	@$(MAKE) e2e-ingress
 
 bench-soak: build #: Run churn and kills for 30 minutes, and fail if memory, descriptors or goroutines grow (LASTS=5m)
 	@$(PEERS) -soak $(or $(LASTS),30m) $(BENCH)
 
 e2e: e2e-$(or $(SUITE),processes) ## Run an end-to-end suite (SUITE=nodes, kube, upgrade, trust, ...; RUN=TestName)
 
-e2e-processes: build #: Run all suites of real processes, which is the default (SUITES="./e2e ./e2e/vm" for some packages)
-	@$(call E2E,) $(or $(SUITES),./e2e/...)
+e2e-matrix:
+	@HANSE_MATRIX_WRITE="$(CURDIR)/docs/benchmarks/failover.md" \
+	$(MAKE) e2e-processes SUITES=./e2e/matrix RUN='TestMatrix/./$(ROW)'
+	@$(if $(ROW),true,$(MAKE) docs)
 
-e2e-nodes: build #: Kill, restore and replace nodes and agents under load, and try policies at sidecars and an ingress
-	@$(call E2E,) ./e2e
-
-e2e-faults: #: Inject faults that 'hanse check' must report
-e2e-ingress: #: Take an ingress through changes and failures
-e2e-vm: #: Test traffic capture on a VM, and bursts of connections through throttled processes, as root
-e2e-relay: #: Test sites without an inbound address: relays, and an HTTP proxy
-e2e-faults e2e-ingress e2e-vm e2e-relay: build
-	@$(call E2E,) ./$(subst -,/,$@)
-
-e2e-nginx: build #: Run the guide for moving from ingress-nginx forwards and back under load; needs etcd, kubectl, openssl and curl
-	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)") ./e2e/kube/nginx
-
-e2e-browser: build #: Use an application behind an ingress in Chromium: a login, a websocket, events, an upload and gRPC-Web (CHROMIUM=PATH)
-	@$(call E2E,CHROMIUM="$(or $(CHROMIUM),chromium)") -run TestBrowser ./e2e/ingress
-
-e2e-matrix: build #: Run the fault matrix alone and write its table into docs/benchmarks/failover.md (ROW=part_of_a_name runs some rows and writes nothing)
-	@$(call E2E,HANSE_MATRIX_WRITE="$(CURDIR)/docs/benchmarks/failover.md") -run 'TestMatrix/./$(ROW)' ./e2e/matrix
-	@$(if $(ROW),true,$(MAKE) --no-print-directory docs)
-
-e2e-ordinary: build #: Send ordinary applications' requests with and without Hanse, and compare (SHORT=1 for a minute or two, CASE=vm_far/upgrade for some, RELAY=1 through a relay)
-	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)" HANSE_ORDINARY_SHORT="$(SHORT)" HANSE_ORDINARY_RELAY="$(RELAY)" HANSE_ORDINARY_WRITE="$(CURDIR)/.run/ordinary.md") -run 'TestOrdinary/calls/$(CASE)' ./e2e/ordinary
-	@echo "the table is in .run/ordinary.md"
-
-e2e-postgres: build #: Switch a PostgreSQL primary and standby over, also in a partition; needs root and the package postgresql
-	@$(call E2E,) ./e2e/postgres
-
-e2e-global: build #: Test GlobalNames, cluster drains and shared certificates with three sites; needs unbound, pebble and lego (RUN=drain for one part)
-	@$(call E2E,HANSE_KUBE_APISERVER="$$(deploy/scripts/apiserver.sh)") -run 'TestGlobal/$(RUN)' ./e2e/global
-
-e2e-robustness: build #: Check that nodes stay linearizable under random faults, and join over slow links (FAULTS=200, SEED=2, MEGABYTES=20, RUN=Join for one part)
-	@$(call E2E,) -timeout 3h ./e2e/robustness $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(MEGABYTES),-megabytes $(MEGABYTES))
-
-e2e-trust: build #: Test CA rotation, enrollment and SPIFFE with real Envoys (RUN=TestSVID for one part)
-	@$(call E2E,) ./e2e/trust
-
-e2e-standby: build #: Kill, freeze and cut off a VM site's two agents (FAULTS=100, SEED=2, RUN=TestTakeover for one part)
-	@$(call E2E,) -timeout 2h ./e2e/standby $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
-
-e2e-controlplane: build #: Check that random faults of nodes and agents fail no request, as root (FAULTS=100, SEED=2, RUN=FailNoRequest for one part)
-	@$(call E2E,) -timeout 2h ./e2e/controlplane $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
-
-e2e-identities: build #: Test SVIDs with java-spiffe, py-spiffe, go-spiffe, OpenSSL, nginx and PostgreSQL through CA rotations, as root
-	@peers="$$(deploy/scripts/spiffe.sh)" && $(call E2E,HANSE_SPIFFE="$$peers") -run TestIdentities ./e2e/trust
-
-VAULT ?= vault
-e2e-vault: build #: Test a cluster CA as an intermediate of a real Vault; needs vault (VAULT=path) and openssl
-	@command -v $(VAULT) >/dev/null || { echo "$(VAULT) not found: install Vault, or set VAULT=path" >&2; exit 1; }
-	@$(call E2E,HANSE_VAULT="$$(realpath "$$(command -v $(VAULT))")") -run TestVault ./e2e/trust
-
-e2e-upgrade: build #: Upgrade a running federation of the newest release to this build, process by process, under load (KEEP=1 keeps logs and data, ORDER=reverse begins with the proxies)
-	@$(call E2E,KEEP="$(KEEP)" ORDER="$(ORDER)") ./e2e/upgrade
-
-record: build #: Record data directories of the newest release as test data for all later builds, when it stores in a new format (FORMAT=2)
+record: #: Record data directories of the newest release as test data for all later builds, when it stores in a new format (FORMAT=2)
 	@[ -n "$(FORMAT)" ] || { echo "which format? for example: make record FORMAT=2"; exit 1; }
-	@$(call E2E,HANSE_RECORD="$(CURDIR)/internal/recorded/testdata/$(FORMAT)") -run 'TestRecord$$' ./e2e/upgrade
+	@HANSE_RECORD="$(CURDIR)/internal/recorded/testdata/$(FORMAT)" $(MAKE) e2e-upgrade RUN='TestRecord\b'
 
 # The packages of the operators' page, as its lockfile has them. Node.js runs no script of theirs.
 ui/node_modules: ui/package-lock.json
@@ -233,27 +193,18 @@ ui/node_modules: ui/package-lock.json
 ui: ui/node_modules #: Check the sources of the web UI, and rebuild ui/dist (needs Node.js)
 	@cd ui && npm run --silent check && npm run --silent build
 
-e2e-ui: ui/node_modules build #: Test the web UI in Chromium, against fake responses and a real federation (TEST=part_of_a_name)
+verify-ui: #: Run make ui, and fail if that changes ui/dist
+	@before="$$(mktemp -d)" && trap 'rm -rf "$$before"' EXIT && cp -r ui/dist "$$before" && $(MAKE) ui && diff -rq "$$before/dist" ui/dist
+
+e2e-ui: ui/node_modules build
 	@$(GO) build -o bin/page ./e2e/page
 	@envoy="$$(deploy/scripts/envoy.sh)" && cd ui && HANSE_ENVOY="$$envoy" npm run --silent test -- --grep-invert login.spec $(if $(TEST),-g '$(TEST)')
 
-e2e-login: ui/node_modules build #: Test hanse login and --rest-cert with a real OpenID Connect provider in Chromium (TEST=part_of_a_name)
+e2e-login: ui/node_modules build
 	@cd ui && npm run --silent test -- login.spec $(if $(TEST),-g '$(TEST)')
 
-e2e-changes: build #: Check previews, undo and apply --verify against real requests (CHANGES=300 generated ones, from SEED=1)
-	@$(call E2E,) ./e2e/changes -changes $(or $(CHANGES),300) -seed $(or $(SEED),1)
-
-TRUTH = $(call E2E,) ./e2e/truth -seed $(or $(SEED),1) -prometheus "$(PROMETHEUS)"
-
-e2e-truth: build $(if $(UI),ui/node_modules) #: Inject incidents in a random graph of services, and check that status names each origin and that the counts are the applications' (SEED=2 for another graph, PROMETHEUS=/usr/bin/prometheus for the alerts, UI=1 for the web UI in Chromium)
-	@$(TRUTH) -run Origins -all $(if $(UI),-browser)
-
-e2e-healthy: build #: Check that an hour of healthy traffic with rolling deployments gives no finding (LASTS=5m for less; SEED and PROMETHEUS as for e2e-truth)
-	@$(TRUTH) -run Health -timeout 0 -healthy $(or $(LASTS),1h)
-
-e2e-calls: #: Compare the federation's request counts with the client's own, for ten minutes and over a failover (LASTS=1m for less)
-	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_CALLS_TIME="$(or $(LASTS),10m)" \
-	$(LOUD) -run 'TestCallsAreCountedAsTheyHappen$$' ./cmd/hanse
+e2e-truth: build $(if $(UI),ui/node_modules)
+	@$(RUN_SUITE)
 
 KUBE_DIR := $(CURDIR)/.run/kube
 KUBE_ROUTER := deploy/scripts/kube-router.sh
@@ -261,71 +212,35 @@ KUBE_ROUTER := deploy/scripts/kube-router.sh
 kube-says = while IFS= read -r said && [ "$$said" != "\# done" ]; do printf '%s\n' "$$said"; done \
 	< <(touch $(KUBE_DIR)/up.log; exec tail -n +$(1) --pid=$$pid -f $(KUBE_DIR)/up.log); kill -0 $$pid
 
-e2e-kube: build #: Test against real Kubernetes clusters, as root (CLUSTERS=3, NODES=2, PROXY_MODE=iptables, CNI=ptp, RUN=TestMCS; KUBECONFIGS=a,b for clusters that are there)
-	@envoy="$$(deploy/scripts/envoy.sh)" && HANSE_ENVOY="$$envoy" HANSE_BINARY="$(CURDIR)/$(BIN)" \
-	$(LOUD) -tags e2ekube -parallel 6 -timeout $(if $(FAILFAST),20m,3h) ./e2e/kube
-
-e2e-install: #: Install, interrupt, extend, upgrade and uninstall a federation in three real Kubernetes clusters, as root (RUN=TestInstallThree)
+e2e-install:
 	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && registry="$$(deploy/scripts/registry.sh)" && \
 	HANSE_HELM="$$helm" HANSE_REGISTRY="$$registry" HANSE_KUBE_BARE=1 CLUSTERS=3 \
-	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestInstall)'
-	@$(if $(RUN),true,$(MAKE) --no-print-directory e2e-install RUN=TestRenderedInstallation)
+	$(MAKE) e2e-kube RUN='$(or $(RUN),TestInstall)'
+	@$(if $(RUN),true,$(MAKE) e2e-install RUN=TestRenderedInstallation)
 
-e2e-helm: #: Upgrade from the newest release with Helm and roll back, under load in two real Kubernetes clusters, as root
-	@helm="$$($(GO) tool -modfile=tools/helm.mod -n helm)" && \
-	HANSE_HELM="$$helm" $(MAKE) --no-print-directory e2e-kube RUN=TestHelmRollback
+e2e-recovery:
+	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained
+	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) e2e-kube RUN=TestPartialUpgrade
+	@HANSE_KUBE_INSTALL=1 NODES=2 $(MAKE) e2e-kube RUN='TestRecovery/(drained|replaced)'
+	@HANSE_KUBE_INSTALL=1 $(MAKE) e2e-kube RUN='TestObjectsArePreviewed|TestUninstallWithSidecars'
 
-e2e-recovery: #: Run the page on recovery in three real Kubernetes clusters, then in two of two nodes each, as root (INTERRUPT=0 omits Ctrl-C)
-	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestRecovery SKIP=TestRecovery/drained
-	@HANSE_KUBE_INSTALL=1 CLUSTERS=3 $(MAKE) --no-print-directory e2e-kube RUN=TestPartialUpgrade
-	@HANSE_KUBE_INSTALL=1 NODES=2 $(MAKE) --no-print-directory e2e-kube RUN='TestRecovery/(drained|replaced)'
-	@HANSE_KUBE_INSTALL=1 $(MAKE) --no-print-directory e2e-kube RUN='TestObjectsArePreviewed|TestUninstallWithSidecars'
+demo-kube: e2e-shop #: Install Hanse in two real Kubernetes clusters, and put an unchanged application into the mesh, as root
 
-e2e-kube-controlplane: #: Check that random faults of nodes, agents and API servers fail no request in two real Kubernetes clusters, as root (FAULTS=20, SEED=1)
-	@FAULTS=$(or $(FAULTS),20) $(MAKE) --no-print-directory e2e-kube RUN=TestControlPlaneFaults
-
-e2e-traces: build #: Check traces of requests between two real Kubernetes clusters in a real Jaeger, as root
-	@jaeger="$$(deploy/scripts/jaeger.sh)" && HANSE_JAEGER="$$jaeger" $(MAKE) --no-print-directory e2e-kube RUN=TestTraces
-
-e2e-networkpolicies: build #: Send requests between two real Kubernetes clusters that forbid all traffic which no NetworkPolicy allows, as root
-	@router="$$($(KUBE_ROUTER))" && HANSE_KUBE_ROUTER="$$router" $(MAKE) --no-print-directory e2e-kube RUN=TestNetworkPolicies
-
-demo-kube: #: Install Hanse in two real Kubernetes clusters, put an unchanged application into the mesh with one label, and check what it gains, as root
-	@HANSE_KUBE_INSTALL=1 $(MAKE) --no-print-directory e2e-kube RUN=TestShop
-
-e2e-mesh: #: Test injected sidecars in two real Kubernetes clusters of two nodes, as root (RUN=TestMesh/scraper)
-	@router="$$($(KUBE_ROUTER))" && HANSE_KUBE_ROUTER="$$router" NODES=2 PROXY_MODE=$${PROXY_MODE:-nftables,iptables} \
-	$(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestMesh|TestTTLMark|TestLabel)'
-
-e2e-gateway-api: #: Run Gateway API's mesh conformance suite, and routes to a ServiceImport, in two real Kubernetes clusters, as root
+conformance-programs:
 	CGO_ENABLED=0 $(GO) test -C e2e/kube/conformance -c -o $(CURDIR)/bin/conformance/suite
-	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ ./echo
-	@HANSE_CONFORMANCE=$(CURDIR)/bin/conformance $(MAKE) --no-print-directory e2e-kube RUN='$(or $(RUN),TestGatewayAPI)'
+	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ ./echo sigs.k8s.io/gateway-api/conformance/echo-basic
 
-e2e-kube-ingress: #: Run Gateway API's conformance suite for Gateways, and an ingress through outages, in two real Kubernetes clusters, as root
-	CGO_ENABLED=0 $(GO) build -C e2e/kube/conformance -o $(CURDIR)/bin/conformance/ sigs.k8s.io/gateway-api/conformance/echo-basic
-	@$(MAKE) --no-print-directory e2e-gateway-api RUN='$(or $(RUN),TestIngress)'
-
-e2e-istio: #: Run the guide from Istio forwards and back under load, in one real Kubernetes cluster with an imitated Istio, as root (needs kubectl)
-	@HANSE_ISTIO_GUIDE=1 $(MAKE) --no-print-directory e2e-kube RUN=TestMoveFromIstio
+e2e-gateway-api e2e-kube-ingress: build conformance-programs
+	@$(RUN_SUITE)
 
 # The absolute path of the directory in a variable, which holds another project's programs.
 addon = $(or $(realpath $($(1))),$(error set $(1) to the directory that docs/development/testing.md describes))
 
-e2e-flagger: #: Promote and roll back versions with a real Flagger in real Kubernetes clusters, as root (FLAGGER=DIR)
-	@HANSE_FLAGGER="$(call addon,FLAGGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestFlagger
-
-e2e-cert-manager: #: Issue and renew certificates with a real cert-manager and pebble, as root (CERT_MANAGER=DIR)
-	@HANSE_CERT_MANAGER="$(call addon,CERT_MANAGER)" $(MAKE) --no-print-directory e2e-kube RUN=TestCertManager
-
-e2e-calico: #: Install and test Hanse on a real Calico in each data plane, as root (CALICO=DIR, MODE=iptables or ebpf)
+e2e-calico:
 	$(if $(filter-out iptables ebpf,$(MODE)),$(error MODE must be iptables or ebpf))
 	@for mode in $(or $(MODE),iptables ebpf); do echo "Calico with $$mode" && \
 	HANSE_CALICO="$(call addon,CALICO)" HANSE_CALICO_MODE=$$mode HANSE_KUBE_BARE=1 NODES=2 PROXY_MODE=iptables \
-	$(MAKE) --no-print-directory e2e-kube RUN=TestCalico || exit; done
-
-bench-mesh: #: Measure an injected sidecar beside a pod without one and a bare Envoy, as root (SHORT=1 without 10,000 Services)
-	@HANSE_BENCH_MESH=1 $(MAKE) --no-print-directory e2e-kube RUN=TestSidecarCost
+	$(MAKE) e2e-kube RUN=TestCalico || exit; done
 
 bench-kube: build #: Measure what 1,000 exported and 1,000 imported services cost an agent, and how soon a change is in another cluster (BENCH="-services 100")
 	@server="$$(deploy/scripts/apiserver.sh)" && $(PEERS) -apiserver "$$server" -rows clusters -rounds 1 -clients 10 $(BENCH)

@@ -15,6 +15,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/deploy/selftest/plan"
+	"github.com/hanse-mesh/hanse/e2e/checks"
 )
 
 // A generated part of a page under docs/ stands between "<!-- generated: NAME ARGUMENTS -->" and "<!-- end -->".
@@ -44,6 +45,9 @@ var generators = map[string]func(t *testing.T, arguments string) string{
 
 	"matrix-summary": func(t *testing.T, _ string) string { return matrixSummary(matrixRows(t)) },
 	"matrix-row":     func(t *testing.T, fault string) string { return matrixFault(t, fault) },
+
+	"suite-prerequisites": func(*testing.T, string) string { return checks.Prerequisites() },
+	"suite-triggers":      func(*testing.T, string) string { return checks.Triggers() },
 }
 
 // TestReferenceIsCurrent compares the generated parts of the pages with the flags, kinds, metrics and findings of this build.

@@ -283,7 +283,7 @@ var packageGroups = []struct{ heading, directories string }{
 	{"CLI", "cmd/hanse/cli api/client deploy federation/analyze federation/diagnose/gather federation/graph/render federation/switchover " +
 		"internal/fleet internal/freeport internal/redact"},
 	{"Shared", "api cmd/hanse internal trust"},
-	{"Build tools", "deploy/image deploy/openapi deploy/released deploy/style deploy/testreport"},
+	{"Build tools", "deploy/image deploy/openapi deploy/released deploy/style deploy/testreport e2e/checks"},
 	{"Tests", "e2e cluster-agent/site/coretest cluster-agent/site/sitetest deploy/install/fakecluster gateway/keypair/keypairtest " +
 		"internal/archtest internal/fixture internal/gitopstest internal/kubeclient/kubetest internal/netnstest internal/process/processtest internal/recorded " +
 		"cluster-agent/store/storetest gateway/envoytest " +

@@ -2,6 +2,8 @@
 # Builds packages into bin (or BUILD_DIR), as "go build" does. When much is to be compiled, which takes minutes the first time, it says how far it is.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export GOFLAGS
 go=${GO:-go}
 out=${BUILD_DIR:-bin}
 

@@ -3,6 +3,8 @@
 # pins.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export GOFLAGS
 name=$1 package=$2 own=$PWD/.cache/$1
 
 if command -v "$name"; then exit; fi

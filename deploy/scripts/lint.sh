@@ -2,6 +2,8 @@
 # Checks the layout of all new Go code, and runs the linters of .golangci.yml on some packages, or on all.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export GOFLAGS
 
 deploy/scripts/released.sh >/dev/null # Explains what to do in a clone without history, where new lines cannot be told from old ones.
 go run ./deploy/style

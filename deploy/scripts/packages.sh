@@ -17,13 +17,14 @@ if ! grep -qE '^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$' <<<"$version"; then
   exit 2
 fi
 if [ -n "$(git status --porcelain)" ]; then echo "there are uncommitted changes: the packages will hold them, under the version $version" >&2; fi
-export SOURCE_DATE_EPOCH CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath"
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export SOURCE_DATE_EPOCH CGO_ENABLED=0 GOFLAGS
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 rm -rf "$out"
 mkdir -p "$out" "$work/completions"
-tool() { GOFLAGS="" "$go" tool -modfile="tools/$1.mod" -n "$2"; }
+tool() { "$go" tool -modfile="tools/$1.mod" -n "$2"; }
 nfpm=$(tool nfpm nfpm)
 # archive FILE FOLDER NAMES…: a .tar.gz in which nothing tells when or by whom it was made.
 archive() { tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -C "$2" -c "${@:3}" | gzip -n9 >"$1"; }
@@ -79,9 +80,9 @@ for arch in $architectures; do
   archive "$out/$folder.tar.gz" "$work" "$folder"
   package deb "$arch"
   package rpm "$arch"
-  GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse:$version" -version "$version" -revision "$commit" -hanse "$binary" -arch "$arch" -to "$out/hanse-image_${version}_$arch.tar"
+  "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse:$version" -version "$version" -revision "$commit" -hanse "$binary" -arch "$arch" -to "$out/hanse-image_${version}_$arch.tar"
   describe linux "$arch" "$binary"
-  [ -n "${WITHOUT_ENVOY:-}" ] || GOFLAGS="" "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse-proxy:$version" -hanse "$binary" \
+  [ -n "${WITHOUT_ENVOY:-}" ] || "$go" run ./deploy/image/write -name "ghcr.io/hanse-mesh/hanse-proxy:$version" -hanse "$binary" \
     -envoy "$(deploy/scripts/envoy.sh tested "$arch")" -version "$version" -revision "$commit" -to "$out/hanse-proxy-image_${version}_$arch.tar"
 done
 

@@ -1,10 +1,17 @@
-# Sourced by .ci/run and long.sh, in the repository's root: runs commands one at a time, continues after a failure, and repeats all failures at the end.
+# Sourced by .ci/run, "make check" and "make test-long", in the repository's root: runs commands one at a time, and repeats all failures at the
+# end. It continues after a failure, unless FAILFAST is set.
 
 mkdir -p .run
 steps=$(mktemp -d .run/steps-XXXX)
 commit=$(git describe --always --dirty --exclude '*')
 count=0
-export QUIET=1
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export QUIET=1 GOFLAGS PATH=$PATH:/usr/sbin:/sbin
+
+# fix_seeds makes tests draw the same examples in every run, so that a failure belongs to the change under test.
+fix_seeds() { export RAPID_SEED=1 HANSE_E2E_SEED=1; }
+
+plan() { "${GO:-go}" run ./e2e/checks/plan "$@"; }
 
 minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
@@ -14,19 +21,39 @@ note() { echo "== $*" | tee -a "$steps/summary"; }
 # step runs a command, and appends its result to .run/results.tsv. It fails if the command does, or skips a test that .ci/skips does not list.
 step() {
   local began=$SECONDS result=ok log=$steps/$((++count)).log
+  # A list of packages would hide the rest of the summary.
+  local name=${*/#PACKAGES=*/}
+  name=${name% }
+  if [ -n "${FAILFAST:-}" ] && [ -e "$steps/failures" ]; then
+    note "not run: $name"
+    return
+  fi
   echo "== $*"
   : >"$log.skips"
   HANSE_SKIPS=$PWD/$log.skips "$@" 2>&1 </dev/null | tee "$log"
   [ "${PIPESTATUS[0]}" = 0 ] || result=FAILED
   while IFS= read -r skip; do
-    if ! grep -qEf <(grep '^[^#]' .ci/skips) <<<"$*: $skip"; then
+    if ! grep -qEf <(grep '^[^#]' .ci/skips) <<<"$name: $skip"; then
       echo "skipped, but not listed in .ci/skips: $skip" | tee -a "$log"
       result=FAILED
     fi
   done <"$log.skips"
-  printf '%s\t%s\t%s\t%s\t%s\n' "$(date -u +%FT%TZ)" "$commit" $result $((SECONDS - began)) "$*" >>.run/results.tsv
-  note "$result $(minutes $((SECONDS - began))) $*"
-  [ $result = ok ] || { echo "== FAILED${stage:+ in stage $stage}: $* (see $log)"; failing_lines "$log"; } >>"$steps/failures"
+  printf '%s\t%s\t%s\t%s\t%s\n' "$(date -u +%FT%TZ)" "$commit" $result $((SECONDS - began)) "$name" >>.run/results.tsv
+  note "$result $(minutes $((SECONDS - began))) $name"
+  [ $result = ok ] || { echo "== FAILED${stage:+ in stage $stage}: $name (see $log)"; failing_lines "$log"; } >>"$steps/failures"
+}
+
+# plan_steps runs each command that e2e/checks/plan prints for these arguments as a step. Its comments become notes.
+plan_steps() {
+  local lines line
+  lines=$(plan "$@") || {
+    echo "== FAILED: plan $*" | tee -a "$steps/summary" >>"$steps/failures"
+    return 1
+  }
+  mapfile -t lines <<<"$lines"
+  for line in "${lines[@]}"; do
+    if [[ $line == '#'* ]]; then note "${line#'# '}"; else eval "step $line"; fi
+  done
 }
 
 # failing_lines prints the failures that deploy/testreport has gathered in a log, or else the log's end.

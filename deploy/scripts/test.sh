@@ -2,6 +2,8 @@
 # Runs "go test" with these arguments through deploy/testreport. A first argument -v prints all output; SLOW=2s names the tests that take that long.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+GOFLAGS=$(deploy/scripts/goflags.sh)
+export GOFLAGS
 verbose=false
 if [ "${1:-}" = -v ]; then verbose=true && shift; fi
 "${GO:-go}" build -buildvcs=false -o bin/ ./deploy/testreport

@@ -23,7 +23,8 @@ func BuildRelease(ctx context.Context, to string) (tree string, err error) {
 
 // Build runs "go build" in a source tree.
 func Build(ctx context.Context, tree, to string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-buildvcs=false", "-o", to}, args...)...)
+	build := []string{"build", "-buildvcs=false", "-trimpath", "-o", to}
+	cmd := exec.CommandContext(ctx, "go", append(build, args...)...)
 	cmd.Dir = tree
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build %s in %s: %w: %s", strings.Join(args, " "), tree, err, strings.TrimSpace(string(out)))

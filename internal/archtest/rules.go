@@ -316,6 +316,8 @@ var rules = []rule{
 	{path: "deploy/local", ours: []string{"internal/fleet", "internal/freeport"}},
 	{path: "deploy/openapi", ours: []string{"api/policy", "federation/rest"}},
 	{path: "deploy/...", ours: []string{"deploy/..."}},
+	{path: "e2e/checks", pure: true},
+	{path: "e2e/checks/plan", ours: []string{"e2e/checks"}},
 	{path: "e2e/...", ours: []string{"..."}},
 }
 

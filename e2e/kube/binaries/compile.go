@@ -133,7 +133,7 @@ func (c *compiler) ours(name string) string { return filepath.Join(c.cache, "our
 
 // build runs the Go compiler, niced: whoever works at the machine meanwhile comes first.
 func (c *compiler) build(dir string, args ...string) error {
-	argv := append([]string{"-n", "10", "go", "build", "-v"}, args...)
+	argv := append([]string{"-n", "10", "go", "build", "-trimpath", "-v"}, args...)
 	cmd := exec.CommandContext(c.ctx, "nice", argv...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
