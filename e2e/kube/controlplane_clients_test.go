@@ -22,6 +22,7 @@ const batchPause = time.Second
 // podClient is a pod that sends one request to each of its addresses at a time, without retries.
 type podClient struct {
 	name, ip string
+	in       *member
 	calls    []caller.Call
 	// guarded is the address of a service that admits only the client's namespace; empty for none.
 	guarded string
@@ -60,7 +61,8 @@ func (c podClient) send(calls []caller.Call, counts *requestCounts) error {
 	if err != nil {
 		return err
 	}
-	direct := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	fromNode := &http.Transport{DialContext: c.in.DialContext, DisableKeepAlives: true}
+	direct := &http.Client{Timeout: time.Minute, Transport: fromNode}
 	response, err := direct.Post("http://"+c.ip+":8090", "application/json", bytes.NewReader(body))
 	if err != nil {
 		return err

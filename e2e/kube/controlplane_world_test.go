@@ -26,7 +26,6 @@ func (p *controlPlane) deploy() {
 		"--ingress", "--egress-namespace", p.tenant.namespace))
 	p.label(t, capture.ModeEnabled)
 	p.expectInjection(t)
-	must(t, p.each(func(m *member) error { return m.RoutePods(p.ctx) }))
 	var hosts []string
 	for _, m := range p.members {
 		hosts = append(hosts, p.serve(m, "injected-"+m.Name, ""), p.serve(m, "plain-"+m.Name, withoutSidecar))
@@ -43,10 +42,10 @@ func (p *controlPlane) deploy() {
 	ingress, local := p.publicAddress(t)+":80", "injected-c1."+p.namespace+".svc.cluster.local."
 	public := slices.Concat(posts(ingress, "/near"), posts(ingress, "/far"))
 	p.clients = []podClient{
-		{name: "meshed", calls: postsAndLines(slices.Concat(hosts, []string{local})...)},
-		{name: "plain", calls: postsAndLines(hosts...)},
-		{name: "tenant", calls: append(postsAndLines(hosts...), posts(guarded, "/")...), guarded: guarded},
-		{name: "far", calls: append(postsAndLines(hosts[:2]...), public...)},
+		{name: "meshed", in: p.first, calls: postsAndLines(slices.Concat(hosts, []string{local})...)},
+		{name: "plain", in: p.first, calls: postsAndLines(hosts...)},
+		{name: "tenant", in: p.first, calls: append(postsAndLines(hosts...), posts(guarded, "/")...), guarded: guarded},
+		{name: "far", in: p.second, calls: append(postsAndLines(hosts[:2]...), public...)},
 	}
 	p.clients[0].ip = p.startCaller(t, p.first, "meshed", "")
 	p.clients[1].ip = p.startCaller(t, p.first, "plain", withoutSidecar)

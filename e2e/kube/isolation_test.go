@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,10 @@ func (s *stage) shut(from, to *member) error {
 	if err != nil {
 		return err
 	}
+	own, err := s.addressesInUse(from)
+	if err != nil {
+		return err
+	}
 	for _, address := range addresses {
 		family := corev1.IPv4Protocol
 		if strings.Contains(address, ":") {
@@ -59,11 +64,37 @@ func (s *stage) shut(from, to *member) error {
 			}
 			continue
 		}
+		if slices.Contains(own, address) {
+			s.saw("%s %s: %s is also the address of one of its own pods or services", from.Name, family, address)
+			continue
+		}
 		if err := s.unanswered(c); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// addressesInUse are those of all services and pods of a cluster. Clusters with the same CIDRs have some in common.
+func (s *stage) addressesInUse(m *member) ([]string, error) {
+	services, err := m.Kube.CoreV1().Services("").List(s.ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	pods, err := m.Kube.CoreV1().Pods("").List(s.ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	var addresses []string
+	for _, service := range services.Items {
+		addresses = append(addresses, service.Spec.ClusterIPs...)
+	}
+	for _, pod := range pods.Items {
+		for _, ip := range pod.Status.PodIPs {
+			addresses = append(addresses, ip.IP)
+		}
+	}
+	return addresses, nil
 }
 
 // serverAddresses are those of the service hello and of its pod.

@@ -15,7 +15,7 @@ type Addresses struct {
 	// Host and Node are the ends of the cable between the machine and the node. It does not cross the wide-area network, so that a cut of
 	// that does not blind whoever looks.
 	Host, Node netip.Addr
-	// Pods and Services have one prefix per family.
+	// Pods and Services have one prefix per family. They are the same in all clusters, which Hanse must not mind.
 	Pods, Services [2]netip.Prefix
 	// API is the address of the API server's own service, DNS those of the cluster's DNS server.
 	API netip.Addr
@@ -32,16 +32,13 @@ var (
 
 // addressesOf returns the networks of the index-th site, from 1 to MaxClusters for clusters; the federation's nodes are at 10.
 func addressesOf(index int) Addresses {
-	i := byte(index)
-	pods6 := netip.MustParsePrefix(fmt.Sprintf("fd00:10%d::/56", index))
-	services6 := netip.MustParsePrefix(fmt.Sprintf("fd00:11%d::/112", index))
 	a := Addresses{
-		Pods:     [2]netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 100 + i, 0, 0}), 16), pods6},
-		Services: [2]netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 110 + i, 0, 0}), 16), services6},
+		Pods:     [2]netip.Prefix{netip.MustParsePrefix("10.101.0.0/16"), netip.MustParsePrefix("fd00:101::/56")},
+		Services: [2]netip.Prefix{netip.MustParsePrefix("10.111.0.0/16"), netip.MustParsePrefix("fd00:111::/112")},
+		API:      netip.MustParseAddr("10.111.0.1"),
+		DNS:      [2]netip.Addr{netip.MustParseAddr("10.111.0.10"), netip.MustParseAddr("fd00:111::a")},
 	}
 	a.place(index)
-	a.API = netip.AddrFrom4([4]byte{10, 110 + i, 0, 1})
-	a.DNS = [2]netip.Addr{netip.AddrFrom4([4]byte{10, 110 + i, 0, 10}), netip.MustParseAddr(fmt.Sprintf("fd00:11%d::a", index))}
 	return a
 }
 

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/wan"
+	"github.com/hanse-mesh/hanse/internal/netnstest"
 )
 
 // wire connects a sandbox to the wide-area network and to the machine, and gives it its addresses. It has no default route and no route
@@ -120,7 +122,17 @@ func (c *Cluster) RouteBalancers(ctx context.Context) error {
 	return ip(ctx, "route", "replace", c.Addresses.balancer(0)[0].String()+"/24", "via", c.Addresses.Node.String())
 }
 
-// RoutePods lets this machine reach the cluster's pods without the API server. The route ends with the cluster's cable.
-func (c *Cluster) RoutePods(ctx context.Context) error {
-	return ip(ctx, "route", "replace", c.Addresses.Pods[0].String(), "via", c.Addresses.Node.String())
+// DialContext connects from the node to an IP address and port, such as a pod's. It does not use the API server. All
+// clusters have the same pod CIDR, so the machine can have no route to pods.
+func (c *Cluster) DialContext(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	node, err := os.Open("/proc/" + c.sandbox.pid() + "/ns/net")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = node.Close() }()
+	err = (&netnstest.Namespace{File: node}).Do(func() error {
+		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
 }
