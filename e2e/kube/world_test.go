@@ -21,7 +21,6 @@ import (
 	"k8s.io/klog/v2"
 	mcs "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned"
 
-	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
 	"github.com/hanse-mesh/hanse/e2e/suite"
 )
@@ -116,11 +115,8 @@ func raise(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("NODES: %w", err)
 	}
-	if err := binaries.CheckMachine(); err != nil {
-		return err
-	}
 	// The first compilation takes as long as the machine needs; the clusters do not.
-	if _, err := binaries.Compile(ctx, root, os.Stderr); err != nil {
+	if err := lab.Isolate(ctx, func() error { return download(ctx, root) }); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)

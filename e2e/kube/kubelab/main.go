@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
 )
 
@@ -48,6 +49,9 @@ func run() (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+	if err := lab.Isolate(ctx, func() error { return compile(ctx, o) }); err != nil {
+		return err
+	}
 	l, err := lab.Up(ctx, o)
 	defer func() {
 		if down := l.Down(); err == nil {
@@ -75,17 +79,27 @@ func run() (err error) {
 			return err
 		}
 	}
-	fmt.Printf("export KUBECONFIG=%s\n", l.KubeconfigFile())
-	if l.Federation != nil {
-		for _, variable := range l.Federation.Operator() {
-			fmt.Println("export", variable)
-		}
-		if c := l.Clusters[0]; !*join {
-			fmt.Printf("# a cluster joins the federation with: hanse cluster join --kube-context %s --name %s --region %s\n", c.Name, c.Name, c.Region)
-		}
+	enter, err := l.WriteEntrance()
+	if err != nil {
+		return err
+	}
+	fmt.Println("The clusters are in a network of their own. This starts a shell there, or runs its arguments:")
+	fmt.Println(" ", enter)
+	if c := l.Clusters[0]; l.Federation != nil && !*join {
+		fmt.Println("There, a cluster joins the federation with:")
+		fmt.Printf("  hanse cluster join --kube-context %s --name %s --region %s\n", c.Name, c.Name, c.Region)
 	}
 	fmt.Println(done)
 	return serve(ctx, l, o)
+}
+
+// compile builds the clusters' programs while modules can still be downloaded.
+func compile(ctx context.Context, o lab.Options) error {
+	if err := binaries.CheckMachine(); err != nil {
+		return err
+	}
+	_, err := binaries.Compile(ctx, o.Root, o.Log)
+	return err
 }
 
 // done is the line after which nothing more is said until the next request: make waits for it.

@@ -239,7 +239,6 @@ func (c *Cluster) down() {
 	}
 	for _, n := range c.Nodes {
 		n.sandbox.close()
-		unwire(n.addresses.index)
 		// What is large and says nothing about a failure.
 		for _, name := range []string{"etcd", "containers", "kubelet"} {
 			_ = os.RemoveAll(n.file(name))

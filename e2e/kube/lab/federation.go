@@ -184,5 +184,4 @@ func (f *Federation) close() {
 	if f.sandbox != nil {
 		f.sandbox.close()
 	}
-	unwire(federationIndex)
 }

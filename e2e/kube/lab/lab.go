@@ -1,5 +1,8 @@
 // Package lab owns real Kubernetes clusters on one machine: each in namespaces of its own, joined by a network in user space that can
 // be slow, lossy, narrow and cut, with a federation's nodes beside them. Everything ends with the process that made it.
+//
+// That process has a network namespace of its own too: see Isolate. In this package, the "machine" at the other end of
+// a cluster's cable is that namespace.
 package lab
 
 import (
@@ -8,13 +11,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/e2e/kube/binaries"
@@ -85,6 +88,9 @@ type Lab struct {
 // Up makes a lab. It takes about a minute once the programs are compiled. Down must be called whether or not there is an error.
 func Up(ctx context.Context, o Options) (*Lab, error) {
 	l := &Lab{Dir: o.Dir}
+	if !isolated() {
+		return l, errNotIsolated
+	}
 	if err := o.validate(); err != nil {
 		return l, err
 	}
@@ -92,7 +98,7 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 		return l, err
 	}
 	var err error
-	if l.lock, err = claim(); err != nil {
+	if l.lock, err = claim(o.Dir); err != nil {
 		return l, err
 	}
 	if err := clear(o.Dir); err != nil {
@@ -117,27 +123,29 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 // KubeconfigFile has one context per cluster.
 func (l *Lab) KubeconfigFile() string { return filepath.Join(l.Dir, "kubeconfig") }
 
-// claim makes this process the only one with a lab in its network namespace, because the addresses are the same in every lab. An abstract socket
-// belongs to the namespace, and closes with the process.
-func claim() (io.Closer, error) {
-	socket, err := net.Listen("unix", "@hanse-lab")
-	if err != nil {
-		return nil, fmt.Errorf("this machine has clusters already: %w; end them with `make kube-down`, or wait for the tests that use them", err)
+// claim makes this process the only one with a lab in dir. The lock ends with the process.
+func claim(dir string) (io.Closer, error) {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return nil, err
 	}
-	return socket, nil
+	file, err := os.Create(dir + ".lock")
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		const remedy = "end them with `make kube-down`, or wait for the tests that use them"
+		return nil, errors.Join(fmt.Errorf("%s has clusters already: %w; %s", dir, err, remedy), file.Close())
+	}
+	return file, nil
 }
 
-// clear removes what an earlier lab left: folders, and cgroups and cables if it was killed.
+// clear removes what an earlier lab left: folders, and cgroups if it was killed.
 func clear(dir string) error {
 	sites, _ := os.ReadDir(dir) // Absent before the first lab.
 	for _, site := range sites {
 		name := cgroupOf(filepath.Join(dir, site.Name()))
 		thaw(name)
 		removeCgroups(name)
-	}
-	for i := range federationIndex {
-		unwire(i + 1)
-		unwire(i + 1 + workerOffset)
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return err

@@ -21,7 +21,7 @@ func wire(ctx context.Context, s *sandbox, network *wan.Switch, a Addresses) err
 	if err := network.Attach(s.name, device); err != nil {
 		return err
 	}
-	host := hostCable(a.index)
+	host := fmt.Sprintf("hlm%d", a.index)
 	for _, argv := range [][]string{
 		{"link", "set", device, "netns", s.pid(), "name", "wan"},
 		{"link", "add", host, "type", "veth", "peer", "name", "machine", "netns", s.pid()},
@@ -53,12 +53,6 @@ func ip(ctx context.Context, argv ...string) error {
 	_, err := output(exec.CommandContext(ctx, "ip", argv...))
 	return err
 }
-
-// hostCable is the machine's end of a site's cable to the machine.
-func hostCable(index int) string { return fmt.Sprintf("hlm%d", index) }
-
-// unwire removes the cable at once. Without that it would go some seconds after the namespace, which the kernel takes apart at leisure.
-func unwire(index int) { _ = exec.Command("ip", "link", "del", hostCable(index)).Run() }
 
 // routeCluster lets processes of the node itself reach services: their packets need some route before kube-proxy's rules turn them. It also masquerades
 // packets that leave the cluster. The CNI plugin would do that between nodes, too.

@@ -102,8 +102,16 @@ func (s *sandbox) awaitReady(ctx context.Context, said io.Reader) error {
 	}
 }
 
-// pid is the first process's, as the machine sees it.
-func (s *sandbox) pid() string { return strconv.Itoa(s.cmd.Process.Pid) }
+// pid is the first process's, as the machine sees it. Once that has ended, it is a word that no program accepts: the
+// number may go to another process, in whose namespaces the lab must run nothing.
+func (s *sandbox) pid() string {
+	select {
+	case <-s.done:
+		return "ended"
+	default:
+		return strconv.Itoa(s.cmd.Process.Pid)
+	}
+}
 
 // tell gives the first process a line of bash to run.
 func (s *sandbox) tell(line string) error {
