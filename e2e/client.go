@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
-	"github.com/hanse-mesh/hanse/federation/rest"
 	"github.com/hanse-mesh/hanse/trust/identity"
 	"github.com/hanse-mesh/hanse/trust/token"
 )
@@ -32,8 +31,7 @@ type reply struct {
 	body  []byte
 	// wait is how long the node asks its caller to wait before the next request; 0 when it does not.
 	wait time.Duration
-	// untouched is whether the node says that it has done nothing and that the same request may succeed in a moment. Older nodes, which keep no
-	// keys, say that of what they may have done, too.
+	// untouched is whether the node says that it has done nothing and that the same request may succeed in a moment.
 	untouched bool
 }
 
@@ -80,7 +78,7 @@ func (a *api) do(ctx context.Context, method, path string, in any) (reply, error
 		return reply{}, err
 	}
 	index, _ := strconv.ParseUint(resp.Header.Get("Hanse-Index"), 10, 64)
-	untouched := resp.StatusCode == http.StatusServiceUnavailable && resp.Header.Get(rest.KeysHeader) == rest.KeysKept
+	untouched := resp.StatusCode == http.StatusServiceUnavailable
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 	return reply{status: resp.StatusCode, index: index, body: data, wait: time.Duration(seconds) * time.Second, untouched: untouched}, nil
 }

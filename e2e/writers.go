@@ -34,11 +34,12 @@ const policyPath = "/v1/failover-policies/"
 
 // writers write policies through all nodes until stop is called.
 type writers struct {
-	finishing atomic.Bool
-	t         *testing.T
-	ledger    *ledger
+	t      *testing.T
+	ledger *ledger
 	// pause is between two writes of a writer.
 	pause time.Duration
+	// finishing ends each writer after its present write.
+	finishing atomic.Bool
 	// first is the number of the first writer: writers with other numbers use other names.
 	first int
 	// acknowledged is called after each acknowledged write. It may be nil.

@@ -7,10 +7,6 @@ const (
 	QueryCA QueryKind = "ca"
 	// QueryChangeCA changes a cluster's CA: CAChange, CAChanged.
 	QueryChangeCA QueryKind = "change-ca"
-	// CAProtocol is the first protocol version in which agents rotate their CA and proxies follow that.
-	CAProtocol = 6
-	// CACommands is the first command version in which nodes follow a CA across rotations.
-	CACommands = 6
 	// KindClusterCA is a cluster's CA in the audit log, by the cluster's name.
 	KindClusterCA = "ClusterCA"
 )

@@ -8,12 +8,8 @@ import (
 	"strings"
 )
 
-const (
-	// IngressProtocol is the first protocol version in which agents know ingresses.
-	IngressProtocol = 6
-	// IngressControllerAccount is the service account, in SystemNamespace, from which ingress pods accept their keys.
-	IngressControllerAccount = "ingress-controller"
-)
+// IngressControllerAccount is the service account, in SystemNamespace, from which ingress pods accept their keys.
+const IngressControllerAccount = "ingress-controller"
 
 // WorkloadIngress holds the settings of a proxy that serves a Gateway of its own namespace.
 type WorkloadIngress struct {

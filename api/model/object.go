@@ -47,7 +47,6 @@ type PolicyObjects struct {
 	// Local asks that AuthorizationPolicies and RateLimits that only the cluster itself enforces need no RoleBinding.
 	Local bool `json:"local,omitempty"`
 	// Preview asks what an object would do to observed traffic, or its deletion if it has no spec. Nothing is written.
-	// It is not among Objects, which a node of an older release would write.
 	Preview *PolicyObject `json:"preview,omitempty"`
 }
 
@@ -58,10 +57,9 @@ type PolicyObjectsApplied struct {
 	// Results has one for each object, in their order.
 	Results []PolicyObjectResult `json:"results"`
 	// Left are documents that no object stands for any more, but that the cluster may not delete, each with the reason.
-	Left []string `json:"left,omitempty"`
-	// Scope is nil from nodes of older releases.
+	Left  []string     `json:"left,omitempty"`
 	Scope *ObjectScope `json:"scope,omitempty"`
-	// Previewed is set if the node has evaluated PolicyObjects.Preview, and Impact has the warnings about it.
+	// Impact has the warnings about PolicyObjects.Preview. Previewed is set with it, and only 0.5.0 reads that.
 	Previewed bool     `json:"previewed,omitempty"`
 	Impact    []string `json:"impact,omitempty"`
 }

@@ -8,7 +8,7 @@ import (
 
 // SiteProblem is something wrong at a site, as its agent reports it.
 type SiteProblem struct {
-	// Code is the kind of problem. Agents of releases without codes leave it empty.
+	// Code is the kind of problem.
 	Code ProblemCode `json:"code" doc:"Stable code for the kind of problem, for example upstream-unknown"`
 	// Subject is the object with the problem, as TYPE/NAME, for example proxy/eu/cart-1; the functions below make subjects.
 	Subject string `json:"subject" doc:"The affected resource as TYPE/NAME, for example proxy/eu/cart-1"`

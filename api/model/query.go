@@ -31,8 +31,6 @@ const (
 	QueryTargets QueryKind = "targets"
 )
 
-const WriterProtocol = 7
-
 // Changes reports whether the question changes something at the site.
 func (k QueryKind) Changes() bool {
 	return k == QueryRegister || k == QueryRevoke || k == QueryTap || k == QueryChangeCA || k == QueryCreateToken
@@ -120,11 +118,11 @@ type CertificateExpiry struct {
 	// nodes of "node" and "root" (the federation's).
 	Of        string    `json:"of"`
 	ExpiresAt time.Time `json:"expiresAt"`
-	// LifeSeconds is the certificate's whole lifetime; 0 from releases that do not tell it.
+	// LifeSeconds is the certificate's whole lifetime.
 	LifeSeconds float64 `json:"lifeSeconds,omitempty" doc:"Total lifetime of the certificate in seconds. Absent if unknown"`
 }
 
-// GatewaysRequest shortens the response to QueryGateways. Older agents ignore it.
+// GatewaysRequest shortens the response to QueryGateways.
 type GatewaysRequest struct {
 	// Calm, if positive, limits the addresses that are unused, reached and undisputed.
 	Calm int `json:"calm,omitempty"`
@@ -169,7 +167,7 @@ type AcknowledgedRequest struct {
 	Timed bool `json:"timed,omitempty"`
 }
 
-// SiteCourse is a SiteAcknowledgement with the times at which the state of the index came to the site. Agents of older versions leave them out.
+// SiteCourse is a SiteAcknowledgement with the times at which the state of the index came to the site.
 type SiteCourse struct {
 	SiteAcknowledgement
 	Course *Course `json:"course,omitempty"`

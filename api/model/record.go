@@ -182,11 +182,9 @@ type SiteStatus struct {
 	Proxies      []ProxyStatus `json:"proxies" doc:"Up to 100 workloads, those with faults first; /v1/workloads lists all"`
 	Totals       *ProxyTotals  `json:"totals,omitempty" doc:"Counts of all workloads"`
 	// EarliestExpiry is the time at which the cluster's first certificate expires: until then, it can do without a control plane.
-	EarliestExpiry time.Time `json:"earliestExpiry,omitzero"`
-	// CertificateSeconds is 0 from agents of releases that do not tell it.
-	CertificateSeconds uint32 `json:"certificateSeconds,omitempty" doc:"Lifetime of newly issued workload certificates in the cluster, in seconds"`
-	// Revoked is nil from agents of releases that do not enforce revocations.
-	Revoked *uint32 `json:"revoked,omitempty" doc:"Revoked workloads whose certificates have not expired; absent if the cluster's agent does not enforce revocations"`
+	EarliestExpiry     time.Time `json:"earliestExpiry,omitzero"`
+	CertificateSeconds uint32    `json:"certificateSeconds,omitempty" doc:"Lifetime of newly issued workload certificates in the cluster, in seconds"`
+	Revoked            *uint32   `json:"revoked,omitempty" doc:"Revoked workloads whose certificates have not expired"`
 	// Unmeshed tells where policies can be bypassed in a Kubernetes cluster.
 	Unmeshed        []string `json:"unmeshed,omitempty" doc:"Kubernetes Services with endpoints that have no injected sidecar, as NAMESPACE/NAME or NAMESPACE/*"`
 	UnmeshedKnown   bool     `json:"unmeshedKnown,omitempty" doc:"True if unmeshed is complete"`
@@ -198,8 +196,8 @@ type SiteStatus struct {
 	Introduced []string `json:"introduced,omitempty"`
 	// Held lists records of other clusters that vanished all at once and are therefore kept for a while, and until when.
 	Held []string `json:"held,omitempty"`
-	// Problems are what Dropped and then Held say, with codes. Agents of releases without codes send none.
-	Problems []SiteProblem `json:"problems,omitempty" doc:"The contents of dropped and held, with machine-readable codes. Absent if the cluster's agent runs a release that does not report codes"`
+	// Problems are what Dropped and then Held say, with codes.
+	Problems []SiteProblem `json:"problems,omitempty" doc:"The contents of dropped and held, with machine-readable codes"`
 	// Protocol is read through AgentProtocol.
 	Protocol uint32 `json:"protocol,omitempty" doc:"The newest protocol version that the cluster's agent and its standby support. Absent for agents of 0.5.0"`
 	// Enforces is policy.Features.

@@ -28,14 +28,8 @@ const (
 	WorkloadGrace = 30 * 24 * time.Hour
 )
 
-// RevocationProtocol is the first protocol version in which agents revoke workloads, and are sent the revocations of all members.
-const RevocationProtocol = 6
-
 // ManyTrustDomains is the number of trust domains above which a revocation does not rebuild a gateway's HTTP ports.
 const ManyTrustDomains = 100
-
-// SubjectCommands is the first command version at which agents keep a workload's name out of the subject of its proxy's certificate.
-const SubjectCommands = 7
 
 // The questions about revocations.
 const (

@@ -13,9 +13,6 @@ import (
 // QueryTap starts or renews a tap, and collects its requests: TapOrder, SiteTap.
 const QueryTap QueryKind = "tap"
 
-// TapProtocol is the first protocol version in which agents and proxies know taps.
-const TapProtocol = 6
-
 // The limits of taps. Rates are in requests per second.
 const (
 	DefaultTapRate, MaxTapRate         = 100, 500

@@ -15,6 +15,9 @@ const (
 // UpgradeFirst is the remedy for a program that is older than PreviousRelease.
 const UpgradeFirst = "upgrade it to " + PreviousRelease + " first, with the manual of that release"
 
+// Unsupported follows the name of such a program in a message.
+const Unsupported = "runs a release before " + PreviousRelease + ": " + UpgradeFirst
+
 // lastFeature is the entry of SiteStatus.Enforces that agents before PreviousRelease lack.
 const lastFeature = "AuthorizationPolicy/anonymous-suffixes"
 

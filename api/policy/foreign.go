@@ -78,8 +78,7 @@ func TrustDomainOf(id string) string {
 	return domain
 }
 
-// ForeignDomains returns the foreign trust domains in To. They share that list with clusters, so that older agents can read the rule: for them, such an
-// entry matches nobody.
+// ForeignDomains returns the foreign trust domains in To. They share that list with clusters.
 func (s ExportRuleSpec) ForeignDomains() (out []string) {
 	for _, to := range s.To {
 		if domain, ok := strings.CutPrefix(to, spiffeScheme); ok {

@@ -22,11 +22,10 @@ type RolloutSpec struct {
 	Stable *BackendReference `json:"stable,omitempty" doc:"The current version. Defaults to the service itself"`
 	Canary BackendReference  `json:"canary" doc:"The new version: another service, or the same service in different clusters from stable"`
 	// Route is nil for an HTTPRoute of the rollout's own name.
-	Route *RolloutRoute `json:"route,omitempty" doc:"The route that splits the traffic. If it does not exist, the rollout creates it for all requests to the service. If it exists, the rollout sets the weights of the rules that have both versions as backends. Defaults to an HTTPRoute with the rollout's name"`
-	Steps []RolloutStep `json:"steps" minItems:"1" maxItems:"32" size:" has {value} steps: specify {min} to {max}, such as {weight: 10}" doc:"Rollout steps, with increasing weights. After the last step, the canary receives all traffic"`
-	Guard *RolloutGuard `json:"guard,omitempty" doc:"Conditions for automatic rollback. By default, the rollout is rolled back if the canary has a higher error rate than the stable version"`
-	// AllowDifferentPolicies is omitted when false, so that nodes of older releases can read the document.
-	AllowDifferentPolicies bool `json:"allowDifferentPolicies,omitempty" doc:"Start even if different authorization, rate limit or traffic policies apply to the canary and the stable version"`
+	Route                  *RolloutRoute `json:"route,omitempty" doc:"The route that splits the traffic. If it does not exist, the rollout creates it for all requests to the service. If it exists, the rollout sets the weights of the rules that have both versions as backends. Defaults to an HTTPRoute with the rollout's name"`
+	Steps                  []RolloutStep `json:"steps" minItems:"1" maxItems:"32" size:" has {value} steps: specify {min} to {max}, such as {weight: 10}" doc:"Rollout steps, with increasing weights. After the last step, the canary receives all traffic"`
+	Guard                  *RolloutGuard `json:"guard,omitempty" doc:"Conditions for automatic rollback. By default, the rollout is rolled back if the canary has a higher error rate than the stable version"`
+	AllowDifferentPolicies bool          `json:"allowDifferentPolicies,omitempty" doc:"Start even if different authorization, rate limit or traffic policies apply to the canary and the stable version"`
 }
 
 // RolloutService names a service, or one of its ports.

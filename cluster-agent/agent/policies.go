@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"sync"
 
 	"golang.org/x/time/rate"
@@ -72,9 +71,6 @@ func (f policyFederation) preview() webhook.Preview {
 			return nil, err
 		}
 		out, err := f.ApplyObjects(ctx, model.PolicyObjects{Cluster: f.membership.member.Cluster, Preview: &o})
-		if err == nil && !out.Previewed {
-			err = errors.New("the leader runs a release without previews")
-		}
 		return out.Impact, err
 	}
 }

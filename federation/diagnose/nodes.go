@@ -132,7 +132,7 @@ func (d *diagnosis) versions() {
 	d.upgradeOpen(nodes)
 	for _, n := range nodes {
 		if n.ProtocolMax < model.PreviousVersion {
-			d.add(protocolGap, "node/"+n.Name, "runs a release before "+model.PreviousRelease+": "+model.UpgradeFirst, nil)
+			d.add(protocolGap, "node/"+n.Name, model.Unsupported, nil)
 		}
 		for _, p := range n.Self.Value().RefusedAgents {
 			d.add(protocolGap, "agent/"+p.Related, "gets no changes of policies, services and revocations: "+

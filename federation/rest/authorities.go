@@ -20,7 +20,7 @@ import (
 type Authorities struct {
 	Roots         string          `json:"roots" doc:"The PEM-encoded root certificate, followed by the certificates that link it to the roots that it replaced"`
 	RootExpiresAt time.Time       `json:"rootExpiresAt" doc:"When the root certificate expires"`
-	Nodes         []NodeAuthority `json:"nodes" doc:"The nodes' issuing CAs, sorted by node name. Nodes that run an older release are omitted"`
+	Nodes         []NodeAuthority `json:"nodes" doc:"The nodes' issuing CAs, sorted by node name"`
 }
 
 // NodeAuthority is a node's issuing CA.

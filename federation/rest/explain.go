@@ -257,14 +257,5 @@ func (s *service) whyNotOffered(cluster model.ClusterName, key model.ServiceKey)
 			out = append(out, p.Text)
 		}
 	}
-	if len(status.Problems) > 0 {
-		return out
-	}
-	// Agents of releases that report no codes tell it in words only.
-	for _, text := range status.Dropped {
-		if strings.Contains(text, "service "+key.String()+" ") {
-			out = append(out, text)
-		}
-	}
 	return out
 }

@@ -45,13 +45,13 @@ func (s *service) registerKeys(api huma.API) {
 	huma.Register(api, operation(tag, "get-keys", http.MethodGet, keysPath, "Get the status of key rotations"), s.getKeys)
 	huma.Register(api, described(operation(tag, "rotate-gossip-key", http.MethodPost, keysPath+"/gossip", "Rotate the gossip encryption key"),
 		"Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when "+
-			"they return. The request is rejected while another rotation is in progress or a node runs an older release."), s.rotateGossipKey)
+			"they return. The request is rejected while another rotation is in progress."), s.rotateGossipKey)
 	huma.Register(api, described(operation(tag, "renew-node-keys", http.MethodPost, keysPath+"/nodes/{name}", "Rotate a node's key and the key of its issuing CA"),
 		"Returns once the rotation is requested; GET /v1/keys shows when it is complete. A node that is down rotates its keys when it returns. The previous issuing "+
 			"CA stays trusted for 8 more days, until its certificates have expired, unless revoke=true is set."), s.renewNodeKeys)
 	huma.Register(api, described(operation(tag, "renew-agent-key", http.MethodPost, keysPath+"/clusters/{name}", "Rotate the key of a cluster's agent"),
 		"Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it "+
-			"reconnects, and an agent of an older release when it is upgraded."), s.renewAgentKey)
+			"reconnects."), s.renewAgentKey)
 	s.registerClusterCAs(api)
 }
 

@@ -19,7 +19,7 @@ type NodeRole struct {
 func (s *service) registerNodeRoles(api huma.API) {
 	set := operation("Members", "set-node-role", http.MethodPut, nodesPath+"/{name}/role", "Promote a replica to voter, or demote a voter to replica")
 	huma.Register(api, described(set, "A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before "+
-		"the response unless a warning reports otherwise. The request is rejected while any node runs an older release."), s.setNodeRole)
+		"the response unless a warning reports otherwise."), s.setNodeRole)
 }
 
 func (s *service) setNodeRole(ctx context.Context, in *struct {

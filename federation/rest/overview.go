@@ -35,7 +35,7 @@ type Counting struct {
 	AgeSeconds *float64         `json:"ageSeconds,omitempty" doc:"Seconds since the agents were queried. Absent until their first response"`
 	Missing    []CallsOfCluster `json:"missing" doc:"The clusters whose traffic data is missing or incomplete"`
 	// Judged tells "no findings" from "not evaluated".
-	Judged bool `json:"judged,omitempty" doc:"True if the problems include those found in the traffic data. Absent for nodes of older releases"`
+	Judged bool `json:"judged,omitempty" doc:"True if the problems include those found in the traffic data"`
 }
 
 func (s *service) registerOverview(api huma.API) {

@@ -39,7 +39,7 @@ type Status struct {
 	Certificates []model.CertificateExpiry `json:"certificates,omitempty" doc:"The responding node's certificate (node) and the federation's root certificate (root)"`
 	// Troubles are the answering node's own.
 	Troubles     []string `json:"troubles,omitempty" doc:"Current failures of the responding node itself, such as being unable to send traces"`
-	TroubleCodes []string `json:"troubleCodes,omitempty" doc:"The problem code of each entry of troubles, in the same order. Absent for older nodes"`
+	TroubleCodes []string `json:"troubleCodes,omitempty" doc:"The problem code of each entry of troubles, in the same order"`
 	// Installed selects the remedies of findings.
 	Installed bool `json:"installed,omitempty" doc:"Whether 'hanse install' manages the responding node"`
 	// Unreached is set by the leader only.

@@ -19,7 +19,7 @@ const MissingHeader = "Hanse-Missing-Clusters"
 
 // partial is a response that may lack what only some clusters' agents know.
 type partial[T any] struct {
-	Missing string `header:"Hanse-Missing-Clusters" doc:"Clusters whose unexported services or workloads may be missing, because their agents do not respond or run an older release"`
+	Missing string `header:"Hanse-Missing-Clusters" doc:"Clusters whose unexported services or workloads may be missing, because their agents do not respond"`
 	Body    T
 }
 

@@ -21,7 +21,7 @@ var refusedLately = problems.Threshold{Count: 1, Window: 15 * time.Second}
 func (s *Server) checkProtocol(v *state.View, cluster model.ClusterName, protocol uint32) error {
 	switch {
 	case protocol < model.PreviousVersion:
-		return s.refuseAgent(cluster, "runs a release before "+model.PreviousRelease+": "+model.UpgradeFirst)
+		return s.refuseAgent(cluster, model.Unsupported)
 	case v.Federation != "" && protocol < v.CommandVersion():
 		return s.refuseAgent(cluster, "runs "+model.PreviousRelease+
 			", and the federation has committed to a newer release: upgrade it")

@@ -18,11 +18,10 @@ const listed = 5
 // Unsupported returns a sentence with a remedy for the nodes, agents and Envoys that are older than the previous
 // release. An older proxy shows by its Envoy, because agents report no release for proxies.
 func Unsupported(nodes []view.Node, clusters []view.Cluster) []string {
-	const older = " runs a release before " + model.PreviousRelease + ": " + model.UpgradeFirst
 	var out []string
 	for _, n := range nodes {
 		if n.ProtocolMax < model.PreviousVersion {
-			out = append(out, "node "+n.Name+older)
+			out = append(out, "node "+n.Name+" "+model.Unsupported)
 		}
 	}
 	for _, c := range clusters {
@@ -30,7 +29,7 @@ func Unsupported(nodes []view.Node, clusters []view.Cluster) []string {
 			continue
 		}
 		if c.Status.AgentProtocol() < model.PreviousVersion {
-			out = append(out, "the agent of cluster "+string(c.Name)+older)
+			out = append(out, "the agent of cluster "+string(c.Name)+" "+model.Unsupported)
 		}
 		if workloads := outdatedEnvoys(c.Status); len(workloads) > 0 {
 			out = append(out, fmt.Sprintf("cluster %s has Envoys that an older release has started (%s): "+

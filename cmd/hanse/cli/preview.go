@@ -43,9 +43,7 @@ func (g *previewGate) verdict(would applied) error {
 	switch {
 	case !g.check || len(would.changes().Results) == 0:
 		return nil
-	case would.Impact == nil:
-		why = "the leader runs a release without previews"
-	case !would.Impact.Complete:
+	case would.Impact == nil || !would.Impact.Complete:
 		why = "the change could not be previewed"
 	case len(would.Impact.Harms) > 0:
 		why = "the preview has found harm"
