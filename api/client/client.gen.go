@@ -2199,7 +2199,7 @@ type AuditEntry struct {
 
 // Authorities defines model for Authorities.
 type Authorities struct {
-	// Nodes The nodes' issuing CAs, sorted by node name. Nodes that run an older release are omitted
+	// Nodes The nodes' issuing CAs, sorted by node name
 	Nodes []NodeAuthority `json:"nodes"`
 
 	// RootExpiresAt When the root certificate expires
@@ -2529,7 +2529,7 @@ type Calls struct {
 	// Clusters The clusters whose agents were queried, and any gaps in their data
 	Clusters []CallsOfCluster `json:"clusters"`
 
-	// Outcomes Failed and rejected requests by reason, counted at clients and at servers. Envoys that an older release started do not count them
+	// Outcomes Failed and rejected requests by reason, counted at clients and at servers
 	Outcomes []OutcomeCount `json:"outcomes,omitempty"`
 	Refusals []RuleRefusals `json:"refusals"`
 
@@ -2551,7 +2551,7 @@ type CallsOfCluster struct {
 	// Problem Why the agent did not respond. If set, requests from this cluster's workloads are missing
 	Problem string `json:"problem,omitempty"`
 
-	// Uncounted Connected proxies that do not report request counts, because they run an older release or have just started
+	// Uncounted Connected proxies that do not report request counts, because they have just started
 	Uncounted int64 `json:"uncounted,omitempty"`
 }
 
@@ -2835,7 +2835,7 @@ type Counting struct {
 	// AgeSeconds Seconds since the agents were queried. Absent until their first response
 	AgeSeconds float64 `json:"ageSeconds,omitempty"`
 
-	// Judged True if the problems include those found in the traffic data. Absent for nodes of older releases
+	// Judged True if the problems include those found in the traffic data
 	Judged bool `json:"judged,omitempty"`
 
 	// Missing The clusters whose traffic data is missing or incomplete
@@ -5686,7 +5686,7 @@ type PairCalls struct {
 	// Connections TCP connections that clients opened, including refused ones
 	Connections int64 `json:"connections,omitempty"`
 
-	// Durations Response counts in finer buckets, as space-separated LOWER_BOUND_MS:COUNT. A bucket ends at most 22 % above its lower bound. Proxies of older releases do not report them
+	// Durations Response counts in finer buckets, as space-separated LOWER_BOUND_MS:COUNT. A bucket ends at most 22 % above its lower bound
 	//
 	// Example: 280:12 330:4
 	Durations string `json:"durations,omitempty"`
@@ -5697,7 +5697,7 @@ type PairCalls struct {
 	// Latency Response counts by latency bucket: up to 5, 10, 25, 50, 100, 250, 1000 and 5000 ms, and longer
 	Latency []int64 `json:"latency,omitempty"`
 
-	// Open Requests in flight and open TCP connections. Absent if unknown, as with proxies of older releases
+	// Open Requests in flight and open TCP connections. Absent if unknown
 	Open int64 `json:"open,omitempty"`
 
 	// Received Bytes that clients received over TCP connections
@@ -5878,7 +5878,7 @@ type ProxyStatus struct {
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
 
-	// Namespace The workload's namespace. Agents of older releases do not report it
+	// Namespace The workload's namespace
 	Namespace string `json:"namespace,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
@@ -6593,16 +6593,19 @@ type SiteStatus struct {
 	Held       []string `json:"held,omitempty"`
 	Introduced []string `json:"introduced,omitempty"`
 
-	// Kubernetes The site is a Kubernetes cluster; agents of older releases do not report it
+	// Kubernetes The site is a Kubernetes cluster
 	Kubernetes bool `json:"kubernetes,omitempty"`
 
-	// Problems The contents of dropped and held, with machine-readable codes. Absent if the cluster's agent runs a release that does not report codes
+	// Problems The contents of dropped and held, with machine-readable codes
 	Problems []SiteProblem `json:"problems,omitempty"`
+
+	// Protocol The newest protocol version that the cluster's agent and its standby support. Absent for agents of 0.5.0
+	Protocol int32 `json:"protocol,omitempty"`
 
 	// Proxies Up to 100 workloads, those with faults first; /v1/workloads lists all
 	Proxies []ProxyStatus `json:"proxies"`
 
-	// Revoked Revoked workloads whose certificates have not expired; absent if the cluster's agent does not enforce revocations
+	// Revoked Revoked workloads whose certificates have not expired
 	Revoked int32       `json:"revoked,omitempty"`
 	Totals  ProxyTotals `json:"totals,omitempty"`
 
@@ -6642,7 +6645,7 @@ type Status struct {
 	Problems []string `json:"problems"`
 	Services int64    `json:"services"`
 
-	// TroubleCodes The problem code of each entry of troubles, in the same order. Absent for older nodes
+	// TroubleCodes The problem code of each entry of troubles, in the same order
 	TroubleCodes []string `json:"troubleCodes,omitempty"`
 
 	// Troubles Current failures of the responding node itself, such as being unable to send traces
@@ -7010,10 +7013,10 @@ type Traffic struct {
 	// From Client cluster
 	From string `json:"from"`
 
-	// P50 Median latency in milliseconds; 0 means unknown. With proxies of older releases, a bucket's upper bound, or 5001 for over 5000
+	// P50 Median latency in milliseconds; 0 means unknown
 	P50 int64 `json:"p50"`
 
-	// P99 99th percentile latency in milliseconds; 0 means unknown. With proxies of older releases, a bucket's upper bound, or 5001 for over 5000
+	// P99 99th percentile latency in milliseconds; 0 means unknown
 	P99 int64 `json:"p99"`
 
 	// To Serving cluster; absent if there was none or it is unknown
@@ -7443,7 +7446,7 @@ type WorkloadDetail struct {
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
 
-	// Namespace The workload's namespace. Agents of older releases do not report it
+	// Namespace The workload's namespace
 	Namespace string `json:"namespace,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
@@ -7506,7 +7509,7 @@ type WorkloadView struct {
 	Ingress string `json:"ingress,omitempty"`
 	Nacks   []Nack `json:"nacks,omitempty"`
 
-	// Namespace The workload's namespace. Agents of older releases do not report it
+	// Namespace The workload's namespace
 	Namespace string `json:"namespace,omitempty"`
 
 	// Owner For an injected sidecar, the pod's Deployment or other controller as NAMESPACE/NAME
@@ -9305,6 +9308,9 @@ type CommitUpgradeParams struct {
 	// DryRun Validate the request and report the changes without writing anything
 	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
 
+	// ExcludeClusters Clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded
+	ExcludeClusters []string `form:"excludeClusters,omitempty" json:"excludeClusters,omitempty"`
+
 	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
 	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
 }
@@ -9712,7 +9718,7 @@ type ClientInterface interface {
 
 	// GetCheck Check the whole federation for problems
 	//
-	// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
+	// The node queries all other nodes and all agents, which have five seconds to respond.
 	//
 	// Corresponds with GET /v1/check (the `GetCheck` operationId).
 	GetCheck(ctx context.Context, params *GetCheckParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -10331,14 +10337,14 @@ type ClientInterface interface {
 
 	// RenewAgentKey Rotate the key of a cluster's agent
 	//
-	// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects, and an agent of an older release when it is upgraded.
+	// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects.
 	//
 	// Corresponds with POST /v1/keys/clusters/{name} (the `RenewAgentKey` operationId).
 	RenewAgentKey(ctx context.Context, name string, params *RenewAgentKeyParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// RotateGossipKey Rotate the gossip encryption key
 	//
-	// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress or a node runs an older release.
+	// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress.
 	//
 	// Corresponds with POST /v1/keys/gossip (the `RotateGossipKey` operationId).
 	RotateGossipKey(ctx context.Context, params *RotateGossipKeyParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -10369,7 +10375,7 @@ type ClientInterface interface {
 
 	// SetNodeRoleWithBody Promote a replica to voter, or demote a voter to replica
 	//
-	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -10378,7 +10384,7 @@ type ClientInterface interface {
 
 	// SetNodeRole Promote a replica to voter, or demote a voter to replica
 	//
-	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -10774,9 +10780,9 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/upgrade (the `GetUpgrade` operationId).
 	GetUpgrade(ctx context.Context, params *GetUpgradeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CommitUpgrade Commit to the release that all nodes run
+	// CommitUpgrade Commit to the release that all nodes and agents run
 	//
-	// Requires the admin role. Enables the new release's features; afterwards the previous release can no longer run on these nodes. The request is rejected while a node is not responding or runs an older release.
+	// Requires the admin role. Enables the new release's features; afterwards no node or agent can run the previous release. The request is rejected while a node is not responding, or a node or an agent has not reported the new release.
 	//
 	// Corresponds with POST /v1/upgrade/commit (the `CommitUpgrade` operationId).
 	CommitUpgrade(ctx context.Context, params *CommitUpgradeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -11183,7 +11189,7 @@ func (c *Client) UndoChange(ctx context.Context, index int64, params *UndoChange
 
 // GetCheck Check the whole federation for problems
 //
-// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
+// The node queries all other nodes and all agents, which have five seconds to respond.
 //
 // Corresponds with GET /v1/check (the `GetCheck` operationId).
 func (c *Client) GetCheck(ctx context.Context, params *GetCheckParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -12682,7 +12688,7 @@ func (c *Client) ChangeClusterCa(ctx context.Context, name string, params *Chang
 
 // RenewAgentKey Rotate the key of a cluster's agent
 //
-// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects, and an agent of an older release when it is upgraded.
+// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects.
 //
 // Corresponds with POST /v1/keys/clusters/{name} (the `RenewAgentKey` operationId).
 func (c *Client) RenewAgentKey(ctx context.Context, name string, params *RenewAgentKeyParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -12699,7 +12705,7 @@ func (c *Client) RenewAgentKey(ctx context.Context, name string, params *RenewAg
 
 // RotateGossipKey Rotate the gossip encryption key
 //
-// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress or a node runs an older release.
+// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress.
 //
 // Corresponds with POST /v1/keys/gossip (the `RotateGossipKey` operationId).
 func (c *Client) RotateGossipKey(ctx context.Context, params *RotateGossipKeyParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -12780,7 +12786,7 @@ func (c *Client) GetNode(ctx context.Context, name string, params *GetNodeParams
 
 // SetNodeRoleWithBody Promote a replica to voter, or demote a voter to replica
 //
-// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 //
 // Takes any type of body and a specified content type.
 //
@@ -12799,7 +12805,7 @@ func (c *Client) SetNodeRoleWithBody(ctx context.Context, name string, params *S
 
 // SetNodeRole Promote a replica to voter, or demote a voter to replica
 //
-// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -13755,9 +13761,9 @@ func (c *Client) GetUpgrade(ctx context.Context, params *GetUpgradeParams, reqEd
 	return c.Client.Do(req)
 }
 
-// CommitUpgrade Commit to the release that all nodes run
+// CommitUpgrade Commit to the release that all nodes and agents run
 //
-// Requires the admin role. Enables the new release's features; afterwards the previous release can no longer run on these nodes. The request is rejected while a node is not responding or runs an older release.
+// Requires the admin role. Enables the new release's features; afterwards no node or agent can run the previous release. The request is rejected while a node is not responding, or a node or an agent has not reported the new release.
 //
 // Corresponds with POST /v1/upgrade/commit (the `CommitUpgrade` operationId).
 func (c *Client) CommitUpgrade(ctx context.Context, params *CommitUpgradeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -24877,6 +24883,18 @@ func NewCommitUpgradeRequest(server string, params *CommitUpgradeParams) (*http.
 			}
 		}
 
+		if params.ExcludeClusters != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", false, "excludeClusters", params.ExcludeClusters, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "array", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if encoded := queryValues.Encode(); encoded != "" {
 			rawQueryFragments = append(rawQueryFragments, encoded)
 		}
@@ -25772,7 +25790,7 @@ type ClientWithResponsesInterface interface {
 
 	// GetCheckWithResponse Check the whole federation for problems
 	//
-	// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
+	// The node queries all other nodes and all agents, which have five seconds to respond.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -26503,7 +26521,7 @@ type ClientWithResponsesInterface interface {
 
 	// RenewAgentKeyWithResponse Rotate the key of a cluster's agent
 	//
-	// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects, and an agent of an older release when it is upgraded.
+	// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -26512,7 +26530,7 @@ type ClientWithResponsesInterface interface {
 
 	// RotateGossipKeyWithResponse Rotate the gossip encryption key
 	//
-	// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress or a node runs an older release.
+	// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -26553,7 +26571,7 @@ type ClientWithResponsesInterface interface {
 
 	// SetNodeRoleWithBodyWithResponse Promote a replica to voter, or demote a voter to replica
 	//
-	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -26562,7 +26580,7 @@ type ClientWithResponsesInterface interface {
 
 	// SetNodeRoleWithResponse Promote a replica to voter, or demote a voter to replica
 	//
-	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+	// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -27026,9 +27044,9 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/upgrade (the `GetUpgrade` operationId).
 	GetUpgradeWithResponse(ctx context.Context, params *GetUpgradeParams, reqEditors ...RequestEditorFn) (*GetUpgradeResponse, error)
 
-	// CommitUpgradeWithResponse Commit to the release that all nodes run
+	// CommitUpgradeWithResponse Commit to the release that all nodes and agents run
 	//
-	// Requires the admin role. Enables the new release's features; afterwards the previous release can no longer run on these nodes. The request is rejected while a node is not responding or runs an older release.
+	// Requires the admin role. Enables the new release's features; afterwards no node or agent can run the previous release. The request is rejected while a node is not responding, or a node or an agent has not reported the new release.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -34548,7 +34566,7 @@ func (c *ClientWithResponses) UndoChangeWithResponse(ctx context.Context, index 
 
 // GetCheckWithResponse Check the whole federation for problems
 //
-// The node queries all other nodes and all agents, which have five seconds to respond. The response is 404 while a node runs a release without this operation.
+// The node queries all other nodes and all agents, which have five seconds to respond.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -35807,7 +35825,7 @@ func (c *ClientWithResponses) ChangeClusterCaWithResponse(ctx context.Context, n
 
 // RenewAgentKeyWithResponse Rotate the key of a cluster's agent
 //
-// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects, and an agent of an older release when it is upgraded.
+// Returns once the rotation is requested; GET /v1/keys shows when it is complete, about 15 seconds later. A disconnected agent rotates its key when it reconnects.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -35822,7 +35840,7 @@ func (c *ClientWithResponses) RenewAgentKeyWithResponse(ctx context.Context, nam
 
 // RotateGossipKeyWithResponse Rotate the gossip encryption key
 //
-// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress or a node runs an older release.
+// Returns once the rotation has started; GET /v1/keys shows its progress. The rotation waits for all live nodes, and nodes that are down receive the key when they return. The request is rejected while another rotation is in progress.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -35893,7 +35911,7 @@ func (c *ClientWithResponses) GetNodeWithResponse(ctx context.Context, name stri
 
 // SetNodeRoleWithBodyWithResponse Promote a replica to voter, or demote a voter to replica
 //
-// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -35908,7 +35926,7 @@ func (c *ClientWithResponses) SetNodeRoleWithBodyWithResponse(ctx context.Contex
 
 // SetNodeRoleWithResponse Promote a replica to voter, or demote a voter to replica
 //
-// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise. The request is rejected while any node runs an older release.
+// A replica must have caught up with the leader, and the remaining voters must have a quorum. The change takes effect before the response unless a warning reports otherwise.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -36708,9 +36726,9 @@ func (c *ClientWithResponses) GetUpgradeWithResponse(ctx context.Context, params
 	return ParseGetUpgradeResponse(rsp)
 }
 
-// CommitUpgradeWithResponse Commit to the release that all nodes run
+// CommitUpgradeWithResponse Commit to the release that all nodes and agents run
 //
-// Requires the admin role. Enables the new release's features; afterwards the previous release can no longer run on these nodes. The request is rejected while a node is not responding or runs an older release.
+// Requires the admin role. Enables the new release's features; afterwards no node or agent can run the previous release. The request is rejected while a node is not responding, or a node or an agent has not reported the new release.
 //
 // Returns a wrapper object for the known response body format(s).
 //

@@ -43,8 +43,8 @@ type expiredGates struct {
 	// constants has the values of all integer constants with a literal value, as PACKAGE.NAME.
 	constants map[string]int
 	// pkg is the name of the package that is being read.
-	pkg string
-	found     []string
+	pkg   string
+	found []string
 }
 
 func (w window) expiredIn(tree []source) []string {

@@ -2085,6 +2085,7 @@ export interface SiteStatus {
   "introduced"?: Array<string>
   "kubernetes"?: boolean
   "problems"?: Array<SiteProblem>
+  "protocol"?: number
   "proxies": Array<ProxyStatus>
   "revoked"?: number
   "totals"?: ProxyTotals

@@ -1107,7 +1107,7 @@ func (x *RelayedGateway) GetVia() string {
 type GatewaySet struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Gateways []*Gateway             `protobuf:"bytes,1,rep,name=gateways,proto3" json:"gateways,omitempty"`
-	// relayed is a list of its own, so that older agents do not take a relay for the cluster's gateway.
+	// relayed is a list of its own, because a relay is not the cluster's gateway.
 	Relayed       []*RelayedGateway `protobuf:"bytes,7,rep,name=relayed,proto3" json:"relayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1173,7 +1173,7 @@ type SiteStatus struct {
 	// labels say what each text of dropped, and then each of held, is about: as many as there are texts, in their order. Agents of releases
 	// without codes send none; whoever finds another number ignores them.
 	Labels []*ProblemLabel `protobuf:"bytes,7,rep,name=labels,proto3" json:"labels,omitempty"`
-	// enforces are the kinds of policy that the agent turns into configuration of Envoys. Agents of releases without such policies send none.
+	// enforces are the kinds of policy that the agent turns into configuration of Envoys. Only 0.5.0 reads them.
 	Enforces []string `protobuf:"bytes,8,rep,name=enforces,proto3" json:"enforces,omitempty"`
 	// unmeshed are the Services with endpoints that have no injected sidecar, as NAMESPACE/NAME or NAMESPACE/*. It is complete if unmeshed_known is set.
 	Unmeshed      []string `protobuf:"bytes,30,rep,name=unmeshed,proto3" json:"unmeshed,omitempty"`
@@ -1181,13 +1181,13 @@ type SiteStatus struct {
 	// unexported_ready and unexported_total count the workloads of services that are not exported.
 	UnexportedReady uint32 `protobuf:"varint,32,opt,name=unexported_ready,json=unexportedReady,proto3" json:"unexported_ready,omitempty"`
 	UnexportedTotal uint32 `protobuf:"varint,33,opt,name=unexported_total,json=unexportedTotal,proto3" json:"unexported_total,omitempty"`
-	// certificate_seconds is the life of new certificates of workloads. Agents of older releases do not tell it.
+	// certificate_seconds is the life of new certificates of workloads.
 	CertificateSeconds uint32 `protobuf:"varint,9,opt,name=certificate_seconds,json=certificateSeconds,proto3" json:"certificate_seconds,omitempty"`
 	// revoked is the number of revoked workloads whose certificates have not expired. Agents that do not enforce revocations leave it unset.
 	Revoked *uint32 `protobuf:"varint,15,opt,name=revoked,proto3,oneof" json:"revoked,omitempty"`
-	// kubernetes is set when the site is a Kubernetes cluster. Agents of older releases do not report it.
+	// kubernetes is set when the site is a Kubernetes cluster.
 	Kubernetes bool `protobuf:"varint,11,opt,name=kubernetes,proto3" json:"kubernetes,omitempty"`
-	// totals counts all workloads, of which proxies has the most urgent. Agents of older releases do not report it.
+	// totals counts all workloads, of which proxies has the most urgent.
 	Totals *ProxyTotals `protobuf:"bytes,16,opt,name=totals,proto3" json:"totals,omitempty"`
 	// protocol is the newest version that the agent and its standby support. 0.5.0 sends none.
 	Protocol      uint32 `protobuf:"varint,17,opt,name=protocol,proto3" json:"protocol,omitempty"`
@@ -1482,7 +1482,7 @@ type VerdictSet struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Cluster  string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Verdicts []*Verdict             `protobuf:"bytes,2,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
-	// unshared says that other agents have no use for the set, so that nodes keep it to themselves. Older nodes send it on.
+	// unshared says that other agents have no use for the set, so that nodes keep it to themselves.
 	Unshared      bool `protobuf:"varint,3,opt,name=unshared,proto3" json:"unshared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2096,7 +2096,7 @@ func (x *Nack) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// GlobalRecord is a cluster's part in GlobalNames and drains. Nodes send it to all agents from protocol 6 on.
+// GlobalRecord is a cluster's part in GlobalNames and drains. Nodes send it to all agents.
 type GlobalRecord struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Ingresses []*NamedIngress        `protobuf:"bytes,1,rep,name=ingresses,proto3" json:"ingresses,omitempty"`

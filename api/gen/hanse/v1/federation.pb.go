@@ -812,12 +812,12 @@ type SessionRequest_Resync struct {
 }
 
 type SessionRequest_Answer struct {
-	// answer is to a query, from protocol 3 on.
+	// answer is to a query.
 	Answer *QueryAnswer `protobuf:"bytes,5,opt,name=answer,proto3,oneof"`
 }
 
 type SessionRequest_Namespaces struct {
-	// namespaces replace those of the hello. Older nodes ignore them, and send all policies.
+	// namespaces replace those of the hello.
 	Namespaces *LocalNamespaces `protobuf:"bytes,40,opt,name=namespaces,proto3,oneof"`
 }
 
@@ -1154,28 +1154,28 @@ type SessionResponse_Resync struct {
 }
 
 type SessionResponse_Publisher struct {
-	// publisher says who publishes as this cluster; sent at once and when it changes, from protocol 2 on.
+	// publisher says who publishes as this cluster; sent at once and when it changes.
 	Publisher *Publisher `protobuf:"bytes,7,opt,name=publisher,proto3,oneof"`
 }
 
 type SessionResponse_Query struct {
-	// query asks the agent something, from protocol 3 on. At most 8 are open at a time, and an answer that takes 5 s is not awaited.
+	// query asks the agent something. At most 8 are open at a time, and an answer that takes 5 s is not awaited.
 	Query *Query `protobuf:"bytes,8,opt,name=query,proto3,oneof"`
 }
 
 type SessionResponse_StateChange struct {
-	// state_change tells how the state that this session was told last has changed, from protocol 5 on.
+	// state_change tells how the state that this session was told last has changed.
 	StateChange *StateChange `protobuf:"bytes,9,opt,name=state_change,json=stateChange,proto3,oneof"`
 }
 
 type SessionResponse_Revocations struct {
-	// revocations is a full batch with only the revocation records of a member, from protocol 6 on. Every agent gets those of every member, whatever
+	// revocations is a full batch with only the revocation records of a member. Every agent gets those of every member, whatever
 	// the export rules say, and its own as the node held them when the session began.
 	Revocations *Batch `protobuf:"bytes,12,opt,name=revocations,proto3,oneof"`
 }
 
 type SessionResponse_Confirmations struct {
-	// confirmations replaces the batches without changes of many origins, from protocol 7 on.
+	// confirmations replaces the batches without changes of many origins.
 	Confirmations *Confirmations `protobuf:"bytes,13,opt,name=confirmations,proto3,oneof"`
 }
 
@@ -2440,12 +2440,12 @@ type SyncRequest_Hello struct {
 }
 
 type SyncRequest_Pull struct {
-	// pull asks for an origin from a version on (full when it cannot be had); from protocol 2 on it also undoes a prune.
+	// pull asks for an origin from a version on (full when it cannot be had); it also undoes a prune.
 	Pull *Have `protobuf:"bytes,2,opt,name=pull,proto3,oneof"`
 }
 
 type SyncRequest_Prune struct {
-	// prune asks to be told of an origin only what is held, because its batches come another way; from protocol 2 on.
+	// prune asks to be told of an origin only what is held, because its batches come another way.
 	Prune *Prune `protobuf:"bytes,3,opt,name=prune,proto3,oneof"`
 }
 
@@ -2769,7 +2769,7 @@ type SyncResponse_Batch struct {
 }
 
 type SyncResponse_Haves struct {
-	// haves tell of pruned origins what the sender holds; from protocol 2 on.
+	// haves tell of pruned origins what the sender holds.
 	Haves *Haves `protobuf:"bytes,3,opt,name=haves,proto3,oneof"`
 }
 

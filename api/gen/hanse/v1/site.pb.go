@@ -32,10 +32,9 @@ type EnrollRequest struct {
 	Csr      []byte `protobuf:"bytes,4,opt,name=csr,proto3" json:"csr,omitempty"`
 	// service_account_token proves a pod of the agent's Kubernetes cluster, in place of token_id and secret. Its audience is "hanse".
 	ServiceAccountToken string `protobuf:"bytes,5,opt,name=service_account_token,json=serviceAccountToken,proto3" json:"service_account_token,omitempty"`
-	// intent announces the registration that follows, so that one which the token does not allow is refused before it uses the token up. Older
-	// proxies do not send it.
+	// intent announces the registration that follows, so that one which the token does not allow is refused before it uses the token up.
 	Intent *EnrollIntent `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
-	// machine replaces token_id and secret. The proof determines the name, so workload may be empty. Older agents respond with NotFound.
+	// machine replaces token_id and secret. The proof determines the name, so workload may be empty.
 	Machine *MachineProof `protobuf:"bytes,7,opt,name=machine,proto3" json:"machine,omitempty"`
 	// last_certificate is the workload's newest certificate, DER, which may have expired. It shows a restored agent that the CSR's key is the enrolled one.
 	LastCertificate []byte `protobuf:"bytes,8,opt,name=last_certificate,json=lastCertificate,proto3" json:"last_certificate,omitempty"`
@@ -557,7 +556,7 @@ type AttachRequest_Withdraw struct {
 }
 
 type AttachRequest_Calls struct {
-	// calls are what the proxy's Envoy has counted; older agents ignore it.
+	// calls are what the proxy's Envoy has counted.
 	Calls *CallReport `protobuf:"bytes,5,opt,name=calls,proto3,oneof"`
 }
 
@@ -644,12 +643,11 @@ type Registration struct {
 	HanseVersion string               `protobuf:"bytes,15,opt,name=hanse_version,json=hanseVersion,proto3" json:"hanse_version,omitempty"`
 	// egress is set for an egress gateway.
 	Egress *EgressRegistration `protobuf:"bytes,16,opt,name=egress,proto3" json:"egress,omitempty"`
-	// bootstrap_version is the version of the bootstrap that the workload's Envoy was started with; 0 is version 1, of which older
-	// proxies do not tell.
+	// bootstrap_version is the version of the bootstrap that the workload's Envoy was started with.
 	BootstrapVersion uint32 `protobuf:"varint,17,opt,name=bootstrap_version,json=bootstrapVersion,proto3" json:"bootstrap_version,omitempty"`
-	// capture is set for a transparent proxy. Older agents ignore it, and such a proxy does not become ready.
+	// capture is set for a transparent proxy.
 	Capture *CaptureRegistration `protobuf:"bytes,18,opt,name=capture,proto3" json:"capture,omitempty"`
-	// ingress is set for a proxy that serves a Gateway. Its protocol_min is 6, so that older agents reject it.
+	// ingress is set for a proxy that serves a Gateway.
 	Ingress *IngressRegistration `protobuf:"bytes,19,opt,name=ingress,proto3" json:"ingress,omitempty"`
 	// probes_peers is set if the proxy responds to PeerProbes.
 	ProbesPeers   bool `protobuf:"varint,20,opt,name=probes_peers,json=probesPeers,proto3" json:"probes_peers,omitempty"`
@@ -1133,7 +1131,7 @@ type GatewayRegistration struct {
 	Bind             string                 `protobuf:"bytes,1,opt,name=bind,proto3" json:"bind,omitempty"`
 	AdvertiseAddress string                 `protobuf:"bytes,2,opt,name=advertise_address,json=advertiseAddress,proto3" json:"advertise_address,omitempty"`
 	AdvertisePort    uint32                 `protobuf:"varint,3,opt,name=advertise_port,json=advertisePort,proto3" json:"advertise_port,omitempty"`
-	// relay and relay_via are as in WorkloadGateway of api/model. Older agents ignore them, which the proxy reports.
+	// relay and relay_via are as in WorkloadGateway of api/model.
 	Relay         bool     `protobuf:"varint,9,opt,name=relay,proto3" json:"relay,omitempty"`
 	RelayVia      []string `protobuf:"bytes,10,rep,name=relay_via,json=relayVia,proto3" json:"relay_via,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1326,7 +1324,7 @@ type ProxyReport struct {
 	Nacks             []*Nack                `protobuf:"bytes,1,rep,name=nacks,proto3" json:"nacks,omitempty"`
 	EnvoyVersion      string                 `protobuf:"bytes,2,opt,name=envoy_version,json=envoyVersion,proto3" json:"envoy_version,omitempty"`
 	CertificateExpiry *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=certificate_expiry,json=certificateExpiry,proto3" json:"certificate_expiry,omitempty"`
-	// acknowledged says which of the agent's configurations the Envoy follows; older proxies do not tell.
+	// acknowledged says which of the agent's configurations the Envoy follows.
 	Acknowledged *Acknowledgement `protobuf:"bytes,4,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
 	// troubles are warnings about the machine and the proxy, for operators.
 	Troubles []string `protobuf:"bytes,5,rep,name=troubles,proto3" json:"troubles,omitempty"`
@@ -1340,7 +1338,7 @@ type ProxyReport struct {
 	Rejections []*RejectedConnections `protobuf:"bytes,9,rep,name=rejections,proto3" json:"rejections,omitempty"`
 	// protocols are the detected protocols of a captured pod's ports.
 	Protocols map[uint32]string `protobuf:"bytes,10,rep,name=protocols,proto3" json:"protocols,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// trouble_codes are the problem codes of troubles, in the same order. Older proxies send none.
+	// trouble_codes are the problem codes of troubles, in the same order.
 	TroubleCodes  []string `protobuf:"bytes,11,rep,name=trouble_codes,json=troubleCodes,proto3" json:"trouble_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1577,13 +1575,13 @@ type CallReport struct {
 	Sequence uint64             `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	Calls    []*ServiceCalls    `protobuf:"bytes,3,rep,name=calls,proto3" json:"calls,omitempty"`
 	Refusals []*ServiceRefusals `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"`
-	// answers are those of the workload's own application in the last seconds. Older proxies do not report them, older agents ignore them.
+	// answers are those of the workload's own application in the last seconds.
 	Answers []*PortAnswers `protobuf:"bytes,5,rep,name=answers,proto3" json:"answers,omitempty"`
-	// open are the calls that are under way now, in place of what earlier reports have said. Older proxies do not report them.
+	// open are the calls that are under way now, in place of what earlier reports have said.
 	Open *OpenCalls `protobuf:"bytes,6,opt,name=open,proto3" json:"open,omitempty"`
-	// outcomes are the reasons of failed and rejected requests. Older proxies do not report them, older agents ignore them.
+	// outcomes are the reasons of failed and rejected requests.
 	Outcomes []*ServiceOutcome `protobuf:"bytes,7,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
-	// results are those of the Envoy's own requests in the last seconds. Older proxies do not set tells_results, older agents ignore both.
+	// results are those of the Envoy's own requests in the last seconds. Only 0.5.0 reads tells_results.
 	Results      []*PortResults `protobuf:"bytes,20,rep,name=results,proto3" json:"results,omitempty"`
 	TellsResults bool           `protobuf:"varint,21,opt,name=tells_results,json=tellsResults,proto3" json:"tells_results,omitempty"`
 	// pinning is set while the proxy keeps servers from refusing its requests, because its Envoy is short of CPU.
@@ -2096,9 +2094,9 @@ type ServiceCalls struct {
 	FailedAttempts uint64   `protobuf:"varint,11,opt,name=failed_attempts,json=failedAttempts,proto3" json:"failed_attempts,omitempty"`
 	Sent           uint64   `protobuf:"varint,12,opt,name=sent,proto3" json:"sent,omitempty"`
 	Received       uint64   `protobuf:"varint,13,opt,name=received,proto3" json:"received,omitempty"`
-	// cancelled are calls that callers gave up before an answer began; requests has none of them. Older proxies do not count them.
+	// cancelled are calls that callers gave up before an answer began; requests has none of them.
 	Cancelled uint64 `protobuf:"varint,14,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
-	// durations is a finer histogram than latency, as model.Durations. Older proxies do not report it.
+	// durations is a finer histogram than latency, as model.Durations.
 	Durations     string `protobuf:"bytes,15,opt,name=durations,proto3" json:"durations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2247,9 +2245,9 @@ type ServiceRefusals struct {
 	Policy      string `protobuf:"bytes,2,opt,name=policy,proto3" json:"policy,omitempty"`
 	Refused     uint64 `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"`
 	WouldRefuse uint64 `protobuf:"varint,4,opt,name=would_refuse,json=wouldRefuse,proto3" json:"would_refuse,omitempty"`
-	// unanswered are calls about which the policy's external authorizer gave no answer. Older proxies do not tell them apart.
+	// unanswered are calls about which the policy's external authorizer gave no answer.
 	Unanswered uint64 `protobuf:"varint,5,opt,name=unanswered,proto3" json:"unanswered,omitempty"`
-	// reason says why the requests were rejected, if not by a rule as it is written, such as "ambiguous-path". Older proxies give none.
+	// reason says why the requests were rejected, if not by a rule as it is written, such as "ambiguous-path".
 	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2467,17 +2465,17 @@ type AttachResponse_Problems struct {
 }
 
 type AttachResponse_Counted struct {
-	// counted confirms a CallReport. Older proxies send none.
+	// counted confirms a CallReport.
 	Counted *CallsCounted `protobuf:"bytes,3,opt,name=counted,proto3,oneof"`
 }
 
 type AttachResponse_Callers struct {
-	// callers confirms whose calls an egress makes in their namespace's name. Older proxies ignore it.
+	// callers confirms whose calls an egress makes in their namespace's name.
 	Callers *CallersConfirmed `protobuf:"bytes,4,opt,name=callers,proto3,oneof"`
 }
 
 type AttachResponse_Tap struct {
-	// tap is a TapOrder of api/model as JSON, from protocol 6 on.
+	// tap is a TapOrder of api/model as JSON.
 	Tap []byte `protobuf:"bytes,5,opt,name=tap,proto3,oneof"`
 }
 
@@ -2680,7 +2678,7 @@ func (x *PeerResults) GetSilent() []string {
 	return nil
 }
 
-// Agents is sent at a site that has had a standby agent. Older proxies ignore it.
+// Agents is sent at a site that has had a standby agent.
 type Agents struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// addresses are host:port, that of the active agent first.
@@ -2726,7 +2724,7 @@ func (x *Agents) GetAddresses() []string {
 	return nil
 }
 
-// FormerIssuers asks a proxy to renew its certificate if a former key of the site's CA has signed it. Older proxies ignore it.
+// FormerIssuers asks a proxy to renew its certificate if a former key of the site's CA has signed it.
 type FormerIssuers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// key_ids are subject key identifiers.
@@ -2920,7 +2918,7 @@ type AttachWelcome struct {
 	Protocol    uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Cluster     string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	TrustDomain string                 `protobuf:"bytes,3,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
-	// confirms_callers says that the agent sends CallersConfirmed to the cluster's egress gateways. Of older agents, which do not, the open stream counts.
+	// confirms_callers says that the agent sends CallersConfirmed to the cluster's egress gateways. Only 0.5.0 reads it.
 	ConfirmsCallers bool `protobuf:"varint,4,opt,name=confirms_callers,json=confirmsCallers,proto3" json:"confirms_callers,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

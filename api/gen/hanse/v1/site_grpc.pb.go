@@ -37,7 +37,7 @@ type SiteServiceClient interface {
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
 	// Attach registers the caller's workload for as long as the stream lives, and a TTL longer.
 	Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AttachRequest, AttachResponse], error)
-	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach (protocol 8).
+	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach.
 	WatchIssuers(ctx context.Context, in *WatchIssuersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchIssuersResponse], error)
 }
 
@@ -113,7 +113,7 @@ type SiteServiceServer interface {
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
 	// Attach registers the caller's workload for as long as the stream lives, and a TTL longer.
 	Attach(grpc.BidiStreamingServer[AttachRequest, AttachResponse]) error
-	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach (protocol 8).
+	// WatchIssuers reports rotations of the site's CA to the holder of an SVID that does not attach.
 	WatchIssuers(*WatchIssuersRequest, grpc.ServerStreamingServer[WatchIssuersResponse]) error
 	mustEmbedUnimplementedSiteServiceServer()
 }
