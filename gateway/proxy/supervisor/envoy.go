@@ -129,8 +129,9 @@ func isLive(ctx context.Context, ask func(context.Context) (string, error), work
 // envoyStarts records the bootstrap configuration of the Envoy that is about to run, or is taken over.
 func (p *Supervisor) envoyStarts(text []byte, release string) {
 	version := bootstrap.VersionOf(text)
-	if version < model.BootstrapVersion {
-		p.logger.Warn("the running Envoy was started by an older release", "workload", p.cfg.Workload)
+	if bootstrap.Outdated(text) {
+		p.logger.Warn("the running Envoy was started by an unsupported release, and must be replaced",
+			"workload", p.cfg.Workload)
 	}
 	traced, untraced := bootstrap.Traced(text), ""
 	if p.traces != nil && !traced {
