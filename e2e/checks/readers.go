@@ -60,6 +60,7 @@ var readers = []reader{
 	{dir: "deploy/released", paths: "api/openapi.json api/released"},
 	{dir: "e2e/checks", paths: "*.go deploy/scripts/verify.sh"},
 	{dir: "federation/rest", paths: "gateway/explain/testdata"},
+	{dir: "federation/state", paths: "api/policy/policy.go"},
 	{dir: "gateway/xds", paths: "docs/reference/policy-support.md"},
 	{dir: "internal/archtest", paths: "*.go docs/reference/findings.md"},
 	{dir: "internal/process", paths: "deploy/helm/hanse/Chart.yaml"},
