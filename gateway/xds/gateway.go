@@ -78,7 +78,7 @@ type passthroughUpstream struct {
 }
 
 func (u passthroughUpstream) build(b *builder) uint32 {
-	p := use(b, passthroughInput{u.sni})
+	p := use(b, passthroughInput(u))
 	slots := gatewaySlots(p)
 	cluster := b.passthroughCluster(p, slots > 0)
 	b.add(resource.ClusterType, cluster)
