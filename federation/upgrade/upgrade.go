@@ -15,8 +15,8 @@ import (
 // listed is the number of names that a message has of each sort.
 const listed = 5
 
-// Unsupported returns a sentence with a remedy for the nodes, agents and Envoys that are older than the previous
-// release. An older proxy shows by its Envoy, because agents report no release for proxies.
+// Unsupported returns a sentence with a remedy for the nodes, agents, proxies and Envoys that are older than the
+// previous release. An agent of that release accepts an older proxy, which then shows only by its Envoy.
 func Unsupported(nodes []view.Node, clusters []view.Cluster) []string {
 	var out []string
 	for _, n := range nodes {
@@ -30,6 +30,11 @@ func Unsupported(nodes []view.Node, clusters []view.Cluster) []string {
 		}
 		if c.Status.AgentProtocol() < model.PreviousVersion {
 			out = append(out, "the agent of cluster "+string(c.Name)+" "+model.Unsupported)
+		}
+		for _, p := range c.Status.Problems {
+			if p.Code == model.ProblemProxyUnsupported {
+				out = append(out, fmt.Sprintf("cluster %s: %s", c.Name, p.Text))
+			}
 		}
 		if workloads := outdatedEnvoys(c.Status); len(workloads) > 0 {
 			out = append(out, fmt.Sprintf("cluster %s has Envoys that an older release has started (%s): "+

@@ -13,6 +13,7 @@ import (
 func TestCheckStart(t *testing.T) {
 	features := policy.Features()
 	oldEnvoy := []model.ProxyStatus{{Workload: "web"}, {Workload: "cart", RestartPending: true}}
+	rejected := []model.SiteProblem{{Code: model.ProblemProxyUnsupported, Text: "proxy web is rejected"}}
 	for name, c := range map[string]struct {
 		node   uint32
 		status *model.SiteStatus
@@ -28,6 +29,10 @@ func TestCheckStart(t *testing.T) {
 		"an older Envoy": {
 			node: model.PreviousVersion, status: &model.SiteStatus{Enforces: features, Proxies: oldEnvoy},
 			want: "has started (cart): restart",
+		},
+		"a rejected proxy": {
+			node: model.PreviousVersion, status: &model.SiteStatus{Protocol: model.CurrentVersion, Problems: rejected},
+			want: "cluster eu: proxy web is rejected",
 		},
 		"an upgrade that has begun": {node: model.CurrentVersion, status: &model.SiteStatus{Proxies: oldEnvoy}},
 	} {

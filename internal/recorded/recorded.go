@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -128,8 +129,10 @@ func unpack(dir string, data []byte) error {
 			err = os.MkdirAll(path, 0o700)
 		case tar.TypeReg, tar.TypeGNUSparse:
 			err = writeSparse(path, archive)
+		case tar.TypeFifo:
+			err = syscall.Mkfifo(path, 0o600)
 		default:
-			err = fmt.Errorf("%s is neither a file nor a folder", entry.Name)
+			err = fmt.Errorf("%s is no file, directory or pipe", entry.Name)
 		}
 		if err != nil {
 			return err

@@ -46,10 +46,12 @@ func newUpgradeStatusCommand(opts *client.Options) *cobra.Command {
 		Args:    daemon.NoArgs,
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var u upgradeStatus
+			//nolint:bodyclose // Into closes it.
 			if err := client.Into(&u.Upgrade)(c.API().GetUpgrade(cmd.Context(), nil)); err != nil {
 				return err
 			}
 			var status rest.Status
+			//nolint:bodyclose // Into closes it.
 			if err := client.Into(&status)(c.API().GetStatus(cmd.Context(), nil)); err != nil {
 				return err
 			}
