@@ -76,8 +76,7 @@ func (r *run) redirectNodes(ctx context.Context) {
 	_ = r.tellNodes(ctx, r.reachable, topology.Addresses(r.records()))
 }
 
-// tellNodes gives addresses to the nodes of some clusters, and fails unless each reaches all of them. Nodes of older
-// releases wait until the moved node tells them.
+// tellNodes gives addresses to the nodes of some clusters, and fails unless each reaches all of them.
 func (r *run) tellNodes(ctx context.Context, sites []*site, addresses map[string]string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -87,9 +86,7 @@ func (r *run) tellNodes(ctx context.Context, sites []*site, addresses map[string
 	}
 	return contexts.Each(sites, func(s *site) (failed error) {
 		for n := range s.record.Nodes {
-			if err := s.inNode(ctx, n, nil, nil, args...); !errors.Is(err, errOldImage) {
-				failed = errors.Join(failed, err)
-			}
+			failed = errors.Join(failed, s.inNode(ctx, n, nil, nil, args...))
 		}
 		return failed
 	})

@@ -20,8 +20,6 @@ const (
 	// checkSeconds is the longest time for which the pod asks. The kubelet can take a minute and a half until it brings a changed configuration to CoreDNS, which reads it
 	// within half a minute.
 	checkSeconds = 180
-	// notKnown is the exit code of a hanse that is older than the check.
-	notKnown = 2
 )
 
 // ErrNames is what an error is when pods get no answers for clusterset.local.
@@ -55,12 +53,7 @@ func (i *Installer) CheckNames(ctx context.Context) error {
 		case corev1.PodSucceeded:
 			return true, nil
 		case corev1.PodFailed:
-			code, text := lastWords(now)
-			if code == notKnown {
-				i.Say("the image is too old for this check: cannot verify that pods resolve clusterset.local")
-				return true, nil
-			}
-			return false, fmt.Errorf("%w: %s", ErrNames, text)
+			return false, fmt.Errorf("%w: %s", ErrNames, lastWords(now))
 		default:
 			return false, nil
 		}
@@ -120,13 +113,13 @@ func (i *Installer) checkingPod(ctx context.Context) (*corev1.Pod, error) {
 	}, nil
 }
 
-// lastWords returns the exit code of a pod that has failed, and what it has said last.
-func lastWords(pod *corev1.Pod) (code int32, text string) {
+// lastWords returns what a pod that has failed has said last.
+func lastWords(pod *corev1.Pod) string {
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.State.Terminated != nil && c.State.Terminated.Message != "" {
 			lines := strings.Split(strings.TrimSpace(c.State.Terminated.Message), "\n")
-			return c.State.Terminated.ExitCode, strings.TrimPrefix(lines[len(lines)-1], "hanse: ")
+			return strings.TrimPrefix(lines[len(lines)-1], "hanse: ")
 		}
 	}
-	return 0, strings.TrimPrefix(pod.Status.Reason+": "+pod.Status.Message, ": ")
+	return strings.TrimPrefix(pod.Status.Reason+": "+pod.Status.Message, ": ")
 }

@@ -43,10 +43,6 @@ func TestAPodAsksForNames(t *testing.T) {
 	if err := l.CheckNames(t.Context()); !errors.Is(err, ErrNames) || !strings.HasSuffix(err.Error(), ": it knows no such names") {
 		t.Errorf("got %v", err)
 	}
-	status["containerStatuses"].([]any)[0].(map[string]any)["state"].(map[string]any)["terminated"].(map[string]any)["exitCode"] = int64(notKnown)
-	if err := l.CheckNames(t.Context()); err != nil {
-		t.Errorf("an older image: %v", err)
-	}
 	if l.Get("v1", "pods", helm.Namespace, checkPod) != nil {
 		t.Error("the pod is still there")
 	}

@@ -116,7 +116,7 @@ func (i *Installer) awaitImage(ctx context.Context) error {
 			return false, fmt.Errorf("the kubelet cannot pull image %s: check --image, and imagePullSecrets in --values: %s", image, reason)
 		}
 		if pod.Status.Phase == corev1.PodFailed {
-			_, text := lastWords(pod)
+			text := lastWords(pod)
 			return false, fmt.Errorf("image %s does not run 'hanse version': %s", pod.Spec.Containers[0].Image, text)
 		}
 		why = whyNotReady(*pod)
