@@ -8,6 +8,8 @@ const (
 	apiServer  = "HANSE_KUBE_APISERVER=$(deploy/scripts/apiserver.sh)"
 	helm       = `HANSE_HELM=$("${GO:-go}" tool -modfile=tools/helm.mod -n helm)`
 	kubeRouter = "HANSE_KUBE_ROUTER=$(deploy/scripts/kube-router.sh)"
+	// A federation that this build has founded refuses the agents of the newest release.
+	foundedByRelease = "HANSE_KUBE_RELEASE=1"
 	// Without a Prometheus server, the suites truth and healthy do not check the alert rules.
 	prometheus = "PROMETHEUS=${PROMETHEUS:-prometheus}"
 	// directoryOf is the end of a parameter expansion that fails unless a variable names another project's programs.
@@ -458,7 +460,18 @@ var suites = []suite{
 		packages: kube,
 		paths:    "deploy/helm",
 		filter:   "TestHelmRollback",
-		setup:    []string{helm},
+		setup:    []string{helm, foundedByRelease},
+		long:     once,
+	},
+	{
+		target: "e2e-release",
+		about: "Upgrade a cluster and its sidecars from the newest release and roll back, under load in two real " +
+			"Kubernetes clusters, as root",
+		needs:    realClusters + ", Git history",
+		packages: kube,
+		paths:    wire + " " + injection + " api/released/commit deploy/helm",
+		filter:   "TestFromTheReleaseAndBack|TestSidecarsOfTheRelease",
+		setup:    []string{foundedByRelease},
 		long:     once,
 	},
 	{

@@ -15,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
-	"github.com/hanse-mesh/hanse/e2e/suite"
 )
 
 // Helm upgrades a cluster from the newest release's chart, rolls it back, and upgrades it again, without a failed
@@ -46,12 +45,10 @@ func TestHelmRollback(t *testing.T) {
 
 // installReleaseWithHelm replaces a cluster's installation with the newest release's chart, as the manual says.
 func (o *operator) installReleaseWithHelm(m *member) {
-	t, binary := o.t, filepath.Join(o.home, "hanse")
-	tree, err := suite.BuildRelease(o.ctx, binary)
-	must(t, err)
-	must(t, importReleased(o.ctx, m, binary))
+	t := o.t
+	must(t, importRelease(o.ctx, m))
 	must(t, leave(o.ctx, m))
-	chart := filepath.Join(tree, "deploy/helm/hanse")
+	chart := filepath.Join(world.releasedTree, "deploy/helm/hanse")
 	o.helm(m, "install", "hanse", chart, "--create-namespace", "--set-string", helmValues(m, releasedImage))
 
 	text, err := world.lab.Federation.CLI(o.ctx, "token", "create", "cluster", m.Name, "--export", "*", "-o", "json")

@@ -7,14 +7,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/deploy/image"
 	"github.com/hanse-mesh/hanse/e2e/kube/lab"
-	"github.com/hanse-mesh/hanse/e2e/suite"
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
 
@@ -24,16 +22,17 @@ const releasedImage = lab.HanseImage + "-released"
 // A cluster that the newest release has joined gets this build's chart and image, goes back, and is upgraded again, under calls. It stays the same member.
 func TestFromTheReleaseAndBack(t *testing.T) {
 	needLab(t)
+	needVariable(t, withRelease, "e2e-release")
 	ctx, cancel := context.WithTimeout(world.ctx, 20*time.Minute)
 	defer cancel()
-	m, federation, released := world.members[0], world.lab.Federation, filepath.Join(t.TempDir(), "hanse")
+	m, federation, released := world.members[0], world.lab.Federation, world.released
 	forward := func(ctx context.Context, m *member, _ int) error {
 		return federation.Join(ctx, m.Cluster, lab.HanseImage)
 	}
 	back := func(ctx context.Context, m *member, _ int) error {
 		return federation.JoinBy(ctx, released, m.Cluster, releasedImage)
 	}
-	must(t, importRelease(ctx, m, released))
+	must(t, importRelease(ctx, m))
 	must(t, leave(ctx, m))
 	must(t, back(ctx, m, 0))
 	s, err := newStage(ctx, world.members[:2])
@@ -60,8 +59,9 @@ func TestFromTheReleaseAndBack(t *testing.T) {
 // request or a cut stream.
 func TestSidecarsOfTheRelease(t *testing.T) {
 	needLab(t)
-	m, released := world.members[0], filepath.Join(t.TempDir(), "hanse")
-	must(t, importRelease(world.ctx, m, released))
+	needVariable(t, withRelease, "e2e-release")
+	m, released := world.members[0], world.released
+	must(t, importRelease(world.ctx, m))
 	must(t, leave(world.ctx, m), world.lab.Federation.JoinBy(world.ctx, released, m.Cluster, releasedImage))
 	s := &side{stage: labStage(t, 15*time.Minute).another(t, "released", capture.LabelMesh+": strict"), labelled: true}
 	s.expectInjection(t)
@@ -87,17 +87,9 @@ func TestSidecarsOfTheRelease(t *testing.T) {
 	}
 }
 
-// importRelease builds the newest release into a file, and gives a cluster its image.
-func importRelease(ctx context.Context, m *member, binary string) error {
-	if _, err := suite.BuildRelease(ctx, binary); err != nil {
-		return err
-	}
-	return importReleased(ctx, m, binary)
-}
-
-// importReleased gives a cluster the image of a release's binary.
-func importReleased(ctx context.Context, m *member, binary string) error {
-	i, err := image.Hanse(releasedImage, binary, os.Getenv("HANSE_ENVOY"))
+// importRelease gives a cluster the image of the newest release.
+func importRelease(ctx context.Context, m *member) error {
+	i, err := image.Hanse(releasedImage, world.released, os.Getenv("HANSE_ENVOY"))
 	if err != nil {
 		return err
 	}

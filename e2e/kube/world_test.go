@@ -42,9 +42,14 @@ var world struct {
 	lab *lab.Lab
 	// dir is the folder for reports.
 	dir string
+	// released and releasedTree are the binary and the source of the newest release; empty without withRelease.
+	released, releasedTree string
 	// revoked is set once a test has taken Hanse's permissions away.
 	revoked atomic.Bool
 }
+
+// withRelease is the variable that has the newest release found the federation.
+const withRelease = "HANSE_KUBE_RELEASE"
 
 // TestMain brings the clusters up, and takes them down whatever happens.
 func TestMain(m *testing.M) {
@@ -119,12 +124,19 @@ func raise(ctx context.Context) error {
 	if err := lab.Isolate(ctx, func() error { return download(ctx, root) }); err != nil {
 		return err
 	}
+	if os.Getenv(withRelease) != "" {
+		world.released = filepath.Join(world.dir, "hanse-released")
+		if world.releasedTree, err = suite.BuildRelease(ctx, world.released); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
 	bare, install := os.Getenv("HANSE_KUBE_BARE") != "", os.Getenv("HANSE_KUBE_INSTALL") != ""
 	world.lab, err = lab.Up(ctx, lab.Options{
 		Root: root, Dir: filepath.Join(world.dir, "lab"), Clusters: clusters, Nodes: nodes, Log: os.Stderr, ProxyMode: os.Getenv("PROXY_MODE"),
 		Hanse: os.Getenv("HANSE_BINARY"), Envoy: os.Getenv("HANSE_ENVOY"), NoFederation: bare || install,
+		Founder: world.released,
 	})
 	if err != nil {
 		return err

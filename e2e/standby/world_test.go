@@ -105,7 +105,8 @@ func newWorld(t *testing.T, flags ...string) *world {
 func (w *world) raise() (first, second *agent) {
 	ctx, eu := w.t.Context(), w.NewSite("eu")
 	first, second = w.agents[0], w.agents[1]
-	must(w.t, w.RaiseNodes(ctx, w.node))
+	// A federation that this build has founded would refuse an agent of the last release.
+	must(w.t, w.Using(cmp.Or(first.binary, w.Hanse)).RaiseNodes(ctx, w.node))
 	must(w.t, w.Apply(ctx, `{kind: ExportRule, name: shop, spec: {from: ['*'], namespaces: [shop], to: ['*']}}`))
 	first.start("--token", w.run("token create cluster us --export shop"))
 	must(w.t, w.Join(ctx, eu), w.Await(ctx, first.name, first.health))

@@ -16,7 +16,7 @@ func TestRotationWithOlderRelease(t *testing.T) {
 	released := filepath.Join(t.TempDir(), "hanse")
 	_, err := suite.BuildRelease(t.Context(), released)
 	must(t, err)
-	w := raiseTriangle(t, [3]string{"--svid-ttl 1m"})
+	w := raiseTriangleAround(t, released, [3]string{"--svid-ttl 1m"})
 	eu, us := w.sites[0], w.sites[1]
 	old, site := w.Using(released), &corner{Site: w.NewSite("old")}
 	must(t, old.Join(t.Context(), site.Site))

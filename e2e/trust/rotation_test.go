@@ -3,6 +3,7 @@
 package trust
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -42,9 +43,14 @@ type corner struct {
 
 // raiseTriangle starts the sites eu, us and ap, with the flags for their agents.
 func raiseTriangle(t *testing.T, flags [3]string) *triangle {
+	return raiseTriangleAround(t, "", flags)
+}
+
+// raiseTriangleAround is raiseTriangle with a node of another binary, unless that is empty.
+func raiseTriangleAround(t *testing.T, nodeBinary string, flags [3]string) *triangle {
 	w, names := &triangle{Federation: suite.Federation(t, "trust.test"), t: t, rate: 2}, []string{"eu", "us", "ap"}
 	w.node = w.NewNode("node", "eu")
-	must(t, w.RaiseNodes(t.Context(), w.node))
+	must(t, w.Using(cmp.Or(nodeBinary, w.Hanse)).RaiseNodes(t.Context(), w.node))
 	must(t, w.Apply(t.Context(), `{kind: ExportRule, name: shop, spec: {from: ['*'], namespaces: [shop], to: ['*']}}`))
 	for i, name := range names {
 		s := &corner{Site: w.NewSite(name), flags: strings.Fields(flags[i])}

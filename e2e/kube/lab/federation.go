@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,8 @@ type Federation struct {
 }
 
 // newFederation starts the nodes and waits until they are ready.
-func newFederation(ctx context.Context, dir, hanse string, network *wan.Switch) (*Federation, error) {
+func newFederation(ctx context.Context, o Options, network *wan.Switch) (*Federation, error) {
+	dir, hanse := filepath.Join(o.Dir, FederationSite), o.Hanse
 	f := &Federation{hanse: hanse, home: dir, tokenFile: filepath.Join(dir, "operator.token"), address: addressesOf(federationIndex)}
 	f.server = fmt.Sprintf("%s:%d", f.address.Node, restPort)
 	var err error
@@ -48,16 +50,17 @@ func newFederation(ctx context.Context, dir, hanse string, network *wan.Switch) 
 	if err := wire(ctx, f.sandbox, network, f.address); err != nil {
 		return f, err
 	}
-	tokens, err := f.init(ctx)
+	founder := cmp.Or(o.Founder, hanse)
+	tokens, err := f.init(ctx, founder)
 	if err != nil {
 		return f, err
 	}
 	for i := range federationNodes {
-		argv := append([]string{hanse, "server"}, f.args(i)...)
+		argv := []string{founder, "server"}
 		if i > 0 {
-			argv = append(argv, "--join", tokens[i-1])
+			argv = []string{hanse, "server", "--join", tokens[i-1]}
 		}
-		if err := f.sandbox.start(nodeName(i), argv...); err != nil {
+		if err := f.sandbox.start(nodeName(i), append(argv, f.args(i)...)...); err != nil {
 			return f, err
 		}
 		if err := f.awaitNode(ctx, i); err != nil {
@@ -91,8 +94,8 @@ func (f *Federation) args(i int) []string {
 	}
 }
 
-func (f *Federation) init(ctx context.Context) ([]string, error) {
-	out, err := f.run(ctx, append([]string{
+func (f *Federation) init(ctx context.Context, hanse string) ([]string, error) {
+	out, err := f.run(ctx, hanse, append([]string{
 		"server", "init", "-o", "json", "--federation", federationName, "--operator-token-file", f.tokenFile,
 		"--root-key-file", filepath.Join(f.sandbox.dir, "root.key"),
 	}, f.args(0)...)...)
@@ -108,9 +111,9 @@ func (f *Federation) init(ctx context.Context) ([]string, error) {
 	return made.NodeTokens, nil
 }
 
-// run runs the binary among the federation's nodes.
-func (f *Federation) run(ctx context.Context, args ...string) ([]byte, error) {
-	return output(f.sandbox.command(ctx, append([]string{"env", "HOME=" + f.sandbox.dir, f.hanse}, args...)...))
+// run runs a binary among the federation's nodes.
+func (f *Federation) run(ctx context.Context, hanse string, args ...string) ([]byte, error) {
+	return output(f.sandbox.command(ctx, append([]string{"env", "HOME=" + f.sandbox.dir, hanse}, args...)...))
 }
 
 // output runs a command and returns what it prints; the error holds what it complains of.

@@ -42,6 +42,9 @@ type Options struct {
 	Images []string
 	// Hanse and Envoy are programs of this machine. Without them there is neither Hanse's image nor a federation.
 	Hanse, Envoy string
+	// Founder is the binary of the first node, if that is not Hanse. With the last release's, the federation is in the
+	// middle of an upgrade, and accepts that release's agents.
+	Founder string
 	// NoFederation omits the federation's nodes, for clusters that are to run their own.
 	NoFederation bool
 	// Log gets a line per step.
@@ -215,7 +218,7 @@ func (l *Lab) raise(ctx context.Context, o Options, archives []string) error {
 	if o.Hanse != "" && !o.NoFederation {
 		parts.Go(func() error {
 			var err error
-			l.Federation, err = newFederation(running, filepath.Join(o.Dir, FederationSite), o.Hanse, l.WAN)
+			l.Federation, err = newFederation(running, o, l.WAN)
 			return err
 		})
 	}
