@@ -39,7 +39,8 @@ type session struct {
 // Hello returns the first message of a session.
 func (u *Uplink) Hello() *hansev1.SessionRequest {
 	return &hansev1.SessionRequest{Message: &hansev1.SessionRequest_Hello{Hello: &hansev1.SessionHello{
-		ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, Cluster: string(u.cfg.Cluster), Instance: u.cfg.Instance, AgentVersion: u.cfg.AgentVersion,
+		ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, Cluster: string(u.cfg.Cluster),
+		Instance: u.cfg.Instance, AgentVersion: u.cfg.AgentVersion,
 		Namespaces: u.namespaces.Load(),
 	}}}
 }

@@ -85,7 +85,8 @@ func (n *node) greet(t *testing.T, w *hansev1.SessionWelcome) *talk {
 	t.Helper()
 	s := fixture.Receive(t, n.sessions, "a session")
 	s.t = t
-	if hello := s.read().GetHello(); hello.GetCluster() != "bern" || hello.GetInstance() != "i1" || hello.GetProtocolMax() != model.CurrentVersion {
+	if hello := s.read().GetHello(); hello.GetCluster() != "bern" || hello.GetInstance() != "i1" ||
+		hello.GetProtocolMax() != model.CurrentVersion {
 		t.Fatalf("hello is %v", hello)
 	}
 	s.send(&hansev1.SessionResponse{Message: &hansev1.SessionResponse_Welcome{Welcome: w}})

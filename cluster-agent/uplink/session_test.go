@@ -82,7 +82,9 @@ func TestBadWelcomes(t *testing.T) {
 		"no welcome": {Message: &hansev1.SessionResponse_State{State: &hansev1.State{}}},
 		"empty":      {},
 		"protocol":   {Message: &hansev1.SessionResponse_Welcome{Welcome: &hansev1.SessionWelcome{Protocol: 99, Incarnation: 7}}},
-		"stranger":   {Message: &hansev1.SessionResponse_Welcome{Welcome: &hansev1.SessionWelcome{Protocol: model.CurrentVersion}}},
+		"stranger": {Message: &hansev1.SessionResponse_Welcome{
+			Welcome: &hansev1.SessionWelcome{Protocol: model.CurrentVersion},
+		}},
 	}
 	for name, m := range cases {
 		t.Run(name, func(t *testing.T) {

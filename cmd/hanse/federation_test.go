@@ -157,7 +157,8 @@ func (f *federation) fill(operator token.Token) {
 	node := func(name, region string) model.Node {
 		return model.Node{
 			Name: name, Region: region, GRPCAddress: name + ":7700", RESTAddress: name + ":7701", RaftAddress: name + ":7702",
-			GossipAddress: name + ":7703", ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, CommandMax: model.CurrentVersion,
+			GossipAddress: name + ":7703", ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion,
+			CommandMax: model.CurrentVersion,
 		}
 	}
 	f.apply(state.InitFederation{Name: "acme", Root: []byte("root"), Node: node("n1", "eu"), OperatorToken: model.Token{

@@ -142,7 +142,10 @@ func (s *standIn) run(ctx context.Context, t trial, node *local.Node, full model
 		defer sending.Unlock()
 		_ = stream.Send(m)
 	}
-	hello := &hansev1.SessionHello{ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, Cluster: string(s.Name), Instance: full.Instance}
+	hello := &hansev1.SessionHello{
+		ProtocolMin: model.PreviousVersion, ProtocolMax: model.CurrentVersion, Cluster: string(s.Name),
+		Instance: full.Instance,
+	}
 	send(&hansev1.SessionRequest{Message: &hansev1.SessionRequest_Hello{Hello: hello}})
 	if !full.Full {
 		send(&hansev1.SessionRequest{Message: &hansev1.SessionRequest_Bundle{Bundle: codec.SignedBundleToProto(s.bundle)}})

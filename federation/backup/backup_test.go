@@ -31,7 +31,9 @@ func founded() *state.State {
 	s := state.New(accept)
 	s.Apply(1, state.Entry{Version: 1, At: start, Command: state.InitFederation{
 		Name: "example.org", Root: []byte("root"),
-		Node:          model.Node{Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CurrentVersion},
+		Node: model.Node{
+			Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CurrentVersion,
+		},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op"), CreatedAt: start},
 	}})
 	return s
@@ -45,7 +47,9 @@ func apply(t testing.TB, s *state.State, c state.Command) {
 }
 
 func do(s *state.State, c state.Command) state.Result {
-	return s.Apply(s.View().Index+1, state.Entry{Version: model.CurrentVersion, At: start, Actor: model.Actor{Name: "ann"}, Command: c})
+	return s.Apply(s.View().Index+1, state.Entry{
+		Version: model.CurrentVersion, At: start, Actor: model.Actor{Name: "ann"}, Command: c,
+	})
 }
 
 func rule(name, namespace string) state.PutPolicy {
@@ -208,7 +212,9 @@ func TestARestoreLeadsToTheBackup(t *testing.T) {
 		change(t, s)
 		then := s.View()
 		change(t, s)
-		do(s, state.PutNode{Node: model.Node{Name: "n2", GRPCAddress: "n2:1", RaftAddress: "n2:2", CommandMax: model.CurrentVersion}})
+		do(s, state.PutNode{
+			Node: model.Node{Name: "n2", GRPCAddress: "n2:1", RaftAddress: "n2:2", CommandMax: model.CurrentVersion},
+		})
 		now, exact := s.View(), rapid.Bool().Draw(t, "exact")
 		for _, c := range Compare(now, then, Scope{Exact: exact}).Commands {
 			if r := do(s, c); r.Err != nil || r.Fatal != nil || !r.Changed {

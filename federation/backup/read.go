@@ -63,7 +63,8 @@ func Parse(data []byte) (Backup, error) {
 		return Backup{}, errDamaged
 	}
 	if l.CommandVersion > model.CurrentVersion {
-		return Backup{}, fmt.Errorf("it is from a newer release of Hanse (command version %d, this one supports %d): upgrade first", l.CommandVersion, model.CurrentVersion)
+		return Backup{}, fmt.Errorf("it is from a newer release of Hanse (command version %d, "+
+			"this one supports %d): upgrade first", l.CommandVersion, model.CurrentVersion)
 	}
 	content := make([]byte, l.stateSize)
 	packed, err := gzip.NewReader(bytes.NewReader(data[l.headerSize:end]))

@@ -40,7 +40,9 @@ func hash(s string) []byte { h := sha256.Sum256([]byte(s)); return h[:] }
 func first(name, address string) *state.InitFederation {
 	return &state.InitFederation{
 		Name: "hanse", Root: []byte("root"),
-		Node:          model.Node{Name: name, GRPCAddress: "g:1", RaftAddress: address, CommandMax: model.CurrentVersion},
+		Node: model.Node{
+			Name: name, GRPCAddress: "g:1", RaftAddress: address, CommandMax: model.CurrentVersion,
+		},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")},
 	}
 }

@@ -16,7 +16,9 @@ func lost(t *testing.T, cfg Config) *state.View {
 	s := state.New(noBundles)
 	s.Apply(1, state.Entry{Version: 1, At: time.Now(), Command: *first("old", "old:1")})
 	s.Apply(2, state.Entry{Version: 1, At: time.Now(), Command: rule("kept")})
-	v, err := s.View().Refound(model.Node{Name: cfg.Name, GRPCAddress: "g:1", RaftAddress: cfg.Address, CommandMax: model.CurrentVersion}, nil, model.Actor{Name: "ann"}, time.Now())
+	v, err := s.View().Refound(model.Node{
+		Name: cfg.Name, GRPCAddress: "g:1", RaftAddress: cfg.Address, CommandMax: model.CurrentVersion,
+	}, nil, model.Actor{Name: "ann"}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -169,7 +169,8 @@ var faults = map[string]fault{
 		with(node("n1"), cluster("eu", agent(func(a *AgentSelf) { a.Version = "v0" }))), Info, "version-differs", "agent/eu", []string{"runs v0", "v1"}, 0,
 	},
 	"an unsupported node": {
-		report:   with(node("n1"), node("n2", func(n *Node, _ *NodeSelf) { n.ProtocolMax = model.PreviousVersion - 1 })),
+		report: with(node("n1"),
+			node("n2", func(n *Node, _ *NodeSelf) { n.ProtocolMax = model.PreviousVersion - 1 })),
 		severity: Error, code: "protocol-gap", subject: "node/n2",
 	},
 	"a refused agent": {

@@ -41,7 +41,9 @@ func (m *Mesh) ServeSync(stream hansev1.NodeService_SyncServer) error {
 	if err := stream.Send(&hansev1.SyncResponse{Message: welcome}); err != nil {
 		return err
 	}
-	t := &telling{mesh: m, stream: stream, teller: spread.NewTeller(m.cfg.Store, m.timing), changes: sub, requests: requests}
+	t := &telling{
+		mesh: m, stream: stream, teller: spread.NewTeller(m.cfg.Store, m.timing), changes: sub, requests: requests,
+	}
 	t.teller.Hello(haves, m.cfg.Clock.Now())
 	return t.run(ctx)
 }

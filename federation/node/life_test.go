@@ -73,7 +73,8 @@ type lifeNode struct {
 func (f *federation) apply(c state.Command) {
 	f.t.Helper()
 	v := f.state.View()
-	if r := f.state.Apply(v.Index+1, state.Entry{Version: model.CurrentVersion, At: f.clock.Now(), Command: c}); r.Err != nil || r.Fatal != nil {
+	e := state.Entry{Version: model.CurrentVersion, At: f.clock.Now(), Command: c}
+	if r := f.state.Apply(v.Index+1, e); r.Err != nil || r.Fatal != nil {
 		f.t.Fatalf("%s: %T: %v %v", f.clock.Now(), c, r.Err, r.Fatal)
 	}
 }
@@ -119,8 +120,10 @@ func (f *federation) newNode() *lifeNode {
 	name := fmt.Sprintf("n%d", f.made)
 	return &lifeNode{
 		member: member{name: name, identity: identity.NewSource(f.clock)},
-		node:   model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion},
-		dir:    f.t.TempDir(),
+		node: model.Node{
+			Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+		},
+		dir: f.t.TempDir(),
 	}
 }
 

@@ -100,7 +100,8 @@ func (r *rendering) ask(pause time.Duration, tokens ...token.Token) string {
 	r.t.Helper()
 	for _, given := range tokens {
 		given.Addresses = []string{r.address}
-		if _, err := Join(r.t.Context(), r.t.TempDir(), model.Node{}, given.String()); process.CodeOf(err) != process.ExitUnavailable {
+		_, err := Join(r.t.Context(), r.t.TempDir(), model.Node{}, given.String())
+		if process.CodeOf(err) != process.ExitUnavailable {
 			r.t.Fatalf("a peer is not told to try again: %v", err)
 		}
 	}

@@ -241,6 +241,9 @@ func TestALostRegionIsOneProblem(t *testing.T) {
 		}),
 		Verdicts: diagnose.Have([]diagnose.Path{{From: "eu", To: "us", Gateway: "gw", State: diagnose.Unreached}}),
 	}
+	for i := range report.Nodes.Value() {
+		report.Nodes.Value()[i].ProtocolMax = model.CurrentVersion
+	}
 	findings := Faults(diagnose.Diagnose(report))
 	began := time.Unix(100, 0)
 	var before []diagnose.Finding

@@ -165,5 +165,6 @@ func TestANodeThatTalksTooMuchIsNotBelieved(t *testing.T) {
 	g.nodes["follow"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = body.WriteTo(w) })
 	g.do("lead", http.MethodGet, "/v1/agents/eu/clock", "").problem(http.StatusServiceUnavailable, "follow", "too large")
 	g.nodes["follow"] = http.NotFoundHandler()
-	g.do("lead", http.MethodGet, "/v1/agents/eu/clock", "").problem(http.StatusServiceUnavailable, "follow", "does not know")
+	g.do("lead", http.MethodGet, "/v1/agents/eu/clock", "").problem(http.StatusServiceUnavailable, "follow",
+		"does not know")
 }

@@ -21,9 +21,18 @@ func TestExplain(t *testing.T) {
 	joined(g, "eu", 1)
 	us := joined(g, "us", 2)
 	joined(g, "asia", 3)
-	publish(g, us, start, model.Record{Status: &model.SiteStatus{Dropped: []string{
-		"service payments.shop is not exported: no export rule opens it: add an ExportRule", "service other.shop is not exported: x",
-	}}})
+	unexported := func(name, reason string) model.SiteProblem {
+		return model.SiteProblem{
+			Code:    model.ProblemExportRuleMissing,
+			Subject: model.RecordKey(model.ServiceKey{Namespace: "shop", Name: name}),
+			Text:    "service " + name + ".shop is not exported: " + reason,
+		}
+	}
+	status := &model.SiteStatus{}
+	status.SetProblems([]model.SiteProblem{
+		unexported("payments", "no export rule opens it: add an ExportRule"), unexported("other", "x"),
+	})
+	publish(g, us, start, model.Record{Status: status})
 	g.live.refused["asia"] = []string{"service/shop/payments: not the cluster's to claim", "service/shop/other: x"}
 	g.agents["lead"].answers = map[string]string{"eu explain": unoffered}
 	defer g.started("lead")()

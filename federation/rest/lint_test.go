@@ -90,7 +90,8 @@ func TestLawApplyAnalyzeAndCheckAgree(t *testing.T) {
 // store writes a policy without validating it.
 func (g *group) store(kind policy.Kind, name, text string) {
 	g.t.Helper()
-	if r := g.run(state.Entry{Version: model.CurrentVersion, At: g.clock.Now(), Command: state.PutPolicy{Kind: string(kind), Name: name, JSON: []byte(text)}}); r.Err != nil {
+	put := state.PutPolicy{Kind: string(kind), Name: name, JSON: []byte(text)}
+	if r := g.run(state.Entry{Version: model.CurrentVersion, At: g.clock.Now(), Command: put}); r.Err != nil {
 		g.t.Fatal(r.Err)
 	}
 }

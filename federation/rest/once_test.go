@@ -114,7 +114,8 @@ func TestASetGoesByWhatItsCallerHasSeen(t *testing.T) {
 }
 
 func TestResponsesSayThatKeysAreKept(t *testing.T) {
-	if got := newGroup(t).do("lead", http.MethodGet, "/v1/status", "").header.Get(rest.KeysHeader); got != rest.KeysKept {
+	response := newGroup(t).do("lead", http.MethodGet, "/v1/status", "")
+	if got := response.header.Get(rest.KeysHeader); got != rest.KeysKept {
 		t.Errorf("%s is %q", rest.KeysHeader, got)
 	}
 }

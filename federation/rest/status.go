@@ -80,7 +80,8 @@ func (s *service) status(own scope.Scope) Status {
 		troubles = s.troubles()
 	}
 	st := Status{
-		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CurrentVersion, Leader: leader, Index: v.Index,
+		Federation: v.Federation, Node: s.Node, Version: s.Version, CommandVersion: model.CurrentVersion,
+		Leader: leader, Index: v.Index,
 		Nodes: s.nodes(), Clusters: clusters, Services: len(services), Now: s.Clock.Now().UTC(),
 		Certificates: s.certificates(v),
 		Troubles:     model.ProblemTexts(troubles), TroubleCodes: model.CodesOfProblems(troubles),

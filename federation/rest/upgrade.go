@@ -59,7 +59,7 @@ func (s *service) commitUpgrade(ctx context.Context, in *struct {
 	at := s.view()
 	for _, name := range in.ExcludeClusters {
 		if _, member := at.State.Clusters[name]; !member {
-			return nil, missing(model.KindCluster, string(name))
+			return nil, huma.Error400BadRequest(fmt.Sprintf("cannot exclude %.80q: it is not a member", name))
 		}
 	}
 	if u.Known <= u.Written {

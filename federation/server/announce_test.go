@@ -61,7 +61,8 @@ func TestAnUpgradedNodeIsSentWhatItWasBefore(t *testing.T) {
 		t.Errorf("it has announced newer commands (%v)", err)
 	}
 	builds := f.nodes["n1"].Builds(f.ctx)
-	if len(builds) < 2 || builds[1] != (model.NodeBuild{Node: "n2", Version: "v2", CommandVersion: model.CurrentVersion + 1}) {
+	if len(builds) < 2 ||
+		builds[1] != (model.NodeBuild{Node: "n2", Version: "v2", CommandVersion: model.CurrentVersion + 1}) {
 		t.Errorf("it runs %+v", builds)
 	}
 }

@@ -33,7 +33,8 @@ type link struct {
 
 func (f *federation) hello(a *agent, instance string) *hansev1.SessionHello {
 	return &hansev1.SessionHello{
-		ProtocolMin: 1, ProtocolMax: model.CurrentVersion, Cluster: string(a.name), Instance: instance, AgentVersion: "v1",
+		ProtocolMin: 1, ProtocolMax: model.CurrentVersion, Cluster: string(a.name), Instance: instance,
+		AgentVersion: "v1",
 	}
 }
 
@@ -63,7 +64,8 @@ func (f *federation) connect(t *testing.T, to string, a *agent, instance string)
 		t.Fatal(err)
 	}
 	w := m.GetWelcome()
-	if w.GetProtocol() != model.CurrentVersion || w.GetFederation() != "acme" || w.GetNode() != to || w.GetIncarnation() != a.cluster.Incarnation {
+	if w.GetProtocol() != model.CurrentVersion || w.GetFederation() != "acme" || w.GetNode() != to ||
+		w.GetIncarnation() != a.cluster.Incarnation {
 		t.Fatalf("welcome %v", m)
 	}
 	l.version = model.Version{Incarnation: w.GetIncarnation(), Epoch: codec.VersionFromProto(w.GetHeld()).Epoch + 1}

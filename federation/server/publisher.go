@@ -42,7 +42,8 @@ func (x *session) outrun(b model.Batch) (held catalog.Origin, yes bool) {
 	return held, other && (held.Version.SameEpoch(b.To) || held.Version.Compare(b.To) > 0)
 }
 
-// superseded leaves a batch aside because another process publishes, and reports that to both the agent and the operator.
+// superseded leaves a batch aside because another process publishes, and reports that to both the agent and the
+// operator.
 func (x *session) superseded(b model.Batch, held catalog.Origin) error {
 	if x.server.sessions.supersede(x, held.Instance) {
 		x.log.Error("two agents publish as one cluster: they run on copies of one data folder; stop one of them",

@@ -51,7 +51,11 @@ func TestWhoeverIsNeededKeepsItsVote(t *testing.T) {
 	k.round(map[string]GroupMember{"n1": voter("n1.example:1"), "n2": voter("n2.example:1")})
 	refusedRole(t, leader.MayTakeRole(f.ctx, "n2", true), "")
 	for _, name := range []string{"n3", "n4"} {
-		f.propose(state.PutNode{Node: model.Node{Name: name, GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}})
+		f.propose(state.PutNode{
+			Node: model.Node{
+				Name: name, GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+			},
+		})
 	}
 	// Of four voters two answer. Without n2 it would be one of three; without a dead one, two of three are enough.
 	refusedRole(t, leader.MayTakeRole(f.ctx, "n2", true), "1 of 3 voters would be available")
@@ -62,7 +66,8 @@ func TestVotersAreBounded(t *testing.T) {
 	f := newFederation(t)
 	for _, name := range []string{"n3", "n4", "n5", "n6", "n7", "r1"} {
 		f.propose(state.PutNode{Node: model.Node{
-			Name: name, Replica: name == "r1", GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+			Name: name, Replica: name == "r1", GRPCAddress: "127.0.0.1:1", RaftAddress: name + ":2",
+			CommandMax: model.CurrentVersion,
 		}})
 	}
 	refusedRole(t, f.nodes["n1"].MayTakeRole(f.ctx, "r1", false), "7 voting nodes")
@@ -94,7 +99,8 @@ func TestAJoinNeedsASupportedReleaseAndNamesTheGroup(t *testing.T) {
 	f.createToken("new", model.TokenNode, nil)
 	request := joinNodeRequest(t, "new", "n3")
 	request.Node.CommandMax = model.PreviousVersion - 1
-	if _, err := f.nodes["n1"].JoinNode(f.ctx, request); err == nil || !strings.Contains(err.Error(), "release before") {
+	if _, err := f.nodes["n1"].JoinNode(f.ctx, request); err == nil ||
+		!strings.Contains(err.Error(), "release before") {
 		t.Errorf("it says %v", err)
 	}
 	request.Node.CommandMax = model.CurrentVersion

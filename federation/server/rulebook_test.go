@@ -18,11 +18,15 @@ func growingRules(t *testing.T, count int) []*state.View {
 	s := state.New(bundle.Accept)
 	var views []*state.View
 	var next state.Command = state.InitFederation{
-		Name: "acme", Root: []byte("root"), Node: model.Node{Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CurrentVersion},
+		Name: "acme", Root: []byte("root"),
+		Node: model.Node{
+			Name: "n1", GRPCAddress: "n1:1", RaftAddress: "n1:2", CommandMax: model.CurrentVersion,
+		},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: token.Hash("op")},
 	}
 	for i := range count {
-		if r := s.Apply(uint64(i+1), state.Entry{Version: model.CurrentVersion, Command: next}); r.Err != nil || r.Fatal != nil {
+		if r := s.Apply(uint64(i+1), state.Entry{Version: model.CurrentVersion, Command: next}); r.Err != nil ||
+			r.Fatal != nil {
 			t.Fatal(r.Err, r.Fatal)
 		}
 		views = append(views, s.View())

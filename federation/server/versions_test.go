@@ -23,7 +23,9 @@ func (f *federation) refusedAgents(at string) (clusters []string) {
 
 func TestAgentsOfOtherReleasesAreRefusedAndReported(t *testing.T) {
 	for remedy, c := range map[string]struct{ committed, oldest, newest uint32 }{
-		model.UpgradeFirst:             {committed: model.PreviousVersion, oldest: 1, newest: model.PreviousVersion - 1},
+		model.UpgradeFirst: {
+			committed: model.PreviousVersion, oldest: 1, newest: model.PreviousVersion - 1,
+		},
 		"committed to a newer release": {committed: model.CurrentVersion, oldest: 1, newest: model.PreviousVersion},
 		"upgrade the nodes first": {
 			committed: model.CurrentVersion, oldest: model.CurrentVersion + 1, newest: model.CurrentVersion + 2,

@@ -162,7 +162,11 @@ func TestVotersBeyondTheBoundAreSentToBeReplicas(t *testing.T) {
 	f := newFederation(t)
 	for i := len(f.nodes); i < MaxVoters; i++ {
 		name := fmt.Sprintf("v%d", i)
-		f.propose(state.PutNode{Node: model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}})
+		f.propose(state.PutNode{
+			Node: model.Node{
+				Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+			},
+		})
 	}
 	f.createToken("late", model.TokenNode, nil)
 	request := joinNodeRequest(t, "late", "v8")
@@ -186,7 +190,10 @@ func joinNodeRequest(t *testing.T, tokenID, name string) *hansev1.JoinNodeReques
 	t.Helper()
 	return &hansev1.JoinNodeRequest{
 		TokenId: tokenID, Secret: secret, Csr: fixture.CSR(fixture.Key()), CaCsr: fixture.CSR(fixture.Key()),
-		Node: &hansev1.Node{Name: name, GrpcAddress: name + ":1", RaftAddress: name + ":2", ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CurrentVersion},
+		Node: &hansev1.Node{
+			Name: name, GrpcAddress: name + ":1", RaftAddress: name + ":2", ProtocolMin: 1, ProtocolMax: 1,
+			CommandMax: model.CurrentVersion,
+		},
 	}
 }
 

@@ -24,7 +24,9 @@ func twoNodes(t *testing.T) *State {
 	t.Helper()
 	s := New(fakeRule)
 	node := func(name string) model.Node {
-		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}
+		return model.Node{
+			Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+		}
 	}
 	for _, r := range applyAll(s,
 		InitFederation{Name: "hanse", Root: []byte("root"), Node: node("n1"), OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")}},

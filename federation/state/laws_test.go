@@ -149,7 +149,8 @@ func genCommand() *rapid.Generator[Command] {
 		}),
 		genMemberCommand(), genMemberCommand(), genMemberCommand(),
 		genAuthorityCommand(),
-		rapid.Map(rapid.Uint32Range(0, model.CurrentVersion+1), func(version uint32) Command { return CommitUpgrade{Version: version} }),
+		rapid.Map(rapid.Uint32Range(0, model.CurrentVersion+1),
+			func(version uint32) Command { return CommitUpgrade{Version: version} }),
 		genKeyCommand(),
 		genPolicy(),
 		genPolicySet(),
@@ -387,7 +388,8 @@ func TestNewerVersionsAreFatal(t *testing.T) {
 	if s.View().Index != 0 {
 		t.Error("a fatal entry moved the index")
 	}
-	if _, err := MarshalEntry(Entry{Version: model.CurrentVersion + 1, At: clockTime(0), Command: RevokeToken{ID: "t"}}); err == nil {
+	tooNew := Entry{Version: model.CurrentVersion + 1, At: clockTime(0), Command: RevokeToken{ID: "t"}}
+	if _, err := MarshalEntry(tooNew); err == nil {
 		t.Error("an entry that this build cannot apply was encoded")
 	}
 	s.Apply(1, Entry{Version: 1, Command: RevokeToken{ID: "t"}})

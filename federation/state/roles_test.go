@@ -14,7 +14,9 @@ func TestRolesChangeUntilOneVoterIsLeft(t *testing.T) {
 		return s.Apply(index, Entry{Version: model.PreviousVersion, Command: c})
 	}
 	node := func(name string) model.Node {
-		return model.Node{Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion}
+		return model.Node{
+			Name: name, GRPCAddress: name + ":1", RaftAddress: name + ":2", CommandMax: model.CurrentVersion,
+		}
 	}
 	apply(1, InitFederation{Name: "hanse", Root: []byte("root"), Node: node("a"), OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")}})
 	b := node("b")

@@ -16,7 +16,10 @@ import (
 func founded() *State {
 	s := New(fakeRule)
 	s.Apply(1, Entry{Version: 1, Command: InitFederation{
-		Name: "hanse", Root: []byte("root"), Node: model.Node{Name: "n", GRPCAddress: "n:1", RaftAddress: "n:2", CommandMax: model.CurrentVersion},
+		Name: "hanse", Root: []byte("root"),
+		Node: model.Node{
+			Name: "n", GRPCAddress: "n:1", RaftAddress: "n:2", CommandMax: model.CurrentVersion,
+		},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: hash("op")},
 	}})
 	return s

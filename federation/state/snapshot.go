@@ -108,7 +108,8 @@ func FromSnapshot(data []byte) (*View, error) {
 		return nil, fmt.Errorf("decode state: %w", err)
 	}
 	if p.GetVersion() > model.CurrentVersion {
-		return nil, fmt.Errorf("state needs command version %d, this build knows %d: upgrade this node", p.GetVersion(), model.CurrentVersion)
+		return nil, fmt.Errorf("state needs command version %d, this build knows %d: upgrade this node",
+			p.GetVersion(), model.CurrentVersion)
 	}
 	v, err := ViewFromProto(&p)
 	if err != nil {
@@ -190,7 +191,8 @@ func (s *State) readPolicies(p *hansev1.State, before Decoded) error {
 	}
 	for _, e := range added {
 		ref := model.Ref{Kind: e.GetKind(), Name: e.GetName()}
-		if _, err := s.putPolicy(PutPolicy{Kind: ref.Kind, Name: ref.Name, JSON: e.GetJson()}, model.CurrentVersion); err != nil {
+		put := PutPolicy{Kind: ref.Kind, Name: ref.Name, JSON: e.GetJson()}
+		if _, err := s.putPolicy(put, model.CurrentVersion); err != nil {
 			return err
 		}
 		v.Modified = v.Modified.With(ref, e.GetModifiedIndex())

@@ -104,7 +104,11 @@ func (s *State) View() *View {
 // Apply runs one entry of the log. Entries must come in the order of their indexes. A refused entry changes nothing but the index.
 func (s *State) Apply(index uint64, e Entry) Result {
 	if e.Version > model.CurrentVersion {
-		return Result{Index: index, Fatal: fmt.Errorf("entry %d needs command version %d, this build knows %d: upgrade this node", index, e.Version, model.CurrentVersion)}
+		return Result{
+			Index: index,
+			Fatal: fmt.Errorf("entry %d needs command version %d, this build knows %d: upgrade this node",
+				index, e.Version, model.CurrentVersion),
+		}
 	}
 	if index <= s.view.Index {
 		return Result{Index: index, Fatal: fmt.Errorf("entry %d comes after entry %d: the log is not in order", index, s.view.Index)}

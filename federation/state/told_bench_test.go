@@ -14,8 +14,10 @@ import (
 func BenchmarkOneRuleOfManyChanges(b *testing.B) {
 	s := founded()
 	put := func(index uint64, name string) {
-		r := s.Apply(index, Entry{Version: model.CurrentVersion, Command: PutPolicy{Kind: "ExportRule", Name: name, JSON: fmt.Appendf(nil,
-			`{"name":%q,"spec":{"from":["eu"],"namespaces":["shop-%d"],"to":["us","ap"]}}`, name, index)}})
+		text := fmt.Appendf(nil, `{"name":%q,"spec":{"from":["eu"],"namespaces":["shop-%d"],"to":["us","ap"]}}`,
+			name, index)
+		put := PutPolicy{Kind: "ExportRule", Name: name, JSON: text}
+		r := s.Apply(index, Entry{Version: model.CurrentVersion, Command: put})
 		if r.Err != nil || r.Fatal != nil {
 			b.Fatal(r.Err, r.Fatal)
 		}

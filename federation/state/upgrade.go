@@ -6,7 +6,8 @@ import "github.com/hanse-mesh/hanse/api/model"
 // again: it finds nothing that it does not know.
 func (s *State) commitUpgrade(c CommitUpgrade) (bool, error) {
 	if c.Version > model.CurrentVersion {
-		return false, refuse(Invalid, "command version %d is not known: the newest is %d", c.Version, model.CurrentVersion)
+		return false, refuse(Invalid, "command version %d is not known: the newest is %d",
+			c.Version, model.CurrentVersion)
 	}
 	changed := false
 	for name, n := range s.view.Nodes {

@@ -90,7 +90,8 @@ func TestNothingIsWrittenThatWouldStopAnUnsupportedNode(t *testing.T) {
 func TestATaggedFieldWaitsForTheCommit(t *testing.T) {
 	const inTrial = "HANSE_TRIAL_FIELD"
 	if os.Getenv(inTrial) == "" {
-		again := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", tagShiftSlow(t), "-run", t.Name())
+		overlay := tagShiftSlow(t)
+		again := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, "-run", t.Name())
 		again.Env = append(os.Environ(), inTrial+"=1")
 		if out, err := again.CombinedOutput(); err != nil {
 			t.Fatalf("%v:\n%s", err, out)
@@ -112,7 +113,8 @@ func TestATaggedFieldWaitsForTheCommit(t *testing.T) {
 		if version, err := propose(s, c); err != nil || version != model.CurrentVersion {
 			t.Errorf("%T after the commit has version %d: %v", c, version, err)
 		}
-		if told := fixture.Must(ViewFromProto(s.View().Proto(false))); !told.Failover.At("b").Spec.Failover[0].ShiftSlow {
+		told := fixture.Must(ViewFromProto(s.View().Proto(false)))
+		if !told.Failover.At("b").Spec.Failover[0].ShiftSlow {
 			t.Errorf("agents get %+v", told.Failover.At("b"))
 		}
 	}

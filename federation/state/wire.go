@@ -51,7 +51,8 @@ func UnmarshalEntry(data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("decode command: %w", err)
 	}
 	if p.GetVersion() > model.CurrentVersion {
-		return Entry{}, fmt.Errorf("command needs version %d, this build knows %d: upgrade this node", p.GetVersion(), model.CurrentVersion)
+		return Entry{}, fmt.Errorf("command needs version %d, this build knows %d: upgrade this node",
+			p.GetVersion(), model.CurrentVersion)
 	}
 	if err := p.GetAt().CheckValid(); err != nil {
 		return Entry{}, fmt.Errorf("command time: %w", err)

@@ -34,7 +34,8 @@ func TestRegistrationAndHealthArriveAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if welcome.GetCluster() != "hamburg" || welcome.GetTrustDomain() != domain || welcome.GetProtocol() != model.CurrentVersion {
+	if welcome.GetCluster() != "hamburg" || welcome.GetTrustDomain() != domain ||
+		welcome.GetProtocol() != model.CurrentVersion {
 		t.Errorf("welcome is %v", welcome)
 	}
 	want := payments()

@@ -21,9 +21,9 @@ func newUpgradeCommand(opts *client.Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Inspect and commit an upgrade of the federation",
-		Long: `After an upgrade, the nodes write only data that the previous release can read. Until you commit, you can roll
-back with the same data directories: restart the proxies, the agents and then the nodes with the old binary. The new
-release's features become available once you commit.`,
+		Long: `After an upgrade, the nodes write only data that the previous release can read. Until you commit,
+you can roll back with the same data directories: restart the proxies, the agents and then the nodes with the old
+binary. The new release's features become available once you commit.`,
 	}
 	cmd.AddCommand(newUpgradeStatusCommand(opts), newUpgradeCommitCommand(opts))
 	return cmd
@@ -121,8 +121,9 @@ func newUpgradeCommitCommand(opts *client.Options) *cobra.Command {
 
 An unreachable cluster can be excluded. If its agent returns with the previous release, it keeps its last
 configuration and gets no changes, and 'hanse check' reports an error until it is upgraded.`,
-		Example: "  hanse upgrade commit --dry-run\n  hanse upgrade commit\n  hanse upgrade commit --exclude-clusters ap",
-		Args:    daemon.NoArgs,
+		Example: "  hanse upgrade commit --dry-run\n  hanse upgrade commit\n" +
+			"  hanse upgrade commit --exclude-clusters ap",
+		Args: daemon.NoArgs,
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			query := url.Values{}
 			if dryRun {

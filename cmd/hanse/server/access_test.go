@@ -83,7 +83,10 @@ func newRestNode(t *testing.T) *restNode {
 		t.Fatal(err)
 	}
 	n.state = state.New(bundle.Accept)
-	node := model.Node{Name: "n1", Region: "eu", GRPCAddress: "n1:1", RESTAddress: "n1:2", RaftAddress: "n1:3", GossipAddress: "n1:4", ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CurrentVersion}
+	node := model.Node{
+		Name: "n1", Region: "eu", GRPCAddress: "n1:1", RESTAddress: "n1:2", RaftAddress: "n1:3", GossipAddress: "n1:4",
+		ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CurrentVersion,
+	}
 	n.apply(state.InitFederation{Name: "example.org", Root: n.root.Root(), Node: node, OperatorToken: model.Token{
 		ID: n.operator.ID, Kind: model.TokenOperator, SecretHash: token.Hash(n.operator.Secret), CreatedAt: sitetest.Start,
 	}})
@@ -93,7 +96,8 @@ func newRestNode(t *testing.T) *restNode {
 
 func (n *restNode) apply(c state.Command) {
 	n.t.Helper()
-	if r := n.state.Apply(n.state.View().Index+1, state.Entry{Version: model.CurrentVersion, At: n.clock.Now(), Command: c}); r.Err != nil || r.Fatal != nil {
+	e := state.Entry{Version: model.CurrentVersion, At: n.clock.Now(), Command: c}
+	if r := n.state.Apply(n.state.View().Index+1, e); r.Err != nil || r.Fatal != nil {
 		n.t.Fatalf("%T: %v %v", c, r.Err, r.Fatal)
 	}
 }
@@ -258,7 +262,12 @@ func (n *restNode) spareToken() string {
 // A forwarded request has the node's certificate and the caller's own token, and names the caller's address.
 func TestForwardedRequestsKeepTheirSource(t *testing.T) {
 	n := newRestNode(t)
-	n.apply(state.PutNode{Node: model.Node{Name: "n2", Region: "eu", GRPCAddress: "n2:1", RESTAddress: "n2:2", RaftAddress: "n2:3", GossipAddress: "n2:4", ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CurrentVersion}})
+	n.apply(state.PutNode{
+		Node: model.Node{
+			Name: "n2", Region: "eu", GRPCAddress: "n2:1", RESTAddress: "n2:2", RaftAddress: "n2:3",
+			GossipAddress: "n2:4", ProtocolMin: 1, ProtocolMax: 1, CommandMax: model.CurrentVersion,
+		},
+	})
 	for name, c := range map[string]struct{ id, want string }{
 		"a node":            {model.NodeID("example.org", "n2"), "198.51.100.7:4711"},
 		"a node of no name": {model.NodeID("example.org", "n9"), "127.0.0.1"},

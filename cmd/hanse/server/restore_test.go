@@ -48,7 +48,10 @@ func lostFederation(t *testing.T, address string) (backup.Backup, string) {
 	}
 	s := state.New(nil)
 	r := s.Apply(1, state.Entry{Version: 1, At: time.Now(), Command: state.InitFederation{
-		Name: "example.org", Root: root.Root(), Node: model.Node{Name: "old", GRPCAddress: address, RaftAddress: "old:2", CommandMax: model.CurrentVersion},
+		Name: "example.org", Root: root.Root(),
+		Node: model.Node{
+			Name: "old", GRPCAddress: address, RaftAddress: "old:2", CommandMax: model.CurrentVersion,
+		},
 		OperatorToken: model.Token{ID: "op", Kind: model.TokenOperator, SecretHash: make([]byte, 32)},
 	}})
 	if r.Err != nil {
