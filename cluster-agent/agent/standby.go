@@ -147,6 +147,10 @@ func (a *agentParts) followPair() {
 
 func (a *agentParts) pairProblems() []model.SiteProblem {
 	s := a.pair.Status()
+	version, known := a.pair.Protocol()
+	if s != nil && s.Active && known && a.assembled.Load() && version < a.core.CommandVersion() {
+		s.Unfit = append(slices.Clip(s.Unfit), "it runs "+model.PreviousRelease+", which the nodes refuse: upgrade it")
+	}
 	if s != nil && len(s.Unfit) > 0 {
 		text := "its standby agent at " + s.Other + " is unfit to take over: " + strings.Join(s.Unfit, "; ")
 		return []model.SiteProblem{a.clusterProblem(model.ProblemStandbyUnfit, text)}

@@ -23,7 +23,7 @@ func (a *agentParts) siteStatus() model.SiteStatus {
 	s.Enforces = policy.Features()
 	s.Protocol = model.CurrentVersion
 	if a.pair != nil {
-		s.Protocol = a.pair.Protocol()
+		s.Protocol, _ = a.pair.Protocol()
 	}
 	if a.kube != nil {
 		s.Unmeshed, s.UnmeshedKnown = a.kube.Unmeshed()

@@ -33,15 +33,25 @@ func (p *Pair) profile() profile {
 	}
 }
 
-// Protocol returns the newest version that both agents support. A standby counts as the previous release until it has
-// reported another, because nodes would refuse it after a takeover if the upgrade were committed without it.
-func (p *Pair) Protocol() uint32 {
+// notePeer takes the result of a push.
+func (p *Pair) notePeer(standby profile, failure error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.peerProtocol = 0
+	if failure == nil {
+		p.peerProtocol = max(model.PreviousVersion, standby.Protocol)
+	}
+}
+
+// Protocol returns the newest version that both agents support. A standby that is not responding counts as the
+// previous release, because nodes would refuse it after a takeover if the upgrade were committed without it.
+func (p *Pair) Protocol() (version uint32, known bool) {
 	if p.keeper.record().single() {
-		return model.CurrentVersion
+		return model.CurrentVersion, true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return min(model.CurrentVersion, max(model.PreviousVersion, p.peerProtocol))
+	return min(model.CurrentVersion, max(model.PreviousVersion, p.peerProtocol)), p.peerProtocol > 0
 }
 
 // unfit returns the reasons why the standby would not serve like an agent with the given settings. That agent

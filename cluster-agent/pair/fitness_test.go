@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -34,11 +35,14 @@ func TestUnfitStandbys(t *testing.T) {
 
 func TestASitesProtocolIsThatOfItsOlderAgent(t *testing.T) {
 	active, _ := new(federation).pair(t)
-	if got := active.Protocol(); got != model.CurrentVersion {
-		t.Errorf("two agents of this release have protocol %d", got)
+	if got, known := active.Protocol(); got != model.CurrentVersion || !known {
+		t.Errorf("two agents of this release have protocol %d, known: %t", got, known)
 	}
-	silent := Pair{keeper: active.keeper}
-	if got := silent.Protocol(); got != model.PreviousVersion {
-		t.Errorf("with a standby that has reported none, the protocol is %d", got)
+	for _, failure := range []error{nil, io.EOF} {
+		other := Pair{keeper: active.keeper, peerProtocol: model.CurrentVersion}
+		other.notePeer(profile{}, failure)
+		if got, known := other.Protocol(); got != model.PreviousVersion || known != (failure == nil) {
+			t.Errorf("after a push without a version (error %v), the protocol is %d, known: %t", failure, got, known)
+		}
 	}
 }

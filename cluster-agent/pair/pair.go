@@ -101,7 +101,7 @@ type Pair struct {
 	displaced bool
 	// obstacles are those of this agent's profile, and unfit is the verdict on the standby's at the last push.
 	obstacles, unfit []string
-	// peerProtocol is that of the standby's last profile.
+	// peerProtocol is the standby's version; 0 while it is not responding, because it may return with another.
 	peerProtocol uint32
 }
 

@@ -187,11 +187,9 @@ func (p *Pair) push(ctx context.Context, r record, turn uint64) (reply, error) {
 	p.locked(func() { p.unfit = unfit })
 	// After a failure, no contents are sent until the standby responds again.
 	if p.peerHas = got.Files; err == nil {
-		p.locked(func() {
-			p.displaced = false
-			p.peerProtocol = got.Profile.Protocol
-		})
+		p.locked(func() { p.displaced = false })
 	}
+	p.notePeer(got.Profile, err)
 	return got.reply, err
 }
 

@@ -323,3 +323,13 @@ func (c *Core) PolicyIndex(document model.Ref) uint64 {
 	}
 	return c.view.ModifiedAt(document)
 }
+
+// CommandVersion returns the version to which the federation has committed; 0 before its state has arrived.
+func (c *Core) CommandVersion() uint32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.view == nil || len(c.view.Nodes) == 0 {
+		return 0
+	}
+	return c.view.CommandVersion()
+}

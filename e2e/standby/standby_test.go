@@ -3,6 +3,7 @@
 package standby
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -245,6 +246,22 @@ func (a *agent) fill() func() {
 	_, _ = f.Write(make([]byte, 32<<20)) // It ends with the disk.
 	must(a.t, f.Close())
 	return func() { must(a.t, os.Remove(f.Name())) }
+}
+
+// The nodes would refuse this standby after a takeover.
+func TestAStandbyOfTheLastReleaseIsUnfitAfterTheCommit(t *testing.T) {
+	w := newWorld(t)
+	w.agents[1].binary = filepath.Join(t.TempDir(), "hanse")
+	_, err := suite.BuildRelease(t.Context(), w.agents[1].binary)
+	must(t, err)
+	w.raise()
+	suite.Eventually(t, "the finding", func() error {
+		out, _ := w.Run(t.Context(), "check", "--only", "standby-unfit", "-o", "json")
+		if !strings.Contains(out, "which the nodes refuse") {
+			return fmt.Errorf("hanse check prints %s", out)
+		}
+		return nil
+	})
 }
 
 // Each of the two builds takes over with what the other has sent it.

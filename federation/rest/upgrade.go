@@ -59,7 +59,8 @@ func (s *service) commitUpgrade(ctx context.Context, in *struct {
 	at := s.view()
 	for _, name := range in.ExcludeClusters {
 		if _, member := at.State.Clusters[name]; !member {
-			return nil, huma.Error400BadRequest(fmt.Sprintf("cannot exclude %.80q: it is not a member", name))
+			return nil, huma.Error400BadRequest(fmt.Sprintf(
+				"cannot exclude %.80q: 'hanse cluster list' shows the members", name))
 		}
 	}
 	if u.Known <= u.Written {

@@ -49,5 +49,6 @@ func (s *Server) commitPrevious(ctx context.Context) error {
 	if _, err := s.cfg.Consensus.Propose(ctx, state.CommitUpgrade{Version: model.PreviousVersion}); err != nil {
 		return fmt.Errorf("cannot commit the upgrade to %s: %w", model.PreviousRelease, err)
 	}
+	s.cfg.Logger.Info("an earlier upgrade is committed: no older release can run", "release", model.PreviousRelease)
 	return nil
 }

@@ -52,6 +52,10 @@ func TestTheCommitEndsTheRollback(t *testing.T) {
 	if _, err := propose(s, CommitUpgrade{Version: model.CurrentVersion + 1}); err == nil {
 		t.Error("a version that nobody knows was committed")
 	}
+	if _, err := propose(s, CommitUpgrade{Version: model.CurrentVersion}); CodeOf(err) != Conflict {
+		t.Errorf("the commit beside a node of the previous release: %v", err)
+	}
+	fixture.Must(propose(s, PutNode{Node: nodeOf("b", model.CurrentVersion, model.PreviousVersion)}))
 	version, err := propose(s, CommitUpgrade{Version: model.CurrentVersion})
 	if err != nil || version != model.CurrentVersion || s.View().CommandVersion() != model.CurrentVersion {
 		t.Fatalf("the commit has version %d: %v", version, err)

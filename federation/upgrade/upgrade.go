@@ -31,17 +31,25 @@ func Unsupported(nodes []view.Node, clusters []view.Cluster) []string {
 		if c.Status.AgentProtocol() < model.PreviousVersion {
 			out = append(out, "the agent of cluster "+string(c.Name)+" "+model.Unsupported)
 		}
-		for _, p := range c.Status.Problems {
-			if p.Code == model.ProblemProxyUnsupported {
-				out = append(out, fmt.Sprintf("cluster %s: %s", c.Name, p.Text))
-			}
+		for _, text := range rejectedProxies(c.Status) {
+			out = append(out, fmt.Sprintf("cluster %s: %s", c.Name, text))
 		}
 		if workloads := outdatedEnvoys(c.Status); len(workloads) > 0 {
 			out = append(out, fmt.Sprintf("cluster %s has Envoys that an older release has started (%s): "+
-				"restart their pods or proxies with %s", c.Name, model.Few(workloads, listed), model.PreviousRelease))
+				"with %s, replace their pods, or stop their proxies with SIGTERM and start them again",
+				c.Name, model.Few(workloads, listed), model.PreviousRelease))
 		}
 	}
 	return out
+}
+
+func rejectedProxies(s *model.SiteStatus) (texts []string) {
+	for _, p := range s.Problems {
+		if p.Code == model.ProblemProxyUnsupported {
+			texts = append(texts, p.Text)
+		}
+	}
+	return texts
 }
 
 func outdatedEnvoys(s *model.SiteStatus) (workloads []string) {
@@ -71,6 +79,8 @@ type Agent struct {
 	// Protocol is model.SiteStatus.AgentProtocol; 0 without a report.
 	Protocol   uint32 `json:"protocol,omitempty"`
 	Responding bool   `json:"responding"`
+	// RejectsProxies is set if it has proxies that are older than the previous release.
+	RejectsProxies bool `json:"rejectsProxies,omitempty"`
 }
 
 // Agents returns the agent of each cluster.
@@ -81,33 +91,39 @@ func Agents(clusters []view.Cluster) []Agent {
 		if c.Status != nil {
 			out[i].Version = c.Status.AgentVersion
 			out[i].Protocol = c.Status.AgentProtocol()
+			out[i].RejectsProxies = len(rejectedProxies(c.Status)) > 0
 		}
 	}
 	return out
 }
 
-// CheckAgents returns an error if the commit of a version has to wait for agents. Only a cluster whose agent is not
-// responding can be excluded, because nodes would cut off one that is.
+// CheckAgents returns an error if the commit of a version has to wait for agents. The last report of a silent agent
+// does not count, because it may be down for its rollback. Only such a cluster can be excluded, because nodes would
+// cut off an agent that is connected.
 func CheckAgents(agents []Agent, version uint32, excluded []model.ClusterName) error {
-	var responding, silent []model.ClusterName
+	var silent, behind, rejecting []model.ClusterName
 	for _, a := range agents {
 		switch {
-		case a.Protocol >= version:
-		case a.Responding:
-			responding = append(responding, a.Cluster)
-		case !slices.Contains(excluded, a.Cluster):
+		case !a.Responding && slices.Contains(excluded, a.Cluster):
+		case !a.Responding:
 			silent = append(silent, a.Cluster)
+		case a.Protocol < version:
+			behind = append(behind, a.Cluster)
+		case a.RejectsProxies:
+			rejecting = append(rejecting, a.Cluster)
 		}
 	}
 	var reasons []string
-	if len(responding) > 0 {
-		reasons = append(reasons, "in "+model.Few(responding, listed)+", the agent or its standby has not reported "+
-			"the new release: upgrade and start both")
+	add := func(clusters []model.ClusterName, reason string) {
+		if len(clusters) > 0 {
+			reasons = append(reasons, "in "+model.Few(clusters, listed)+", "+reason)
+		}
 	}
-	if len(silent) > 0 {
-		reasons = append(reasons, "in "+model.Few(silent, listed)+", the agent is not responding, and has not "+
-			"reported the new release: start and upgrade it, or name the cluster in --exclude-clusters")
-	}
+	add(behind, "the agent or its standby has not reported the new release, and a connected cluster cannot be "+
+		"excluded: upgrade and start both, or remove a lost standby with 'hanse agent remove-standby'")
+	add(rejecting, "the agent rejects proxies of an unsupported release: upgrade them")
+	add(silent, "the agent is not responding, or is refused: 'hanse check' shows why; name an unreachable cluster "+
+		"in --exclude-clusters")
 	if len(reasons) > 0 {
 		return errors.New(strings.Join(reasons, "; "))
 	}

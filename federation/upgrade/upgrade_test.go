@@ -28,7 +28,7 @@ func TestCheckStart(t *testing.T) {
 		},
 		"an older Envoy": {
 			node: model.PreviousVersion, status: &model.SiteStatus{Enforces: features, Proxies: oldEnvoy},
-			want: "has started (cart): restart",
+			want: "has started (cart): with",
 		},
 		"a rejected proxy": {
 			node: model.PreviousVersion, status: &model.SiteStatus{Protocol: model.CurrentVersion, Problems: rejected},
@@ -38,6 +38,32 @@ func TestCheckStart(t *testing.T) {
 	} {
 		nodes := []view.Node{{Node: model.Node{Name: "n1", ProtocolMax: c.node}}}
 		err := CheckStart(nodes, []view.Cluster{{Cluster: model.Cluster{Name: "eu"}, Status: c.status}})
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestCheckAgents(t *testing.T) {
+	const current, previous = model.CurrentVersion, model.PreviousVersion
+	for name, c := range map[string]struct {
+		agent    Agent
+		excluded []model.ClusterName
+		want     string
+	}{
+		"upgraded":            {agent: Agent{Protocol: current, Responding: true}},
+		"upgraded and silent": {agent: Agent{Protocol: current}, want: "is not responding"},
+		"silent and excluded": {agent: Agent{Protocol: previous}, excluded: []model.ClusterName{"eu"}},
+		"connected and excluded": {
+			agent: Agent{Protocol: previous, Responding: true}, excluded: []model.ClusterName{"eu"},
+			want: "cannot be excluded",
+		},
+		"with rejected proxies": {
+			agent: Agent{Protocol: current, Responding: true, RejectsProxies: true}, want: "rejects proxies",
+		},
+	} {
+		c.agent.Cluster = "eu"
+		err := CheckAgents([]Agent{c.agent}, current, c.excluded)
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}

@@ -44,8 +44,9 @@ func (s *Site) unsupportedProblems(now time.Time) []model.SiteProblem {
 	for id, r := range s.unsupported {
 		out = append(out, model.SiteProblem{
 			Code: model.ProblemProxyUnsupported, Subject: model.ProxySubject(s.cfg.Cluster, id),
-			Text: model.Text("proxy %s is rejected, because its release (%s) is too old. It receives no requests, "+
-				"and its Envoy keeps the last configuration: %s", id, r.reason, model.UpgradeFirst),
+			Text: model.Text("proxy %s is rejected, because its release (%s) is too old. Its workload is withdrawn, "+
+				"and its Envoy keeps the last configuration, so it enforces no new policy: %s",
+				id, r.reason, model.UpgradeFirst),
 		})
 	}
 	return out

@@ -33,7 +33,7 @@ binary. The new release's features become available once you commit.`,
 type upgradeStatus struct {
 	rest.Upgrade
 	Agents []upgrade.Agent `json:"agents"`
-	// Unsupported has the processes that are older than the previous release.
+	// Unsupported has the processes that are refused, or older than the previous release.
 	Unsupported []string `json:"unsupported,omitempty"`
 }
 
@@ -57,6 +57,12 @@ func newUpgradeStatusCommand(opts *client.Options) *cobra.Command {
 			}
 			u.Agents = upgrade.Agents(status.Clusters)
 			u.Unsupported = upgrade.Unsupported(status.Nodes, status.Clusters)
+			for i, code := range status.TroubleCodes {
+				// A refused agent can report nothing, but it tries every node in turn.
+				if code == string(model.ProblemAgentRefused) && i < len(status.Troubles) {
+					u.Unsupported = append(u.Unsupported, status.Troubles[i])
+				}
+			}
 			return out.Print(cmd, u, func(w io.Writer) { printUpgrade(w, u) })
 		}),
 	}
@@ -71,8 +77,7 @@ func printUpgrade(w io.Writer, u upgradeStatus) {
 	}
 	printAgentReleases(w, u.Agents)
 	if len(u.Unsupported) > 0 {
-		fmt.Fprintf(w, "\nThis release works only with %s and itself:\n  %s\n",
-			model.PreviousRelease, strings.Join(u.Unsupported, "\n  "))
+		fmt.Fprintf(w, "\nUpgrade these first:\n  %s\n", strings.Join(u.Unsupported, "\n  "))
 	}
 	switch {
 	case u.Known > u.Written:
@@ -96,7 +101,7 @@ func printAgentReleases(w io.Writer, agents []upgrade.Agent) {
 	for _, a := range agents {
 		problem := ""
 		if !a.Responding {
-			problem = "it is not responding"
+			problem = "it is not connected"
 		}
 		output.Row(w, a.Cluster, a.Version, knownVersion(a.Protocol), problem)
 	}
