@@ -20,6 +20,7 @@ import (
 func (s *service) registerCheck(api huma.API) {
 	op := described(operation("Status", "get-check", http.MethodGet, "/v1/check", "Check the whole federation for problems"),
 		"The node queries all other nodes and all agents, which have five seconds to respond.")
+	op.Errors = []int{http.StatusNotFound} // 0.5.0 sends it while an older node is a member.
 	huma.Register(api, op, func(ctx context.Context, in *struct {
 		ReadOptions
 		Cluster string `query:"cluster" maxLength:"63" doc:"Query only this cluster's agent" example:"eu"`
