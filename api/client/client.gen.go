@@ -9308,8 +9308,8 @@ type CommitUpgradeParams struct {
 	// DryRun Validate the request and report the changes without writing anything
 	DryRun bool `form:"dryRun,omitempty" json:"dryRun,omitempty"`
 
-	// ExcludeClusters Clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded
-	ExcludeClusters []string `form:"excludeClusters,omitempty" json:"excludeClusters,omitempty"`
+	// ExcludeClusters Comma-separated clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded
+	ExcludeClusters string `form:"excludeClusters,omitempty" json:"excludeClusters,omitempty"`
 
 	// IdempotencyKey A random, client-generated key for this request. For one day, retries with the same key return the first response without being executed again, provided that responses include Hanse-Idempotency-Keys: kept
 	IdempotencyKey string `json:"Idempotency-Key,omitempty"`
@@ -24883,16 +24883,12 @@ func NewCommitUpgradeRequest(server string, params *CommitUpgradeParams) (*http.
 			}
 		}
 
-		if params.ExcludeClusters != nil {
-
-			if queryFrag, err := runtime.StyleParamWithOptions("form", false, "excludeClusters", params.ExcludeClusters, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "array", Format: ""}); err != nil {
-				return nil, err
-			} else {
-				for _, qp := range strings.Split(queryFrag, "&") {
-					rawQueryFragments = append(rawQueryFragments, qp)
-				}
+		if queryFrag, err := runtime.StyleParamWithOptions("form", false, "excludeClusters", params.ExcludeClusters, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
 			}
-
 		}
 
 		if encoded := queryValues.Encode(); encoded != "" {

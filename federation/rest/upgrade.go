@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -46,8 +47,9 @@ func (s *service) getUpgrade(ctx context.Context, _ *struct{ ReadOptions }) (*st
 }
 
 func (s *service) commitUpgrade(ctx context.Context, in *struct {
-	DryRun          bool                `query:"dryRun" doc:"Validate the request and report the changes without writing anything"`
-	ExcludeClusters []model.ClusterName `query:"excludeClusters" doc:"Clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded"`
+	DryRun bool `query:"dryRun" doc:"Validate the request and report the changes without writing anything"`
+	// A list would make the parameters of the Go client incomparable.
+	ExcludeClusters string `query:"excludeClusters" doc:"Comma-separated clusters that are not responding, and whose agents the commit does not wait for. Such an agent gets no changes until it is upgraded"`
 }) (*struct{ Body Written }, error) {
 	if err := callerOf(ctx).May(access.Administer, nil); err != nil {
 		return nil, huma.Error403Forbidden(err.Error())
@@ -57,7 +59,9 @@ func (s *service) commitUpgrade(ctx context.Context, in *struct {
 		return nil, huma.Error409Conflict(err.Error())
 	}
 	at := s.view()
-	for _, name := range in.ExcludeClusters {
+	excluded := mapped(strings.FieldsFunc(in.ExcludeClusters, func(r rune) bool { return r == ',' }),
+		func(name string) model.ClusterName { return model.ClusterName(name) })
+	for _, name := range excluded {
 		if _, member := at.State.Clusters[name]; !member {
 			return nil, huma.Error400BadRequest(fmt.Sprintf(
 				"cannot exclude %.80q: 'hanse cluster list' shows the members", name))
@@ -66,7 +70,7 @@ func (s *service) commitUpgrade(ctx context.Context, in *struct {
 	if u.Known <= u.Written {
 		return &struct{ Body Written }{Written{Index: s.Consensus.View().Index, DryRun: in.DryRun}}, nil
 	}
-	if err := upgrade.CheckAgents(upgrade.Agents(at.Clusters()), u.Known, in.ExcludeClusters); err != nil {
+	if err := upgrade.CheckAgents(upgrade.Agents(at.Clusters()), u.Known, excluded); err != nil {
 		return nil, huma.Error409Conflict("the upgrade cannot be committed yet: " + err.Error())
 	}
 	r, err := s.do(ctx, write{command: state.CommitUpgrade{Version: u.Known}, verb: access.Administer, options: WriteOptions{DryRun: in.DryRun}})
