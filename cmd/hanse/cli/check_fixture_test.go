@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -36,6 +37,8 @@ type checkedFederation struct {
 	rest.Consensus
 	t     *testing.T
 	clock *clock.Fake
+	// mu guards state, which is for one goroutine, while the monitor reads it from several.
+	mu    sync.Mutex
 	state *state.State
 	// records are what the clusters publish.
 	records map[model.ClusterName][]model.Record
@@ -99,7 +102,9 @@ func newCheckedFederation(t *testing.T) *checkedFederation {
 func (f *checkedFederation) apply(c state.Command) state.Result {
 	f.t.Helper()
 	entry := state.Entry{Version: model.CurrentVersion, At: f.clock.Now(), Command: c}
-	r := f.state.Apply(f.View().Index+1, entry)
+	f.mu.Lock()
+	r := f.state.Apply(f.state.View().Index+1, entry)
+	f.mu.Unlock()
 	if r.Fatal != nil || r.Err != nil {
 		f.t.Fatalf("%T: %v, %v", c, r.Fatal, r.Err)
 	}
@@ -207,7 +212,12 @@ func (f *checkedFederation) Ask(
 	return json.Marshal(answer)
 }
 
-func (f *checkedFederation) View() *state.View                     { return f.state.View() }
+func (f *checkedFederation) View() *state.View {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.state.View()
+}
+
 func (f *checkedFederation) Watch() (*state.View, <-chan struct{}) { return f.View(), nil }
 func (f *checkedFederation) Newest() (*state.View, bool, error)    { return f.View(), true, nil }
 func (*checkedFederation) Leader() (name, address string, ok bool) { return "n1", "n1:3", true }
