@@ -129,7 +129,8 @@ func TestEveryPackageWithTaggedTestsIsInASuite(t *testing.T) {
 	}
 }
 
-func tagged(source string) bool { return strings.HasPrefix(source, "//go:build e2e") }
+// tagged reports whether a file is built only for suites. Comments may precede its build constraint.
+var tagged = regexp.MustCompile(`(?m)^//go:build e2e`).MatchString
 
 // upwards matches a path that leaves its directory, as one string or as the leading strings of a call of Join.
 var upwards = regexp.MustCompile(`"\.\./[^"]*"|Join\("\.\."(, "[^"]*")*`)
