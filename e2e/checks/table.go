@@ -244,6 +244,18 @@ var suites = []suite{
 		long:  once,
 	},
 	{
+		target: "e2e-applications",
+		about: "Compare failover with shift: false in front of gunicorn, Node.js, nginx, Tomcat and gRPC " +
+			"(RUN='healthy|outage-hang' for some situations, SEED=2)",
+		needs:    "A JDK, Maven, Node.js; nginx or apt; an idle machine",
+		packages: "e2e/applications",
+		paths: failover + " gateway/proxy gateway/xds/failover.go gateway/xds/testdata/servers " +
+			"deploy/scripts/servers.sh deploy/scripts/nginx.sh",
+		setup: []string{`RUN="TestApplications/($RUN)"`},
+		flags: "-seed ${SEED:-1}",
+		stage: "processes",
+	},
+	{
 		target:   "demo",
 		packages: "e2e/demo",
 		paths:    failover + " gateway/snapshot gateway/health gateway/learn gateway/vitals deploy/local deploy/sample",
