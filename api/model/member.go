@@ -219,7 +219,7 @@ type NodeBuild struct {
 
 // BootstrapVersion is the version of the settings with which Envoys are started. A running Envoy keeps its settings,
 // and listeners that fit them, until it is restarted: a changed listener closes its connections.
-const BootstrapVersion = 5
+const BootstrapVersion = 6
 
 // PreviousBootstrapVersion is that of PreviousRelease, and the oldest that gets listeners which fit it.
 const PreviousBootstrapVersion = 5

@@ -152,7 +152,7 @@ type TrafficDelay struct {
 // TrafficOutlier leaves out workloads that answer with errors while their siblings do not. Left out fields, also all of them, have good defaults.
 type TrafficOutlier struct {
 	// ErrorPercent has a lower limit because workloads report one after the other: some percent seem to be a difference also when all fail alike.
-	ErrorPercent int32    `json:"errorPercent,omitempty" minimum:"20" maximum:"100" doc:"Percentage of its recent requests that a workload must fail to be ejected. Default 50. The error rate of the service's other workloads must be below half of this value"`
+	ErrorPercent int32    `json:"errorPercent,omitempty" minimum:"20" maximum:"100" doc:"Percentage of its recent requests that a workload must fail to be ejected. Default 20 in comparison with the workloads of its zone, and 50 with those of other zones or with session affinity. The error rate of the other workloads must be below half of its own"`
 	MinCalls     int32    `json:"minCalls,omitempty" minimum:"0" maximum:"1000000" doc:"Minimum number of requests in the last minute before a workload is evaluated; the other workloads together must have served as many. Default 20; 0 means the default"`
 	Duration     Duration `json:"duration,omitempty" maxLength:"24" pattern:"^(([0-9]{1,5}(h|m|s|ms)){1,4})?$" example:"30s" between:"1s,1h" doc:"Base ejection time. Default 30s. It doubles each time the workload fails again soon afterwards, up to ten times this value"`
 	// MaxPercent is 50 if it is nil.

@@ -18,7 +18,8 @@ func (a *agentParts) takeCalls(w model.Workload, r model.CallReport) {
 type shiftMetrics func() map[route.Flow]route.Shifted
 
 var shiftedDesc = process.MetricDesc("shifted_ratio",
-	"share of a locality's requests to a service that is shifted away from failing or slow places, the largest of its ports; absent without a shift", "service", "locality", "phase")
+	"largest share of a client's requests to a service that is shifted away from failing or slow places; "+
+		"absent without a shift", "service", "locality", "phase")
 
 // Describe sends no description: shifts come and go.
 func (shiftMetrics) Describe(chan<- *prometheus.Desc) {}

@@ -24,6 +24,9 @@ type Limits struct {
 	// least.
 	Errors float64
 	Calls  uint64
+	// ZoneErrors replaces Errors in a comparison within a zone. Its workloads get the same mix of requests, so no
+	// single client explains a difference between them.
+	ZoneErrors float64
 	// Duration is the length of its first pause.
 	Duration time.Duration
 	// Most is the largest share of a service's ready workloads that are left out at once, in percent.
@@ -35,6 +38,7 @@ func LimitsOf(o policy.TrafficOutlier) Limits {
 	l := Limits{
 		Errors: float64(cmp.Or(o.ErrorPercent, 50)) / 100, Calls: uint64(cmp.Or(o.MinCalls, 20)), Duration: cmp.Or(o.Duration.Length(), 30*time.Second), Most: 50,
 	}
+	l.ZoneErrors = float64(cmp.Or(o.ErrorPercent, 20)) / 100
 	if o.MaxPercent != nil {
 		l.Most = int(*o.MaxPercent)
 	}
@@ -56,6 +60,7 @@ type Workload struct {
 	ID string
 	// Ready reports whether it would get calls if it were not left out.
 	Ready bool
+	Zone  string
 }
 
 // Pod is an endpoint of a Service, with the workload ID of its injected sidecar. A pod is judged separately in each of its Services, so that a canary that
@@ -63,6 +68,8 @@ type Workload struct {
 type Pod struct {
 	Endpoint *model.Workload
 	Sidecar  string
+	// Affinity is set if the Service has session affinity.
+	Affinity bool
 }
 
 // Verdict says that a workload is left out; the zero value that it is not.
@@ -155,7 +162,7 @@ func (j *Judge) Review(services []Service, now time.Time) {
 
 // candidate is a ready workload of the service that is reviewed.
 type candidate struct {
-	id string
+	id, zone string
 	*record
 }
 
@@ -171,9 +178,9 @@ func (j *Judge) review(s Service, now time.Time) {
 			// How it failed before its check did says nothing of what comes back.
 			clear(r.lately)
 		case r.isOut():
-			out = append(out, candidate{w.ID, r})
+			out = append(out, candidate{w.ID, w.Zone, r})
 		default:
-			in = append(in, candidate{w.ID, r})
+			in = append(in, candidate{w.ID, w.Zone, r})
 		}
 	}
 	room := s.most(len(in)+len(out)) - len(out)
@@ -231,28 +238,43 @@ func (f finding) reason() string {
 	return fmt.Sprintf("%d%% of its last %d requests failed, compared with %d%% for the service's other workloads in this cluster", f.mine.percent(), f.mine.calls, f.others.percent())
 }
 
-// failing returns the workloads that could be left out, the worst first. A workload can be there once for each port.
+// failing returns the workloads that could be left out, the worst first. A workload can be there repeatedly.
 func failing(s Service, in []candidate, now int) []finding {
+	zones := map[string][]candidate{}
+	for _, c := range in {
+		zones[c.zone] = append(zones[c.zone], c)
+	}
 	var out []finding
 	for port, l := range s.Limits {
-		suspects := slices.DeleteFunc(slices.Clone(in), func(c candidate) bool { return !l.failing(c.lately[port], now) })
-		if len(suspects) == 0 {
-			continue
-		}
-		var all [window]tally
-		for _, c := range in {
-			for age := range all {
-				all[age] = all[age].plus(c.lately[port].at(now - age))
-			}
-		}
-		for _, c := range suspects {
-			if seen, found := l.compare(c.lately[port], &all, now); found {
-				out = append(out, finding{c, seen, l})
-			}
+		out = append(out, l.among(in, port, now)...)
+		l.Errors = l.ZoneErrors
+		for _, zone := range zones {
+			out = append(out, l.among(zone, port, now)...)
 		}
 	}
 	slices.SortFunc(out, func(a, b finding) int {
 		return cmp.Or(cmp.Compare(b.mine.share(), a.mine.share()), strings.Compare(a.id, b.id), cmp.Compare(b.mine.calls, a.mine.calls))
 	})
+	return out
+}
+
+// among returns the workloads that fail at a port while the others of a group do not.
+func (l Limits) among(group []candidate, port uint16, now int) []finding {
+	suspects := slices.DeleteFunc(slices.Clone(group), func(c candidate) bool { return !l.failing(c.lately[port], now) })
+	if len(suspects) == 0 {
+		return nil
+	}
+	var all [window]tally
+	for _, c := range group {
+		for age := range all {
+			all[age] = all[age].plus(c.lately[port].at(now - age))
+		}
+	}
+	var out []finding
+	for _, c := range suspects {
+		if seen, found := l.compare(c.lately[port], &all, now); found {
+			out = append(out, finding{c, seen, l})
+		}
+	}
 	return out
 }

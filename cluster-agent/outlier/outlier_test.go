@@ -98,16 +98,28 @@ func TestAFailingWorkloadIsLeftOutForLongerEachTime(t *testing.T) {
 	}
 }
 
+func TestAFifthOfErrorsSufficesWithinAZone(t *testing.T) {
+	s := newSite(3, policy.TrafficOutlier{})
+	s.failing["w1"] = 0.25
+	if took := s.until(t, func() bool { return slices.Equal(s.out(), []string{"w1"}) }); took > 6*time.Second {
+		t.Errorf("it is left out after %s", took)
+	}
+}
+
 func TestWhoIsNotLeftOut(t *testing.T) {
 	none := int32(0)
 	for name, c := range map[string]struct {
 		change func(*site)
 		policy policy.TrafficOutlier
 	}{
-		"a workload that fails some calls": {change: func(s *site) { s.failing["w0"] = 0.45 }},
-		"one of all that fail":             {change: func(s *site) { s.failing = map[string]float64{"w0": 1, "w1": 1, "w2": 1} }},
-		"one that fails a bit more":        {change: func(s *site) { s.failing = map[string]float64{"w0": 0.6, "w1": 0.4, "w2": 0.4} }},
-		"one with few calls":               {change: func(s *site) { s.failing["w0"], s.calls = 1, 1 }, policy: policy.TrafficOutlier{MinCalls: 40}},
+		"a workload that fails some calls": {change: func(s *site) { s.failing["w0"] = 0.15 }},
+		"one whose zone has clients of its own": {change: func(s *site) {
+			s.failing["w0"] = 0.45
+			s.service.Workloads[0].Zone = "b"
+		}},
+		"one of all that fail":      {change: func(s *site) { s.failing = map[string]float64{"w0": 1, "w1": 1, "w2": 1} }},
+		"one that fails a bit more": {change: func(s *site) { s.failing = map[string]float64{"w0": 0.6, "w1": 0.4, "w2": 0.4} }},
+		"one with few calls":        {change: func(s *site) { s.failing["w0"], s.calls = 1, 1 }, policy: policy.TrafficOutlier{MinCalls: 40}},
 		"the only one that is ready": {change: func(s *site) {
 			s.failing["w0"], s.service.Workloads[1].Ready, s.service.Workloads[2].Ready = 1, false, false
 		}},

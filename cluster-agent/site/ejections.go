@@ -13,11 +13,13 @@ import (
 func (c *Core) InjectedPods() (out []outlier.Pod) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, pods := range c.facts.injected {
+	for k, pods := range c.facts.injected {
+		service := c.facts.capture.Services.At(k.Path())
+		affinity := service != nil && service.Affinity
 		for i := range pods {
 			if ip, err := netip.ParseAddr(pods[i].Address); err == nil && pods[i].Captured {
 				if a := c.facts.capture.Addresses.At(capture.Key(ip)); a != nil {
-					out = append(out, outlier.Pod{Endpoint: &pods[i], Sidecar: a.Owner})
+					out = append(out, outlier.Pod{Endpoint: &pods[i], Sidecar: a.Owner, Affinity: affinity})
 				}
 			}
 		}

@@ -1,6 +1,8 @@
 package site
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,7 +33,7 @@ func (c *Core) Hear(w model.Workload, r model.CallReport) {
 	if len(r.Results) > 0 && !r.Delayed {
 		c.shifting.Lock()
 		defer c.shifting.Unlock()
-		c.rule.Hear(w.Locality, r)
+		c.rule.Hear(w.ID, w.Locality, r)
 	}
 }
 
@@ -78,12 +80,24 @@ func (c *Core) takeShifts(changed bool, now time.Time) {
 	}
 }
 
-// shiftProblems describes shifts. Trials are left out: the failures that cause them have findings of their own.
+// shiftProblems describes the largest shift of each port's clients in a locality. Trials are left out: the failures
+// that cause them have findings of their own.
 func shiftProblems(shifts map[route.Flow]route.Shifted) (out []model.SiteProblem) {
+	clients := map[route.Flow][]route.Flow{}
 	for k, s := range shifts {
 		if s.Phase != route.PhaseTrial && len(s.From) > 0 {
-			out = append(out, model.SiteProblem{Code: model.ProblemTrafficShifted, Subject: model.RecordKey(k.Service), Related: model.ClusterSubject(s.From[0].Cluster), Text: s.Text(k)})
+			clients[k.OfAll()] = append(clients[k.OfAll()], k)
 		}
+	}
+	for _, flows := range clients {
+		k := slices.MaxFunc(flows, func(a, b route.Flow) int {
+			return cmp.Or(cmp.Compare(shifts[a].Moved, shifts[b].Moved), cmp.Compare(b.Client, a.Client))
+		})
+		s := shifts[k]
+		out = append(out, model.SiteProblem{
+			Code: model.ProblemTrafficShifted, Subject: model.RecordKey(k.Service),
+			Related: model.ClusterSubject(s.From[0].Cluster), Text: s.Text(k, len(flows)-1),
+		})
 	}
 	return out
 }

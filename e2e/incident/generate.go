@@ -3,18 +3,23 @@ package incident
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
-// Causes are the kinds of generated incidents. The first three are no faults.
+// Causes are the kinds of generated incidents. The first ones are no faults.
 var Causes = []string{
-	"no fault", "burst", "rolling deployment",
+	"no fault", "burst", "rolling deployment", "one client fails", "one client gives up", "slow requests",
 	"region fails", "region fails partly", "region hangs", "region is slow", "region is unready", "one workload fails",
-	"all regions fail partly", "all regions hang", "surge in one region", "surge in all regions", "expensive requests",
+	"all regions fail partly", "all regions hang", "shared dependency is slow",
+	"surge in one region", "surge in all regions", "expensive requests",
 }
 
 // Healthy is the number of Causes that are no faults.
-const Healthy = 3
+const Healthy = 6
+
+// otherProxy is the first proxy that no ordinary client uses.
+const otherProxy = 100
 
 // generator draws one incident.
 type generator struct {
@@ -41,6 +46,7 @@ func Generate(seed uint64) Incident {
 	g.ReportDelay = pick(g, 0, 0, 0, 4*time.Second)
 	g.addSites()
 	g.addCause()
+	g.multiplyClients()
 	g.addOtherClients()
 	return g.Incident
 }
@@ -79,8 +85,8 @@ func (g *generator) addSites() {
 }
 
 func (g *generator) addWorkloads(site string, rate float64) {
-	zones := pick(g, []string{""}, []string{"", ""}, []string{"", "", "", "b"})
-	serving := float64(min(3, len(zones)))
+	zones := pick(g, []string{""}, []string{"", ""}, []string{"", "", "", "b"}, make([]string, 5))
+	serving := float64(len(slices.DeleteFunc(slices.Clone(zones), func(zone string) bool { return zone != "" })))
 	w := Workload{Site: site, Latency: g.latency, Queue: pick(g, 8, 100, 1000)}
 	if utilization := pick(g, 0, 0.3, 0.5, 0.7); utilization > 0 {
 		w.Slots = int(math.Ceil(rate * g.latency.Seconds() / utilization / serving))
@@ -98,6 +104,19 @@ func (g *generator) addCause() {
 		g.Clients[0].Surge = 10 * g.rate
 	case "rolling deployment":
 		g.Workloads = rolling(g.Workloads, g.Lasts)
+	case "one client fails":
+		g.addTroubled(Client{Kind: Poison, Surge: pick(g, 0.5, 2, 50), Retries: pick(g, 0, 4)})
+	case "one client gives up":
+		g.addTroubled(Client{
+			Kind: pick(g, LongPoll, Upload), Surge: pick(g, 1.0, 5),
+			Takes: 5 * time.Second, Timeout: pick(g, 200*ms, time.Second, 3*time.Second),
+		})
+	case "slow requests":
+		takes := pick(g, 5*time.Second, 20*time.Second, 55*time.Second)
+		g.Clients = append(g.Clients, Client{Site: Sites[0], Kind: pick(g, LongPoll, Stream), Surge: 1, Takes: takes})
+	case "shared dependency is slow":
+		g.SharedSlots = 2 + int(6*g.rate*g.latency.Seconds())
+		g.failAll(Fault{Latency: pick(g, 3*g.latency, 10*g.latency, 100*g.latency)})
 	case "region fails":
 		g.failFirstSite(Fault{Errors: 1, Status: status})
 	case "region fails partly":
@@ -127,6 +146,27 @@ func (g *generator) addCause() {
 	}
 }
 
+func (g *generator) addTroubled(c Client) {
+	c.Site = Sites[0]
+	c.Proxy = otherProxy
+	c.Troubled = true
+	g.Clients = append(g.Clients, c)
+}
+
+// multiplyClients may divide each ordinary client into many.
+func (g *generator) multiplyClients() {
+	n := pick(g, 1, 1, 3, 20)
+	var all []Client
+	for _, c := range g.Clients {
+		if c.Rate > 0 {
+			all = append(all, c.Copies(n)...)
+		} else {
+			all = append(all, c)
+		}
+	}
+	g.Clients = all
+}
+
 func (g *generator) failAll(f Fault) {
 	for i := range g.Workloads {
 		g.Workloads[i].Fault = f
@@ -143,10 +183,13 @@ func (g *generator) failFirstSite(f Fault) {
 	}
 }
 
-// addOtherClients may add monitors, long polls, and slow reports, which wait for something else than a slot.
+// addOtherClients may add monitors, uploads, and streams, long polls and reports that wait for something else than a
+// slot.
 func (g *generator) addOtherClients() {
 	for _, c := range []Client{
-		{Kind: Monitor, Rate: 1, Timeout: 2 * time.Second},
+		{Kind: Monitor, Proxy: otherProxy + 1, Rate: 1, Timeout: 2 * time.Second},
+		{Kind: Upload, Rate: g.rate / 20, Writes: 1, Takes: 500 * ms, Timeout: 30 * time.Second},
+		{Kind: Stream, Rate: g.rate / 20, Takes: pick(g, 10*time.Second, time.Minute)},
 		{Kind: LongPoll, Rate: g.rate / 20, Takes: 25 * time.Second},
 		{Kind: LongPoll, Rate: g.rate / 20, Takes: 3 * time.Second, Timeout: 30 * time.Second},
 	} {

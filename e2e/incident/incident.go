@@ -43,6 +43,9 @@ type Incident struct {
 	Irregular bool
 	// Cold is added to the latency of other sites' requests for 10 s after the first, as by a cold cache.
 	Cold time.Duration
+	// SharedSlots, if set, is the number of requests that a dependency of all workloads serves at once. Each request
+	// waits for one of them while it holds its workload's slot.
+	SharedSlots int
 	// RoundTrip is the delay between sites, and ReportDelay that of the proxies' reports to their agents.
 	RoundTrip, ReportDelay time.Duration
 }
@@ -119,6 +122,8 @@ type Fault struct {
 // Client sends requests at intervals that vary by 30 %, whatever has become of earlier ones.
 type Client struct {
 	Site string
+	// Proxy numbers its proxy among those of the site.
+	Proxy int
 	// Rate is in requests per second. Surge is added from time 0 until the repair.
 	Rate, Surge float64
 	// Writes is the share of POST requests. The others are GET requests.
@@ -131,6 +136,22 @@ type Client struct {
 	// Takes, if set, replaces the workload's latency.
 	Takes time.Duration
 	Kind  Kind
+	// Troubled is set for a client that causes its own failures. Its requests are not scored.
+	Troubled bool
+}
+
+// Copies returns n clients with proxies of their own, which share this one's requests and threads.
+func (c Client) Copies(n int) []Client {
+	c.Rate /= float64(n)
+	c.Surge /= float64(n)
+	if c.Threads > 0 {
+		c.Threads = 8 + c.Threads/n
+	}
+	out := slices.Repeat([]Client{c}, n)
+	for i := range out {
+		out[i].Proxy += i
+	}
+	return out
 }
 
 // Kind is what a client's requests need of a workload.
@@ -144,4 +165,13 @@ const (
 	Monitor
 	// LongPoll requests wait without a slot.
 	LongPoll
+
+	// Only the simulation plays the rest.
+
+	// Stream requests are like long polls, but their responses begin at once.
+	Stream
+	// Upload requests are ordinary ones that no gate can refuse, and whose bodies need the time Takes to arrive.
+	Upload
+	// Poison requests get 500 at once from any workload.
+	Poison
 )

@@ -57,6 +57,8 @@ func withAmpleCapacity() []Incident {
 	regions := func(eu, us Fault) []Workload { return []Workload{ample("eu", eu), ample("us", us)} }
 	inEU := func(f Fault) []Workload { return regions(f, Fault{}) }
 	replicas := append(slices.Repeat([]Workload{ample("eu", Fault{})}, 4), ample("us", Fault{}))
+	fleets := func(f Fault) []Workload { return slices.Repeat(inEU(f), 5) }
+	many := client("eu", 20).Copies(20)
 	return []Incident{
 		{Name: "No fault", Workloads: inEU(Fault{})},
 		{Name: "Burst of 40 requests", Workloads: inEU(Fault{}), Lasts: 200 * ms, Clients: []Client{
@@ -83,6 +85,11 @@ func withAmpleCapacity() []Incident {
 		{Name: "gRPC: region responds INTERNAL", Workloads: inEU(down), GRPC: true},
 		{Name: "gRPC: region hangs", Workloads: inEU(hangs), GRPC: true},
 		{Name: "Ingress: region responds 500", Workloads: inEU(down), Ingress: true},
+		{Name: "Ingress: region hangs", Workloads: inEU(hangs), Ingress: true},
+		{Name: "Ingress: region fails 20 %", Workloads: inEU(Fault{Errors: 0.2}), Ingress: true},
+		{Name: "20 clients, 5 replicas: region responds 500", Workloads: fleets(down), Clients: many},
+		{Name: "20 clients, 5 replicas: region hangs", Workloads: fleets(hangs), Clients: many},
+		{Name: "20 clients, 5 replicas: region fails 20 %", Workloads: fleets(Fault{Errors: 0.2}), Clients: many},
 	}
 }
 

@@ -51,7 +51,7 @@ func (s *side) policies() []string {
 	return []string{fmt.Sprintf(failoverPolicy, s.service, strings.Join(entries, ", "))}
 }
 
-// start starts a side's applications and proxies. The clients of a site share one proxy.
+// start starts a side's applications and proxies. Clients can share a proxy.
 func (w *world) start(ctx context.Context, s *side) error {
 	var apps []*app
 	for _, workload := range s.Workloads {
@@ -62,14 +62,14 @@ func (w *world) start(ctx context.Context, s *side) error {
 		}
 	}
 	for _, c := range s.Clients {
-		if s.senders[c.Site] != nil {
+		if s.senders[proxyOf(c)] != nil {
 			continue
 		}
 		address := w.Ports.Address()
 		if err := w.startClientProxy(ctx, s, apps, c.Site, address); err != nil {
 			return err
 		}
-		if err := s.connect(ctx, c.Site, address); err != nil {
+		if err := s.connect(ctx, proxyOf(c), address); err != nil {
 			return err
 		}
 	}
@@ -159,8 +159,11 @@ func (s *side) newProcess() string {
 	return name
 }
 
-// connect gives a site's clients their proxy, and waits until a request through it succeeds.
-func (s *side) connect(ctx context.Context, site, address string) error {
+// proxyOf names a client's proxy.
+func proxyOf(c incident.Client) string { return fmt.Sprint(c.Site, c.Proxy) }
+
+// connect gives some clients their proxy, and waits until a request through it succeeds.
+func (s *side) connect(ctx context.Context, proxy, address string) error {
 	dial := dialHTTP
 	if s.GRPC {
 		dial = dialGRPC
@@ -169,7 +172,7 @@ func (s *side) connect(ctx context.Context, site, address string) error {
 	if err != nil {
 		return err
 	}
-	s.senders[site] = send
+	s.senders[proxy] = send
 	s.closers = append(s.closers, stop)
 	return suite.Wait(ctx, func(ctx context.Context) error {
 		_, err := send(ctx, "", false)

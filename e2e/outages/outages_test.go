@@ -18,7 +18,7 @@ func playDirectly(t *testing.T, in incident.Incident) incident.Scores {
 	s := newSide(in, bareSide, 0)
 	synctest.Test(t, func(t *testing.T) {
 		a := newApp(s, in.Workloads[0], "")
-		s.senders["eu"] = func(ctx context.Context, id string, _ bool) (string, error) {
+		s.senders[proxyOf(in.Clients[0])] = func(ctx context.Context, id string, _ bool) (string, error) {
 			code := a.work(ctx, id)
 			return a.Site, suite.Expect(code == http.StatusOK && ctx.Err() == nil, "status %d", code)
 		}

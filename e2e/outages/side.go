@@ -21,7 +21,7 @@ type side struct {
 	incident.Incident
 	kind, service string
 	requests      []*request
-	// senders reach the proxy of each site's clients.
+	// senders reach the clients' proxies, by proxyOf.
 	senders   map[string]sender
 	processes []string
 	closers   []func()
@@ -154,5 +154,5 @@ func (s *side) try(ctx context.Context, id int) (servedBy string, err error) {
 		ctx, cancel = context.WithTimeout(ctx, r.client.Timeout)
 		defer cancel()
 	}
-	return s.senders[r.client.Site](ctx, strconv.Itoa(id), r.write)
+	return s.senders[proxyOf(r.client.Client)](ctx, strconv.Itoa(id), r.write)
 }

@@ -43,11 +43,7 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 		_, text := reasonByEnvoy(s)
 		return model.OutcomeDiverted, "refused for a retry elsewhere: " + text
 	case reflex.CauseShed:
-		return model.OutcomeShed, "shed: the application is overloaded, and no other place took the request"
-	case reflex.CauseProbe:
-		if s.text(details) == "upstream_per_try_timeout" {
-			return model.OutcomeTimeout, "no response to a probe within " + reflex.ProbeTimeout.String()
-		}
+		return model.OutcomeShed, "shed: the application has no room for the requests of other places, and none other took it"
 	}
 	return "", ""
 }

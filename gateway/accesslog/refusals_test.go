@@ -17,12 +17,10 @@ func TestResponsesOfAGate(t *testing.T) {
 		}
 	}
 	check("503;;-,+down/eu", "direct_response", model.OutcomeDiverted, "has failed or hung")
-	check("200;14;-,+failing/eu", "direct_response", model.OutcomeDiverted, "has failed or hung")
+	check("200;14;-,+errors/eu", "direct_response", model.OutcomeDiverted, "has failed or hung")
 	check("503;;-,+declined/eu", "direct_response", model.OutcomeDiverted, model.DetailDeclined)
 	check("503;;UO,+full/eu", overflow, model.OutcomeDiverted, "no spare capacity")
-	check("503;;UO,+shed/eu", overflow, model.OutcomeShed, "overloaded")
-	check("504;;UT,+probe/eu", "upstream_per_try_timeout", model.OutcomeTimeout, "probe")
-	check("500;;-,+probe/eu", "via_upstream", model.OutcomeError, "status 500")
+	check("503;;UO,+shed/eu", overflow, model.OutcomeShed, "no room")
 	check("429;;RL,+denied/eu", "local_rate_limited", model.OutcomeDiverted, "RateLimit")
 	check("429;;RL,+-", "local_rate_limited", model.OutcomeRateLimited, "RateLimit")
 	check("503;;-,+-", "direct_response", model.OutcomeNotReady, "not ready")

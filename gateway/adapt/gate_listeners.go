@@ -2,13 +2,14 @@ package adapt
 
 import (
 	"slices"
-	"strings"
 
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	logdatav3 "github.com/envoyproxy/go-control-plane/envoy/data/accesslog/v3"
 	filev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/file/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/hanse-mesh/hanse/gateway/accesslog"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
@@ -28,25 +29,41 @@ func (j job) withRefusals(f filter, format string) string {
 	return format
 }
 
-// reportToGates makes Envoy report each request to the proxy, and mark the responses of a gate's limits. It must follow
+// reportToGates makes Envoy report requests to the proxy, and mark the responses of a gate's limits. It must follow
 // the passes that add access logs.
 func reportToGates(j job, f filter) {
 	if !j.isGated(f) {
 		return
 	}
-	begin, end := atStage(logdatav3.AccessLogType_DownstreamStart), atStage(logdatav3.AccessLogType_DownstreamEnd)
 	for _, log := range f.http.GetAccessLog() {
-		log.Filter = conf.AllFilters(end, log.GetFilter())
+		log.Filter = conf.AllFilters(atStage(logdatav3.AccessLogType_DownstreamEnd), log.GetFilter())
 	}
+	routes := f.http.GetRds().GetRouteConfigName()
+	beginnings := conf.AllFilters(atStage(logdatav3.AccessLogType_DownstreamStart), sampled(reflex.BeginningsKey(routes)))
+	ends := conf.AllFilters(
+		atStage(logdatav3.AccessLogType_DownstreamEnd, logdatav3.AccessLogType_DownstreamPeriodic),
+		sampled(reflex.EndsKey(routes)))
 	f.http.AccessLog = append(f.http.AccessLog,
-		fileLog(j.facts.Reports, reflex.BeginFormat, begin), fileLog(j.facts.Reports, reflex.EndFormat, end))
-	f.http.AccessLogOptions = &hcmv3.HttpConnectionManager_HcmAccessLogOptions{FlushAccessLogOnNewRequest: true}
+		fileLog(j.facts.Reports, reflex.BeginFormat, beginnings), fileLog(j.facts.Reports, reflex.EndFormat, ends))
+	f.http.AccessLogOptions = &hcmv3.HttpConnectionManager_HcmAccessLogOptions{
+		FlushAccessLogOnNewRequest: true, AccessLogFlushInterval: durationpb.New(reflex.Patience),
+	}
 	replies := f.http.GetLocalReplyConfig()
 	replies.Mappers = slices.Concat(gateMappers(string(j.facts.Cluster)), replies.GetMappers())
 }
 
-func atStage(stage logdatav3.AccessLogType) *accesslogv3.AccessLogFilter {
-	filter := &accesslogv3.LogTypeFilter{Types: []logdatav3.AccessLogType{stage}}
+// sampled matches the percentage of requests that a key in Envoy's runtime has, or else all.
+func sampled(key string) *accesslogv3.AccessLogFilter {
+	filter := &accesslogv3.RuntimeFilter{
+		RuntimeKey: key, PercentSampled: &typev3.FractionalPercent{Numerator: 100}, UseIndependentRandomness: true,
+	}
+	return &accesslogv3.AccessLogFilter{
+		FilterSpecifier: &accesslogv3.AccessLogFilter_RuntimeFilter{RuntimeFilter: filter},
+	}
+}
+
+func atStage(stages ...logdatav3.AccessLogType) *accesslogv3.AccessLogFilter {
+	filter := &accesslogv3.LogTypeFilter{Types: stages}
 	return &accesslogv3.AccessLogFilter{
 		FilterSpecifier: &accesslogv3.AccessLogFilter_LogTypeFilter{LogTypeFilter: filter},
 	}
@@ -63,23 +80,12 @@ func fileLog(path, format string, filter *accesslogv3.AccessLogFilter) *accesslo
 	}
 }
 
-// onRoutes matches the requests of some rules.
-func onRoutes(of func(reflex.Rule) bool) *accesslogv3.AccessLogFilter {
-	var names []string
-	for _, rule := range reflex.Rules {
-		if of(rule) {
-			names = append(names, "xds.route_name.startsWith('"+rule.RouteName("")+"')")
-		}
-	}
-	return conf.CELFilter(strings.Join(names, " || "))
-}
-
 // gateMappers mark the responses that Envoy itself makes on a gate's routes.
 func gateMappers(cluster string) []*hcmv3.ResponseMapper {
-	final := onRoutes(func(r reflex.Rule) bool { return r.Final })
-	probes := onRoutes(func(r reflex.Rule) bool { return r.Action == reflex.Probe })
+	final := conf.AnyFilter(
+		conf.WithHeader(inRange(conf.AttemptHeader, reflex.LastAttempt, 0)), conf.WithHeader(isPresent(reflex.PinnedHeader)))
 	overflow := conf.ResponseFlags("UO")
-	body := conf.InlineString("hanse: the workload is overloaded\n")
+	body := conf.InlineString("hanse: the workload has no room for the requests of other places\n")
 	traits := traitMatchers(cluster)
 	rejected := conf.AnyFilter(
 		withStatus(accesslogv3.ComparisonFilter_EQ, 403), withStatus(accesslogv3.ComparisonFilter_EQ, 429))
@@ -91,9 +97,6 @@ func gateMappers(cluster string) []*hcmv3.ResponseMapper {
 		Filter:       overflow,
 		HeadersToAdd: refusalHeaders(reflex.CauseFull + cluster),
 		Body:         body,
-	}, {
-		Filter:       conf.AllFilters(conf.ResponseFlags("UT"), probes),
-		HeadersToAdd: refusalHeaders(reflex.CauseProbe + cluster),
 	}, {
 		// The cluster that has refused such a request allows it, and may still serve it.
 		Filter: conf.AllFilters(

@@ -10,10 +10,11 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	upstreamhttpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
-	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
@@ -24,13 +25,17 @@ import (
 type gate struct {
 	// name is that of reflex.Name.
 	name string
-	// cluster and endpoints are the copies of originals.
-	originals          [2]*resource.Resource
-	cluster, endpoints *resource.Resource
+	// copies has the clusters and endpoints for guests, which were made from originals.
+	originals [2]*resource.Resource
+	copies    resource.Set
 }
 
+// gatesSince is the first bootstrap version with the runtime layer for a gate's settings. An older Envoy admits all.
+const gatesSince = 6
+
 func hasGates(j job) bool {
-	return j.facts.Reports != "" && (j.purpose == resource.ForInbound || j.purpose == resource.ForGateway)
+	serves := j.purpose == resource.ForInbound || j.purpose == resource.ForGateway
+	return serves && j.facts.Reports != "" && j.facts.Bootstrap >= gatesSince
 }
 
 // addGateRoutes replaces the route to the application with reflex.Rules.
@@ -84,29 +89,9 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 	if rule.When != reflex.Quiet {
 		r.RequestHeadersToRemove = append(r.RequestHeadersToRemove, reflex.PinnedHeader, reflex.RefusedHeader)
 	}
-	to := r.GetRoute()
-	if rule.Action != reflex.Bypass && rule.Action != reflex.Forward {
-		to.ClusterSpecifier = &routev3.RouteAction_Cluster{Cluster: j.gate.name}
-	}
-	switch rule.Action {
-	case reflex.Refuse:
-		r = refusal(reflex.CauseDown + own)
-	case reflex.RefuseOptional:
-		r = refusal(reflex.CauseFailing + own)
-	case reflex.Decline:
-		r = refusal(reflex.CauseDeclined + own)
-	case reflex.AdmitGuest:
-		// Each priority has a circuit breaker, and no other effect.
-		to.Priority = corev3.RoutingPriority_HIGH
-	case reflex.Probe:
-		// Unlike the route's timeout, this one ends with the response's headers.
-		to.RetryPolicy = cmp.Or(to.GetRetryPolicy(), &routev3.RetryPolicy{})
-		to.RetryPolicy.PerTryTimeout = durationpb.New(reflex.ProbeTimeout)
-		for _, h := range refusalHeaders(reflex.CauseProbe + own) {
-			h.Header.Value = "%CEL(response.code >= 500 ? '" + h.GetHeader().GetValue() + "' : '')%"
-			r.ResponseHeadersToAdd = append(r.ResponseHeadersToAdd, h)
-		}
-	case reflex.Bypass, reflex.Forward, reflex.Admit:
+	r.GetRoute().ClusterSpecifier = &routev3.RouteAction_Cluster{Cluster: rule.Action.Cluster(j.gate.name)}
+	if rule.Refuses() {
+		r = refusal(rule.Cause + own)
 	}
 	// A first attempt counts, or a client could escape this cluster's limits by making its application fail.
 	if rule.Refuses() && !rule.SendsAway() {
@@ -134,7 +119,7 @@ func ruleMatch(rule *reflex.Rule, gate, cluster string) *routev3.RouteMatch {
 	if rule.When != reflex.Always {
 		open := uint32(reflex.Open.Percent[rule.When]) //nolint:gosec // It is a percentage.
 		m.RuntimeFraction = &corev3.RuntimeFractionalPercent{
-			RuntimeKey: rule.When.Key(gate), DefaultValue: &typev3.FractionalPercent{Numerator: open},
+			RuntimeKey: rule.When.Key(reflex.Routes(gate)), DefaultValue: &typev3.FractionalPercent{Numerator: open},
 		}
 	}
 	matchers := traitMatchers(cluster)
@@ -162,11 +147,12 @@ func traitMatchers(cluster string) map[reflex.Traits]*routev3.HeaderMatcher {
 		reflex.Upgrade:     isPresent("upgrade"),
 		reflex.Safe:        conf.SafeMethod(),
 		reflex.Local:       hasPrefix(reflex.FromHeader, reflex.From(cluster)),
+		reflex.Homed:       hasPattern(reflex.FromHeader, ".*[^/]"),
 		reflex.Shifted:     hasSuffix(reflex.FromHeader, reflex.ShiftedSuffix),
 		reflex.Home:        contains(reflex.FromHeader, "/"+cluster+"/"),
 		reflex.Refused:     isPresent(reflex.RefusedHeader),
 		reflex.RefusedHere: hasSuffix(reflex.RefusedHeader, "/"+cluster),
-		reflex.Optional:    hasPattern(reflex.RefusedHeader, "("+reflex.CauseFailing+"|"+reflex.CauseFull+").*"),
+		reflex.Errors:      hasPrefix(reflex.RefusedHeader, reflex.CauseFailing),
 	}
 }
 
@@ -179,11 +165,8 @@ func (r round) gateCopies() resource.Set {
 		}
 		name := reflex.Original(e.gate.name)
 		e.gate.copyFrom(r.find(resource.ClusterType, name).result, r.find(resource.EndpointType, name).result)
-		if e.gate.cluster != nil {
-			out[resource.ClusterType] = append(out[resource.ClusterType], e.gate.cluster)
-		}
-		if e.gate.endpoints != nil {
-			out[resource.EndpointType] = append(out[resource.EndpointType], e.gate.endpoints)
+		for typeURL, copies := range e.gate.copies {
+			out[typeURL] = append(out[typeURL], copies...)
 		}
 	}
 	return out
@@ -195,21 +178,35 @@ func (g *gate) copyFrom(cluster, endpoints *resource.Resource) {
 		return
 	}
 	g.originals = originals
-	body := proto.CloneOf(cluster.Body)
-	conf.Rewrite(body, &clusterv3.Cluster{}, func(c *clusterv3.Cluster) {
-		// Both count into the same statistics.
-		c.AltStatName = cmp.Or(c.GetAltStatName(), c.GetName())
-		c.Name = g.name
-		for _, limits := range c.GetCircuitBreakers().GetThresholds() {
-			guests := proto.CloneOf(limits)
-			guests.Priority = corev3.RoutingPriority_HIGH
-			c.CircuitBreakers.Thresholds = append(c.CircuitBreakers.Thresholds, guests)
+	g.copies = resource.Set{}
+	for _, action := range []reflex.Action{reflex.Host, reflex.Wait} {
+		name, body := action.Cluster(g.name), proto.CloneOf(cluster.Body)
+		conf.Rewrite(body, &clusterv3.Cluster{}, func(c *clusterv3.Cluster) {
+			// All count into the same statistics.
+			c.AltStatName = cmp.Or(c.GetAltStatName(), c.GetName())
+			c.Name = name
+			if action == reflex.Wait {
+				useConnectionsOnce(c)
+			}
+		})
+		copied := resource.Versioned(name, body)
+		g.copies[resource.ClusterType] = append(g.copies[resource.ClusterType], copied)
+		if endpoints != nil {
+			body = proto.CloneOf(endpoints.Body)
+			conf.Extend(body, &endpointv3.ClusterLoadAssignment{ClusterName: name})
+			g.copies[resource.EndpointType] = append(g.copies[resource.EndpointType],
+				resource.Versioned(name, body, copied.Version))
 		}
-	})
-	g.cluster = resource.Versioned(g.name, body)
-	if endpoints != nil {
-		body = proto.CloneOf(endpoints.Body)
-		conf.Extend(body, &endpointv3.ClusterLoadAssignment{ClusterName: g.name})
-		g.endpoints = resource.Versioned(g.name, body, g.cluster.Version)
+	}
+}
+
+// useConnectionsOnce makes a cluster's limit of connections one of requests in flight. It is the only limit beyond
+// which Envoy lets a request wait.
+func useConnectionsOnce(c *clusterv3.Cluster) {
+	once := &corev3.HttpProtocolOptions{MaxRequestsPerConnection: wrapperspb.UInt32(1)}
+	for _, options := range c.GetTypedExtensionProtocolOptions() {
+		if options.MessageIs(&upstreamhttpv3.HttpProtocolOptions{}) {
+			conf.Extend(options, &upstreamhttpv3.HttpProtocolOptions{CommonHttpProtocolOptions: once})
+		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
 // Config holds the inputs of an Envoy's bootstrap.
@@ -119,17 +120,25 @@ func dynamicResources() *bootstrapv3.Bootstrap_DynamicResources {
 	return &bootstrapv3.Bootstrap_DynamicResources{
 		LdsConfig: ads,
 		CdsConfig: ads,
-		AdsConfig: &corev3.ApiConfigSource{
-			ApiType:                   corev3.ApiConfigSource_DELTA_GRPC,
-			TransportApiVersion:       corev3.ApiVersion_V3,
-			SetNodeOnFirstMessageOnly: true,
-			GrpcServices: []*corev3.GrpcService{{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{
-				ClusterName: xdsCluster,
-				// The server is on this machine and has one client, so retries need not be spread.
-				RetryPolicy: &corev3.RetryPolicy{RetryBackOff: &corev3.BackoffStrategy{
-					BaseInterval: durationpb.New(100 * time.Millisecond), MaxInterval: durationpb.New(2 * time.Second),
-				}},
-			}}}},
+		AdsConfig: fromProxy(),
+	}
+}
+
+// fromProxy returns the settings of a delta xDS stream from the local proxy.
+func fromProxy() *corev3.ApiConfigSource {
+	proxy := &corev3.GrpcService_EnvoyGrpc{
+		ClusterName: xdsCluster,
+		// The server is on this machine and has one client, so retries need not be spread.
+		RetryPolicy: &corev3.RetryPolicy{RetryBackOff: &corev3.BackoffStrategy{
+			BaseInterval: durationpb.New(100 * time.Millisecond), MaxInterval: durationpb.New(2 * time.Second),
+		}},
+	}
+	return &corev3.ApiConfigSource{
+		ApiType:                   corev3.ApiConfigSource_DELTA_GRPC,
+		TransportApiVersion:       corev3.ApiVersion_V3,
+		SetNodeOnFirstMessageOnly: true,
+		GrpcServices: []*corev3.GrpcService{
+			{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: proxy}},
 		},
 	}
 }
@@ -178,8 +187,12 @@ const passResets = "envoy.reloadable_features.propagate_upstream_rst_through_tun
 const regexSize = "re2.max_program_size.error_level"
 
 // runtimeLayers returns a layer of fixed runtime values, and one that the proxy changes through the admin interface, to tell Envoy at once that the
-// workload is not ready.
+// workload is not ready. Between them lie the settings of gates, which come by RTDS, because only those can expire.
 func runtimeLayers() *bootstrapv3.LayeredRuntime {
+	gates := &bootstrapv3.RuntimeLayer_RtdsLayer{Name: reflex.RuntimeLayer, RtdsConfig: &corev3.ConfigSource{
+		ConfigSourceSpecifier: &corev3.ConfigSource_ApiConfigSource{ApiConfigSource: fromProxy()},
+		ResourceApiVersion:    corev3.ApiVersion_V3,
+	}}
 	return &bootstrapv3.LayeredRuntime{Layers: []*bootstrapv3.RuntimeLayer{{
 		Name: "static",
 		LayerSpecifier: &bootstrapv3.RuntimeLayer_StaticLayer{StaticLayer: &structpb.Struct{Fields: map[string]*structpb.Value{
@@ -187,6 +200,9 @@ func runtimeLayers() *bootstrapv3.LayeredRuntime {
 			regexSize:      structpb.NewNumberValue(10000),
 			passResets:     structpb.NewBoolValue(false),
 		}}},
+	}, {
+		Name:           reflex.RuntimeLayer,
+		LayerSpecifier: &bootstrapv3.RuntimeLayer_RtdsLayer_{RtdsLayer: gates},
 	}, {
 		Name:           "admin",
 		LayerSpecifier: &bootstrapv3.RuntimeLayer_AdminLayer_{AdminLayer: &bootstrapv3.RuntimeLayer_AdminLayer{}},

@@ -1,14 +1,17 @@
 package bootstrap
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
-	"regexp"
+	"slices"
 
+	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
 // versionKey is the key of a bootstrap's version (model.BootstrapVersion) in the node's metadata. A bootstrap without it is version 1.
@@ -65,15 +68,21 @@ const sameSockets = 4
 // restart. Envoy rejects a listener whose socket options change, and the proxy then closes that port.
 func AcceptsListeners(text []byte) bool { return VersionOf(text) >= sameSockets }
 
-var versionField = regexp.MustCompile(`"` + regexp.QuoteMeta(versionKey) + `": \d+`)
-
-// SameSettings reports whether a running Envoy's bootstrap equals the current one, except that its version may be the
-// previous release's. Such an Envoy can keep its listeners and their connections through an upgrade and a rollback.
+// SameSettings reports whether a running Envoy's bootstrap equals the current one, apart from what the previous
+// release's lacks. Such an Envoy can keep running, with its TCP connections, through an upgrade and a rollback.
 func SameSettings(running, current []byte) bool {
-	if Outdated(running) || VersionOf(running) > VersionOf(current) {
+	var was, is bootstrapv3.Bootstrap
+	if Outdated(running) || protojson.Unmarshal(running, &was) != nil || protojson.Unmarshal(current, &is) != nil {
 		return false
 	}
-	return bytes.Equal(versionField.ReplaceAll(running, nil), versionField.ReplaceAll(current, nil))
+	if VersionOf(running) < VersionOf(current) {
+		is.Node.Metadata.Fields[versionKey] = was.GetNode().GetMetadata().GetFields()[versionKey]
+		// 0.5.0 sends its gates' settings through the admin interface.
+		is.LayeredRuntime.Layers = slices.DeleteFunc(is.LayeredRuntime.Layers, func(l *bootstrapv3.RuntimeLayer) bool {
+			return l.GetName() == reflex.RuntimeLayer
+		})
+	}
+	return proto.Equal(&was, &is)
 }
 
 // SameNode reports whether two bootstraps are for the same node, so that they differ in settings at most.

@@ -1,9 +1,13 @@
 package bootstrap
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/api/model"
 )
@@ -60,9 +64,17 @@ func TestSameNode(t *testing.T) {
 	}
 }
 
-// asVersion returns a bootstrap with another version.
+// asVersion returns a bootstrap with another version. An earlier one has no layer for gates.
 func asVersion(text []byte, version int) []byte {
-	return versionField.ReplaceAll(text, fmt.Appendf(nil, "%q: %d", versionKey, version))
+	var b bootstrapv3.Bootstrap
+	if err := protojson.Unmarshal(text, &b); err != nil {
+		panic(err)
+	}
+	b.Node.Metadata.Fields[versionKey] = structpb.NewNumberValue(float64(version))
+	if version < model.BootstrapVersion {
+		b.LayeredRuntime.Layers = slices.Delete(b.LayeredRuntime.Layers, 1, 2)
+	}
+	return []byte(protojson.Format(&b))
 }
 
 func TestOnlyThePreviousVersionLeavesSettingsTheSame(t *testing.T) {

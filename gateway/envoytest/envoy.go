@@ -13,9 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	logsv1 "go.opentelemetry.io/proto/otlp/logs/v1"
@@ -39,12 +37,11 @@ type Envoy struct {
 	*Process
 	// Minor is its minor release.
 	Minor int
-	// Gates reads its reports.
-	Gates *keeper.Keeper
+	// Gates reads its reports, and sets GateLayer unless the test does.
+	Gates     *keeper.Keeper
+	GateLayer *keeper.Layer
 	// MayReject is set by a test that expects rejections or warnings. Otherwise they fail the test.
 	MayReject bool
-	// Saturated makes its keeper see workers without spare CPU. Otherwise it sees idle ones, whatever else runs.
-	Saturated atomic.Bool
 
 	t     *testing.T
 	cache *serve.Cache
@@ -71,8 +68,13 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	o.Facts.Cluster = cmp.Or(o.Facts.Cluster, clusterOf(set))
 	o.Facts.Region = o.Locality.Region
 	o.Facts.Reports = filepath.Join(fixture.ShortDir(t), "reports")
-	gates := fixture.Must(keeper.Open(o.Facts.Reports, clock.Real{}))
-	e := &Envoy{Minor: o.Facts.Minor, Gates: gates, t: t, cache: serve.NewCache(), facts: o.Facts}
+	served := keeper.NewLayer(clock.Real{})
+	kept := served
+	if o.ManualGates {
+		kept = keeper.NewLayer(clock.Real{})
+	}
+	gates := fixture.Must(keeper.Open(o.Facts.Reports, kept, clock.Real{}))
+	e := &Envoy{Minor: o.Facts.Minor, Gates: gates, GateLayer: served, t: t, cache: serve.NewCache(), facts: o.Facts}
 	e.cache.ForEnvoy = true
 	roots := fixture.ShortDir(t)
 	e.adapter.StoreRoots = func(version string, content []byte) (string, error) {
@@ -82,11 +84,7 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	e.Set(set)
 	e.Process = Launch(t, o, e.server())
 	var keeping sync.WaitGroup
-	var admin keeper.Admin = e.Admin
-	if o.ManualGates {
-		admin = readOnly{admin}
-	}
-	keeping.Go(func() { _ = gates.Run(t.Context(), admin, e.load) })
+	keeping.Go(func() { _ = gates.Run(t.Context(), e.Admin) })
 	t.Cleanup(keeping.Wait)
 	t.Cleanup(func() { e.checkComplaints(o) })
 	fixture.Until(t, "the listeners of "+o.Name, func() bool {
@@ -95,18 +93,6 @@ func Start(t *testing.T, o Options, set resource.Set) *Envoy {
 	})
 	return e
 }
-
-func (e *Envoy) load() time.Duration {
-	if e.Saturated.Load() {
-		return time.Hour
-	}
-	return 0
-}
-
-// readOnly ignores changes of Envoy's runtime.
-type readOnly struct{ keeper.Admin }
-
-func (readOnly) SetRuntimes(context.Context, map[string]string) error { return nil }
 
 // clusterOf returns the cluster in the workload's certificate, if the set has one.
 func clusterOf(set resource.Set) model.ClusterName {
@@ -130,6 +116,7 @@ func (e *Envoy) server() *grpc.Server {
 		Clock:    clock.Real{},
 		Logger:   slog.New(slog.DiscardHandler),
 	}).NewGRPCServer()
+	e.GateLayer.Register(server)
 	telemetry.ServeLogs(server, func(data *logsv1.LogsData) {
 		if take := read(e, &e.logs); take != nil {
 			take(data)

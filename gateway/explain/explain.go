@@ -246,6 +246,8 @@ func (x *explainer) derive() {
 		return
 	}
 	x.port, x.of.Port = &x.ports[at], &numbers[at]
+	x.port.Flow.Client = x.q.Proxy
+	x.port.Request.Shift = x.in.Facts.Shifts[x.port.Flow].Shift
 }
 
 // elsewhere returns where calls from the cluster's other localities go, if it differs, when the question is about all callers.
@@ -262,9 +264,8 @@ func (x *explainer) elsewhere(here route.Assignment) []LocalityShares {
 	slices.SortFunc(others, model.Locality.Compare)
 	var out []LocalityShares
 	for _, l := range slices.Compact(others) {
-		r, flow := x.port.Request, x.port.Flow
-		flow.From = l
-		r.From, r.Shift = l, x.in.Facts.Shifts[flow].Shift
+		r := x.port.Request
+		r.From, r.Shift = l, nil
 		r.Follow(x.in.Facts.Failover, x.in.Facts.Members)
 		if s := shares(route.Assign(r)); !slices.Equal(s, shares(here)) {
 			out = append(out, LocalityShares{l, s})

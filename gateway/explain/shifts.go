@@ -6,7 +6,7 @@ func (x *explainer) shiftProblems() []string {
 		return nil
 	}
 	if s := x.in.Facts.Shifts[x.port.Flow]; s.Phase != "" {
-		return []string{s.Text(x.port.Flow)}
+		return []string{s.Text(x.port.Flow, 0)}
 	}
 	return nil
 }

@@ -1,158 +1,202 @@
 package reflex
 
-import (
-	"time"
-)
+import "time"
 
 const (
-	// firstGuests is the first limit of a workload whose own requests are known to be quick.
-	firstGuests = 3
-	// mostOverdue is the number of unusually long requests of guests after which no further one is admitted. They may
-	// be what has brought their own place down.
-	mostOverdue = 2
-	// wrongRun is the number of client errors in a row which show that the application lacks its guests' data.
-	wrongRun = 4
+	// Requests suffer when the bad ones exceed twice their usual share, and tolerance, by harmful requests. One that
+	// fails for lack of capacity counts as failedWeight slow ones.
+	tolerance, harmful, failedWeight = 0.1, 2.5, 4
+	// limitLife is the time after which a limit ends, if nothing has exceeded it.
+	limitLife = 10 * time.Second
+	// fewSuspects is the first limit once suspect guests arrive, and the number of them that may run unusually long.
+	fewSuspects = 2
 )
 
-// guests limits the requests that other places have refused, so that they use only spare capacity. The limit grows
-// with each quick response, and shrinks when either lane waits in a queue.
-type guests struct {
-	lane
-	// limit is 0 until a response has changed it.
-	limit float64
-	// shrunk is the time of the last reduction.
-	shrunk time.Time
-	// rejections counts the client errors in a row of Optional requests, which are then refused until wrongUntil.
-	rejections int
-	wrongUntil time.Time
-	// barredUntil is the end of the time in which other clusters' guests are declined, because they have done harm.
-	barredUntil time.Time
-	// longPolls is the number of overdue guests that a gateway tolerates, which was last raised at the time raised.
-	longPolls int
-	raised    time.Time
+// room limits guests while the workload lacks capacity: its own requests are slow, or any are abandoned or get 503.
+// Other errors do not count, so that an imperfect neighbour still helps.
+type room struct {
+	// The guests in flight. suspects are among hosted.
+	hosted, suspects, waiting flight
+	// visited is the time of the last report of a guest, and suspected that of a suspect one.
+	visited, suspected time.Time
+
+	usual usual
+	// requests and bad count since the last step, and harm sums up the excess of bad ones.
+	requests, bad int
+	harm          float64
+	// doubted is the time of the last counted request if that was bad, and strained the last one of harm without guests.
+	doubted, strained time.Time
+
+	// limit is the number of young guests in flight while limited is set.
+	limited bool
+	limit   int
+	// shedding is set once a waiting guest's client has given up, until the limit ends. Envoy's queue is first in,
+	// first out, so the application would get each further one just before its client leaves.
+	shedding bool
+	// The last times of a guest beyond the limit, of a change of the limit, and of a reduction.
+	exceeded, changed, reduced time.Time
 }
 
-// growGuests raises the limit after a guest's response that has not waited in a queue.
-func (g *Gate) growGuests(took time.Duration, now time.Time) {
-	limit := g.guestLimit(now)
-	used := float64(2*(len(g.guests.pending)+1)) >= limit
-	// The limit doubles before a response can show its effect, so it stops growing at half of a queue's delay.
-	quick := took <= (g.guests.latency.usual+g.guests.latency.queueFrom())/2
-	if own := &g.own.latency; now.Sub(g.own.used) < recently {
-		// Guests can be slow from the start, as with a cold cache. Then only a request beside them shows room.
-		quick = quick && own.slow == 0 && (took <= own.queueFrom() || now.Sub(own.quickAt) < took/2)
-	}
-	// Nothing sheds for the local clients of pods without a sidecar, so their retries can make one queue last.
-	risky := g.InGateway && took > Tick
-	switch {
-	case !used || !quick:
-	case now.Sub(g.guests.shrunk) > recently && !risky:
-		g.guests.limit = limit + 1
-	default:
-		g.guests.limit = limit + 1/limit/2
-	}
-}
-
-// shrink reduces the limit, unless the request that shows a queue began before the last reduction.
-func (g *guests) shrink(took time.Duration, now time.Time) {
-	const kept = 0.7
-	if now.Sub(g.shrunk) < took || now.Sub(g.used) > recently {
+func (m *room) take(r Report, inGateway bool, now time.Time) {
+	if r.Rule.Refuses() || r.Stage == Lasting {
 		return
 	}
-	inFlight := float64(len(g.pending) + 1)
-	if g.limit > 0 {
-		inFlight = min(inFlight, g.limit)
+	if r.Rule.Action != Serve {
+		m.visit(r, now)
 	}
-	g.limit = max(1, kept*inFlight)
-	g.shrunk = now
-}
-
-// isStandby reports whether the application has no requests of its own that guests could harm.
-func (g *Gate) isStandby(now time.Time) bool { return !g.InGateway && now.Sub(g.own.used) >= memory }
-
-func (g *Gate) guestLimit(now time.Time) float64 {
-	switch {
-	case g.guests.limit > 0:
-		return g.guests.limit
-	case g.isStandby(now):
-		return Unlimited
-	case g.InGateway || g.own.latency.usual > Tick:
-		return 1
-	}
-	return firstGuests
-}
-
-// overdue returns the number of guests that have waited for longer than a time, and are no streams.
-func (g *guests) overdue(long time.Duration, now time.Time) int {
-	return g.olderThan(long, now) - g.olderThan(2*streamAge, now)
-}
-
-// blameGuests bars guests if a local request has failed for lack of capacity while one of them was overdue. A lower
-// limit would not help, because a single expensive request can occupy a small workload.
-func (g *Gate) blameGuests(failed *Rule, now time.Time) {
-	if failed.With&Local != 0 && g.guests.overdue(g.overdueAge(), now) > 0 {
-		g.guests.barredUntil = now.Add(memory)
-	}
-}
-
-func (g *guests) countRejection(r *Rule, rejected bool, now time.Time) {
-	if r.With&Optional == 0 {
+	if r.Stage == Began || r.Rule.Action == Wait {
 		return
 	}
-	g.rejections++
-	if !rejected {
-		g.rejections = 0
+	// In a gateway, guests stand in for the local requests that it does not see.
+	own := r.Rule.Action == Serve || inGateway
+	m.judge(r, own, now)
+	if r.Result != Succeeded {
+		return
 	}
-	if g.rejections >= wrongRun {
-		g.wrongUntil = now.Add(longestPause)
+	// Requests may have waited behind suspect ones.
+	if now.Sub(m.suspected) > memory {
+		m.usual.addDuration(r.Took, now)
 	}
-}
-
-// declinesOptional reports whether there is any sign that a request would do no better here than where it was refused.
-func (g *Gate) declinesOptional(now time.Time) bool {
-	queued := g.inFlight() > 0 && now.Sub(g.answered) < recently && g.latency.queueing(now)
-	return queued || now.Before(g.guests.wrongUntil) || g.health.doubtful(now) || g.mayHang(now)
-}
-
-// ageGuests forgets former guests. In a gateway, it also allows one more overdue guest each second until there is a
-// queue, because a gateway cannot learn the usual number of long polls from local clients.
-func (g *Gate) ageGuests(now time.Time) {
-	if now.Sub(g.guests.used) > memory {
-		g.guests.limit = 0
-		g.guests.longPolls = 0
-		g.guests.latency = latency{}
+	if own {
+		m.usual.served = now
 	}
-	due := now.Sub(g.guests.raised) > time.Second && now.Sub(g.guests.shrunk) > memory
-	if g.InGateway && due && g.holdsGuests(now) {
-		g.guests.longPolls++
-		g.guests.raised = now
+	if own && (m.usual.responses < samples/4 || m.alone(now)) {
+		m.usual.addResponse(r.Response)
 	}
 }
 
-func (g *Gate) applyGuests(s *Settings, now time.Time) {
-	crowded := s.Percent[Crowded] > 0
-	if crowded || g.declinesOptional(now) {
-		s.Percent[NoOptional] = 100
+func (m *room) visit(r Report, now time.Time) {
+	m.visited = now
+	if r.Result == Overflowed {
+		m.exceeded = now
 	}
-	if crowded || now.Before(g.guests.barredUntil) {
-		s.Percent[NoForeign] = 100
+	if r.Rule.Action == Wait {
+		m.waiting.take(r, now)
+		m.shedding = m.shedding || r.Result == Abandoned
+		return
+	}
+	m.hosted.take(r, now)
+	if r.Rule.Suspect {
+		m.startSlowly(r, now)
+		m.suspects.take(r, now)
+		m.suspected = now
+	}
+}
+
+// startSlowly limits guests when the first suspect one arrives. Until there is harm, each quick response adds one.
+func (m *room) startSlowly(r Report, now time.Time) {
+	switch {
+	case !m.limited && now.Sub(m.suspected) > memory:
+		m.setLimit(fewSuspects, now)
+		m.exceeded = now
+	case r.Result == Succeeded && !m.usual.isSlow(r.Response) && m.needsMore(now) && now.Sub(m.reduced) > limitLife:
+		m.limit++
+	}
+}
+
+// judge counts a request, unless it began before the last reduction. A guest may be slow for reasons of its own.
+func (m *room) judge(r Report, own bool, now time.Time) {
+	if r.Result == Overflowed || r.Result == Undelivered || now.Add(-r.Took).Before(m.reduced) {
+		return
 	}
 	switch {
-	case crowded:
-		// The remaining guests would be here without any gate, so they get all the capacity that is left.
-	case g.holdsGuests(now):
-		s.GuestLimit = 0
+	case r.Result == Abandoned || r.Result == Unavailable:
+		m.bad += failedWeight
+		m.doubted = now
+	case !own:
+		return
+	case m.usual.isSlow(r.Response):
+		m.bad++
+		m.doubted = now
 	default:
-		s.GuestLimit = min(s.GuestLimit, int(g.guestLimit(now))+g.guests.olderThan(2*streamAge, now))
+		m.doubted = time.Time{}
+	}
+	m.requests++
+}
+
+// hosting reports whether there are guests.
+func (m *room) hosting(now time.Time) bool {
+	return m.hosted.since(now.Add(-memory))+m.waiting.since(now.Add(-memory)) > 0 || now.Sub(m.visited) < time.Second
+}
+
+// alone reports whether the workload's own requests show what is usual, because hardly any guest is beside them. So
+// slowness that guests do not cause keeps them out only for a while.
+func (m *room) alone(now time.Time) bool {
+	return !m.hosting(now) || m.limited && m.limit == 0 && now.Sub(m.changed) > m.effect()
+}
+
+func (m *room) needsMore(now time.Time) bool { return m.limited && now.Sub(m.exceeded) < time.Second }
+
+// effect returns the time after which a change of the limit shows in the responses. Guests that are older are streams
+// or long polls rather than part of a queue, so the limit does not count them.
+func (m *room) effect() time.Duration { return time.Second + m.usual.slowFrom }
+
+func (m *room) apply(s *Settings, now time.Time) {
+	m.step(now)
+	if m.limited {
+		s.Percent[Limited] = 100
+		s.GuestLimit = m.limit + m.hosted.olderThan(m.effect(), now)
+		s.WaitingLimit = m.limit
+		s.Shedding = m.shedding
+	}
+	if m.wary(now) {
+		s.Percent[Wary] = 100
 	}
 }
 
-// holdsGuests reports whether more guests are overdue than long polls explain.
-func (g *Gate) holdsGuests(now time.Time) bool {
-	if g.isStandby(now) || len(g.guests.pending) < mostOverdue {
-		return false
+// wary reports whether further suspect guests could stop the workload's own requests without any warning: these suffer
+// even without guests, or some suspects run much longer than any familiar request.
+func (m *room) wary(now time.Time) bool {
+	unfamiliar := m.suspects.olderThan(2*m.usual.longest+slowMargin, now)
+	return now.Sub(m.usual.served) < memory && (unfamiliar >= fewSuspects || now.Sub(m.strained) < memory/2)
+}
+
+func (m *room) step(now time.Time) {
+	bad, requests := float64(m.bad), float64(m.requests)
+	m.bad = 0
+	m.requests = 0
+	m.harm = max(0, m.harm+bad-requests*(2*m.usual.bad+tolerance))
+	if m.alone(now) {
+		m.usual.addBad(bad, requests)
 	}
-	long := g.overdueAge()
-	usual := 2*g.own.olderThan(max(long, shortestSilence), now) + g.guests.longPolls
-	return g.guests.overdue(long, now) >= mostOverdue+usual
+	if !m.hosting(now) {
+		// Their ends may go unreported from now on.
+		m.hosted = nil
+		m.suspects = nil
+		m.waiting = nil
+	}
+	if len(m.waiting) > m.limit {
+		m.exceeded = now
+	}
+	switch {
+	case m.harm >= harmful && !m.hosting(now):
+		m.harm = 0
+		m.strained = now
+	case m.harm >= harmful:
+		m.reduce(now)
+	case now.Sub(m.exceeded) > limitLife:
+		m.limited = false
+		m.shedding = false
+	case m.needsMore(now) && now.Sub(m.changed) > m.effect() && now.Sub(m.doubted) > limitLife:
+		m.setLimit(m.limit+1+m.limit/2, now)
+	}
+}
+
+func (m *room) reduce(now time.Time) {
+	present := len(m.hosted)
+	if m.limited {
+		present = min(present, m.limit)
+	}
+	m.setLimit(present/2, now)
+	m.harm = 0
+	m.exceeded = now
+	m.reduced = now
+}
+
+func (m *room) setLimit(limit int, now time.Time) {
+	if !m.limited || limit != m.limit {
+		m.changed = now
+	}
+	m.limited = true
+	m.limit = limit
 }

@@ -5,159 +5,124 @@ import (
 	"time"
 )
 
-// The attempts that another cluster has refused, as down and as merely failing or full.
-const (
-	fromDown    = Movable | Refused
-	fromFailing = fromDown | Optional
-)
+const quick = 20 * time.Millisecond
 
-// timeline is a gate with a clock.
-type timeline struct {
-	Gate
-	now time.Time
+// neighbour returns a port that has served quick requests of its own, and has just got some guests.
+func neighbour(rule string, guests int) *port {
+	p := newPort()
+	p.repeat(50, "web", Succeeded, quick)
+	for range guests {
+		p.begin(rule)
+	}
+	return p
 }
 
-// warm returns a gate that has served quick local requests for a while.
-func warm() *timeline {
-	l := &timeline{now: time.Unix(1<<30, 0)}
-	l.serve(200, Succeeded)
-	return l
-}
-
-func (l *timeline) wait(d time.Duration) {
-	for range d / Tick {
-		l.now = l.now.Add(Tick)
-		l.Step(l.now)
+// press adds a guest beyond the limit, and an own request, in each of some ticks.
+func (p *port) press(ticks int, took time.Duration) {
+	for range ticks {
+		p.begin("away")
+		p.end("away", "far", Overflowed, 0)
+		p.repeat(1, "web", Succeeded, took)
 	}
 }
 
-func (l *timeline) start(n int, rule string) {
-	for range n {
-		l.Take(Report{Rule: ruleNamed(rule)}, l.now)
-	}
-}
-
-func (l *timeline) finish(rule string, result Result, took time.Duration) {
-	l.Take(Report{Rule: ruleNamed(rule), Ended: true, Result: result, Took: took}, l.now)
-}
-
-// serve ends one local request in each Tick.
-func (l *timeline) serve(n int, result Result) {
-	for range n {
-		l.wait(Tick)
-		l.start(1, "local")
-		l.finish("local", result, 0)
-	}
-}
-
-// hang starts one local request in each Tick, and ends none.
-func (l *timeline) hang(d time.Duration) {
-	for range d / Tick {
-		l.wait(Tick)
-		l.start(1, "local")
-	}
-}
-
-func (l *timeline) action(t Traits, attempt int) Action {
-	return l.Step(l.now).Route(t, attempt, 99).Action
-}
-
-func (l *timeline) admits(guest Traits) bool {
-	return l.action(guest, 2) == AdmitGuest && l.Step(l.now).GuestLimit > len(l.guests.pending)
-}
-
-func TestWhichGuestsAreAdmitted(t *testing.T) {
-	failOneIn := func(n int) func(*timeline) {
-		return func(l *timeline) {
-			for range 6 {
-				l.serve(1, Failed)
-				l.serve(n-1, Succeeded)
-			}
-		}
-	}
-	timeoutBeside := func(guests int) func(*timeline) {
-		return func(l *timeline) {
-			l.start(guests, "moved")
-			l.start(1, "local")
-			l.serve(20, Succeeded)
-			l.finish("local", Abandoned, 2*time.Second)
-			l.serve(200, Succeeded)
-		}
-	}
-	queue := func(waiting int) func(*timeline) {
-		return func(l *timeline) {
-			for range queueRun {
-				l.start(1, "moved")
-				l.wait(time.Second + Tick)
-				l.finish("moved", Succeeded, time.Second+Tick)
-			}
-			l.start(waiting, "local")
-		}
-	}
+func TestWhenGuestsAreLimited(t *testing.T) {
 	for name, c := range map[string]struct {
-		past          func(*timeline)
-		down, failing bool
+		result  Result
+		took    time.Duration
+		limited bool
 	}{
-		"rare errors":                       {failOneIn(50), true, true},
-		"frequent errors":                   {failOneIn(14), true, false},
-		"the beginning of a hang":           {func(l *timeline) { l.hang(time.Second / 2) }, true, false},
-		"a timeout":                         {timeoutBeside(0), true, true},
-		"a timeout beside an overdue guest": {timeoutBeside(1), false, false},
-		"a queue of guests":                 {queue(1), true, false},
-		"a queue that has emptied":          {queue(0), true, true},
-		"long polls": {func(l *timeline) {
-			l.hang(time.Second / 2)
-			l.serve(1, Succeeded)
-		}, true, true},
-		"an overload, with room for a moment": {func(l *timeline) {
-			l.start(20, "local")
-			l.serve(shedRun, Unavailable)
-			for range 10 {
-				l.finish("local", Succeeded, 0)
-			}
-		}, false, false},
+		"own requests are quick":     {Succeeded, quick, false},
+		"own requests get 500":       {Failed, quick, false},
+		"own requests are slow":      {Succeeded, time.Second, true},
+		"own requests get 503":       {Unavailable, quick, true},
+		"own requests are abandoned": {Abandoned, 2 * quick, true},
 	} {
-		l := warm()
-		c.past(l)
-		if l.admits(fromDown) != c.down || l.admits(fromFailing) != c.failing {
-			t.Errorf("after %s: %+v", name, l.Step(l.now))
+		p := neighbour("away", 40)
+		p.repeat(4, "web", c.result, c.took)
+		if limited := p.settings.WaitingLimit <= 20; limited != c.limited {
+			t.Errorf("%s: %+v", name, p.settings)
 		}
 	}
 }
 
-func TestAGatewayProtectsClientsThatItDoesNotSee(t *testing.T) {
-	for _, gateway := range []bool{false, true} {
-		l := &timeline{Gate: Gate{InGateway: gateway}, now: time.Unix(1<<30, 0)}
-		l.start(firstGuests, "moved")
-		if l.admits(fromDown) == gateway {
-			t.Errorf("gateway %v: %+v", gateway, l.Step(l.now))
-		}
+func TestGuestsOfAnyDurationAreAdmittedWhileOwnRequestsDoWell(t *testing.T) {
+	p := neighbour("away", 100)
+	p.repeat(300, "web", Succeeded, quick)
+	if p.settings != Open {
+		t.Errorf("beside long guests: %+v", p.settings)
+	}
+	p.repeat(10, "web", Unavailable, 0)
+	p.press(30, quick)
+	if s := p.settings; s.WaitingLimit > 10 || s.GuestLimit <= 100 {
+		t.Errorf("the long guests use up the limit: %+v", s)
+	}
+	p.press(150, quick)
+	if p.settings.WaitingLimit < 50 {
+		t.Errorf("the limit does not grow: %+v", p.settings)
+	}
+	p.wait(limitLife + Tick)
+	if p.settings != Open {
+		t.Errorf("the limit does not end: %+v", p.settings)
 	}
 }
 
-func TestAHangIsOptionalWhileClientsWait(t *testing.T) {
-	for name, then := range map[string]func(*timeline){
-		"a timeout": func(l *timeline) { l.finish("local", Abandoned, 2*time.Second) },
-		"a minute":  func(l *timeline) { l.hang(memory) },
+func TestSlownessThatGuestsDoNotCauseBecomesUsual(t *testing.T) {
+	p := neighbour("away", 0)
+	p.press(50, 300*time.Millisecond)
+	if p.settings.GuestLimit != 0 {
+		t.Errorf("at first: %+v", p.settings)
+	}
+	p.press(300, 300*time.Millisecond)
+	if p.settings.GuestLimit < 50 {
+		t.Errorf("later: %+v", p.settings)
+	}
+}
+
+func TestGuestsWaitUntilOneGivesUp(t *testing.T) {
+	p := neighbour("away", 4)
+	p.repeat(1, "web", Unavailable, 0)
+	p.begin("waiting")
+	p.wait(time.Second)
+	waits := !p.settings.Shedding
+	p.end("waiting", "far", Abandoned, time.Second)
+	p.wait(Tick)
+	if !waits || !p.settings.Shedding {
+		t.Errorf("waited: %t; then %+v", waits, p.settings)
+	}
+}
+
+func TestWhenSuspectsAreDeclined(t *testing.T) {
+	for name, c := range map[string]struct {
+		play func() *port
+		wary bool
+	}{
+		"one runs long":     {func() *port { return neighbour("suspect", 1) }, false},
+		"two run long":      {func() *port { return neighbour("suspect", 2) }, true},
+		"others run long":   {func() *port { return neighbour("away", 2) }, false},
+		"own ones are long": {func() *port { return withSuspects(1, 5*time.Second, 2) }, false},
+		"own ones suffer":   {func() *port { return withSuspects(5, time.Second, 0) }, true},
+		"a standby": {func() *port {
+			p := newPort()
+			p.begin("suspect")
+			p.begin("suspect")
+			return p
+		}, false},
 	} {
-		l := warm()
-		l.hang(2 * time.Second)
-		before := l.action(Movable|Local, 1)
-		then(l)
-		if after := l.action(Movable|Local, 1); before != RefuseOptional || after != Refuse {
-			t.Errorf("%s: the action is %d before, and %d after", name, before, after)
+		p := c.play()
+		p.wait(time.Second)
+		if wary := p.settings.Percent[Wary] > 0; wary != c.wary {
+			t.Errorf("%s: %+v", name, p.settings)
 		}
 	}
 }
 
-func TestACeilingRisesWhenReturnedRequestsSucceed(t *testing.T) {
-	l := warm()
-	l.start(20, "local")
-	l.serve(shedRun, Unavailable)
-	l.serve(20, Succeeded)
-	l.start(1, "returned")
-	l.finish("returned", Succeeded, 0)
-	if s := l.Step(l.now); s.Limit != 21 {
-		t.Errorf("%+v", s)
+// withSuspects returns a neighbour that has had some own requests of another duration before its suspects.
+func withSuspects(own int, took time.Duration, suspects int) *port {
+	p := neighbour("suspect", 0)
+	p.repeat(own, "web", Succeeded, took)
+	for range suspects {
+		p.begin("suspect")
 	}
+	return p
 }

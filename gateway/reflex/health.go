@@ -1,277 +1,176 @@
 package reflex
 
 import (
+	"maps"
 	"math"
-	"math/bits"
+	"strings"
 	"time"
 )
 
 const (
-	// A workload is failing when its results fit a rate of failures of failingExcess above its usual one much better
-	// than the usual one: by the factor exp(certainty), which four failures in a row reach (a CUSUM test).
-	failingExcess, certainty = 0.25, 12
-	// The usual rate counts as at least leastUsual and at most mostUsual, and follows the results within usualSpan.
-	leastUsual, mostUsual = 0.01, 0.25
-	usualSpan             = 2 * time.Minute
-	// downRate is the rate of failures from which any place that is not down is better.
-	downRate = 0.7
-	// doubtfulFailures is the number of failures among the last 64 results from which a workload is doubtful.
-	doubtfulFailures = 4
-
-	// The pause before a trial grows by pauseGrowth with each failed one.
-	shortestPause, longestPause = 2 * time.Second, 32 * time.Second
-	pauseGrowth                 = 4
-	// sampleRate is the number of attempts a second that probes and trials select. Each success adds one.
-	sampleRate = 4
-	// A failed probe delays the trial until goodProbes have succeeded.
-	goodProbes = 8
-	// recoveryRun is the number of successes in a row that open the gate.
-	recoveryRun = 30
-
-	// When returnRun refused requests have come back, and few others were taken, refusals rest for a while.
-	returnRun                 = 8
-	shortestRest, longestRest = time.Second, 16 * time.Second
-	// takenPerReturn defines "few" for a workload that is not down. It is high because clients avoid a workload that
-	// they have tried: most returns go to its peers, which they can overload.
-	takenPerReturn = 12
+	// several is the least number of failures in a row that make a gate suspect its application.
+	several = 5
+	// confirmation is the time for which failures must go on after that. A burst closes nothing, even if Envoy reports
+	// it in two parts.
+	confirmation = 2 * Tick
+	// shortestSilence is the least time without a response that counts as a hang, however soon clients give up.
+	shortestSilence = time.Second
+	// mostClients bounds the clients that a gate remembers.
+	mostClients = 1000
 )
 
-// health closes a gate while its application fails or hangs.
+// health closes a gate while nothing succeeds. Any response but a server error is a success.
 type health struct {
-	closed   bool
-	closedAt time.Time
-	// silence is set if a hang has closed it, and unconfirmed while that may be a batch of long requests.
-	silence     time.Duration
-	unconfirmed bool
-	// abandoned is set once a client has given up on a request.
-	abandoned bool
-	// usual is the usual rate of failures, and suspicion the evidence for a higher one.
-	usual, suspicion float64
-	recorded         time.Time
-	// failures has a bit for each of the last results, and results counts those since suspicion arose.
-	failures uint64
-	results  int
-	// successes counts those in a row, without probes.
-	successes int
-
-	// A trial admits some requests of all methods from nextTrial on, until one fails. tried is the time of the last.
-	nextTrial, tried time.Time
-	pause            time.Duration
-	// probesNeeded is the number of successful probes that the trial waits for.
-	probesNeeded int
-	// probed is the time of the last probe, and unprobed counts the refusals since then.
-	probed   time.Time
-	unprobed int
-
-	// refused and returned count the requests that were sent away and have come back, last at the times asked
-	// and returnedAt.
-	refused, returned            int
-	asked, returnedAt, restUntil time.Time
-	rest                         time.Duration
+	run
+	clients clients
+	// served is the time at which the newest successful request began.
+	served time.Time
+	// usualRun is the longest recent run that has ended without closing the gate. It fades within memory.
+	usualRun float64
+	// own is the time of the last report of a request that was no guest.
+	own     time.Time
+	stepped time.Time
+	closed  bool
 }
 
-func (h *health) begin(r *Rule, now time.Time) {
+// run is the failures since the last success.
+type run struct {
+	failures int
+	// began is the time at which the first failed request began. first, suspected and last are those of the first
+	// failure, of the one that made the run unusually long, and of the newest.
+	began, first, suspected, last time.Time
+	// cause describes the newest failure, and slowest is the duration of the slowest.
+	cause   State
+	slowest time.Duration
+}
+
+var causes = map[Result]State{Failed: StateFailing, Unavailable: StateUnavailable, Abandoned: StateHanging}
+
+func (h *health) take(r Report, now time.Time) {
+	began := now.Add(-r.Took)
+	if r.Rule.Action == Serve {
+		h.own = now
+	}
 	switch {
-	case !h.closed:
-	case r.Action == Probe:
-		h.probed = now
-		h.unprobed = 0
-	case r.SendsAway():
-		h.refused++
-		h.unprobed++
-		h.asked = now
-	case r.Final:
-		h.countReturn(now)
-	case !r.Refuses() && !now.Before(h.nextTrial):
-		h.tried = now
-	}
-}
-
-func (h *health) countReturn(now time.Time) {
-	h.returnedAt = now
-	h.returned++
-	if h.returned < returnRun {
-		return
-	}
-	// Each return costs round trips. That is worth it for few requests only if they would surely fail here.
-	few := takenPerReturn * returnRun
-	if h.down() {
-		few = 1
-	}
-	if h.refused-h.returned > few {
-		h.rest = 0
-	} else if now.After(h.restUntil) {
-		h.rest = min(max(2*h.rest, shortestRest), longestRest)
-		h.restUntil = now.Add(h.rest)
-	}
-	h.refused = 0
-	h.returned = 0
-}
-
-func (h *health) record(r *Rule, failed bool, now time.Time) {
-	h.results = min(h.results+1, 32)
-	h.failures <<= 1
-	if failed {
-		h.failures |= 1
-	}
-	if !h.closed || now.Before(h.restUntil) {
-		weight := min(leastUsual, float64(now.Sub(h.recorded))/float64(usualSpan))
-		h.usual = min(mostUsual, h.usual+weight*(float64(h.failures&1)-h.usual))
-	}
-	h.recorded = now
-	switch {
-	case !h.closed:
-		h.suspect(failed, now)
-	case r.Action == Probe && failed:
-		h.probesNeeded = goodProbes
-	case r.Action == Probe:
-		h.probesNeeded = max(0, h.probesNeeded-1)
-	case failed:
-		h.postponeTrial(now)
-	default:
-		h.successes++
-		if h.unconfirmed || h.successes >= recoveryRun || float64(h.successes)*h.usual >= 2 {
-			h.open()
+	case r.Stage == Began:
+	case r.Rule.Refuses():
+		h.clients.refuse(r.Client, now)
+	case r.Result == Succeeded:
+		h.succeed(r.Client, began, began.Add(r.Response))
+	case began.Before(h.served):
+		// A later request has been served.
+	case r.Result == Abandoned && r.Rule.Action == Wait:
+		// The application may not have seen it.
+	case causes[r.Result] != StateOpen:
+		h.clients.fail(r.Client, now)
+		// Guests may fail for their number alone, which their limit deals with.
+		if r.Rule.Action == Serve || now.Sub(h.own) > memory {
+			h.fail(causes[r.Result], began, now)
 		}
 	}
 }
 
-func (h *health) suspect(failed bool, now time.Time) {
-	usual := max(leastUsual, h.usual)
-	odds := (1 - usual - failingExcess) / (1 - usual)
-	if failed {
-		odds = (usual + failingExcess) / usual
+func (h *health) succeed(client string, began, responded time.Time) {
+	if responded.Add(Tick).Before(h.first) {
+		// It is a stream whose response began before the failures.
+		return
 	}
-	h.suspicion += math.Log(odds)
-	if h.suspicion <= 0 {
-		h.open()
-	} else if h.suspicion >= certainty {
-		h.close(now)
+	h.clients.serve(client, responded)
+	if began.After(h.served) {
+		h.served = began
 	}
-}
-
-func (h *health) open() {
-	*h = health{
-		usual: h.usual, recorded: h.recorded, failures: h.failures,
-		pause: h.pause, nextTrial: h.nextTrial, returnedAt: h.returnedAt,
+	if !h.closed {
+		h.usualRun = max(h.usualRun, float64(h.failures))
 	}
-}
-
-// expire opens a gate that gets no requests, as while its workload is ejected. An early failure closes it again.
-func (h *health) expire() {
-	confirmed := !h.unconfirmed
 	h.open()
-	if confirmed {
-		h.suspicion = certainty
-	}
 }
 
-func (h *health) close(now time.Time) {
-	h.closed = true
-	h.closedAt = now
-	if now.Sub(h.nextTrial) > usualSpan {
-		h.pause = 0
+func (h *health) fail(cause State, began, now time.Time) {
+	if h.failures == 0 {
+		h.began = began
+		h.first = now
 	}
-	h.postponeTrial(now)
+	h.failures++
+	if h.suspected.IsZero() && float64(h.failures) >= max(several, 2*h.usualRun) {
+		h.suspected = now
+	}
+	h.last = now
+	h.cause = cause
+	h.slowest = max(h.slowest, now.Sub(began))
 }
 
-func (h *health) postponeTrial(now time.Time) {
-	h.successes = 0
-	h.unconfirmed = false
-	if now.Before(h.nextTrial) {
-		return
+func (h *health) open() { h.run = run{} }
+
+// suspects reports whether the gate may have to close. It then needs to hear of every success.
+func (h *health) suspects() bool { return h.failures >= several }
+
+func (h *health) step(now time.Time) State {
+	if passed := now.Sub(h.stepped); passed >= time.Second {
+		h.stepped = now
+		h.usualRun *= math.Exp(-float64(passed) / float64(memory))
+		h.clients.forget(now)
 	}
-	h.pause = min(max(pauseGrowth*h.pause, shortestPause), longestPause)
-	h.nextTrial = now.Add(h.pause)
-	h.tried = time.Time{}
+	confirmed := !h.suspected.IsZero() && h.last.Sub(h.suspected) >= confirmation
+	impatient := h.cause == StateHanging && h.last.Sub(h.began) < shortestSilence
+	h.closed = confirmed && !impatient && h.clients.agreeSince(h.first)
+	if h.closed {
+		return h.cause
+	}
+	return StateOpen
 }
 
-// stall closes the gate for a hang. If no request has arrived lately, the waiting ones may be downloads or long polls,
-// and the next one decides.
-func (h *health) stall(silence time.Duration, arriving bool, now time.Time) {
-	h.open()
-	h.silence = silence
-	if arriving {
-		h.close(now)
-		return
-	}
-	h.closed = true
-	h.unconfirmed = true
-	h.nextTrial = now
+// clients are those of the last minute. With them, one client's failures close no gate that another one is using.
+type clients map[string]*client
+
+type client struct {
+	seen, failed time.Time
+	// counts is false while all of its requests have failed, which says nothing about the application.
+	counts bool
 }
 
-// endStall opens the gate if a request has succeeded after a silence: the application was only slow.
-func (h *health) endStall(took time.Duration) {
-	if h.silence > 0 && took >= shortestSilence-Tick {
-		h.open()
+// of returns a client's record, which is a temporary one if there is no room.
+func (cs *clients) of(name string, now time.Time) *client {
+	c := (*cs)[name]
+	if c == nil {
+		c = &client{}
+		if *cs == nil {
+			*cs = clients{}
+		}
+		if len(*cs) < mostClients {
+			(*cs)[strings.Clone(name)] = c
+		}
 	}
+	if now.After(c.seen) {
+		c.seen = now
+	}
+	return c
 }
 
-// doubtful reports whether recent failures suggest that the workload is no better than one that is failing.
-func (h *health) doubtful(now time.Time) bool {
-	failed := h.suspicion > certainty/3 || bits.OnesCount64(h.failures) >= doubtfulFailures
-	return failed && !h.closed && now.Sub(h.recorded) < recently
+func (cs *clients) serve(name string, now time.Time) { cs.of(name, now).counts = true }
+
+func (cs *clients) fail(name string, now time.Time) { cs.of(name, now).failed = now }
+
+// refuse counts a client that has had no chance yet.
+func (cs *clients) refuse(name string, now time.Time) {
+	c := cs.of(name, now)
+	c.counts = c.counts || c.failed.IsZero()
 }
 
-func (h *health) down() bool {
-	if h.silence > 0 {
-		return true
-	}
-	const latest = 0b111
-	recovering := h.results >= bits.OnesCount32(latest) && h.failures&latest == 0
-	failed := bits.OnesCount64(h.failures & (1<<h.results - 1))
-	return !recovering && float64(failed) >= downRate*float64(h.results)
+func (cs *clients) forget(now time.Time) {
+	maps.DeleteFunc(*cs, func(_ string, c *client) bool { return now.Sub(c.seen) > memory })
 }
 
-// apply sets the switches of a closed gate. rate is that of all attempts, and quick is set if responses usually take
-// less than ProbeTimeout.
-func (h *health) apply(s *Settings, rate float64, quick bool, now time.Time) {
-	percent := func(perSecond int) int { return int(min(100, math.Ceil(100*float64(perSecond)/max(1, rate)))) }
-	refuse := 100
-	if h.unconfirmed && h.inTrial(now) {
-		refuse = 0
-	} else if h.inTrial(now) {
-		refuse -= percent(sampleRate + h.successes)
+// agreeSince reports whether two clients that count have failed since a time, or all if there are fewer.
+func (cs *clients) agreeSince(t time.Time) bool {
+	counted, failed := 0, 0
+	for _, c := range *cs {
+		if !c.counts {
+			continue
+		}
+		counted++
+		if !c.failed.Before(t) {
+			failed++
+		}
 	}
-	// Only a workload without requests of its own tries those of others.
-	refuseOthers := 100
-	if now.Sub(h.asked) > memory {
-		refuseOthers = refuse
-	}
-	s.Percent[NoOptional] = refuseOthers
-	if h.down() {
-		s.Percent[NoMoved] = refuseOthers
-		s.Percent[NoForeign] = refuseOthers
-	}
-	if now.Before(h.restUntil) {
-		return
-	}
-	// Requests that return show the application's health, and probes would multiply along a chain of services.
-	useful := quick && !h.unconfirmed && now.Sub(h.returnedAt) > 2*longestRest
-	// A failed probe is no Optional request, so a workload that was never down makes none.
-	wasDown := h.down() || h.probesNeeded > 0
-	if useful && wasDown && h.successes == 0 && h.nextTrial.Sub(now) < streamAge {
-		s.Percent[Probing] = percent(sampleRate + goodProbes - h.probesNeeded)
-	}
-	// Clients that outwait a hang lose nothing by it, but would by a neighbour's errors.
-	outwaited := h.silence > 0 && !h.abandoned && now.Sub(h.closedAt) < memory
-	if h.down() && !outwaited {
-		s.Percent[Down] = refuse
-	} else {
-		s.Percent[Failing] = refuse
-	}
-}
-
-func (h *health) inTrial(now time.Time) bool {
-	if now.Before(h.nextTrial) {
-		return false
-	}
-	if h.successes > 0 {
-		return true
-	}
-	// Probes may fail for a reason of their own, so they cannot delay a trial for ever.
-	probing := now.Sub(h.probed) < shortestPause || h.unprobed < goodProbes
-	delayed := h.probesNeeded > 0 && probing && now.Sub(h.nextTrial) < memory
-	awaited := now.Sub(h.tried) < longestPause
-	return !delayed && !awaited
+	return failed >= min(2, counted)
 }

@@ -1,9 +1,6 @@
 package reflex
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 const (
 	// LastAttempt is the number of attempts that a client's Envoy makes at most.
@@ -12,8 +9,6 @@ const (
 	ReturnAttempt = 3
 	// LargeBody is the length in bytes beyond which a client may be unable to send a body again.
 	LargeBody = 1 << 20
-	// ProbeTimeout is the time that a probe waits for its response to begin.
-	ProbeTimeout = 500 * time.Millisecond
 )
 
 // Traits is a set of properties of an attempt, which a server's Envoy reads from its headers.
@@ -23,7 +18,7 @@ type Traits uint16
 const (
 	// Movable is set if the client's failover policy allows refusals.
 	Movable Traits = 1 << iota
-	// Pinned is set if the client's route has too few retries or leads to a canary, or its Envoy is short of CPU.
+	// Pinned is set if the client's route has too few retries, keeps sessions or leads to a canary.
 	Pinned
 	// Large is set for a body beyond LargeBody.
 	Large
@@ -37,16 +32,17 @@ const (
 	Safe
 	// Local is set if the client is in the server's cluster.
 	Local
-	// Shifted is set while the client's agent shifts requests to other clusters, and Home if it takes them from the
-	// server's.
-	Shifted
+	// Homed is set if the client names the clusters that usually serve it, and Home if the server's is among them.
+	// Shifted is set while its agent shifts its requests away from those.
+	Homed
 	Home
+	Shifted
 	// Refused is set after a gate has refused an earlier attempt. The next two describe the first refusal.
 	Refused
 	// RefusedHere is set if that gate is in the server's cluster.
 	RefusedHere
-	// Optional is set if that gate's workload might have served the request, because it is not down.
-	Optional
+	// Errors is set if that gate's application responds with errors, so it is not exhausted by its requests.
+	Errors
 )
 
 // Action is Envoy's treatment of an attempt.
@@ -54,22 +50,14 @@ type Action uint8
 
 // The actions.
 const (
-	// Bypass forwards it without a limit, and the gate ignores it.
-	Bypass Action = iota
-	// Forward forwards it without a limit.
-	Forward
-	// Admit forwards it within Settings.Limit.
-	Admit
-	// AdmitGuest forwards it within Settings.GuestLimit.
-	AdmitGuest
-	// Probe is Admit with ProbeTimeout, and the client retries a failure elsewhere.
-	Probe
+	// Serve forwards it without a limit.
+	Serve Action = iota
+	// Host forwards a guest within Settings.GuestLimit, and refuses it otherwise.
+	Host
+	// Wait is for a guest that cannot be retried. Beyond the limit, it waits in Envoy.
+	Wait
 	// Refuse makes the client retry elsewhere.
 	Refuse
-	// RefuseOptional is Refuse, and makes further attempts Optional.
-	RefuseOptional
-	// Decline is Refuse for another workload's request. It says nothing about this workload's health.
-	Decline
 )
 
 // Switch is a percentage of attempts that a gate sets.
@@ -80,20 +68,14 @@ const (
 	Always Switch = iota
 	// Quiet lets ordinary attempts skip the other rules.
 	Quiet
-	// Probing selects probes.
-	Probing
-	// Failing and Down send the workload's own requests elsewhere.
-	Failing
+	// Down is on while the gate is closed, and Closed has the share that it refuses. Failing equals that while the
+	// application responds with errors.
 	Down
-	// NoOptional and NoMoved keep the requests of other workloads out, and NoForeign those of other clusters.
-	NoOptional
-	NoMoved
-	NoForeign
-	// Crowded makes other clusters' requests guests until they return.
-	Crowded
-	// Shedding applies the limit to requests that no other place has taken, and ShedGuests that of guests.
-	Shedding
-	ShedGuests
+	Closed
+	Failing
+	// Limited is on while guests have a limit, and Wary while suspect ones are declined.
+	Limited
+	Wary
 	switches
 )
 
@@ -106,61 +88,65 @@ type Rule struct {
 	With, Without Traits
 	First, Last   int
 	Action        Action
-	// Final is set if no other place has taken the request. Beyond a limit, it is shed instead of refused.
-	Final bool
+	// Cause is that of a refusal, for RefusedHeader.
+	Cause string
+	// Returned is set for a request that no other place has taken.
+	Returned bool
+	// Suspect is set for a guest whose own place may be exhausted by such requests.
+	Suspect bool
 }
+
+// native are the traits of the requests that are a workload's own.
+const native = Local | Home
 
 // Rules are the routes of every gated port, of which the first match applies.
 //
 // Retries go through the client's priorities, and then begin again with the first. So a request that no other place
-// takes returns to where it would have been served without a gate. Only Shedding fails it there.
+// takes returns to where it would have been served without a gate, and is served there without a limit.
 var Rules = []Rule{
-	{Name: "local", When: Quiet, With: Local, Without: Pinned | Upgrade | Refused, Action: Admit},
-	{Name: "remote", When: Quiet, With: Movable, Without: Pinned | Upgrade | Refused | Shifted, Action: Admit},
+	{Name: "local", When: Quiet, With: Local, Without: Refused},
+	{Name: "remote", When: Quiet, Without: Refused | Homed},
 
-	{Name: "unmarked", Without: Movable, Action: Bypass},
-	{Name: "large", With: Large, Action: Bypass},
-	{Name: "upload", With: Typed, Without: Sized | Message | Safe, Action: Bypass},
-	// Only Hanse's shift has brought these here, so they must not harm the cluster's own clients.
-	{Name: "pinned-shifted", With: Pinned | Shifted, Without: Local | Home | Upgrade, Action: AdmitGuest},
-	{Name: "pinned", With: Pinned, Action: Bypass},
+	// These cannot be retried elsewhere.
+	{Name: "unmarked", Without: Movable},
+	{Name: "large", With: Large},
+	{Name: "upload", With: Typed, Without: Sized | Message | Safe},
+	{Name: "pinned-waiting", When: Limited, With: Pinned | Homed, Without: native | Upgrade, Action: Wait},
+	{Name: "pinned-guest", With: Pinned | Homed, Without: native | Upgrade, Action: Host},
+	{Name: "pinned", With: Pinned},
 
-	{Name: "probe", When: Probing, With: Safe, Without: Upgrade, Last: 1, Action: Probe},
-	{Name: "failing", When: Failing, Without: Shifted, Last: 1, Action: RefuseOptional},
-	{Name: "down", When: Down, Last: 1, Action: Refuse},
+	{Name: "failing", When: Failing, Last: 1, Action: Refuse, Cause: CauseFailing},
+	{Name: "closed", When: Closed, Last: 1, Action: Refuse, Cause: CauseDown},
 	// With two places, this also gives the other one a second chance.
-	{Name: "no-moved", When: NoMoved, First: 2, Last: ReturnAttempt, Action: Refuse},
-	// A request that a shift's receiver has refused is no guest in the cluster that it was taken from.
-	{Name: "shifted-back", With: Home | Refused, Without: RefusedHere | Upgrade, Action: Admit, Final: true},
-	{Name: "no-foreign", When: NoForeign, With: Refused, Without: RefusedHere, Last: LastAttempt - 1, Action: Decline},
-	{Name: "no-shifted", When: NoForeign, With: Shifted, Without: Local | Home, Last: LastAttempt - 1, Action: Decline},
-	{Name: "no-optional-near", When: NoOptional, With: Optional, Last: ReturnAttempt - 1, Action: Decline},
+	{Name: "closed-again", When: Closed, First: 2, Last: ReturnAttempt, Action: Refuse, Cause: CauseDown},
 	{
-		Name: "no-optional", When: NoOptional, With: Optional, Without: RefusedHere, Last: LastAttempt - 1,
-		Action: Decline,
+		Name: "closed-foreign", When: Closed, With: Refused, Without: RefusedHere, Last: LastAttempt - 1,
+		Action: Refuse, Cause: CauseDeclined,
 	},
 
 	// An upgraded connection would hold its place in a limit for hours.
-	{Name: "upgrade", With: Upgrade, Action: Bypass},
-	{Name: "shifted", With: Shifted, Without: Local | Home, Action: AdmitGuest},
+	{Name: "upgrade", With: Upgrade},
+	{Name: "wary-shifted", When: Wary, With: Shifted, Without: native, Action: Refuse, Cause: CauseDeclined},
 	{
-		Name: "returned-guest", When: ShedGuests, With: RefusedHere, Without: Local, First: ReturnAttempt,
-		Action: AdmitGuest, Final: true,
+		Name: "wary", When: Wary, With: Refused, Without: native | RefusedHere | Errors, Last: LastAttempt - 1,
+		Action: Refuse, Cause: CauseDeclined,
 	},
-	{Name: "returned-limited", When: Shedding, With: RefusedHere, First: ReturnAttempt, Action: Admit, Final: true},
-	{Name: "returned", With: RefusedHere, First: ReturnAttempt, Action: Forward, Final: true},
-	{Name: "last", First: LastAttempt, Action: Admit, Final: true},
-	{Name: "optional", With: Optional, Action: AdmitGuest},
-	{Name: "moved", With: Refused, Action: AdmitGuest},
-	{Name: "own", With: Local, Action: Admit},
-	{Name: "crowded", When: Crowded, Action: AdmitGuest},
-	{Name: "other", Action: Admit},
+	{Name: "waiting", When: Limited, With: Homed, Without: native, First: LastAttempt, Action: Wait},
+	{Name: "shifted", With: Shifted, Without: native, Action: Host, Suspect: true},
+	{
+		Name: "suspect", With: Refused, Without: native | RefusedHere | Errors, Last: LastAttempt - 1,
+		Action: Host, Suspect: true,
+	},
+	{Name: "away", With: Homed, Without: native, Action: Host},
+
+	{Name: "returned", When: Down, With: RefusedHere, First: ReturnAttempt, Returned: true},
+	{Name: "home", With: Home, Without: RefusedHere},
+	{Name: "moved", With: Refused, Last: LastAttempt - 1, Action: Host},
+	{Name: "other"},
 }
 
 // Refuses reports whether Envoy itself responds.
-func (r *Rule) Refuses() bool {
-	return r.Action == Refuse || r.Action == RefuseOptional || r.Action == Decline
-}
+func (r *Rule) Refuses() bool { return r.Action == Refuse }
 
 // SendsAway reports whether a rule refuses first attempts.
 func (r *Rule) SendsAway() bool { return r.Refuses() && r.Last == 1 }
@@ -171,12 +157,20 @@ const Unlimited = 1 << 20
 // Settings are a gate's values in Envoy's runtime.
 type Settings struct {
 	Percent [switches]int
-	// Limit and GuestLimit are separate limits of requests in flight.
-	Limit, GuestLimit int
+	// GuestLimit is the number of guests in flight for Host, and WaitingLimit that for Wait. There, Envoy always admits
+	// one for each of its threads.
+	GuestLimit, WaitingLimit int
+	// Shedding fails the guests that would wait.
+	Shedding bool
+	// Reported is the percentage of requests whose end Envoy reports. It reports beginnings only at 100.
+	Reported int
 }
 
 // Open are the settings without a gate.
-var Open = Settings{Percent: [switches]int{Always: 100, Quiet: 100}, Limit: Unlimited, GuestLimit: Unlimited}
+var Open = Settings{
+	Percent:    [switches]int{Always: 100, Quiet: 100},
+	GuestLimit: Unlimited, WaitingLimit: Unlimited, Reported: 100,
+}
 
 // Route returns the rule that Envoy applies to an attempt, for which it has drawn a number below 100.
 func (s Settings) Route(t Traits, attempt, draw int) *Rule {

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"slices"
+
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 )
@@ -82,18 +84,27 @@ const (
 // Endpoints that are known to be bad have one last priority of their own. Beside healthy ones they would make Envoy scale priorities and localities
 // down, for which the shares have allowed already; in the last priority they are used only when nothing else is left (panic threshold 1).
 func Assign(r Request) Assignment {
-	a := r.assign()
+	// A federation's usual number of sources fits the stack.
+	var few [12]source
+	sources := collect(&r, few[:0])
+	atHome := r.atHome(sources)
+	a := r.assign(sources)
 	a.Adaptive = r.adapts()
 	if a.Adaptive {
+		a.AtHome = atHome
 		a.ShiftedFrom = r.Shift.sources(r.Cluster)
 	}
 	return a
 }
 
-func (r *Request) assign() Assignment {
-	// A federation's usual number of sources fits the stack.
-	var few [12]source
-	sources, endpoints := place(r, collect(r, few[:0]))
+// atHome reports whether the first tier, ready or not, is in the callers' own cluster.
+func (r *Request) atHome(sources []source) bool {
+	elsewhere := func(s source) bool { return s.rank == sources[0].rank && s.cluster != r.Cluster }
+	return len(sources) > 0 && !slices.ContainsFunc(sources, elsewhere)
+}
+
+func (r *Request) assign(sources []source) Assignment {
+	sources, endpoints := place(r, sources)
 	if len(sources) == 0 {
 		return Assignment{}
 	}

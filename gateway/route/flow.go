@@ -9,17 +9,27 @@ const (
 	maxPlaces = 64
 	// mostUsualFailures is the highest rate of failures that can become usual.
 	mostUsualFailures = 0.25
-	// refusalSteps is the time after a refusal in which no shift begins, unless failures are unaided.
-	refusalSteps = 10
+	// refusalSteps is the time after a refusal for which a flow is left to the servers' gates, unless mostLost of its
+	// requests fail meanwhile.
+	refusalSteps, mostLost = 5, 8
 )
 
-// Flow is the requests to one service port from the clients in one locality.
+// Flow is the requests of one client to one service port. Each client has its own, so that its failures move nobody
+// else's requests, and nobody else's successes hide them.
 type Flow struct {
 	Service model.ServiceKey `json:"service"`
 	Port    uint16           `json:"port"`
 	// Ordinary is set for a Kubernetes Service's ordinary name.
 	Ordinary bool           `json:"ordinary,omitempty"`
 	From     model.Locality `json:"from"`
+	// Client is the ID of the client's workload.
+	Client string `json:"client,omitempty"`
+}
+
+// OfAll returns the flow without its client, which stands for all clients in its locality.
+func (f Flow) OfAll() Flow {
+	f.Client = ""
+	return f
 }
 
 // flowState is the rule's memory of a Flow.
@@ -33,12 +43,10 @@ type flowState struct {
 	// refused counts the step's requests that a server has refused, and deferred the steps left of refusalSteps.
 	refused  float64
 	deferred int
-	// unaided counts the step's failures of clients that had no refusal, or that had several requests without
-	// one, as when they lack the CPU. unaidedSteps counts such steps in a row.
-	unaided      float64
-	unaidedSteps int
-	// pinned is set if a client that pins its requests has had some of those failures.
-	pinned bool
+	// lost counts the failures in those steps, which are of requests that no gate can refuse, or has.
+	lost float64
+	// saturated is set if the client's Envoy lacks the CPU to retry refused requests.
+	saturated bool
 	// idle counts the steps without requests.
 	idle int
 }
@@ -51,17 +59,19 @@ func (f *flowState) at(p Place) *evidence {
 }
 
 // judge turns the step's results into evidence, and reports whether the rule has anything to decide.
-func (f *flowState) judge() bool {
+func (f *flowState) judge(options func() []Option) bool {
+	leftToGates := f.deferToGates()
+	if f.refused > 0 && !leftToGates {
+		f.failRefusals(options())
+	}
 	sick := false
 	rejections := f.usualRejections()
-	refused := f.refusedByReceivers()
 	var all tally
 	for place, p := range f.places {
 		move := f.shift.of(place)
 		if move.Gets > 0 {
-			// A receiver may deny these clients, lack their data, or have no room.
+			// A receiver may deny this client, or lack its data.
 			p.step.failRejections(rejections)
-			p.step.add(1, &tally{requests: move.Gets * refused, failed: move.Gets * refused})
 		} else if p.step.failed < p.step.requests {
 			f.served.add(1, &p.step)
 		}
@@ -75,34 +85,41 @@ func (f *flowState) judge() bool {
 	if all.requests > 0 && len(f.shift) == 0 {
 		f.usualRate += 2 * slowly * (min(mostUsualFailures, all.rate(all.failed)) - f.usualRate)
 	}
-	leftToGates := f.deferToGates()
 	return len(f.shift) > 0 || sick && !leftToGates
 }
 
-// refusedByReceivers returns the step's refusals beyond those that the shift's sources can have made.
-func (f *flowState) refusedByReceivers() float64 {
-	requests, kept := 0.0, 1.0
-	for place, p := range f.places {
-		requests += p.step.requests
-		kept = min(kept, 1-f.shift.of(place).Gives)
-	}
-	return max(0, f.refused-kept*requests)
-}
-
-// deferToGates reports whether servers refuse the requests of all clients. That moves them sooner than weights could,
-// and brings them back sooner.
+// deferToGates reports whether refusals move the client's requests well enough. They bring them back sooner than
+// weights could.
 func (f *flowState) deferToGates() bool {
+	if f.deferred == 0 {
+		f.lost = 0
+	} else {
+		for _, p := range f.places {
+			f.lost += p.step.failed
+		}
+	}
 	if f.refused > 0 {
 		f.deferred = refusalSteps
 	}
-	// Without refusals, the gates may only have paused. A client that pins all its requests has none either.
-	if f.refused > 0 || f.pinned {
-		f.unaidedSteps++
+	return f.deferred > 0 && len(f.shift) == 0 && f.lost < mostLost && !f.saturated
+}
+
+// failRefusals counts the step's refusals as failures of the places that have served less than their shares. Reports
+// say only who has served a request.
+func (f *flowState) failRefusals(options []Option) {
+	requests := 0.0
+	for _, p := range f.places {
+		requests += p.step.requests
 	}
-	if f.unaided == 0 {
-		f.unaidedSteps = 0
+	missing, sum := f.shift.Shares(options), 0.0
+	for i, o := range options {
+		missing[i] = max(0, missing[i]*requests-f.at(o.Place).step.requests)
+		sum += missing[i]
 	}
-	return f.deferred > 0 && f.unaidedSteps < patience
+	for i, o := range options {
+		n := missing[i] * f.refused / max(sum, f.refused)
+		f.at(o.Place).step.add(1, &tally{requests: n, failed: n})
+	}
 }
 
 func (f *flowState) endStep() {
@@ -110,8 +127,7 @@ func (f *flowState) endStep() {
 		p.step = tally{}
 	}
 	f.refused = 0
-	f.unaided = 0
-	f.pinned = false
+	f.saturated = false
 	f.deferred = max(0, f.deferred-1)
 	f.idle++
 }
@@ -130,7 +146,6 @@ func (f *flowState) usualRejections() float64 {
 
 // decide applies the rule to the places that the flow has now, and returns them.
 func (f *flowState) decide(options []Option) parties {
-	options = options[:min(len(options), maxPlaces)]
 	shares, known := f.shift.Shares(options), f.places
 	ps := make(parties, len(options))
 	// A place that is no option any more has died or was drained. It returns with a ramp, and without a past.

@@ -199,7 +199,7 @@ func badGroups(sources []source, endpoints []Endpoint) []Group {
 }
 
 func (s *source) group(endpoints []Endpoint, weight uint32) Group {
-	return Group{Cluster: s.cluster, Locality: s.locality, Weight: weight, Endpoints: endpoints}
+	return Group{Cluster: s.cluster, Locality: s.locality, Weight: weight, Endpoints: endpoints, Gives: s.gives}
 }
 
 // span is a range of the collected endpoints.

@@ -6,24 +6,28 @@ import (
 	"github.com/hanse-mesh/hanse/api/model"
 )
 
-// The shift rule moves what servers cannot refuse (see gateway/reflex): requests to pods without a sidecar, those of
-// clients that do not retry, and those that are only slow. It compares rates of bad requests:
+// The shift rule moves what servers do not refuse (see gateway/reflex): the requests of a client that fail while others
+// succeed, that cannot be retried, that go to pods without a sidecar, or that are only slow. It compares rates of bad
+// requests:
 //
 //  1. A sick place gives a trial share to the next place that is not known to be as bad.
 //  2. If that has at most half as many bad requests, it gets more. Otherwise the share returns.
-//  3. A place without bad requests slowly regains its share.
+//  3. A place without bad requests regains its share.
 //
 // It does not estimate capacity, because receivers refuse what they have no room for.
 const (
-	// trialShare is a receiver's first share. probeShare stays at a sick place, to show when it recovers.
-	trialShare, probeShare = 0.05, 0.01
-	// patience is the number of ill steps before a trial, unless the place is down. Health checks and outlier
-	// detection come first.
-	patience = 3
+	// A trial gets the share that is bad, or more if that gives too few results, up to largestTrial.
+	largestTrial = 1.0 / 3
+	// probeShare stays at a sick place, to show when it recovers.
+	probeShare = 0.01
+	// patience is the number of ill steps before a trial, so that a burst moves nothing.
+	patience = 2
+	// A sick place gives the part relief of its share in a step, unless it is down. It may only be overloaded.
+	relief = 0.5
 	// mostGrowth limits what a receiver gains in a step, as a multiple of its share.
 	mostGrowth = 3
 	// After calmSteps, requests return in steps that grow by returnGrowth.
-	calmSteps, returnGrowth = 5, 0.003
+	calmSteps, returnGrowth = 3, 0.01
 	// farMillis is the longest duration that the distance to another cluster explains.
 	farMillis = 1000
 )
@@ -54,7 +58,7 @@ func (ps parties) step() {
 		if gave {
 			ps.giveBack(p)
 		}
-		if p.calm == 0 && (p.ill >= patience || p.down() || gave) {
+		if p.calm == 0 && (p.ill >= patience || gave) {
 			ps.relieve(p)
 		}
 	}
@@ -70,12 +74,12 @@ func (ps parties) relieve(p *party) {
 		}
 		switch to.compare(p.evidence, slowFrom) {
 		case better:
-			// An overloaded place needs to lose only its bad share, and keeps most of the rest.
-			wanted := max(2*probeShare, 1.5*excess*p.share)
-			p.give(to, min(room, wanted, max(trialShare, mostGrowth*to.share)))
+			wanted := p.share * max(relief, excess)
+			p.give(to, min(room, wanted, max(largestTrial, mostGrowth*to.share)))
 			return
 		case unknown:
-			p.give(to, min(room, trialShare*(1+p.failing)-to.share))
+			trial := p.share * fewestBad / max(1, p.step.bad(p.slowFrom))
+			p.give(to, min(room, min(max(excess, trial), largestTrial)-to.share))
 			return
 		case noBetter:
 		}
@@ -113,7 +117,7 @@ func (ps parties) giveBack(p *party) {
 		slowFrom := p.slowAt(from)
 		amount := returnGrowth * float64(p.calm-calmSteps)
 		if from.step.failed+from.step.bad(slowFrom) > 0 && from.compare(p.evidence, slowFrom) == noBetter {
-			amount = max(2*trialShare, from.gain()/2)
+			amount = max(largestTrial, from.gain()/2)
 		}
 		from.give(p, min(amount, from.gain(), -p.gain()))
 	}

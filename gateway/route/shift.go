@@ -32,7 +32,7 @@ func (s Shift) of(p Place) Move {
 	return Move{}
 }
 
-// sources returns the clusters that give requests; nil if the clients' own cluster gets them all.
+// sources returns the clusters that give requests; nil if the client's own cluster gets them all.
 func (s Shift) sources(own model.ClusterName) []model.ClusterName {
 	if !slices.ContainsFunc(s, func(m Move) bool { return m.Gets > 0 && m.Cluster != own }) {
 		return nil
@@ -186,6 +186,7 @@ func (r *Request) shifted(sources []source, first int) (serving, waiting []sourc
 		switch p := places[i]; {
 		case i < first && parts[p] > 0:
 			s.part *= shares[p] / parts[p]
+			s.gives = r.Shift.of(p).Gives > 0
 			serving = append(serving, s)
 		case s.serves() && shares[p] > 0 && parts[p] == 0:
 			s.part, parts[p] = shares[p], shares[p]
@@ -195,4 +196,33 @@ func (r *Request) shifted(sources []source, first int) (serving, waiting []sourc
 		}
 	}
 	return serving, waiting
+}
+
+// Separated divides the first priority of a shifted assignment in two, the groups that give requests and the others,
+// so that the retry of a refused request reaches the other side. The side with more requests comes first, and
+// percent is its share; 0 if there is only one side.
+func (a Assignment) Separated() (out Assignment, percent uint32) {
+	if len(a.Priorities) == 0 || len(a.Priorities) == maxPriorities {
+		return a, 0
+	}
+	var first, second Priority
+	var firstWeight, secondWeight uint32
+	for _, g := range a.Priorities[0].Groups {
+		if g.Gives {
+			first.Groups = append(first.Groups, g)
+			firstWeight += g.Weight
+		} else {
+			second.Groups = append(second.Groups, g)
+			secondWeight += g.Weight
+		}
+	}
+	if firstWeight == 0 || secondWeight == 0 {
+		return a, 0
+	}
+	if firstWeight < secondWeight {
+		first, second = second, first
+	}
+	a.Priorities = slices.Concat([]Priority{first, second}, a.Priorities[1:])
+	share := float64(max(firstWeight, secondWeight)) / float64(firstWeight+secondWeight)
+	return a, min(whole-1, uint32(math.Round(whole*share)))
 }

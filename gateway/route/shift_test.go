@@ -65,7 +65,7 @@ func TestAnyResultsGiveSoundAssignments(t *testing.T) {
 					n := rapid.SampledFrom([]uint64{0, 1, 50, 10_000_000}).Draw(t, "requests")
 					failed := n * rapid.Uint64Range(0, 2).Draw(t, "halves") / 2
 					results := []model.PortResults{{Cluster: o.Cluster, Zone: o.Zone, Requests: n, Failed: failed}}
-					s.Hear(model.Locality{}, model.CallReport{Results: results})
+					s.Hear("", model.Locality{}, model.CallReport{Results: results})
 				}
 				s.Step(func(Flow) []Option { return options })
 				r.Shift = s.Current()[Flow{}].Shift
@@ -87,22 +87,24 @@ type condition struct {
 	fails, slow bool
 	// everywhere extends it to all places.
 	everywhere bool
-	// refuses is set if servers refuse the requests of one client, and pinned if another cannot be refused.
-	refuses, pinned bool
+	// refused is the share of the requests that the own place refuses, and the next one serves.
+	refused float64
+	// saturated is set if the client's Envoy lacks CPU.
+	saturated bool
 	// queueMillis, if set, is the duration of the other places' responses.
 	queueMillis int
-	// halfPinned keeps half of the client's requests from being refused.
-	halfPinned bool
-	// pinning is set if the client reports that it pins requests.
-	pinning bool
 }
 
 // report runs some steps with 200 requests each.
 func report(s *Shifts, steps int, request Request, c condition) {
 	options := Options(request)
 	for range steps {
-		all := model.CallReport{Pinning: c.pinning}
-		for i, share := range s.Current()[payFlow].Shift.Shares(options) {
+		all := model.CallReport{Pinning: c.saturated}
+		shares := s.Current()[payFlow].Shift.Shares(options)
+		refused := c.refused * shares[0]
+		shares[0] -= refused
+		shares[1] += refused
+		for i, share := range shares {
 			n := uint64(math.Round(200 * share))
 			r := model.PortResults{
 				Service: pay, Port: 80, Cluster: options[i].Cluster, Zone: options[i].Zone, Requests: n,
@@ -120,23 +122,17 @@ func report(s *Shifts, steps int, request Request, c condition) {
 			r.Durations = durations.Durations()
 			all.Results = append(all.Results, r)
 		}
-		if c.pinned {
-			s.Hear(euA, all)
-		}
-		if c.refuses {
-			moved := model.Outcome{CallPair: model.CallPair{Service: pay.Path()}, Reason: model.OutcomeMoved}
-			n := all.Results[0].Requests
-			if c.halfPinned {
-				n /= 2
-			}
-			all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: model.Count(n)}}
-		}
-		s.Hear(euA, all)
+		moved := model.Outcome{CallPair: model.CallPair{Service: pay.Path()}, Reason: model.OutcomeMoved}
+		all.Outcomes = []model.OutcomeCount{{Outcome: moved, Count: model.Count(math.Round(200 * refused))}}
+		s.Hear(payFlow.Client, euA, all)
+		// Another client has no trouble.
+		healthy := model.PortResults{Service: pay, Port: 80, Cluster: "eu", Zone: "a", Requests: 1000}
+		s.Hear("monitor", euA, model.CallReport{Results: []model.PortResults{healthy}})
 		s.Step(func(Flow) []Option { return options })
 	}
 }
 
-var payFlow = Flow{Service: pay, Port: 80, From: euA}
+var payFlow = Flow{Service: pay, Port: 80, From: euA, Client: "web"}
 
 func TestWhatAShiftMoves(t *testing.T) {
 	allowing, zones := threeRegions(), threeRegions()
@@ -149,15 +145,15 @@ func TestWhatAShiftMoves(t *testing.T) {
 		least, most float64
 	}{
 		"failures":                  {threeRegions(), condition{fails: true}, 0.95, 1},
-		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, 0.1},
-		"failures and refusals":     {threeRegions(), condition{fails: true, refuses: true}, 0, 0},
-		"a client without refusals": {threeRegions(), condition{fails: true, refuses: true, pinned: true}, 0.95, 1},
-		"a client that lacks CPU":   {threeRegions(), condition{fails: true, refuses: true, halfPinned: true}, 0.95, 1},
+		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, largestTrial},
+		"refusals":                  {threeRegions(), condition{fails: true, refused: 1}, 0, 0},
+		"some that are not refused": {threeRegions(), condition{fails: true, refused: 0.99}, 0.95, 1},
+		"a client that lacks CPU":   {threeRegions(), condition{refused: 1, saturated: true}, 0.95, 1},
 		"slowness":                  {threeRegions(), condition{slow: true}, 0, 0},
 		"slowness with shiftSlow":   {allowing, condition{slow: true}, 0.95, 1},
 		"slowness with a next zone": {zones, condition{slow: true}, 0.95, 1},
-		"a next zone with a queue":  {zones, condition{slow: true, queueMillis: 20_000}, 0, 0.1},
-		"slowness everywhere":       {allowing, condition{slow: true, everywhere: true}, 0, 0.1},
+		"a next zone with a queue":  {zones, condition{slow: true, queueMillis: 20_000}, 0, largestTrial},
+		"slowness everywhere":       {allowing, condition{slow: true, everywhere: true}, 0, largestTrial},
 	} {
 		var s Shifts
 		report(&s, 5, c.request, condition{})
@@ -165,22 +161,46 @@ func TestWhatAShiftMoves(t *testing.T) {
 		if moved := s.Current()[payFlow].Moved; moved < c.least || moved > c.most+negligible {
 			t.Errorf("%s: %.2f has moved", name, moved)
 		}
-		report(&s, 60, c.request, condition{})
+		if c.most > largestTrial && len(s.Current()) != 1 {
+			t.Errorf("%s: another client's requests are shifted: %+v", name, s.Current())
+		}
+		report(&s, 20, c.request, condition{})
 		if len(s.Current()) > 0 {
-			t.Errorf("%s: two minutes after the repair: %+v", name, s.Current())
+			t.Errorf("%s: 40 s after the repair: %+v", name, s.Current())
 		}
 	}
 }
 
-// When refusals end and failures do not, either the gates have paused or the client pins all its requests.
-func TestAShiftWaitsForPausedGatesButNotForAPinningClient(t *testing.T) {
-	for _, pinning := range []bool{false, true} {
-		var s Shifts
-		report(&s, 5, threeRegions(), condition{})
-		report(&s, 5, threeRegions(), condition{fails: true, refuses: true})
-		report(&s, patience, threeRegions(), condition{fails: true, pinning: pinning})
-		if moved := s.Current()[payFlow].Moved; (moved > 0) != pinning {
-			t.Errorf("pinning is %t, and %.2f has moved", pinning, moved)
+func TestAShiftSeparatesItsSides(t *testing.T) {
+	for gives, want := range map[float64]string{
+		0:     "0: eu@eu/a:100 | us@us/a:100 | ap@ap/a:100",
+		0.25:  "75: eu@eu/a:100 | us@us/a:100 | ap@ap/a:100",
+		0.999: "99: us@us/a:100 | eu@eu/a:100 | ap@ap/a:100",
+	} {
+		r := threeRegions()
+		r.Shift = Shift{{Place: Place{"eu", "a"}, Gives: gives}, {Place: Place{Cluster: "us"}, Gets: 1}}
+		a, percent := Assign(r).Separated()
+		if got := fmt.Sprintf("%d: %s", percent, strings.Join(show(a), " | ")); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestClientsAreAtHomeWhileTheirClusterComesFirst(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Request)
+		want   bool
+	}{
+		"ready":       {func(*Request) {}, true},
+		"unready":     {func(r *Request) { r.Local = own(euA, 0, 1) }, true},
+		"importer":    {func(r *Request) { r.Local = nil }, false},
+		"shared zone": {func(r *Request) { r.Remote[0].Locality = euA }, false},
+		"turned off":  {func(r *Request) { r.Order.Shift = new(false) }, false},
+	} {
+		r := threeRegions()
+		c.change(&r)
+		if got := Assign(r).AtHome; got != c.want {
+			t.Errorf("%s: %t", name, got)
 		}
 	}
 }
@@ -190,7 +210,7 @@ func TestRequestsReturnQuicklyFromAQueue(t *testing.T) {
 		var s Shifts
 		report(&s, 5, threeRegions(), condition{})
 		report(&s, 10, threeRegions(), condition{fails: true, queueMillis: millis})
-		report(&s, 8, threeRegions(), condition{queueMillis: millis})
+		report(&s, 5, threeRegions(), condition{queueMillis: millis})
 		if moved := s.Current()[payFlow].Moved; (moved < 0.1) != returned {
 			t.Errorf("a receiver that takes %d ms keeps %.2f", millis, moved)
 		}
@@ -205,8 +225,9 @@ func TestAShiftShowsItsEvidenceAndDecaysWithoutIt(t *testing.T) {
 			s.Step(func(Flow) []Option { return Options(threeRegions()) })
 		}
 	}
-	want := "99 % of the requests from eu/a to shop/pay:80 go to us: eu/a fails 100 %, us fails 0 %; they begin to return after 10s without bad responses"
-	if got := s.Current()[payFlow].Text(payFlow); got != want {
+	want := "99 % of the requests from web in eu/a to shop/pay:80 go to us: eu/a fails 100 %, us fails 0 %; " +
+		"they begin to return after 6s without bad responses"
+	if got := s.Current()[payFlow].Text(payFlow, 0); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	idle(60)

@@ -53,14 +53,14 @@ func (ps parties) describe(shift Shift, proved bool) Shifted {
 			}
 		}
 	}
-	if !proved && out.Moved <= 2*trialShare+negligible {
+	if !proved && out.Moved <= largestTrial+negligible {
 		out.Phase = PhaseTrial
 	}
 	return out
 }
 
-// Text says what has moved, why, and when it returns.
-func (s Shifted) Text(k Flow) string {
+// Text says what has moved, why, and when it returns. others is the number of further clients with a shift.
+func (s Shifted) Text(k Flow, others int) string {
 	const most = 4
 	var receivers, results []string
 	for _, o := range s.To {
@@ -69,8 +69,13 @@ func (s Shifted) Text(k Flow) string {
 	for _, o := range slices.Concat(s.From, s.To) {
 		results = append(results, o.text())
 	}
-	return fmt.Sprintf("%.0f %% of the requests from %s to %s:%d go to %s: %s; %s",
-		max(1, 100*s.Moved), k.From, k.Service.Path(), k.Port, model.Few(receivers, most), model.Few(results, 2*most), s.outlook())
+	text := fmt.Sprintf("%.0f %% of the requests from %s in %s to %s:%d go to %s: %s; %s",
+		max(1, 100*s.Moved), k.Client, k.From, k.Service.Path(), k.Port,
+		model.Few(receivers, most), model.Few(results, 2*most), s.outlook())
+	if others > 0 {
+		text += fmt.Sprintf("; other clients with shifted requests: %d", others)
+	}
+	return text
 }
 
 func (s Shifted) outlook() string {
@@ -80,7 +85,7 @@ func (s Shifted) outlook() string {
 	case s.Phase == PhaseShifted:
 		return fmt.Sprintf("they begin to return after %v without bad responses", calmSteps*model.CountPause)
 	default:
-		return "they are returning, which takes one or two minutes"
+		return "they are returning, which takes half a minute"
 	}
 }
 

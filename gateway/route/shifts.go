@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// maxFlows bounds the flows of a site that are followed.
+	// maxFlows bounds the flows of a site that are followed. As many more are followed from their first failure on.
 	maxFlows = 20_000
 	// idleSteps is the time without requests after which a flow is forgotten.
 	idleSteps = 300
@@ -27,7 +27,7 @@ func (s *Shifts) Current() map[Flow]Shifted { return s.current }
 func (s *Shifts) Idle() bool { return len(s.flows) == 0 }
 
 // Hear takes the report of a client in a locality.
-func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
+func (s *Shifts) Hear(client string, from model.Locality, report model.CallReport) {
 	refused := map[string]float64{}
 	for _, o := range report.Outcomes {
 		if o.Reason == model.OutcomeMoved {
@@ -39,40 +39,46 @@ func (s *Shifts) Hear(from model.Locality, report model.CallReport) {
 		requests[r.Service] += float64(r.Requests)
 	}
 	for _, r := range report.Results {
-		f, p := s.flow(Flow{r.Service, r.Port, r.Ordinary, from}), Place{r.Cluster, r.Zone}
+		k := Flow{Service: r.Service, Port: r.Port, Ordinary: r.Ordinary, From: from, Client: client}
+		f, p := s.flow(k, r.Failed > 0), Place{r.Cluster, r.Zone}
 		if f == nil || r.Requests == 0 || f.places[p] == nil && len(f.places) >= maxPlaces {
 			continue
 		}
 		f.idle = 0
 		f.at(p).step.add(1, tallyOf(r))
-		moved, all := refused[r.Service.Path()], requests[r.Service]
-		if moved == 0 || min(float64(r.Failed), all-moved) >= fewestBad {
-			f.unaided += float64(r.Failed)
-			f.pinned = f.pinned || report.Pinning && r.Failed > 0
-		}
+		f.saturated = report.Pinning
 		// Outcomes name no port.
-		f.refused += moved * float64(r.Requests) / all
+		f.refused += refused[r.Service.Path()] * float64(r.Requests) / requests[r.Service]
 	}
 }
 
 // flow returns a flow's state; nil if there is no room for it.
-func (s *Shifts) flow(k Flow) *flowState {
+func (s *Shifts) flow(k Flow, failing bool) *flowState {
 	if s.flows == nil {
 		s.flows = map[Flow]*flowState{}
 	}
-	if s.flows[k] == nil && len(s.flows) < maxFlows {
+	if s.flows[k] == nil && (len(s.flows) < maxFlows || failing && len(s.flows) < 2*maxFlows) {
 		s.flows[k] = &flowState{places: map[Place]*evidence{}}
 	}
 	return s.flows[k]
 }
 
-// Step applies the shift rule, once in each model.CountPause, and reports whether a shift has changed. options is called only for flows that are sick or shifted.
-func (s *Shifts) Step(options func(Flow) []Option) (changed bool) {
-	next := map[Flow]Shifted{}
+// Step applies the shift rule, once in each model.CountPause, and reports whether a shift has changed. It calls
+// optionsOf only for flows in trouble, and without their clients.
+func (s *Shifts) Step(optionsOf func(Flow) []Option) (changed bool) {
+	next, known := map[Flow]Shifted{}, map[Flow][]Option{}
 	for k, f := range s.flows {
+		options := func() []Option {
+			list, ok := known[k.OfAll()]
+			if !ok {
+				list = optionsOf(k.OfAll())
+				known[k.OfAll()] = list
+			}
+			return list[:min(len(list), maxPlaces)]
+		}
 		before := f.shift
-		if f.judge() {
-			if ps := f.decide(options(k)); len(f.shift) > 0 {
+		if f.judge(options) {
+			if ps := f.decide(options()); len(f.shift) > 0 {
 				next[k] = ps.describe(f.shift, len(before) > 0 && s.current[k].Phase != PhaseTrial)
 			}
 		} else if f.idle > idleSteps {
@@ -115,7 +121,7 @@ func (s *Shifts) Restore(list []SavedShift) {
 	s.current = map[Flow]Shifted{}
 	impossible := func(m Move) bool { return min(m.Gives, m.Gets) != 0 || m.Gives >= 1 || m.Gets > 1 }
 	for _, saved := range list {
-		f := s.flow(saved.Flow)
+		f := s.flow(saved.Flow, true)
 		if f == nil || len(saved.UsualMillis) != len(saved.Shift) || slices.ContainsFunc(saved.Shift, impossible) {
 			continue
 		}

@@ -35,6 +35,8 @@ type source struct {
 	healthy, spare, bad span
 	// part is the source's part of all calls, set by divide.
 	part float64
+	// gives is set if a shift has taken some of that.
+	gives bool
 	// factor is the overprovisioning of all tiers; weight is the cluster's in its step, 0 where the ready capacity decides.
 	factor, weight float64
 }

@@ -16,6 +16,8 @@ type Assignment struct {
 	Priorities []Priority `json:"priorities"`
 	// Adaptive is set if results may decide where requests go.
 	Adaptive bool `json:"-"`
+	// AtHome is set for an Adaptive one if only the callers' own cluster serves them while it is ready.
+	AtHome bool `json:"-"`
 	// ShiftedFrom has the clusters whose requests a Shift moves, while it gives some to other clusters.
 	ShiftedFrom []model.ClusterName `json:"-"`
 }
@@ -36,6 +38,8 @@ type Group struct {
 	Sidecars uint32 `json:"sidecars,omitempty"`
 	// Slots is the number of the gateways' slots that clients use to reach those sidecars.
 	Slots uint32 `json:"-"`
+	// Gives is set if a Shift moves some of its requests elsewhere.
+	Gives bool `json:"-"`
 }
 
 // Endpoint is a workload of this cluster, or a gateway.

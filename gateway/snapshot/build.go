@@ -57,6 +57,8 @@ type builder struct {
 	// servers caches serversOf. It holds the ports for which clusters' limits are divided, and no others.
 	servers  map[servedPort]servers
 	problems []model.SiteProblem
+	// flows has the keys of in.Shifts by service, once it is needed.
+	flows map[model.ServiceKey][]route.Flow
 }
 
 // problem notes an input that could not be turned into configuration.

@@ -13,9 +13,9 @@ type Derivation struct {
 	Port model.Port
 	// Own are this cluster's workloads that serve the port, by ID.
 	Own []model.Workload
-	// Request is the argument of route.Assign for this port: its result is the assignment in the snapshot.
+	// Request is the argument of route.Assign for this port: its result is the assignment of clients without a shift.
 	Request route.Request
-	// Flow is its key in Inputs.Shifts.
+	// Flow is its key in Inputs.Shifts, once it has a client.
 	Flow route.Flow
 	// Affinity is set when all calls from one client address should go to one endpoint.
 	Affinity bool

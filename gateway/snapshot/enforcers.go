@@ -82,7 +82,7 @@ func (b *builder) unenforced(k model.ServiceKey, port model.Port, closed bool) {
 // request completes the argument of route.Assign with a port's endpoints.
 func (b *builder) request(r route.Request, c *claim, local []route.LocalEndpoint) route.Request {
 	r.Local, r.Remote, r.Home = local, c.remote, c.home
-	r.Adaptive, r.Shift = c.adaptive, b.in.Shifts[c.flow(r.Service, r.From)].Shift
+	r.Adaptive = c.adaptive
 	if !c.guarded {
 		return r
 	}

@@ -44,6 +44,7 @@ func (b *builder) port(s *service) *serviceParts {
 		}
 		sp.Assignments, sp.Vacant = b.assign(c, requests), c.vacant
 		countSidecars(sp.Assignments, c.remote, b.slots(s.key, c))
+		sp.Shifted = b.shifted(s.key, c)
 		p.ports = append(p.ports, sp)
 	}
 	return p

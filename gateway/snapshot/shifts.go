@@ -21,6 +21,30 @@ func (c *claim) flow(k model.ServiceKey, from model.Locality) route.Flow {
 	return route.Flow{Service: k, Port: c.port.Number, Ordinary: c.local, From: from}
 }
 
+// shifted returns the value of ServicePort.Shifted.
+func (b *builder) shifted(k model.ServiceKey, c *claim) map[string]route.Assignment {
+	if b.flows == nil {
+		b.flows = map[model.ServiceKey][]route.Flow{}
+		for flow := range b.in.Shifts {
+			b.flows[flow.Service] = append(b.flows[flow.Service], flow)
+		}
+	}
+	if !c.adaptive || len(b.flows[k]) == 0 {
+		return nil
+	}
+	out, local := map[string]route.Assignment{}, localEndpoints(c.own)
+	for _, flow := range b.flows[k] {
+		if flow.OfAll() != c.flow(k, flow.From) {
+			continue
+		}
+		r := b.request(b.requestFrom(k, flow.From), c, local)
+		r.Shift = b.in.Shifts[flow].Shift
+		out[flow.Client] = route.Assign(r)
+		countSidecars([]LocalAssignment{{Assignment: out[flow.Client]}}, c.remote, b.slots(k, c))
+	}
+	return out
+}
+
 // Options returns a function that lists the places between which a flow may be shifted. It is valid until the memory is used again.
 func (m *Memory) Options(in Inputs) func(route.Flow) []route.Option {
 	b := m.builder(in)

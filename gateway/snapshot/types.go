@@ -202,6 +202,8 @@ type ServicePort struct {
 	External *policy.ExternalService
 	// Assignments hold one entry per locality of this site's proxies, sorted by locality.
 	Assignments []LocalAssignment
+	// Shifted replaces them for the clients whose requests are shifted, by workload ID.
+	Shifted map[string]route.Assignment
 }
 
 // ServerName returns the port's TLS server name.

@@ -20,6 +20,10 @@ import (
 // The cluster is part of the locality: Envoy would merge two clusters in one zone, and their weights with them. It takes the place of the zone, because
 // Envoy counts calls by zones.
 func assignmentResource(sni, clusterVersion string, a route.Assignment, name hostNamer) *resource.Resource {
+	return resource.Encode(sni, loadAssignment(sni, a, name), clusterVersion)
+}
+
+func loadAssignment(sni string, a route.Assignment, name hostNamer) *endpointv3.ClusterLoadAssignment {
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: sni}
 	for i, priority := range a.Priorities {
 		for _, g := range priority.Groups {
@@ -29,7 +33,7 @@ func assignmentResource(sni, clusterVersion string, a route.Assignment, name hos
 			}
 		}
 	}
-	return resource.Encode(sni, out, clusterVersion)
+	return out
 }
 
 // hostNamer returns the host name of an endpoint of a cluster.

@@ -1,15 +1,20 @@
 package xds
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
@@ -19,6 +24,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
+	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
@@ -32,10 +38,15 @@ type gated struct {
 type gatedWorkload struct {
 	*envoytest.Envoy
 	status, received atomic.Int32
+	// release ends the holding.
+	release, stopRenewing func()
 }
 
 func (w *gatedWorkload) serve(t *testing.T, name string) string {
 	w.status.Store(http.StatusOK)
+	w.stopRenewing = func() {}
+	released := make(chan struct{})
+	w.release = func() { close(released) }
 	s := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		w.received.Add(1)
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -47,8 +58,12 @@ func (w *gatedWorkload) serve(t *testing.T, name string) string {
 		status := int(w.status.Load())
 		switch {
 		case status == 0:
-			<-r.Context().Done()
-			return
+			select {
+			case <-r.Context().Done():
+				return
+			case <-released:
+				status = http.StatusOK
+			}
 		case r.URL.Path == "/breaks/"+name:
 			panic(http.ErrAbortHandler)
 		}
@@ -116,63 +131,86 @@ func (g *gated) delivers(method, path string, status int, body string, times int
 	}
 }
 
-// set puts settings in force in a gate's place.
+// set puts settings in force in a gate's place, until the next call.
 func (w *gatedWorkload) set(t *testing.T, s reflex.Settings) {
 	t.Helper()
-	if err := w.Admin.SetRuntimes(t.Context(), s.Runtime(reflex.Name(appName(8080), inboundRoutes(8080)))); err != nil {
-		t.Fatal(err)
+	w.stopRenewing()
+	ctx, cancel := context.WithCancel(t.Context())
+	var renewing sync.WaitGroup
+	w.stopRenewing = func() {
+		cancel()
+		renewing.Wait()
+	}
+	values := s.Runtime(gateName)
+	renewing.Go(func() {
+		for ok := true; ok; ok = clock.Sleep(ctx, clock.Real{}, time.Second) == nil {
+			w.GateLayer.Set(values)
+		}
+	})
+	eventually(t, "the gate's settings", w.hasSettings(t, s))
+}
+
+var gateName = reflex.Name(appName(8080), inboundRoutes(8080))
+
+// hasSettings is a check of the values in Envoy's runtime.
+func (w *gatedWorkload) hasSettings(t *testing.T, s reflex.Settings) func() error {
+	want := map[string]string{}
+	for key, value := range s.Runtime(gateName) {
+		want[key] = strconv.Itoa(value)
+	}
+	return func() error {
+		got, err := w.Admin.Runtimes(t.Context())
+		maps.DeleteFunc(got, func(key, _ string) bool { return !strings.Contains(key, inboundRoutes(8080)) })
+		return suite.Expect(err == nil && maps.Equal(got, want), "%v, %v", got, err)
 	}
 }
 
-func switchedOn(limit int, switches ...reflex.Switch) reflex.Settings {
+func switchedOn(switches ...reflex.Switch) reflex.Settings {
 	s := reflex.Open
 	s.Percent[reflex.Quiet] = 0
-	s.Limit = limit
-	s.GuestLimit = limit
+	if slices.Contains(switches, reflex.Closed) {
+		s.Percent[reflex.Down] = 100
+	}
 	for _, on := range switches {
 		s.Percent[on] = 100
 	}
 	return s
 }
 
+func limitedTo(guests int) reflex.Settings {
+	s := reflex.Open
+	s.Percent[reflex.Limited] = 100
+	s.GuestLimit = guests
+	s.WaitingLimit = guests
+	return s
+}
+
+// inThreeClusters puts the workloads and the client into different clusters, as far as their gates know.
+func inThreeClusters(_ *gated, o *envoytest.Options) { o.Facts.Cluster = model.ClusterName(o.Name) }
+
 func TestEnvoyAppliesAGatesSettings(t *testing.T) {
 	g := startGated(t, envoytest.Options{ManualGates: true})
-	failing := switchedOn(reflex.Unlimited, reflex.Failing, reflex.NoOptional)
-	down := switchedOn(reflex.Unlimited, reflex.Down, reflex.NoOptional, reflex.NoMoved)
-	probing := switchedOn(reflex.Unlimited, reflex.Probing)
-	full, open := switchedOn(0), reflex.Open
-	// Each row differs from the one before in its result, so that it cannot pass with the old settings.
+	closed, full, open := switchedOn(reflex.Closed), limitedTo(0), reflex.Open
 	for _, c := range []struct {
 		name       string
 		home, next reflex.Settings
-		status     int32
 		check      func() error
 	}{
-		{"a failing zone is left", failing, open, 200, g.delivers("POST", "/", 200, "next", 1)},
-		{"but not for another", failing, failing, 200, g.delivers("POST", "/", 200, "home", 1)},
-		{"the least bad serves", down, failing, 200, g.delivers("POST", "/", 200, "next", 1)},
-		{"a guest without room returns", failing, full, 200, g.delivers("POST", "/", 200, "home", 1)},
-		{"excess moves", full, open, 200, g.delivers("POST", "/", 200, "next", 1)},
-		{"and else returns", full, full, 200, g.delivers("POST", "/", 200, "home", 1)},
-		{"or is shed", switchedOn(0, reflex.Shedding), full, 200, g.delivers("POST", "/", 503, "overloaded", 0)},
-		{"excess is optional", full, failing, 200, g.delivers("POST", "/", 200, "home", 1)},
-		{"a failed probe is retried", probing, open, 500, g.delivers("GET", "/", 200, "next", 2)},
-		{"a POST is no probe", probing, open, 500, g.delivers("POST", "/", 500, "home", 1)},
-		{"a hanging probe is retried", probing, open, 0, g.delivers("GET", "/", 200, "next", 2)},
-		{"a good probe is served", probing, open, 200, g.delivers("GET", "/", 200, "home", 1)},
-		{"a probe is a delivery", probing, open, 500, g.delivers("GET", "/breaks/next", 503, "", 2)},
-		{"a refusal is none", failing, open, 200, g.delivers("GET", "/breaks/next", 200, "home", 2)},
+		{"a failing zone is left", closed, open, g.delivers("POST", "/", 200, "next", 1)},
+		{"but not for another", closed, closed, g.delivers("POST", "/", 200, "next", 1)},
+		{"a guest without room returns", closed, full, g.delivers("POST", "/", 200, "home", 1)},
+		{"own requests have no limit", full, full, g.delivers("POST", "/", 200, "home", 1)},
+		{"a refusal is no delivery", closed, open, g.delivers("GET", "/breaks/next", 503, "", 2)},
 	} {
 		g.home.set(t, c.home)
 		g.next.set(t, c.next)
-		g.home.status.Store(c.status)
 		eventually(t, c.name, c.check)
 	}
 	if g.stat(t, "outcome.total.of.moved") == 0 {
 		t.Error("the client counts no moved request")
 	}
 
-	g.home.set(t, switchedOn(0, reflex.Down, reflex.Shedding))
+	g.home.set(t, closed)
 	for _, spec := range []string{"retry: {attempts: 0}", "retry: {attempts: 2}", "retry: {budget: {percent: 20}}"} {
 		g.enforce(t, "")
 		eventually(t, "a refusal", g.expects("POST", "/", 200, "next"))
@@ -193,38 +231,106 @@ func TestEnvoyAppliesAGatesSettings(t *testing.T) {
 	eventually(t, "no refusal with shift: false", g.expects("POST", "/", 200, "home"))
 }
 
-func TestWhoIsAGuestInAnotherCluster(t *testing.T) {
-	g := startGated(t, envoytest.Options{ManualGates: true}, func(_ *gated, o *envoytest.Options) {
-		// To their gates, the workloads and the client are in three clusters.
-		o.Facts.Cluster = model.ClusterName(o.Name)
-	})
-	closed := switchedOn(reflex.Unlimited, reflex.NoForeign)
-	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Down))
-	eventually(t, "a guest", g.delivers("POST", "/", 200, "next", 1))
-	g.next.set(t, closed)
-	eventually(t, "a declined guest to return", g.delivers("POST", "/", 200, "home", 1))
-
-	// These shifts change no weight, because the client knows neither cluster.
-	shiftFrom := func(cluster model.ClusterName) {
-		flow := route.Flow{Service: payments, Port: 8080, From: here}
-		g.in.Shifts = map[route.Flow]route.Shifted{flow: {Shift: route.Shift{
-			{Place: route.Place{Cluster: cluster}, Gives: 0.5}, {Place: route.Place{Cluster: "far"}, Gets: 1},
-		}}}
-		g.enforce(t, "")
+// shift gives the client's requests to the other zone, or to a cluster that it does not know.
+func (g *gated) shift(t *testing.T, from, to route.Place, share float64) {
+	flow := route.Flow{Service: payments, Port: 8080, From: here, Client: "web"}
+	g.in.Shifts = map[route.Flow]route.Shifted{
+		flow: {Shift: route.Shift{{Place: from, Gives: share}, {Place: to, Gets: 1}}},
 	}
-	closed.GuestLimit = 0
-	g.home.set(t, closed)
-	g.next.set(t, closed)
-	shiftFrom("next")
+	g.enforce(t, "")
+}
+
+func TestWhoIsAGuestInAnotherCluster(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true}, inThreeClusters)
+	wary := switchedOn(reflex.Wary)
+	// The client names a cluster that no gate is in, so it is a guest everywhere.
+	g.home.set(t, limitedTo(0))
+	eventually(t, "a guest to go on", g.delivers("POST", "/", 200, "next", 1))
+
+	g.next.set(t, wary)
+	g.home.set(t, switchedOn(reflex.Closed))
+	eventually(t, "a suspect to return", g.delivers("POST", "/", 200, "home", 1))
+	g.home.set(t, switchedOn(reflex.Closed, reflex.Failing))
+	eventually(t, "a guest that is no suspect", g.delivers("POST", "/", 200, "next", 1))
+
+	g.home.set(t, wary)
+	g.shift(t, route.Place{Cluster: "home"}, route.Place{Cluster: "far"}, 0.5)
+	eventually(t, "a shift's source to serve its share", g.delivers("POST", "/", 200, "home", 1))
+	g.shift(t, route.Place{Cluster: "next"}, route.Place{Cluster: "far"}, 0.5)
 	eventually(t, "a declined request to reach the shift's source", g.delivers("POST", "/", 200, "next", 1))
-	shiftFrom("home")
-	eventually(t, "the source to serve its share", g.delivers("POST", "/", 200, "home", 1))
+}
+
+// send starts a request without a timeout, and returns its status, or 0 if it has none.
+func (g *gated) send(t *testing.T) <-chan int {
+	status := make(chan int, 1)
+	go func() {
+		defer close(status)
+		r := fixture.Must(http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+g.calls, nil))
+		if a, err := g.client.Do(r); err == nil {
+			_ = a.Body.Close()
+			status <- a.StatusCode
+		}
+	}()
+	return status
+}
+
+func TestAGuestWithoutAnotherPlaceWaitsOrIsShed(t *testing.T) {
+	for _, shedding := range []bool{false, true} {
+		g := startGated(t, envoytest.Options{ManualGates: true}, inThreeClusters)
+		g.home.set(t, limitedTo(0))
+		g.next.set(t, limitedTo(0))
+		g.home.status.Store(0)
+		before := g.home.received.Load()
+		responses := []<-chan int{g.send(t), g.send(t), g.send(t), g.send(t)}
+		admitted := 0
+		eventually(t, "all but one guest for each thread to wait", func() error {
+			text, err := g.home.Admin.Get(t.Context(), "/stats?filter=8080.upstream_rq_pending_active")
+			admitted = int(g.home.received.Load() - before)
+			rest := strings.HasSuffix(string(text), fmt.Sprintln(":", len(responses)-admitted))
+			return suite.Expect(err == nil && admitted > 0 && admitted <= 2 && rest, "%d, %s", admitted, text)
+		})
+		s := limitedTo(0)
+		s.Shedding = shedding
+		g.home.set(t, s)
+		g.home.release()
+		statuses := map[int]int{}
+		for _, r := range responses {
+			statuses[<-r]++
+		}
+		want := map[bool]map[int]int{false: {200: 4}, true: {200: admitted, 503: 4 - admitted}}[shedding]
+		if !maps.Equal(statuses, want) {
+			t.Errorf("shedding is %t: %v", shedding, statuses)
+		}
+	}
+}
+
+func TestAShiftedRequestIsRetriedOnTheOtherSide(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true})
+	g.shift(t, route.Place{Cluster: "alpha", Zone: here.Zone}, route.Place{Cluster: "alpha", Zone: "other"}, 0.99)
+	eventually(t, "a shifted request", g.delivers("POST", "/", 200, "next", 1))
+	g.next.set(t, switchedOn(reflex.Closed))
+	for range 20 {
+		suite.Must(t, g.delivers("POST", "/", 200, "home", 1)())
+	}
+}
+
+func TestSettingsExpireUnlessTheyAreRenewed(t *testing.T) {
+	g := startGated(t, envoytest.Options{ManualGates: true})
+	closed := limitedTo(0)
+	closed.Percent = switchedOn(reflex.Closed).Percent
+	g.home.set(t, closed)
+	suite.Must(t, g.delivers("POST", "/", 200, "next", 1)())
+	g.home.stopRenewing()
+	eventually(t, "the settings to expire", g.home.hasSettings(t, reflex.Open))
+	suite.Must(t, g.delivers("POST", "/", 200, "home", 1)())
+	g.home.set(t, closed)
+	suite.Must(t, g.delivers("POST", "/", 200, "next", 1)())
 }
 
 func TestRefusalsDoNotLiftRetryThrottling(t *testing.T) {
 	g := startGated(t, envoytest.Options{ManualGates: true})
 	g.enforce(t, "retry: {when: ServerError}")
-	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Failing, reflex.NoOptional))
+	g.home.set(t, switchedOn(reflex.Closed))
 	g.next.status.Store(500)
 	eventually(t, "a refusal", g.expects("POST", "/", 500, "next"))
 	g.home.status.Store(500)
@@ -246,7 +352,7 @@ func TestRefusalsKeepRateLimits(t *testing.T) {
 				}
 			})
 			g.home.status.Store(202)
-			g.home.set(t, switchedOn(reflex.Unlimited, reflex.Failing))
+			g.home.set(t, switchedOn(reflex.Closed))
 			eventually(t, "a refusal", g.expects("POST", "/", 200, "next"))
 			eventually(t, "the limit", g.expects("POST", "/", status, ""))
 		})
@@ -270,46 +376,15 @@ func TestAGateSurvivesTheLossOfItsPipe(t *testing.T) {
 
 func TestAGateFollowsItsApplication(t *testing.T) {
 	g := startGated(t, envoytest.Options{})
-	runtime := func(want string) func() error {
-		return func() error {
-			values, err := g.home.Admin.Runtimes(t.Context())
-			got := values[reflex.Quiet.Key(reflex.Name(appName(8080), inboundRoutes(8080)))]
-			return suite.Expect(err == nil && got == want, "%v, %v", values, err)
-		}
-	}
 	g.home.status.Store(500)
 	eventually(t, "a request to leave", g.delivers("POST", "/", 200, "next", 1))
 	g.home.status.Store(200)
 	eventually(t, "the gate to open", func() error {
 		_ = g.expects("POST", "/", 200, "")()
-		return runtime("")()
+		return g.home.hasSettings(t, reflex.Open)()
 	})
 
-	// These clients have no timeout.
 	g.home.status.Store(0)
-	var waiting sync.WaitGroup
-	t.Cleanup(waiting.Wait)
-	eventually(t, "the hang to close the gate", func() error {
-		waiting.Go(func() {
-			r := fixture.Must(http.NewRequestWithContext(t.Context(), "POST", "http://"+g.calls, nil))
-			if a, err := g.client.Do(r); err == nil {
-				_ = a.Body.Close()
-			}
-		})
-		return runtime("0")()
-	})
-}
-
-func TestAClientWithoutSpareCPUPinsItsRequests(t *testing.T) {
-	g := startGated(t, envoytest.Options{}, func(_ *gated, o *envoytest.Options) { o.ManualGates = o.Name != "web" })
-	g.home.set(t, switchedOn(reflex.Unlimited, reflex.Down))
-	eventually(t, "a refusal", g.delivers("POST", "/", 200, "next", 1))
-	g.caller.Saturated.Store(true)
-	eventually(t, "a pinned request", g.delivers("POST", "/", 200, "home", 1))
-	g.caller.Saturated.Store(false)
-	eventually(t, "the end of the pins", func() error {
-		values, err := g.caller.Admin.Runtimes(t.Context())
-		return suite.Expect(err == nil && values[reflex.PinnedKey] == "0", "%v, %v", values, err)
-	})
-	suite.Must(t, g.delivers("POST", "/", 200, "next", 1)())
+	g.client.Timeout = 200 * time.Millisecond
+	eventually(t, "a request to leave a hang", g.expects("POST", "/", 200, "next"))
 }

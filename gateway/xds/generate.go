@@ -37,9 +37,9 @@ func (g *Generator) Configuration(workload string) Configuration {
 	root := nodeOf(&g.graph, proxy{workload}, true)
 	c := Configuration{proxyResult: root.result.(proxyResult)}
 	for _, n := range root.layer.shared {
-		c.layers = append(c.layers, n.layer)
+		c.layers = append(c.layers, n.layer.shifted(c.shifted))
 	}
-	c.layers = append(c.layers, root.layer)
+	c.layers = append(c.layers, root.layer.shifted(c.shifted))
 	if !c.known {
 		return c
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/capture"
+	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
@@ -27,6 +28,8 @@ type (
 	portInput      struct{ sni string }
 	serviceInput   struct{ model.ServiceKey }
 	endpointsInput struct{ sni string }
+	// shiftedInput has the assignments of a client's shifted requests, by SNI.
+	shiftedInput struct{ client string }
 	// isolationInput has the clients of a Service's isolated ports.
 	isolationInput struct{ service model.ServiceKey }
 	// consumerInput is a namespace if it has consumer routes, and otherwise empty.
@@ -136,6 +139,19 @@ func (in endpointsInput) build(b *builder) *snapshot.ServicePort {
 	return named(b.graph.snapshot.Services, in.sni, portSNI)
 }
 
+func (in shiftedInput) build(b *builder) map[string]route.Assignment {
+	var out map[string]route.Assignment
+	for _, sp := range b.graph.snapshot.Services {
+		if a, ok := sp.Shifted[in.client]; ok {
+			if out == nil {
+				out = map[string]route.Assignment{}
+			}
+			out[sp.SNI] = a
+		}
+	}
+	return out
+}
+
 func (exportsInput) build(b *builder) exports {
 	s := b.graph.snapshot
 	return exports{keys(s.Passthrough, passthroughSNI), keys(s.Terminated, terminatedSNI)}
@@ -230,6 +246,9 @@ func changedInputs(prev, next *snapshot.Snapshot) map[any]bool {
 	differing(prev.Workloads, next.Workloads, func(w *snapshot.Workload) string { return w.ID }, func(w *snapshot.Workload) { out[workloadInput{w.ID}] = true })
 	if differing(prev.Services, next.Services, portSNI, func(sp *snapshot.ServicePort) {
 		out[portInput{sp.SNI}], out[endpointsInput{sp.SNI}], out[serviceInput{sp.Service}] = true, true, true
+		for client := range sp.Shifted {
+			out[shiftedInput{client}] = true
+		}
 		if sp.External != nil {
 			out[externalsInput{}] = true
 		}
@@ -292,5 +311,6 @@ func withoutEndpoints(sp *snapshot.ServicePort) *snapshot.ServicePort {
 	}
 	out := *sp
 	out.Assignments = nil
+	out.Shifted = nil
 	return &out
 }

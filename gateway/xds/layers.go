@@ -14,6 +14,8 @@ type layer struct {
 	problems  []Problem
 	// shared are the layered nodes below it.
 	shared []*node
+	// shiftable are its nodes that have one.
+	shiftable []*node
 }
 
 // flatten collects the layer of a node.
@@ -25,6 +27,9 @@ func flatten(top *node) *layer {
 		l.problems = append(l.problems, n.problems...)
 		for _, r := range n.resources {
 			l.resources[r.typeURL] = append(l.resources[r.typeURL], r.Resource)
+		}
+		if n.shiftable != nil {
+			l.shiftable = append(l.shiftable, n)
 		}
 		for _, used := range n.uses {
 			if len(used.uses)+len(used.resources)+len(used.problems) == 0 && !used.layered || seen[used] {

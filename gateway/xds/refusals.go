@@ -20,11 +20,19 @@ import (
 // budget, a refused request might get no retry.
 func (b *builder) allowRefusals(c *clusterv3.Cluster, sp *snapshot.ServicePort, a route.Assignment) {
 	budgeted := sp.Traffic != nil && sp.Traffic.Retry != nil && sp.Traffic.Retry.Budget != nil
-	if !a.Adaptive || budgeted && len(a.ShiftedFrom) == 0 {
-		return
+	switch own := b.site().cluster; {
+	case !a.Adaptive || budgeted:
+	case a.AtHome:
+		c.Metadata = fromMetadata(reflex.FromHome(own))
+	default:
+		c.Metadata = fromMetadata(reflex.From(own))
 	}
-	from := textField(reflex.MetadataField, reflex.From(b.site().cluster, a.ShiftedFrom...))
-	c.Metadata = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{reflex.MetadataKey: from}}
+}
+
+// fromMetadata returns the metadata of a cluster whose requests have a value of reflex.FromHeader.
+func fromMetadata(value string) *corev3.Metadata {
+	from := textField(reflex.MetadataField, value)
+	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{reflex.MetadataKey: from}}
 }
 
 // pinRoutes forbids refusals on the routes of a rule that lack the default retries or keep sessions, and for its

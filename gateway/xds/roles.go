@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 )
 
@@ -27,6 +28,8 @@ type proxyResult struct {
 	known bool
 	// denials is the result of the section of that name.
 	denials map[string]string
+	// shifted is the result of shiftedInput.
+	shifted map[string]route.Assignment
 }
 
 func (p proxy) build(b *builder) proxyResult {
@@ -43,7 +46,7 @@ func (p proxy) build(b *builder) proxyResult {
 	for _, add := range roles[w.Role()] {
 		add(b, w, c)
 	}
-	return proxyResult{true, denied}
+	return proxyResult{known: true, denials: denied, shifted: use(b, shiftedInput{p.id})}
 }
 
 // client is all that the sections for upstream services know of an Envoy. Envoys that agree in it share those sections, so it holds no name or identity.

@@ -83,6 +83,8 @@ type output struct {
 	resources []typed
 	problems  []Problem
 	uses      []*node
+	// shiftable is set for a section whose resources differ for a client with a shift.
+	shiftable *shiftable
 }
 
 type typed struct {

@@ -123,6 +123,9 @@ func (u upstream) build(b *builder) bool {
 	b.add(resource.ClusterType, cluster)
 	assignment := assignmentResource(sp.SNI, cluster.Version, endpoints, b.checkedAs(sp, kinds))
 	b.add(resource.EndpointType, assignment)
+	b.shiftable = &shiftable{
+		sni: sp.SNI, cluster: cluster, pick: kinds.of, name: b.checkedAs(sp, kinds), own: b.site().cluster,
+	}
 	return true
 }
 
@@ -158,4 +161,8 @@ func (b *builder) offerAs(name, sni string, from model.Locality, change func(*cl
 	cluster := resource.Encode(name, withConnect(c, endpoints))
 	b.add(resource.ClusterType, cluster)
 	b.add(resource.EndpointType, assignmentResource(name, cluster.Version, endpoints, b.checkedAs(sp, kinds)))
+	b.shiftable = &shiftable{
+		sni: sni, cluster: cluster, name: b.checkedAs(sp, kinds),
+		pick: func(a route.Assignment) route.Assignment { return pick(kinds.of(a)) },
+	}
 }

@@ -109,32 +109,37 @@ func (s *Site) logVerdict(v outlier.Verdict, subject ...any) {
 func (s *Site) judged(policies []policy.TrafficPolicy, pods []outlier.Pod) []outlier.Service {
 	services := map[model.ServiceKey]outlier.Service{}
 	s.answers.subjects = map[string][]string{}
-	add := func(proxy string, w *model.Workload, ready bool) {
+	add := func(proxy string, w *model.Workload, ready, affinity bool) {
 		one, known := services[w.Service]
 		if !known {
 			one.Limits = map[uint16]outlier.Limits{}
 		}
 		for _, p := range w.Ports {
 			if _, known := one.Limits[p.Number]; !known && p.Protocol.IsHTTP() {
-				o := policy.TrafficFor(policies, s.cfg.Cluster, w.Service, p.Port).Settings.Outlier
-				one.Limits[p.Number] = outlier.LimitsOf(*cmp.Or(o, &policy.TrafficOutlier{}))
+				t := policy.TrafficFor(policies, s.cfg.Cluster, w.Service, p.Port).Settings
+				limits := outlier.LimitsOf(*cmp.Or(t.Outlier, &policy.TrafficOutlier{}))
+				if affinity || t.Session != nil {
+					// Each workload has clients of its own.
+					limits.ZoneErrors = limits.Errors
+				}
+				one.Limits[p.Number] = limits
 			}
 			if _, known := one.Limits[meter.PodPort]; !known && p.Protocol.IsHTTP() && w.Captured {
 				one.Limits[meter.PodPort] = one.Limits[p.Number]
 			}
 		}
 		if len(one.Limits) > 0 {
-			one.Workloads = append(one.Workloads, outlier.Workload{ID: w.ID, Ready: ready})
+			one.Workloads = append(one.Workloads, outlier.Workload{ID: w.ID, Ready: ready, Zone: w.Locality.Zone})
 			services[w.Service], s.answers.subjects[proxy] = one, append(s.answers.subjects[proxy], w.ID)
 		}
 	}
 	for id, e := range s.entries {
 		if e.workload.Serves() && !e.declared {
-			add(id, &e.workload, e.workload.Available() && e.claim == claimCounts)
+			add(id, &e.workload, e.workload.Available() && e.claim == claimCounts, false)
 		}
 	}
 	for _, p := range pods {
-		add(p.Sidecar, p.Endpoint, p.Endpoint.Available())
+		add(p.Sidecar, p.Endpoint, p.Endpoint.Available(), p.Affinity)
 	}
 	return slices.Collect(maps.Values(services))
 }

@@ -15,7 +15,6 @@ const (
 	statusOK          = 200
 	statusError       = 500
 	statusUnavailable = 503
-	statusTimeout     = 504
 )
 
 // workload is an application.
@@ -24,11 +23,10 @@ type workload struct {
 	id      string
 	service *service
 	// gate is in its sidecar, or for a plain pod in its site's gateway.
-	gate    *gate
-	busy    int
-	waiting []func()
-	// active counts the attempts in flight by the client's site.
-	active  map[string]int
+	gate  *gate
+	slots slots
+	// active counts the attempts in flight by the client's proxy.
+	active  map[*proxy]int
 	answers model.PortAnswers
 	// warmAt is the time from which its cache has other sites' data.
 	warmAt time.Duration
@@ -38,6 +36,45 @@ func (a *workload) fault() incident.Fault { return a.FaultAt(a.service.now, a.se
 
 func (a *workload) ready() bool { return !a.fault().Unready }
 
+// slots serves some requests at once, and queues the others in order of arrival.
+type slots struct {
+	busy    int
+	waiting []func()
+}
+
+// acquire runs a function once fewer than limit others are busy. A limit of 0 is none.
+func (s *slots) acquire(limit int, run func()) {
+	if limit > 0 && s.busy >= limit {
+		s.waiting = append(s.waiting, run)
+		return
+	}
+	s.busy++
+	run()
+}
+
+func (s *slots) release() {
+	if len(s.waiting) == 0 {
+		s.busy--
+		return
+	}
+	next := s.waiting[0]
+	s.waiting = s.waiting[1:]
+	next()
+}
+
+// receive serves a request once its body has arrived.
+func (a *workload) receive(at *attempt) {
+	if at.kind != incident.Upload || at.takes == 0 {
+		a.serve(at)
+		return
+	}
+	at.incomplete = true
+	a.service.after(at.takes, func() {
+		at.incomplete = false
+		a.serve(at)
+	})
+}
+
 func (a *workload) serve(at *attempt) {
 	s, fault := a.service, a.fault()
 	switch {
@@ -45,42 +82,44 @@ func (a *workload) serve(at *attempt) {
 	case at.kind == incident.Monitor:
 		at.end(statusOK)
 	case s.next != nil:
-		at.inner = s.next.send(a.Site, at.content, func(status int, _ string) { at.end(status) })
+		what := at.content
+		if what.kind == incident.Upload {
+			what.takes = 0
+		}
+		from := s.next.proxy(a.Site, 0)
+		at.inner = from.send(what, func(status int, _ string) { at.end(status) })
 	case fault.Hangs:
 		s.after(s.Lasts-s.now, func() { a.serve(at) })
-	case s.draw(at.serial, forError+at.deliveries<<8) < fault.Errors:
+	case at.kind == incident.Poison || s.draw(at.serial, forError) < fault.Errors:
 		at.end(cmp.Or(fault.Status, statusError))
-	case at.kind == incident.LongPoll:
+	case at.kind == incident.LongPoll || at.kind == incident.Stream:
+		at.streaming = at.kind == incident.Stream
 		s.after(at.takes, func() { at.end(statusOK) })
-	case a.Slots == 0 || a.busy < a.Slots:
-		a.work(at)
-	case len(a.waiting) < a.Queue:
-		a.waiting = append(a.waiting, func() { a.work(at) })
-	default:
+	case a.Slots > 0 && a.slots.busy >= a.Slots && len(a.slots.waiting) >= a.Queue:
 		at.end(statusUnavailable)
+	default:
+		a.slots.acquire(a.Slots, func() { s.shared.acquire(s.SharedSlots, func() { a.work(at) }) })
 	}
 }
 
 func (a *workload) work(at *attempt) {
-	a.busy++
 	a.service.after(a.latency(at), func() {
-		a.busy--
-		if len(a.waiting) > 0 {
-			next := a.waiting[0]
-			a.waiting = a.waiting[1:]
-			next()
-		}
+		a.service.shared.release()
+		a.slots.release()
 		at.end(statusOK)
 	})
 }
 
 func (a *workload) latency(at *attempt) time.Duration {
 	s := a.service
-	latency := cmp.Or(at.takes, a.fault().Latency, a.Latency)
+	latency := cmp.Or(a.fault().Latency, a.Latency)
+	if at.kind == incident.Ordinary {
+		latency = cmp.Or(at.takes, latency)
+	}
 	if s.Irregular {
 		latency = scale(latency, 0.5-0.5*math.Log(1-s.draw(at.serial, forLatency)))
 	}
-	if at.from != a.Site && a.Site != incident.Sites[0] {
+	if at.from.site != a.Site && a.Site != incident.Sites[0] {
 		a.warmAt = cmp.Or(a.warmAt, s.now+10*time.Second)
 		if s.now < a.warmAt {
 			latency += s.Cold

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 // content is the part of a request that an application sees.
 type content struct {
 	serial uint64
-	safe   bool
 	kind   incident.Kind
 	takes  time.Duration
 }
@@ -21,24 +19,21 @@ type content struct {
 // request is a request in the client's Envoy.
 type request struct {
 	content
-	service *service
-	from    string
-	began   time.Duration
+	from  *proxy
+	began time.Duration
 	// done is nil once it has been called.
 	done func(status int, site string)
 
 	tried []*workload
-	// priority is that of the next attempt.
-	priority   int
+	// priorities are those that it has tried since it last had tried all.
+	priorities []int
 	current    *attempt
-	deliveries uint64
-	// refusedIn is the site of the first refusal, and optional its kind.
-	refusedIn string
-	optional  bool
+	// refusedIn is the site of the first refusal, and cause its cause.
+	refusedIn, cause string
 }
 
-func (s *service) send(from string, what content, done func(status int, site string)) *request {
-	r := &request{content: what, service: s, from: from, began: s.now, done: done}
+func (p *proxy) send(what content, done func(status int, site string)) *request {
+	r := &request{content: what, from: p, began: p.now, done: done}
 	r.attempt()
 	return r
 }
@@ -49,30 +44,50 @@ func (r *request) attempt() {
 	if r.done == nil {
 		return
 	}
-	s := r.service
-	priorities := s.agents[r.from].priorities
-	r.priority %= len(priorities)
-	to := s.choose(priorities[r.priority], r.from)
+	p := r.from
+	groups := p.priorities[r.nextPriority()]
+	to := p.choose(groups)
 	for i := 0; i < reselections && slices.Contains(r.tried, to); i++ {
-		to = s.choose(priorities[r.priority], r.from)
+		to = p.choose(groups)
 	}
-	r.priority++
 	r.tried = append(r.tried, to)
 	r.current = &attempt{request: r, to: to}
-	to.active[r.from]++
-	s.after(r.current.delay(), r.current.arrive)
+	to.active[p]++
+	p.after(r.current.delay(), r.current.arrive)
+}
+
+// nextPriority returns the first priority that the request has not tried. With an overprovisioning factor below 1,
+// each passes the rest of its load on to the next.
+func (r *request) nextPriority() int {
+	p := r.from
+	var left []int
+	for i := range p.priorities {
+		if !slices.Contains(r.priorities, i) {
+			left = append(left, i)
+		}
+	}
+	if len(left) == 0 {
+		r.priorities = nil
+		return r.nextPriority()
+	}
+	next := left[0]
+	if len(left) > 1 && p.percent > 0 && p.envoys.Uint32N(100) >= p.percent {
+		next = left[1]
+	}
+	r.priorities = append(r.priorities, next)
+	return next
 }
 
 // choose picks a place by weight, and there the less busy of two workloads.
-func (s *service) choose(groups []group, from string) *workload {
-	left := s.envoys.Float64()
+func (p *proxy) choose(groups []group) *workload {
+	left := p.envoys.Float64()
 	for len(groups) > 1 && left >= groups[0].share {
 		left -= groups[0].share
 		groups = groups[1:]
 	}
 	hosts := groups[0].hosts
-	a, b := hosts[s.envoys.IntN(len(hosts))], hosts[s.envoys.IntN(len(hosts))]
-	if b.active[from] < a.active[from] {
+	a, b := hosts[p.envoys.IntN(len(hosts))], hosts[p.envoys.IntN(len(hosts))]
+	if b.active[p] < a.active[p] {
 		return b
 	}
 	return a
@@ -89,7 +104,7 @@ func (r *request) finish(status int) {
 		return
 	}
 	r.done = nil
-	r.service.agents[r.from].count(r, status)
+	r.from.count(r, status)
 	done(status, r.current.to.Site)
 }
 
@@ -98,18 +113,20 @@ type attempt struct {
 	*request
 	to      *workload
 	arrived time.Duration
-	// rule is nil without a gate. held is the count of the circuit breaker that has admitted it.
-	rule  *reflex.Rule
-	held  *int
-	inner *request
-	ended bool
+	// rule is nil without a gate, which has either admitted it, refused it, or lets it wait.
+	rule              *reflex.Rule
+	admitted, refused bool
+	// incomplete is set while its body arrives, and streaming once a stream's response has begun.
+	incomplete, streaming bool
+	inner                 *request
+	ended                 bool
 }
 
 func (a *attempt) delay() time.Duration {
-	if a.to.Site == a.from {
+	if a.to.Site == a.from.site {
 		return time.Millisecond / 2
 	}
-	return time.Millisecond + a.service.RoundTrip/2
+	return time.Millisecond + a.from.RoundTrip/2
 }
 
 func (a *attempt) traits() reflex.Traits {
@@ -119,77 +136,59 @@ func (a *attempt) traits() reflex.Traits {
 		}
 		return 0
 	}
-	shiftedFrom := a.service.agents[a.from].shiftedFrom
-	return reflex.Movable | when(a.safe, reflex.Safe) | when(a.from == a.to.Site, reflex.Local) |
-		when(slices.Contains(shiftedFrom, model.ClusterName(a.to.Site)), reflex.Home) |
-		when(len(shiftedFrom) > 0, reflex.Shifted) | when(a.refusedIn != "", reflex.Refused) |
-		when(a.refusedIn == a.to.Site, reflex.RefusedHere) | when(a.optional, reflex.Optional)
+	p := a.from
+	local, shifted := p.site == a.to.Site, len(p.ShiftedFrom) > 0
+	home := slices.Contains(p.ShiftedFrom, model.ClusterName(a.to.Site)) || !shifted && p.AtHome && local
+	return reflex.Movable | when(a.kind == incident.Upload, reflex.Large) | when(local, reflex.Local) |
+		when(shifted || p.AtHome, reflex.Homed) | when(home, reflex.Home) | when(shifted, reflex.Shifted) |
+		when(a.refusedIn != "", reflex.Refused) | when(a.refusedIn == a.to.Site, reflex.RefusedHere) |
+		when(a.cause == reflex.CauseFailing, reflex.Errors)
 }
 
 func (a *attempt) arrive() {
-	s, g := a.service, a.to.gate
-	if a.ended {
-		return
+	p := a.from
+	a.arrived = p.now
+	switch {
+	case a.ended:
+	case !p.shift || p.Plain && p.site == a.to.Site:
+		a.to.receive(a)
+	default:
+		a.to.gate.arrive(a)
 	}
-	if !s.shift || s.Plain && a.from == a.to.Site {
-		a.to.serve(a)
-		return
-	}
-	a.arrived = s.now
-	a.rule = g.route(a.traits(), len(a.tried))
-	g.report(reflex.Report{Rule: a.rule})
-	a.held = g.admit(a.rule)
-	if a.held == nil {
-		a.end(statusUnavailable)
-		return
-	}
-	if a.rule.Action == reflex.Probe {
-		s.after(reflex.ProbeTimeout, func() { a.end(statusTimeout) })
-	}
-	a.to.serve(a)
+}
+
+func (a *attempt) refuse() {
+	a.refused = true
+	a.end(statusUnavailable)
 }
 
 func (a *attempt) end(status int) {
 	if a.ended {
 		return
 	}
+	p, g := a.from, a.to.gate
 	a.ended = true
-	a.to.active[a.from]--
+	a.to.active[p]--
 	if a.inner != nil {
 		a.inner.cancel()
 	}
-	if a.rule == nil || a.held != nil || a.rule.SendsAway() && a.to.gate.gate.Replaceable(a.service.clock()) {
+	if !a.refused || a.rule.SendsAway() && g.gate.Replaceable(p.clock()) {
 		a.to.answers.Calls++
 		if status >= statusError || status == statusCancelled {
 			a.to.answers.Errors++
 		}
 	}
-	if a.rule != nil && a.leaveGate(status) && len(a.tried) < reflex.LastAttempt {
+	if a.rule != nil {
+		g.leave(a, status)
+	}
+	if a.refused && a.refusedIn == "" {
+		a.refusedIn = a.to.Site
+		a.cause = a.rule.Cause
+	}
+	if a.refused && len(a.tried) < reflex.LastAttempt {
 		backOff := min(100*time.Millisecond, 10*time.Millisecond<<(len(a.tried)-1))
-		a.service.after(a.delay()+scale(backOff, a.service.envoys.Float64()), a.attempt)
+		p.after(a.delay()+scale(backOff, p.envoys.Float64()), a.attempt)
 		return
 	}
-	a.service.after(a.delay(), func() { a.finish(status) })
-}
-
-var results = map[int]reflex.Result{
-	statusCancelled: reflex.Abandoned, statusOK: reflex.Succeeded, statusError: reflex.Failed,
-	statusUnavailable: reflex.Unavailable, statusTimeout: reflex.TimedOut,
-}
-
-// leaveGate reports the attempt's end, and returns whether the response asks for a retry.
-func (a *attempt) leaveGate(status int) bool {
-	result, retry := reflex.Overflowed, !a.rule.Final
-	if a.held != nil {
-		*a.held--
-		a.deliveries++
-		result = cmp.Or(results[status], reflex.Rejected)
-		retry = a.rule.Action == reflex.Probe && status >= statusError
-	}
-	a.to.gate.report(reflex.Report{Rule: a.rule, Ended: true, Result: result, Took: a.service.now - a.arrived})
-	if retry && a.refusedIn == "" {
-		a.refusedIn = a.to.Site
-		a.optional = a.rule.Action == reflex.RefuseOptional || a.held == nil && !a.rule.Refuses()
-	}
-	return retry
+	p.after(a.delay(), func() { a.finish(status) })
 }

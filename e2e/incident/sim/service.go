@@ -25,7 +25,7 @@ type service struct {
 func (w *world) newService(workloads []incident.Workload, next *service) *service {
 	s := &service{world: w, agents: map[string]*agent{}, next: next}
 	for i, described := range workloads {
-		a := &workload{Workload: described, id: strconv.Itoa(i), service: s, active: map[string]int{}}
+		a := &workload{Workload: described, id: strconv.Itoa(i), service: s, active: map[*proxy]int{}}
 		if w.Plain && i > 0 && workloads[i-1].Site == a.Site {
 			a.gate = s.workloads[i-1].gate
 		} else {
@@ -34,7 +34,7 @@ func (w *world) newService(workloads []incident.Workload, next *service) *servic
 		s.workloads = append(s.workloads, a)
 	}
 	for _, site := range incident.Sites {
-		s.agents[site] = &agent{service: s, site: site, results: map[route.Place]*counts{}}
+		s.agents[site] = &agent{service: s, site: site}
 	}
 	for _, site := range incident.Sites {
 		a := s.agents[site]
@@ -51,18 +51,21 @@ type agent struct {
 	site   string
 	shifts route.Shifts
 	judge  outlier.Judge
-	// results and moved are what the clients' proxies have not reported yet.
-	results map[route.Place]*counts
-	moved   model.Count
+	// proxies are those of the site's clients.
+	proxies []*proxy
 
-	request     route.Request
-	priorities  [][]group
-	shiftedFrom []model.ClusterName
+	request route.Request
+	hosts   map[route.Place][]*workload
+	// usual is the configuration of the proxies without a shift.
+	usual *endpoints
 }
 
-type counts struct {
-	model.PortResults
-	durations model.DurationCounts
+// endpoints is a proxy's configuration.
+type endpoints struct {
+	route.Assignment
+	priorities [][]group
+	// percent is the result of route.Assignment.Separated.
+	percent uint32
 }
 
 // group is the ready workloads of a place, with their share of a priority.
@@ -82,40 +85,19 @@ func (a *agent) placeOf(cluster model.ClusterName, zone string) route.Place {
 	return route.Place{Cluster: cluster, Zone: zone}
 }
 
-func (a *agent) count(r *request, status int) {
-	to := r.current.to
-	p := a.placeOf(model.ClusterName(to.Site), to.locality().Zone)
-	if a.results[p] == nil {
-		a.results[p] = &counts{PortResults: model.PortResults{Cluster: p.Cluster, Zone: p.Zone}}
-	}
-	c := a.results[p]
-	c.Requests++
-	if status == statusCancelled || status >= statusError {
-		c.Failed++
-	} else if status != statusOK {
-		c.Rejected++
-	}
-	if status != statusCancelled {
-		c.durations.Add(int((a.now - r.began).Milliseconds()), 1)
-	}
-	if r.refusedIn != "" {
-		a.moved++
-	}
-}
-
 // report passes the proxies' counts to the shift rule and to outlier detection.
 func (a *agent) report() {
-	moved := model.Outcome{CallPair: model.CallPair{Service: model.ServiceKey{}.Path()}, Reason: model.OutcomeMoved}
-	report := model.CallReport{Outcomes: []model.OutcomeCount{{Outcome: moved, Count: a.moved}}}
-	for _, c := range a.results {
-		c.Durations = c.durations.Durations()
-		report.Results = append(report.Results, c.PortResults)
+	var reports []model.CallReport
+	for _, p := range a.proxies {
+		reports = append(reports, p.report())
 	}
-	clear(a.results)
-	a.moved = 0
 	a.after(a.ReportDelay+time.Second*3/4, func() {
-		a.shifts.Hear(model.Locality{}, report)
-		a.shifts.Step(func(route.Flow) []route.Option { return route.Options(a.request) })
+		for i, r := range reports {
+			a.shifts.Hear(a.proxies[i].name, model.Locality{}, r)
+		}
+		if a.shifts.Step(func(route.Flow) []route.Option { return route.Options(a.request) }) {
+			a.assignShifts()
+		}
 	})
 
 	judged := outlier.Service{Limits: map[uint16]outlier.Limits{0: outlier.LimitsOf(policy.TrafficOutlier{})}}
@@ -123,7 +105,9 @@ func (a *agent) report() {
 		if w.Site == a.site && !a.Plain {
 			a.judge.Hear(w.id, []model.PortAnswers{w.answers}, a.clock())
 			w.answers = model.PortAnswers{}
-			judged.Workloads = append(judged.Workloads, outlier.Workload{ID: w.id, Ready: w.ready()})
+			judged.Workloads = append(judged.Workloads, outlier.Workload{
+				ID: w.id, Ready: w.ready(), Zone: w.locality().Zone,
+			})
 		}
 	}
 	a.judge.Review([]outlier.Service{judged}, a.clock())
@@ -134,21 +118,35 @@ func (a *agent) assign() {
 	a.request = route.Request{
 		Cluster: model.ClusterName(a.site), From: model.Locality{Region: a.site, Zone: "a"},
 		Order:    policy.RegionOrder{To: incident.Sites, Shift: &a.shift},
-		Adaptive: true, Shift: a.shifts.Current()[route.Flow{}].Shift,
+		Adaptive: true,
 		Gateways: map[model.ClusterName][]route.GatewayPoint{},
 	}
-	hosts := map[route.Place][]*workload{}
+	a.hosts = map[route.Place][]*workload{}
 	for _, w := range a.workloads {
 		ready := w.ready() && a.agents[w.Site].judge.Verdict(w.id) == outlier.Verdict{}
 		a.offer(w, ready)
 		if p := a.placeOf(model.ClusterName(w.Site), w.locality().Zone); ready {
-			hosts[p] = append(hosts[p], w)
+			a.hosts[p] = append(a.hosts[p], w)
 		}
 	}
-	assignment := route.Assign(a.request)
-	a.shiftedFrom = assignment.ShiftedFrom
-	a.priorities = nil
-	for _, p := range assignment.Priorities {
+	a.usual = a.configure(nil)
+	a.assignShifts()
+}
+
+func (a *agent) assignShifts() {
+	for _, p := range a.proxies {
+		p.endpoints = a.usual
+		if s, ok := a.shifts.Current()[route.Flow{Client: p.name}]; ok {
+			p.endpoints = a.configure(s.Shift)
+		}
+	}
+}
+
+func (a *agent) configure(shift route.Shift) *endpoints {
+	r, e := a.request, &endpoints{}
+	r.Shift = shift
+	e.Assignment, e.percent = route.Assign(r).Separated()
+	for _, p := range e.Priorities {
 		if !p.Groups[0].Endpoints[0].Healthy {
 			continue
 		}
@@ -158,10 +156,11 @@ func (a *agent) assign() {
 		}
 		var groups []group
 		for _, g := range p.Groups {
-			groups = append(groups, group{float64(g.Weight) / total, hosts[a.placeOf(g.Cluster, g.Locality.Zone)]})
+			groups = append(groups, group{float64(g.Weight) / total, a.hosts[a.placeOf(g.Cluster, g.Locality.Zone)]})
 		}
-		a.priorities = append(a.priorities, groups)
+		e.priorities = append(e.priorities, groups)
 	}
+	return e
 }
 
 // offer adds a workload to the agent's request.

@@ -15,7 +15,7 @@ import (
 )
 
 // lastWait is the time that requests have after the last one was sent.
-const lastWait = 35 * time.Second
+const lastWait = 65 * time.Second
 
 // world is one run of an incident.
 type world struct {
@@ -28,6 +28,8 @@ type world struct {
 	// envoys draws the choices of the clients' Envoys, and switches those of the servers'.
 	envoys, switches *rand.Rand
 	scores           incident.Scores
+	// shared is the dependency of all workloads.
+	shared slots
 }
 
 // Run plays an incident. The seed determines the requests and the applications' responses to them, whatever the other
@@ -45,7 +47,7 @@ func Run(in incident.Incident, shift bool, seed, luck uint64) incident.Scores {
 		first = w.newService(front, first)
 	}
 	for i, c := range in.Clients {
-		(&client{Client: c, world: w, service: first, serial: uint64(i) << 32}).plan()
+		(&client{Client: c, world: w, proxy: first.proxy(c.Site, c.Proxy), serial: uint64(i) << 32}).plan()
 	}
 	for len(w.queue) > 0 && w.now <= w.end()+lastWait {
 		next := w.queue[0]
@@ -74,9 +76,9 @@ func (w *world) every(d time.Duration, run func()) {
 // The purposes of draws.
 const (
 	forInterval = iota
-	forMethod
 	forError
 	forLatency
+	forStart
 )
 
 // draw returns a number from 0 to 1 that depends only on the seed and its arguments.
@@ -108,10 +110,10 @@ func (e *events) Pop() any {
 // client is an application that sends requests.
 type client struct {
 	incident.Client
-	world   *world
-	service *service
-	serial  uint64
-	busy    int
+	world  *world
+	proxy  *proxy
+	serial uint64
+	busy   int
 }
 
 // plan schedules the ordinary requests, and those of the surge.
@@ -129,25 +131,34 @@ func (c *client) sendUntil(rate float64, end time.Duration) {
 	if w.Irregular {
 		interval = -math.Log(1 - w.draw(serial, forInterval))
 	}
+	if serial%(1<<32) == mostTries {
+		// Copies of a client do not begin together.
+		interval *= w.draw(serial, forStart)
+	}
 	if interval >= rate*(end-w.now).Seconds() {
 		return
 	}
 	w.after(scale(time.Second, interval/rate), func() {
 		c.sendUntil(rate, end)
 		if c.Threads > 0 && c.busy >= c.Threads {
-			w.scores.Add(c.Site, w.now, "")
+			c.score(w.now, "")
 			return
 		}
 		c.busy++
-		safe := !w.GRPC && w.draw(serial, forMethod) >= c.Writes
-		c.try(content{serial: serial, safe: safe, kind: c.Kind, takes: c.Takes}, w.now, c.Retries)
+		c.try(content{serial: serial, kind: c.Kind, takes: c.Takes}, w.now, c.Retries)
 	})
+}
+
+func (c *client) score(began time.Duration, servedBy string) {
+	if !c.Troubled {
+		c.world.scores.Add(c.Site, began, servedBy)
+	}
 }
 
 func (c *client) try(what content, began time.Duration, retries int) {
 	w := c.world
 	left := w.end() + lastWait - w.now
-	r := c.service.send(c.Site, what, func(status int, site string) {
+	r := c.proxy.send(what, func(status int, site string) {
 		if status != statusOK && retries > 0 {
 			what.serial++
 			c.try(what, began, retries-1)
@@ -157,7 +168,7 @@ func (c *client) try(what content, began time.Duration, retries int) {
 			site = ""
 		}
 		c.busy--
-		w.scores.Add(c.Site, began, site)
+		c.score(began, site)
 	})
 	timeout := min(left, cmp.Or(c.Timeout, left))
 	// Most requests end at once, and their timers would fill the queue.

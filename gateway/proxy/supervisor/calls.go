@@ -33,6 +33,9 @@ const (
 	settledAfter = 2
 	// freeInterval is just below the interval at which Go collects the garbage of an idle process anyway.
 	freeInterval = 110 * time.Second
+	// saturatedBacklog is the period of a container's CPU limit. A worker that has enough CPU time finishes its work
+	// within each.
+	saturatedBacklog = 100 * time.Millisecond
 )
 
 // counting reads the counters of the Envoys that run one after the other.
@@ -48,6 +51,15 @@ type counting struct {
 	// workers is the last sample of Envoy's threads, and freedAt the time at which memory was last returned to the kernel.
 	workers envoy.Workers
 	freedAt time.Time
+	// backlog is the result of envoy.Backlog.
+	backlog func() time.Duration
+}
+
+// saturated reports whether servers have refused the Envoy's requests, and it has had no CPU time to spare since the
+// last such reading. A retry costs it several times as much as a request that the agent has shifted.
+func (c *counting) saturated(outcomes []model.OutcomeCount) bool {
+	moved := func(o model.OutcomeCount) bool { return o.Reason == model.OutcomeMoved }
+	return slices.ContainsFunc(outcomes, moved) && c.backlog() >= saturatedBacklog
 }
 
 // idle reports whether a sidecar's reading can be skipped, because its counters have settled and nothing has flowed since. What the workers do not show is in
@@ -85,7 +97,7 @@ func (p *Supervisor) countCalls(ctx context.Context) error {
 		// A gateway passes on calls that are counted at their callers.
 		filter = meter.Refusals + "|" + meter.Outcomes
 	}
-	c := counting{path: fmt.Sprintf(meter.Path, url.QueryEscape(filter))}
+	c := counting{path: fmt.Sprintf(meter.Path, url.QueryEscape(filter)), backlog: envoy.Backlog(p.process.Pid)}
 	c.meter.Own = model.ServiceKey{Namespace: p.workload.Namespace, Name: p.workload.ServiceAccount}
 	var cost time.Duration
 	var awaited chan struct{}
@@ -208,7 +220,7 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 			d.Calls = append(d.Calls, c.meter.Read(now, nil).Calls...)
 		}
 		report = model.CallReport{Calls: d.Calls, Refusals: d.Refusals, Outcomes: d.Outcomes, Answers: d.Answers, Results: d.Results, Open: d.Open, TellsOpen: true}
-		report.Pinning = p.gates != nil && p.gates.Pinning()
+		report.Pinning = c.saturated(d.Outcomes)
 	}
 	c.pid = pid
 	p.core.Client.AddCalls(report)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hanse-mesh/hanse/api/model"
-	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/xds/resource"
@@ -19,20 +18,19 @@ import (
 // reportsName is the named pipe in the data directory through which Envoy reports its requests.
 const reportsName = "reports.pipe"
 
-// refusalGrace is the time after which a closed gate, or pinned requests, are a problem.
+// refusalGrace is the time after which a closed gate is a problem.
 const refusalGrace = 15 * time.Second
 
-// openGates lets Envoy refuse requests for a failing or full application. If that is impossible, it admits all.
+// openGates lets Envoy refuse requests for a failing application. If that is impossible, it admits all.
 func (p *Supervisor) openGates() {
+	p.gateLayer = keeper.NewLayer(p.clock)
 	path := filepath.Join(p.cfg.Dir, reportsName)
-	gates, err := keeper.Open(path, p.clock)
+	gates, err := keeper.Open(path, p.gateLayer, p.clock)
 	if err != nil {
 		p.reportPipe(err)
 		return
 	}
 	gates.Restored = p.reportPipe
-	pins := p.core.Topic("pinned").WithGrace(refusalGrace)
-	gates.Pinned = func(pinned bool) { pins.SetText(pinText(pinned)) }
 	source := p.core.Registry.Source("refusals", model.SiteProblem{Code: model.ProblemRequestsRefused})
 	// The nodes name the origin of a fault within that time. This workload may be only its victim.
 	source = source.WithGrace(refusalGrace)
@@ -44,7 +42,7 @@ func (p *Supervisor) openGates() {
 func (p *Supervisor) reportPipe(err error) {
 	text := ""
 	if err != nil {
-		text = "it cannot refuse requests for a failing or overloaded application: " + err.Error()
+		text = "it cannot refuse requests for a failing application: " + err.Error()
 	}
 	p.core.SetProblem("gates", text)
 }
@@ -55,25 +53,14 @@ func (p *Supervisor) keepGates(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	return p.gates.Run(ctx, p.admin, envoy.Backlog(p.process.Pid))
-}
-
-func pinText(pinned bool) string {
-	if !pinned {
-		return ""
-	}
-	return "its Envoy lacks the CPU to retry refused requests, so some stay with failing or full workloads: " +
-		"give it more CPU"
+	return p.gates.Run(ctx, p.admin)
 }
 
 func refusalTexts(states map[string]reflex.State) []string {
 	var out []string
 	for _, gate := range slices.Sorted(maps.Keys(states)) {
-		effect := "refuses the requests that a better place has room for"
-		if states[gate] == reflex.StateOverloaded {
-			effect = "refuses the excess, which fails with 503 if no other place has room"
-		}
-		out = append(out, fmt.Sprintf("%s %s, so Envoy %s", gatedPort(gate), states[gate], effect))
+		out = append(out, fmt.Sprintf("%s %s, so Envoy refuses the requests that a better place has room for",
+			gatedPort(gate), states[gate]))
 	}
 	return out
 }

@@ -91,7 +91,8 @@ type Supervisor struct {
 	switches switches
 	fences   fences
 	// gates is nil if their pipe could not be opened.
-	gates *keeper.Keeper
+	gates     *keeper.Keeper
+	gateLayer *keeper.Layer
 	// taps select single requests for operators, from the filters in logSources.
 	taps       tap.Taps
 	logSources logSources
@@ -261,6 +262,7 @@ func (p *Supervisor) live(ctx context.Context) error {
 		return err
 	}
 	xdsServer := p.xds.NewGRPCServer(grpc.MaxSendMsgSize(rpc.MaxGRPCMessage), grpc.MaxRecvMsgSize(rpc.MaxGRPCMessage))
+	p.gateLayer.Register(xdsServer)
 	telemetry.ServeLogs(xdsServer, p.takeLogs)
 	telemetry.ServeTraces(xdsServer, p.takeTraces)
 	life, end := context.WithCancel(context.WithoutCancel(ctx))

@@ -8,7 +8,6 @@ package keeper
 import (
 	"context"
 	"maps"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,44 +19,37 @@ import (
 )
 
 const (
-	// stepPause is the least time between two steps, which bounds their cost at high rates.
+	// stepPause is the least time between two steps. It lets the reader take all of one write first.
 	stepPause = 10 * time.Millisecond
-	// adminTimeout is the time that Envoy has for a change of its runtime.
+	// adminTimeout is the time that Envoy has to reopen its logs.
 	adminTimeout = 5 * time.Second
 	// forgetAfter is the time without reports after which a gate is dropped, because its port may be gone.
 	forgetAfter = 10 * time.Minute
 )
 
-// Admin is Envoy's admin interface. An empty value removes a key from its runtime.
+// Admin is Envoy's admin interface.
 type Admin interface {
 	ReopenLogs(context.Context) error
-	Runtimes(context.Context) (map[string]string, error)
-	SetRuntimes(context.Context, map[string]string) error
 }
 
-// Keeper runs the gates of one Envoy, and its reflex.Client.
+// Keeper runs the gates of one Envoy.
 type Keeper struct {
 	// Changed, if set, gets the states of the gates that are not open, by name, whenever they change.
 	Changed func(map[string]reflex.State)
-	// Pinned, if set, is told whenever the client begins or ceases to pin requests.
-	Pinned func(bool)
 	// Restored, if set, gets the result of each check of the pipe. After an error, all requests are admitted.
 	Restored func(error)
 
 	pipe  *pipe
+	layer *Layer
 	clock clock.Clock
 	wake  chan struct{}
 
-	mu     sync.Mutex
-	gates  map[string]*gate
-	client reflex.Client
-	// synced is false while Envoy's runtime may have other values than told.
-	synced bool
+	mu    sync.Mutex
+	gates map[string]*gate
+	// connected is false while Envoy may be writing to another pipe.
+	connected bool
 	// refusals counts the first attempts that were refused for ill health, by gate.
 	refusals map[string]uint64
-
-	// told is the decision in force. It belongs to Run.
-	told decision
 }
 
 type gate struct {
@@ -66,26 +58,25 @@ type gate struct {
 	heard time.Time
 }
 
-// Open returns a keeper that reads the pipe at a path. It must precede Envoy's configuration, because Envoy waits for
-// a reader.
-func Open(path string, clk clock.Clock) (*Keeper, error) {
+// Open returns a keeper that reads the pipe at a path, and sets a layer. It must precede Envoy's configuration,
+// because Envoy waits for a reader.
+func Open(path string, layer *Layer, clk clock.Clock) (*Keeper, error) {
 	file, err := openPipe(path)
 	if err != nil {
 		return nil, err
 	}
 	return &Keeper{
-		pipe: &pipe{path: path, file: file}, clock: clk, wake: make(chan struct{}, 1),
+		pipe: &pipe{path: path, file: file}, layer: layer, clock: clk, wake: make(chan struct{}, 1),
 		gates: map[string]*gate{}, refusals: map[string]uint64{},
 	}, nil
 }
 
-// Reset opens all gates. It is for an Envoy that is new, or was taken over with the settings of an earlier proxy.
+// Reset opens all gates. It is for an Envoy that is new, or was taken over.
 func (k *Keeper) Reset() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	clear(k.gates)
-	k.client = reflex.Client{}
-	k.synced = false
+	k.connected = false
 	run.Signal(k.wake)
 }
 
@@ -99,19 +90,13 @@ func (k *Keeper) TakeRefusals() map[string]uint64 {
 	return out
 }
 
-// Pinning reports whether the client pins requests.
-func (k *Keeper) Pinning() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.client.Pinning()
-}
-
-// Run keeps the gates until ctx ends, and closes the pipe. backlog is that of reflex.Client.Step.
-func (k *Keeper) Run(ctx context.Context, envoy Admin, backlog func() time.Duration) error {
+// Run keeps the gates until ctx ends, and closes the pipe.
+func (k *Keeper) Run(ctx context.Context, envoy Admin) error {
 	k.pipe.read(k.take)
 	defer k.pipe.close()
 
 	var tick <-chan time.Time
+	var states map[string]reflex.State
 	for {
 		select {
 		case <-ctx.Done():
@@ -119,12 +104,17 @@ func (k *Keeper) Run(ctx context.Context, envoy Admin, backlog func() time.Durat
 		case <-k.wake:
 		case <-tick:
 		}
-		// If the proxy was stalled, this also lets the reader catch up. Otherwise the application would seem to hang.
 		if err := clock.Sleep(ctx, k.clock, stepPause); err != nil {
 			return err
 		}
+		d := k.decide()
+		k.layer.Set(d.runtime)
+		if k.Changed != nil && !maps.Equal(d.states, states) {
+			k.Changed(d.states)
+		}
+		states = d.states
 		tick = nil
-		if k.enforce(ctx, envoy, k.decide(backlog)) {
+		if connected := k.connect(ctx, envoy); d.busy || !connected {
 			tick = k.clock.After(reflex.Tick)
 		}
 	}
@@ -136,11 +126,8 @@ func (k *Keeper) take(lines string) {
 	defer k.mu.Unlock()
 	now := k.clock.Now()
 	for line := range strings.SplitSeq(lines, "\n") {
-		if line == reflex.RefusedLine {
-			k.client.Refused(now)
-		}
 		r, ok := reflex.ParseReport(line)
-		if !ok || r.Rule.Action == reflex.Bypass {
+		if !ok {
 			continue
 		}
 		g := k.gates[r.Gate]
@@ -151,54 +138,34 @@ func (k *Keeper) take(lines string) {
 		}
 		g.heard = now
 		g.Take(r, now)
-		if r.Ended && r.Rule.SendsAway() && g.Replaceable(now) {
+		if r.Stage == reflex.Ended && r.Rule.SendsAway() && g.Replaceable(now) {
 			k.refusals[g.name]++
 		}
 	}
 	run.Signal(k.wake)
 }
 
-// enforce brings Envoy's runtime up to date, and reports whether another step is due without a report.
-func (k *Keeper) enforce(ctx context.Context, envoy Admin, d decision) bool {
-	if k.tell(ctx, envoy, d) != nil {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.synced = false
-		return true
-	}
-	if k.Changed != nil && !maps.Equal(d.states, k.told.states) {
-		k.Changed(d.states)
-	}
-	if k.Pinned != nil && (d.pinned > 0) != (k.told.pinned > 0) {
-		k.Pinned(d.pinned > 0)
-	}
-	k.told = d
-	return d.busy
-}
-
-// decision is the result of the steps of all gates and the client.
+// decision is the result of the steps of all gates.
 type decision struct {
-	settings     map[string]reflex.Settings
-	states       map[string]reflex.State
-	pinned       int
-	busy, synced bool
+	runtime map[string]int
+	states  map[string]reflex.State
+	// busy is set if another step is due without a report.
+	busy bool
 }
 
-func (k *Keeper) decide(backlog func() time.Duration) decision {
+func (k *Keeper) decide() decision {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.clock.Now()
-	d := decision{settings: map[string]reflex.Settings{}, states: map[string]reflex.State{}, synced: k.synced}
-	k.synced = true
-	d.pinned = k.client.Step(now, backlog)
-	d.busy = k.client.Busy(now)
+	d := decision{runtime: map[string]int{}, states: map[string]reflex.State{}}
 	for name, g := range k.gates {
 		if now.Sub(g.heard) > forgetAfter {
 			delete(k.gates, name)
-			d.settings[name] = reflex.Open
 			continue
 		}
-		d.settings[name] = g.Step(now)
+		if s := g.Step(now); s != reflex.Open {
+			maps.Copy(d.runtime, s.Runtime(name))
+		}
 		d.busy = d.busy || g.Busy(now)
 		if state := g.State(); state != reflex.StateOpen {
 			d.states[name] = state
@@ -207,40 +174,29 @@ func (k *Keeper) decide(backlog func() time.Duration) decision {
 	return d
 }
 
-// reconnect makes Envoy write to the pipe that the keeper reads. Either may have opened one that is deleted by now.
-func (k *Keeper) reconnect(ctx context.Context, envoy Admin) error {
+// connect makes Envoy write to the pipe that the keeper reads, and reports whether it does. After a Reset, either may
+// have opened one that is deleted by now.
+func (k *Keeper) connect(ctx context.Context, envoy Admin) bool {
+	if k.swapConnected(true) {
+		return true
+	}
 	err := k.pipe.restore(k.take)
 	if k.Restored != nil {
 		k.Restored(err)
 	}
-	return envoy.ReopenLogs(ctx)
-}
-
-func (k *Keeper) tell(ctx context.Context, envoy Admin, d decision) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	values := map[string]string{}
-	if !d.synced {
-		if err := k.reconnect(ctx, envoy); err != nil {
-			return err
-		}
-		present, err := envoy.Runtimes(ctx)
-		if err != nil {
-			return err
-		}
-		for key := range present {
-			if reflex.IsKey(key) {
-				values[key] = ""
-			}
-		}
+	if envoy.ReopenLogs(ctx) != nil {
+		k.swapConnected(false)
+		return false
 	}
-	for name, s := range d.settings {
-		if !d.synced || s != k.told.settings[name] {
-			maps.Copy(values, s.Runtime(name))
-		}
-	}
-	if d.pinned != k.told.pinned || !d.synced && d.pinned > 0 {
-		values[reflex.PinnedKey] = strconv.Itoa(d.pinned)
-	}
-	return envoy.SetRuntimes(ctx, values)
+	return true
+}
+
+func (k *Keeper) swapConnected(connected bool) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	was := k.connected
+	k.connected = connected
+	return was
 }

@@ -3,51 +3,33 @@ package keeper
 import (
 	"context"
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/internal/clock"
 	"github.com/hanse-mesh/hanse/internal/fixture"
 )
 
-// flakyRuntime is an Envoy that fails every other change.
-type flakyRuntime struct {
-	mu     sync.Mutex
-	values map[string]string
-	failed bool
-}
+// busyEnvoy fails the first request to reopen its logs.
+type busyEnvoy struct{ asked atomic.Int32 }
 
-func (f *flakyRuntime) ReopenLogs(context.Context) error { return nil }
-
-func (f *flakyRuntime) Runtimes(context.Context) (map[string]string, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return maps.Clone(f.values), nil
-}
-
-func (f *flakyRuntime) SetRuntimes(_ context.Context, values map[string]string) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.failed = !f.failed
-	if f.failed {
+func (e *busyEnvoy) ReopenLogs(context.Context) error {
+	if e.asked.Add(1) == 1 {
 		return errors.New("busy")
 	}
-	maps.Copy(f.values, values)
-	maps.DeleteFunc(f.values, func(_, value string) bool { return value == "" })
 	return nil
 }
 
-func TestAKeeperOwnsItsKeys(t *testing.T) {
+func TestAKeeperTurnsReportsIntoSettings(t *testing.T) {
 	name := reflex.Name("in|80", "inbound|80")
-	envoy := &flakyRuntime{values: map[string]string{reflex.Failing.Key(reflex.Name("gone", "")): "100", "other": "1"}}
-	values := func() map[string]string { return fixture.Must(envoy.Runtimes(t.Context())) }
-	clean := func() bool { return maps.Equal(values(), map[string]string{"other": "1"}) }
 	// A copy of a data directory may have a file in the pipe's place.
 	path := filepath.Join(t.TempDir(), "reports")
 	write := func(text string) {
@@ -56,17 +38,39 @@ func TestAKeeperOwnsItsKeys(t *testing.T) {
 		}
 	}
 	write("")
-	k := fixture.Must(Open(path, clock.Real{}))
+	envoy, layer := &busyEnvoy{}, NewLayer(clock.Real{})
+	k := fixture.Must(Open(path, layer, clock.Real{}))
 	var running sync.WaitGroup
-	running.Go(func() { _ = k.Run(t.Context(), envoy, nil) })
+	running.Go(func() { _ = k.Run(t.Context(), envoy) })
 	t.Cleanup(running.Wait)
 
 	k.Reset()
-	fixture.Until(t, "the removal of an earlier proxy's settings", clean)
-	write(strings.Repeat("x", 100_000) + strings.Repeat("\nlocal "+name+" 1 500 - via_upstream\n", 4))
-	fixture.Until(t, "a closed gate", func() bool { return values()[reflex.Quiet.Key(name)] == "0" })
+	fixture.Until(t, "reopened logs", func() bool { return envoy.asked.Load() == 2 })
+	write(strings.Repeat("x", 100_000))
+	fixture.Until(t, "a closed gate", func() bool {
+		write("\nlocal " + name + " DownstreamEnd 1f 1 0 1 0 500 - via_upstream\n")
+		return layer.newest().values[reflex.Down.Key("inbound|80")] == 100
+	})
 	k.Reset()
-	fixture.Until(t, "an open gate for a new Envoy", clean)
+	fixture.Until(t, "an open gate for a new Envoy", func() bool { return len(layer.newest().values) == 0 })
+}
+
+func TestUnchangedSettingsAreRenewedBeforeTheyExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		layer := NewLayer(clock.Real{})
+		revisions := func(values map[string]int) int {
+			seen := map[*revision]bool{}
+			for range TTL / reflex.Tick {
+				layer.Set(values)
+				seen[layer.newest()] = true
+				time.Sleep(reflex.Tick)
+			}
+			return len(seen)
+		}
+		if set, empty := revisions(map[string]int{"key": 1}), revisions(nil); set != 4 || empty != 1 {
+			t.Errorf("within a TTL, %d revisions with settings and %d without", set, empty)
+		}
+	})
 }
 
 func TestLinesAreNotSplit(t *testing.T) {

@@ -12,10 +12,9 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 )
 
-// EnvoyArgs returns the arguments with which Envoy writes its reports after a reflex.Tick, or after a few requests.
+// EnvoyArgs returns the arguments with which Envoy writes its reports after a reflex.Tick.
 func EnvoyArgs() []string {
-	interval := strconv.FormatInt(reflex.Tick.Milliseconds(), 10)
-	return []string{"--file-flush-interval-msec", interval, "--file-flush-min-size-kb", "1"}
+	return []string{"--file-flush-interval-msec", strconv.FormatInt(reflex.Tick.Milliseconds(), 10)}
 }
 
 // pipe is the named pipe at a path, with its reader.

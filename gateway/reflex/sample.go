@@ -1,0 +1,42 @@
+package reflex
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// sampleRate is the number of requests a second that Envoy reports of a healthy port at most.
+	sampleRate = 100
+	// sampleSpan is the time over which a port's rate is measured.
+	sampleSpan = 2 * time.Second
+)
+
+// sample keeps the reports of a busy, healthy port few, so that their cost does not grow with its rate.
+type sample struct {
+	// percent is the share that suffices for the last span's rate, and inForce the last result of step. Both are 0
+	// before the first step.
+	percent, inForce int
+	// requests estimates the number that have ended in the span that began at since.
+	requests float64
+	since    time.Time
+}
+
+func (s *sample) take(r Report) {
+	if r.Stage == Ended && s.inForce > 0 {
+		s.requests += 100 / float64(s.inForce)
+	}
+}
+
+// step returns the percentage of requests to report, which is 100 if the gate needs all.
+func (s *sample) step(all bool, now time.Time) int {
+	if span := now.Sub(s.since); span >= sampleSpan {
+		rate := max(sampleRate, s.requests/span.Seconds())
+		*s = sample{percent: int(math.Ceil(100 * sampleRate / rate)), since: now}
+	}
+	s.inForce = s.percent
+	if all {
+		s.inForce = 100
+	}
+	return s.inForce
+}

@@ -1,0 +1,51 @@
+package reflex
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// A request is slow from twice the usual median and slowMargin.
+	slowMargin = 200 * time.Millisecond
+	// samples is the number of responses that make up the usual median.
+	samples = 32
+)
+
+// usual describes a workload's own requests while it has no guests.
+type usual struct {
+	// latest has the times to the last responses, and slowFrom the one that is slow; 0 before the first response.
+	latest    [samples]time.Duration
+	responses int
+	slowFrom  time.Duration
+	// bad is the share of bad requests.
+	bad float64
+	// longest is the longest recent request, which ended at longestAt.
+	longest   time.Duration
+	longestAt time.Time
+	// served is the time of the last own success.
+	served time.Time
+}
+
+func (u *usual) isSlow(response time.Duration) bool { return u.slowFrom > 0 && response >= u.slowFrom }
+
+func (u *usual) addResponse(response time.Duration) {
+	u.latest[u.responses%samples] = response
+	u.responses++
+	if u.responses < samples || u.responses%samples == 0 {
+		sorted := slices.Sorted(slices.Values(u.latest[:min(u.responses, samples)]))
+		u.slowFrom = 2*sorted[len(sorted)/2] + slowMargin
+	}
+}
+
+func (u *usual) addDuration(took time.Duration, now time.Time) {
+	if took >= u.longest || now.Sub(u.longestAt) > 5*memory {
+		u.longest = took
+		u.longestAt = now
+	}
+}
+
+// addBad lets the usual share follow that of some more requests.
+func (u *usual) addBad(bad, requests float64) {
+	u.bad += (bad - requests*u.bad) / (requests + 2*samples)
+}
