@@ -29,6 +29,8 @@ type Adapter struct {
 	// windows are the states of the HTTP/2 clusters, by name.
 	windows  map[string]*window
 	rejected rejections
+	// upgraded has the names of the clusters that have carried an upgrade.
+	upgraded map[string]bool
 }
 
 // round is one call of Apply. Through it, passes learn about the other resources.
@@ -52,6 +54,7 @@ func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []s
 	r := round{Adapter: a, entries: a.load(agent, own, facts)}
 	r.forwarded = r.forward(agent)
 	r.followEndpoints()
+	r.forgetUpgrades()
 
 	out := resource.Set{}
 	var problems []string
@@ -71,6 +74,7 @@ func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []s
 	for typeURL, copies := range r.gateCopies() {
 		out[typeURL] = resource.Sorted(append(out[typeURL], copies...))
 	}
+	r.addUpgradesCopies(out)
 	a.rejected.close(out)
 	a.served = out
 	return out, problems
@@ -128,6 +132,10 @@ type inputs struct {
 	atGateway bool
 	// narrow is set for a cluster that gets narrowWindow.
 	narrow bool
+	// upgraded is set for a cluster that has carried an upgrade.
+	upgraded bool
+	// upgradedClusters lists those clusters, for a route configuration.
+	upgradedClusters string
 	// clusterVersion is that of the cluster of endpoints, if it was adapted.
 	clusterVersion string
 	// forwarded lists the replaced addresses of endpoints.
@@ -141,7 +149,9 @@ func (r round) inputsFor(typeURL string) func(*entry) inputs {
 	var common inputs
 	switch typeURL {
 	case resource.ClusterType:
-		return func(e *entry) inputs { return inputs{narrow: r.windows[e.name].narrow()} }
+		return func(e *entry) inputs { return inputs{narrow: r.windows[e.name].narrow(), upgraded: r.upgraded[e.name]} }
+	case resource.RouteType:
+		common.upgradedClusters = strings.Join(r.upgradedClusters(), " ")
 	case resource.EndpointType:
 		return r.endpointInputs
 	case resource.SecretType:

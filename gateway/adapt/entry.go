@@ -51,6 +51,10 @@ type entry struct {
 	hosts    hosts
 	moved    movedFilters
 	gate     *gate
+
+	// upgrades is a cluster's copy, and diverted has the clusters whose copies a listener uses.
+	upgrades upgradesCopy
+	diverted []string
 }
 
 // decoded is a decoded resource. Only the field of its type is set, and message points to the same value.

@@ -33,6 +33,7 @@ var passes = map[string][]pass{
 	resource.ClusterType: {
 		{run: sizeWindow, when: hasWindow},
 		{run: awaitClientCertificates},
+		{run: markUpgraded, when: hasCarriedUpgrade, extends: true},
 	},
 	resource.EndpointType: {
 		{run: forwardEndpoints, when: hasForwardedEndpoints},
@@ -45,6 +46,7 @@ var passes = map[string][]pass{
 		{run: shareInterpretersInRoutes, when: hasSharableScripts},
 		{run: markRoutesMovable, when: isOfClient, extends: true},
 		{run: downgradeRoutes, when: isOlderEnvoy},
+		{run: divertUpgradesInRoutes, when: mayRouteUpgrades},
 	},
 	resource.ListenerType: {
 		{run: ignoreAddressesInListener, when: usesClusterIdentity},
@@ -58,6 +60,7 @@ var passes = map[string][]pass{
 		{run: eachManager(reportToGates)},
 		{run: eachManager(followRefusals)},
 		{run: eachManager(narrowForLocalClients)},
+		{run: eachManager(divertUpgradesInManager), when: knowsStreamEnds},
 		{run: limitUnsentBytes, tcpOnly: true},
 		{run: copyChains},
 		{run: logRejections, tcpOnly: true},
@@ -68,6 +71,10 @@ var passes = map[string][]pass{
 		{run: eachManager(downgradeManager), when: isOlderEnvoy},
 	},
 }
+
+// knowsStreamEnds reports whether Envoy's bootstrap allows listeners that tell the ordinary end of a stream from a
+// failure.
+func knowsStreamEnds(j job) bool { return j.facts.Bootstrap >= 6 }
 
 func (p pass) applies(j job) bool {
 	return (p.alsoOwn || !j.own) && (p.when == nil || p.when(j))

@@ -47,11 +47,15 @@ type upstream struct {
 	http, http2 bool
 	// external is set for an external service, whose distance is unknown.
 	external bool
+	// ejects is set for an HTTP cluster of the federation that has outlier detection. An external service needs that
+	// for upgrades too, because no agent judges its addresses.
+	ejects bool
 }
 
 func upstreamOf(c *clusterv3.Cluster) upstream {
 	out := upstream{stat: c.GetAltStatName(), http: len(c.GetTypedExtensionProtocolOptions()) > 0}
 	out.external = c.GetType() != clusterv3.Cluster_EDS && out.stat != ""
+	out.ejects = out.http && c.GetType() == clusterv3.Cluster_EDS && c.GetOutlierDetection() != nil
 	changeHTTP2(c, func(*corev3.Http2ProtocolOptions) { out.http2 = true })
 	return out
 }
@@ -119,7 +123,7 @@ func (a *Adapter) Advance(now time.Time, slow map[string]bool) (changed bool) {
 			w.wide = w.far
 			w.resizeAt = time.Time{}
 		}
-		if slow[w.stat] {
+		if slow[w.stat] || slow[w.stat+upgradesVariant] {
 			w.congestedAt = now
 		} else if now.Sub(w.congestedAt) >= congestionHold {
 			w.congestedAt = time.Time{}

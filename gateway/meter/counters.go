@@ -14,6 +14,8 @@ import (
 type Counters struct {
 	// Refused counts the requests that each gate has refused for ill health since the last reading.
 	Refused map[string]uint64
+	// Upgraded has the Envoy clusters that have carried an upgrade, by their names in statistics.
+	Upgraded map[string]bool
 
 	numbers map[string]uint64
 	// latencies have only the histograms set.
@@ -32,6 +34,7 @@ type Counters struct {
 // lines of its own, such as "  totals=0,0:5, 12,1:3".
 func Parse(answer []byte) Counters {
 	out := Counters{numbers: map[string]uint64{}, latencies: map[string]model.Calls{}, open: map[string]uint64{}, sessions: map[string]bool{}, http2: map[string]bool{}, applications: map[uint16]application{}}
+	out.Upgraded = map[string]bool{}
 	var previous string
 	for line := range bytes.Lines(answer) {
 		name, value, _ := strings.Cut(strings.TrimSpace(string(line)), ": ")
@@ -46,6 +49,9 @@ func Parse(answer []byte) Counters {
 			if stat, _, _ := clusterCounter(name); n > 0 {
 				out.open[stat] = n
 			}
+		case err == nil && strings.HasSuffix(name, ".upstream_rq_101"):
+			cluster, _, _ := clusterCounter(name)
+			out.Upgraded[cluster] = true
 		case err == nil && interim(name):
 			// They come before their answers, which are counted with them.
 			out.numbers[name[:len(name)-3]+"completed"] -= n

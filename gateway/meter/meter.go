@@ -30,6 +30,8 @@ const (
 	Both = Calls + "|" + Refusals
 	// Answers is for the counters of the calls to the application beside the Envoy.
 	Answers = `^cluster\.(in\|[0-9]+|` + podClusters + `)\.upstream_(rq_(completed|10[023]|5xx)|cx_http2_total)$`
+	// Upgrades is for the counters of Counters.Upgraded.
+	Upgrades = `^cluster\.[ept]_[^.]+\.upstream_rq_101$`
 )
 
 // Name returns the name of an SNI in Envoy's statistics: without its DNS zone, and with underscores for dots, because Envoy would take a dot for the end

@@ -152,6 +152,16 @@ func (s *State) UseClusterIdentity(on bool) bool {
 	return on && relayed.KnowsCallers()
 }
 
+// NoteUpgrades takes the clusters that have carried an upgrade: see adapt.Adapter.NoteUpgrades.
+func (s *State) NoteUpgrades(stats map[string]bool) {
+	s.mu.Lock()
+	changed := s.adapter.NoteUpgrades(stats)
+	s.mu.Unlock()
+	if changed {
+		s.change(func(*Configuration) {})
+	}
+}
+
 // Rejected closes what a rejected resource guards.
 func (s *State) Rejected(name, version string, nack model.Nack) {
 	s.mu.Lock()

@@ -97,6 +97,7 @@ func (p *Supervisor) countCalls(ctx context.Context) error {
 		// A gateway passes on calls that are counted at their callers.
 		filter = meter.Refusals + "|" + meter.Outcomes
 	}
+	filter += "|" + meter.Upgrades
 	c := counting{path: fmt.Sprintf(meter.Path, url.QueryEscape(filter)), backlog: envoy.Backlog(p.process.Pid)}
 	c.meter.Own = model.ServiceKey{Namespace: p.workload.Namespace, Name: p.workload.ServiceAccount}
 	var cost time.Duration
@@ -224,5 +225,6 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 	}
 	c.pid = pid
 	p.core.Client.AddCalls(report)
+	p.core.NoteUpgrades(now.Upgraded)
 	return nil
 }
