@@ -156,6 +156,11 @@ func (e *Envoy) Set(set resource.Set) { e.change(func() { e.given = set }) }
 // UseClusterIdentity sets adapt.Facts.ClusterIdentity.
 func (e *Envoy) UseClusterIdentity(on bool) { e.change(func() { e.facts.ClusterIdentity = on }) }
 
+// NoteUpgrades takes the clusters that have carried an upgrade, which a proxy reads from the counters.
+func (e *Envoy) NoteUpgrades(stats map[string]bool) {
+	e.change(func() { e.adapter.NoteUpgrades(stats) })
+}
+
 // OnLogs sets the receiver of access logs.
 func (e *Envoy) OnLogs(take func(*logsv1.LogsData)) { e.change(func() { e.logs = take }) }
 
