@@ -17,6 +17,8 @@ type Listener struct {
 	Called string
 	// Hosts adds the upstream's address. It is for listeners with few upstreams, because counters are never removed.
 	Hosts bool
+	// Deadlines marks the gRPC streams that have a deadline, and have delivered messages.
+	Deadlines bool
 }
 
 // counted are the operators in a counter's name, after the direction and the protocol. details comes last, because it may contain the separator.
@@ -29,6 +31,12 @@ const DeniedHandshake = "has(connection.transport_failure_reason) && connection.
 
 // handshakeDenied is the text in a counter's name for a DeniedHandshake. Envoy's own text may quote the client's certificate.
 const handshakeDenied = "handshake_denied"
+
+// deliveredWithDeadline is a CEL condition for a gRPC stream that has a deadline, and has delivered messages.
+const deliveredWithDeadline = "response.size > 0 && 'grpc-timeout' in request.headers"
+
+// deadlineMark precedes the gRPC status in a counter's name for deliveredWithDeadline.
+const deadlineMark = "deadline:"
 
 // CounterFormat returns Envoy's expression for the name of a counter.
 func (l Listener) CounterFormat() string {
@@ -48,6 +56,8 @@ func (l Listener) CounterFormat() string {
 			parts = append(parts, "")
 		case name == called:
 			parts = append(parts, l.Called)
+		case name == grpc && l.Deadlines:
+			parts = append(parts, "%CEL("+deliveredWithDeadline+" ? '"+deadlineMark+"' : '')%"+formatOf(grpc))
 		case name == details && l.TCP && l.Inbound:
 			parts = append(parts, "%CEL("+DeniedHandshake+" ? '"+handshakeDenied+"' : '')%"+formatOf(broken))
 		case name == details && l.TCP:
@@ -79,6 +89,9 @@ type Counter struct {
 	Cancelled, BrokenOff bool
 	// Excess is set for a request beyond a gate's limit, which Cluster has counted as an error without delivering it.
 	Excess bool
+	// Expired is set for a gRPC stream that has delivered messages until its deadline. That is no failure, but Envoy
+	// has counted an error of its endpoint.
+	Expired bool
 }
 
 // ParseCounter reads a name that CounterFormat has made. It returns false for traffic that is not to a service.
@@ -94,6 +107,8 @@ func ParseCounter(name string) (Counter, bool) {
 	for i, name := range counted {
 		s[name] = parts[2+i]
 	}
+	var delivered bool
+	s[grpc], delivered = strings.CutPrefix(s[grpc], deadlineMark)
 	c := Counter{Outcome: model.Outcome{Inbound: parts[0] == "in", TCP: parts[1] == "tcp"}}
 	if s[broken] = s[details]; c.TCP && !strings.HasPrefix(s[details], handshakeDenied) {
 		delete(s, details)
@@ -110,6 +125,11 @@ func ParseCounter(name string) (Counter, bool) {
 	}
 	c.Service, c.CallerIdentity, c.ServingCluster = key.Path(), s.text(caller), model.ClusterOfIdentity(s.text(server))
 	c.Reason, c.Detail = reasonOf(s)
+	if delivered && endsAsAtDeadline(s, c.Reason) {
+		c.Reason = ""
+		c.Detail = ""
+		c.Expired = true
+	}
 	if c.Reason == model.OutcomeConnectionRefused && s.text(host) != "" {
 		c.Detail = "nothing listens on " + s.text(host)
 	}
@@ -133,6 +153,16 @@ func ParseCounter(name string) (Counter, bool) {
 func breaksOff(s Said, reason model.OutcomeReason) bool {
 	code := number(s, status)
 	return code >= 200 && code < 400 && s.text(grpc) == "" && s.text(details) != idleTimeout && (reason == model.OutcomeReset || reason == model.OutcomeTimeout)
+}
+
+// endsAsAtDeadline reports whether a gRPC response has ended in one of the two ways in which servers end it at its
+// deadline: with DEADLINE_EXCEEDED, or a reset of the stream alone. Envoy's CEL cannot read the deadline itself.
+func endsAsAtDeadline(s Said, reason model.OutcomeReason) bool {
+	const deadlineExceeded, streamReset = "4", "upstream_reset_after_response_started{remote_reset"
+	if s[status] != "200" || s.text(grpc) == "" {
+		return false
+	}
+	return reason == model.OutcomeError && s[grpc] == deadlineExceeded || strings.HasPrefix(s[details], streamReset)
 }
 
 // beforeCluster are the details of responses that an Envoy makes before it hands the request to a cluster.

@@ -46,6 +46,23 @@ func TestCounters(t *testing.T) {
 	}
 }
 
+func TestStreamsThatEndAtTheirDeadline(t *testing.T) {
+	const reset = "upstream_reset_after_response_started"
+	for end, want := range map[string]bool{
+		"deadline:4;-;;;;via_upstream":                           true,
+		"deadline:2;UR;;;;" + reset + "{remote_reset}":           true,
+		"4;-;;;;via_upstream":                                    false,
+		"deadline:14;-;;;;via_upstream":                          false,
+		"deadline:2;UC;;;;" + reset + "{connection_termination}": false,
+		"deadline:-;UR;;;;" + reset + "{remote_reset}":           false,
+	} {
+		c, ok := ParseCounter("out;http;" + cartPort + ";" + cartPort + ";200;" + end)
+		if !ok || c.Expired != want || (c.Reason == "") != want {
+			t.Errorf("%s: %+v, %t", end, c, ok)
+		}
+	}
+}
+
 func FuzzParseCounter(f *testing.F) {
 	for name := range counters {
 		f.Add(name)

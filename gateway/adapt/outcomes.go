@@ -23,6 +23,7 @@ func countOutcomes(j job, f filter) {
 		return
 	}
 	if f.http != nil {
+		at.Deadlines = knowsStreamEnds(j)
 		format := j.withRefusals(f, at.CounterFormat())
 		f.http.AccessLog = append(f.http.AccessLog, outcomeLog(format, j.facts, unsuccessful()))
 		return

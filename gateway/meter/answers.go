@@ -17,6 +17,8 @@ type application struct {
 	calls, errors uint64
 	// excess counts the requests beyond a gate's limit.
 	excess uint64
+	// expired counts the gRPC streams that have lasted until their deadline.
+	expired uint64
 	// http2 is set when it was called over HTTP/2, as gRPC needs it. Errors of gRPC calls are counted by endpoint only.
 	http2 bool
 }
@@ -99,10 +101,17 @@ func (m *Meter) addRefused(byGate map[string]uint64) {
 }
 
 // answeredOverHTTP2 returns the ports at which the application has answered calls over HTTP/2 since the last reading.
-func (m *Meter) answeredOverHTTP2(now Counters) []string {
+// expired is the result of expiredSince.
+func (m *Meter) answeredOverHTTP2(now Counters, expired []string) []string {
+	ended := map[uint16]bool{}
+	for _, cluster := range expired {
+		if port, ok := applicationPort(cluster); ok {
+			ended[port] = true
+		}
+	}
 	var out []string
 	for _, port := range slices.Sorted(maps.Keys(now.applications)) {
-		if a := now.applications[port]; a.http2 && a.calls != m.last.applications[port].calls {
+		if a := now.applications[port]; a.http2 && a.calls != m.last.applications[port].calls || ended[port] {
 			out = append(out, strconv.Itoa(int(port)))
 		}
 	}
@@ -124,6 +133,7 @@ func (m *Meter) answers(before, now map[uint16]application, hostsAnswer []byte) 
 				errors = less(n, m.failed[port])
 			}
 		}
+		errors = less(errors, m.unfinished[port].expired)
 		calls = less(calls, m.unfinished[port].excess)
 		errors = less(errors, m.unfinished[port].excess)
 		if calls, errors = calls+m.unfinished[port].calls, errors+m.unfinished[port].errors; calls > 0 {

@@ -39,11 +39,15 @@ type failures struct {
 	// elsewhere, and HTTP errors whose cluster is not known.
 	coded  map[place]uint64
 	others uint64
+	// expired are the streams that have lasted until their deadline, by the cluster that has served them.
+	expired map[model.ClusterName]uint64
 }
 
 func (m *Meter) failuresOf(stat string) *failures {
 	if m.failures[stat] == nil {
-		m.failures[stat] = &failures{all: map[place]uint64{}, coded: map[place]uint64{}}
+		m.failures[stat] = &failures{
+			all: map[place]uint64{}, coded: map[place]uint64{}, expired: map[model.ClusterName]uint64{},
+		}
 	}
 	return m.failures[stat]
 }
@@ -80,6 +84,9 @@ func (m *Meter) countFailures(d differences, c Counters, before Counters, now ho
 	for stat, f := range m.failures {
 		for to, n := range f.all {
 			n = less(n, f.coded[to])
+			expired := min(n, f.expired[to.cluster()])
+			f.expired[to.cluster()] -= expired
+			n -= expired
 			other := min(n, f.others)
 			f.others -= other
 			if failed := (model.Calls{ServerErrors: n - other}); failed != (model.Calls{}) {

@@ -99,7 +99,13 @@ func (m *Meter) HostsPath(now Counters) string {
 			busy[port] = true
 		}
 	}
-	return hostsPath(slices.Sorted(maps.Keys(busy)), m.answeredOverHTTP2(now))
+	expired := m.expiredSince(now)
+	for _, cluster := range expired {
+		if _, ours := applicationPort(cluster); !ours {
+			busy[portOf(Name(cluster))] = true
+		}
+	}
+	return hostsPath(slices.Sorted(maps.Keys(busy)), m.answeredOverHTTP2(now, expired))
 }
 
 // Skip takes a reading as the beginning: what an Envoy had counted before is not reported.

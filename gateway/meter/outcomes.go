@@ -36,6 +36,8 @@ func (m *Meter) addOutcome(d differences, name string, n uint64) bool {
 		case stat == "":
 		case c.Excess:
 			m.addExcess(c, n)
+		case c.Expired:
+			m.addExpired(c, n)
 		case c.Inbound:
 			m.addUnfinished(c, n)
 		case c.BrokenOff:
