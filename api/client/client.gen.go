@@ -7132,7 +7132,7 @@ type TrafficOutlier struct {
 	// Example: 30s
 	Duration string `json:"duration,omitempty"`
 
-	// ErrorPercent Percentage of its recent requests that a workload must fail to be ejected. Default 50. The error rate of the service's other workloads must be below half of this value
+	// ErrorPercent Percentage of its recent requests that a workload must fail to be ejected. Default 20 in comparison with the workloads of its zone, and 50 with those of other zones or with session affinity. The error rate of the other workloads must be below half of its own
 	ErrorPercent int32 `json:"errorPercent,omitempty"`
 
 	// MaxPercent Maximum percentage of the service's ready workloads in a cluster that may be ejected at once, rounded down. The last workload is never ejected. Default 50; 0 disables ejection

@@ -16,6 +16,7 @@ func resultsToProto(list []model.PortResults) (out []*hansev1.PortResults) {
 		out = append(out, &hansev1.PortResults{
 			Service: r.Service.Path(), Port: uint32(r.Port), Ordinary: r.Ordinary, Cluster: string(r.Cluster), Zone: r.Zone,
 			Requests: r.Requests, Failed: r.Failed, Rejected: r.Rejected, Durations: string(r.Durations),
+			Errors: r.Errors,
 		})
 	}
 	return out
@@ -29,6 +30,7 @@ func resultsFromProto(list []*hansev1.PortResults) (out []model.PortResults) {
 		r := model.PortResults{
 			Service: model.ServiceKey{Namespace: namespace, Name: name}, Port: port, Ordinary: p.GetOrdinary(), Cluster: model.ClusterName(p.GetCluster()), Zone: p.GetZone(),
 			Requests: p.GetRequests(), Failed: p.GetFailed(), Rejected: p.GetRejected(), Durations: model.Durations(p.GetDurations()),
+			Errors: min(p.GetErrors(), p.GetFailed()),
 		}
 		err = cmp.Or(err, r.Service.Validate(), model.ValidateLabel("results.cluster", p.GetCluster()), r.Durations.Validate())
 		if err == nil && len(r.Zone) <= maxResultZone && r.Requests <= maxResultRequests && r.Failed <= r.Requests && r.Rejected <= r.Requests-r.Failed {

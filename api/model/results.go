@@ -14,6 +14,8 @@ type PortResults struct {
 	Failed    uint64    `json:"failed,omitempty"`
 	Rejected  uint64    `json:"rejected,omitempty"`
 	Durations Durations `json:"durations,omitempty"`
+	// Errors are the failed requests that show no lack of capacity: all but 503, 504 and the cancelled ones.
+	Errors uint64 `json:"errors,omitempty"`
 }
 
 // SlowMargin is the least number of milliseconds by which a slow response exceeds the usual median. It covers a failover to another continent.

@@ -70,6 +70,7 @@ func (rs results) sorted() (out []model.PortResults) {
 			out = append(out, model.PortResults{
 				Service: model.ServiceKey{Namespace: parts[3], Name: parts[2]}, Port: uint16(port), Ordinary: k.stat != portOf(k.stat), Cluster: k.to.cluster(), Zone: k.to.zone(),
 				Requests: requests, Failed: c.ServerErrors + c.Cancelled, Rejected: c.ClientErrors, Durations: c.Durations,
+				Errors: less(c.ServerErrors, c.Unavailable+c.Timeouts),
 			})
 		}
 	}

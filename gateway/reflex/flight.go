@@ -36,3 +36,16 @@ func (f flight) since(t time.Time) int {
 func (f flight) olderThan(age time.Duration, now time.Time) int {
 	return len(f) - f.since(now.Add(-age))
 }
+
+// pending counts the requests in flight that have begun since some time.
+type pending int
+
+func (p *pending) take(r Report, since, now time.Time) {
+	switch {
+	case r.Rule.Refuses():
+	case r.Stage == Began:
+		*p++
+	case r.Stage == Ended && now.Add(Tick-r.Took).After(since):
+		*p = max(0, *p-1)
+	}
+}

@@ -42,6 +42,8 @@ type run struct {
 	// cause describes the newest failure, and slowest is the duration of the slowest.
 	cause   State
 	slowest time.Duration
+	// pending has the requests in flight that have begun since the first failure.
+	pending pending
 }
 
 var causes = map[Result]State{Failed: StateFailing, Unavailable: StateUnavailable, Abandoned: StateHanging}
@@ -50,6 +52,9 @@ func (h *health) take(r Report, now time.Time) {
 	began := now.Add(-r.Took)
 	if r.Rule.Action == Serve {
 		h.own = now
+	}
+	if h.failures > 0 {
+		h.pending.take(r, h.first, now)
 	}
 	switch {
 	case r.Stage == Began:
@@ -76,6 +81,10 @@ func (h *health) succeed(client string, began, responded time.Time) {
 		return
 	}
 	h.clients.serve(client, responded)
+	if began.Add(Tick).Before(h.began) && h.cause != StateHanging && h.pending == 0 {
+		// It is a slow request from before the errors, and all requests since then have failed.
+		return
+	}
 	if began.After(h.served) {
 		h.served = began
 	}

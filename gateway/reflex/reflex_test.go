@@ -215,6 +215,15 @@ func TestWhatClosesAGate(t *testing.T) {
 			p.Take(Report{Rule: &Rules[0], Stage: Ended, Client: "web", Result: Succeeded, Took: time.Minute}, p.now)
 			p.wait(Tick)
 		}, StateFailing},
+		"a slow success from before the errors": {func(p *port) {
+			down(p)
+			p.repeat(1, "web", Succeeded, 5*time.Second)
+		}, StateFailing},
+		"the same beside a request that may succeed": {func(p *port) {
+			down(p)
+			p.begin("local")
+			p.repeat(1, "web", Succeeded, 5*time.Second)
+		}, StateOpen},
 		"a trial that streams": {func(p *port) {
 			down(p)
 			p.begin("other")

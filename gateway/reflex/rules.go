@@ -33,7 +33,7 @@ const (
 	// Local is set if the client is in the server's cluster.
 	Local
 	// Homed is set if the client names the clusters that usually serve it, and Home if the server's is among them.
-	// Shifted is set while its agent shifts its requests away from those.
+	// Shifted is set while its agent shifts its requests away from those because they hang, are overloaded or slow.
 	Homed
 	Home
 	Shifted

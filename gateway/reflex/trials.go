@@ -21,7 +21,8 @@ type trials struct {
 	closed, tried time.Time
 	pause         time.Duration
 	// arrivals counts the attempts since tried, and pending the trials in flight.
-	arrivals, pending int
+	arrivals int
+	pending  pending
 
 	refused, returned int
 	resting           bool
@@ -30,20 +31,19 @@ type trials struct {
 func newTrials(now time.Time) trials { return trials{closed: now, tried: now, pause: shortestPause} }
 
 func (t *trials) take(r Report, now time.Time) {
-	switch {
-	case r.Stage == Began && r.Rule.Refuses():
-		t.arrivals++
+	t.pending.take(r, t.closed, now)
+	if r.Stage != Began {
+		return
+	}
+	t.arrivals++
+	if r.Rule.Refuses() {
 		t.countRefusal(r.Rule)
-	case r.Stage == Began:
+	} else {
 		t.begin(r.Rule, now)
-	case r.Stage == Ended && !r.Rule.Refuses() && now.Add(Tick-r.Took).After(t.closed):
-		t.pending = max(0, t.pending-1)
 	}
 }
 
 func (t *trials) begin(r *Rule, now time.Time) {
-	t.arrivals++
-	t.pending++
 	if r.Returned {
 		t.returned++
 	}

@@ -42,15 +42,16 @@ const (
 // all their values, and the only one that ends with a slash.
 func From[Name ~string](cluster Name) string { return string(cluster) + "/" }
 
-// FromHome returns it for the clients that their own cluster usually serves: "eu/eu/home".
-func FromHome[Name ~string](cluster Name) string { return From(cluster) + From(cluster) + "home" }
-
-// FromShifted returns it for a client whose requests are shifted away from some clusters: "eu/us/shifted".
-func FromShifted[Name ~string](cluster Name, homes []Name) string {
+// FromHomes returns it for a client that some clusters usually serve, and that is a guest in all others: "eu/us/home",
+// or "eu/us/shifted" for Shifted requests.
+func FromHomes[Name ~string](cluster Name, homes []Name, shifted bool) string {
 	for _, home := range homes {
 		cluster += "/" + home
 	}
-	return string(cluster) + ShiftedSuffix
+	if shifted {
+		return string(cluster) + ShiftedSuffix
+	}
+	return string(cluster) + "/home"
 }
 
 // gateMark separates the two parts of a gate's name.

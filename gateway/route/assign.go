@@ -93,6 +93,7 @@ func Assign(r Request) Assignment {
 	if a.Adaptive {
 		a.AtHome = atHome
 		a.ShiftedFrom = r.Shift.sources(r.Cluster)
+		a.Suspect = len(a.ShiftedFrom) > 0 && r.Shift.suspect()
 	}
 	return a
 }

@@ -31,6 +31,8 @@ type evidence struct {
 	sick, failing float64
 	// ill counts the steps in which it was sick and had bad requests, and calm those since the last of them.
 	ill, calm int
+	// errors is set if most of its latest failures show no lack of capacity.
+	errors bool
 	// streak counts the requests since the last step with a bad one.
 	streak float64
 }
@@ -49,6 +51,9 @@ func (e *evidence) judge(usualRate float64) {
 	}
 	t := &e.recent
 	t.slide(&e.step, recentRequests)
+	if t.errors != 0 {
+		e.errors = t.errors > 0
+	}
 	e.slowFrom = model.SlowFrom(e.usualMillis)
 	if e.usualMillis == 0 || t.from(e.slowFrom) < 0.7*max(fewestTimed, t.requests-t.failed) {
 		e.slowFrom = 0

@@ -158,7 +158,11 @@ func (f *flowState) decide(options []Option) parties {
 	for i, p := range ps {
 		shares[i] = p.share
 	}
-	if next := shiftTo(options, shares); !next.near(f.shift) {
+	next := shiftTo(options, shares)
+	for i, m := range next {
+		next[i].Errors = m.Gives > 0 && f.at(m.Place).errors
+	}
+	if !next.near(f.shift) {
 		f.shift = next
 	}
 	return ps

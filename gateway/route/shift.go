@@ -47,10 +47,15 @@ func (s Shift) sources(own model.ClusterName) []model.ClusterName {
 	return slices.Compact(out)
 }
 
+// suspect reports whether the requests may be what has exhausted a place that gives them.
+func (s Shift) suspect() bool {
+	return slices.ContainsFunc(s, func(m Move) bool { return m.Gives > 0 && !m.Errors })
+}
+
 // near reports whether two shifts differ by rounding errors at most.
 func (s Shift) near(o Shift) bool {
 	return slices.EqualFunc(s, o, func(a, b Move) bool {
-		return a.Place == b.Place && math.Abs(a.Gives-b.Gives)+math.Abs(a.Gets-b.Gets) < negligible
+		return a.Place == b.Place && a.Errors == b.Errors && math.Abs(a.Gives-b.Gives)+math.Abs(a.Gets-b.Gets) < negligible
 	})
 }
 
@@ -60,6 +65,8 @@ type Move struct {
 	// Gives is the fraction of the place's own share that goes elsewhere, and Gets its fraction of all that others give.
 	Gives float64 `json:"gives,omitempty"`
 	Gets  float64 `json:"gets,omitempty"`
+	// Errors is set if the place that gives responds with errors, so it is not exhausted by its requests.
+	Errors bool `json:"errors,omitempty"`
 }
 
 // Option is a place that may serve the clients of a Request.

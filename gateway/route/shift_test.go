@@ -85,6 +85,8 @@ func TestAnyResultsGiveSoundAssignments(t *testing.T) {
 // condition is the health of the clients' own place.
 type condition struct {
 	fails, slow bool
+	// errors makes the failures those that show no lack of capacity.
+	errors bool
 	// everywhere extends it to all places.
 	everywhere bool
 	// refused is the share of the requests that the own place refuses, and the next one serves.
@@ -112,6 +114,9 @@ func report(s *Shifts, steps int, request Request, c condition) {
 			affected := i == 0 || c.everywhere
 			if affected && c.fails {
 				r.Failed = n
+			}
+			if c.errors {
+				r.Errors = r.Failed
 			}
 			var durations model.DurationCounts
 			millis := map[bool]int{false: 20, true: 1400}[affected && c.slow]
@@ -167,6 +172,18 @@ func TestWhatAShiftMoves(t *testing.T) {
 		report(&s, 20, c.request, condition{})
 		if len(s.Current()) > 0 {
 			t.Errorf("%s: 40 s after the repair: %+v", name, s.Current())
+		}
+	}
+}
+
+func TestRequestsAreSuspectUnlessTheirPlaceRespondsWithErrors(t *testing.T) {
+	for _, errors := range []bool{false, true} {
+		var s Shifts
+		r := threeRegions()
+		report(&s, 5, r, condition{fails: true, errors: errors})
+		r.Shift = s.Current()[payFlow].Shift
+		if a := Assign(r); len(a.ShiftedFrom) != 1 || a.Suspect == errors {
+			t.Errorf("errors is %t: %+v", errors, r.Shift)
 		}
 	}
 }

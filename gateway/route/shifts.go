@@ -128,6 +128,7 @@ func (s *Shifts) Restore(list []SavedShift) {
 		f.shift, s.current[saved.Flow] = saved.Shift, Shifted{Shift: saved.Shift}
 		for i, m := range saved.Shift {
 			f.at(m.Place).usualMillis = max(0, saved.UsualMillis[i])
+			f.at(m.Place).errors = m.Errors
 		}
 	}
 }

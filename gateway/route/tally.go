@@ -12,10 +12,13 @@ type tally struct {
 	durations                  [len(model.DurationCounts{})]float32
 	// long counts the responses from streamMillis on, which durations omits.
 	long float64
+	// errors counts the failures that show no lack of capacity, less those that do.
+	errors float64
 }
 
 func tallyOf(r model.PortResults) *tally {
 	t := tally{requests: float64(r.Requests), failed: float64(r.Failed), rejected: float64(r.Rejected)}
+	t.errors = 2*float64(r.Errors) - t.failed
 	for i, n := range r.Durations.Counts() {
 		if model.DurationBound(i) < streamMillis {
 			t.durations[i] = float32(min(n, r.Requests))
@@ -30,6 +33,7 @@ func tallyOf(r model.PortResults) *tally {
 func (t *tally) add(keep float64, o *tally) {
 	t.requests, t.failed, t.rejected = t.requests*keep+o.requests, t.failed*keep+o.failed, t.rejected*keep+o.rejected
 	t.long = t.long*keep + o.long
+	t.errors = t.errors*keep + o.errors
 	for i, n := range &o.durations {
 		t.durations[i] = t.durations[i]*float32(keep) + n
 	}

@@ -20,6 +20,8 @@ type Assignment struct {
 	AtHome bool `json:"-"`
 	// ShiftedFrom has the clusters whose requests a Shift moves, while it gives some to other clusters.
 	ShiftedFrom []model.ClusterName `json:"-"`
+	// Suspect is set if those requests may be what has exhausted them.
+	Suspect bool `json:"-"`
 }
 
 // Priority is used when those before it are dead.

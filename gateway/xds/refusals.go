@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/route"
@@ -23,7 +24,7 @@ func (b *builder) allowRefusals(c *clusterv3.Cluster, sp *snapshot.ServicePort, 
 	switch own := b.site().cluster; {
 	case !a.Adaptive || budgeted:
 	case a.AtHome:
-		c.Metadata = fromMetadata(reflex.FromHome(own))
+		c.Metadata = fromMetadata(reflex.FromHomes(own, []model.ClusterName{own}, false))
 	default:
 		c.Metadata = fromMetadata(reflex.From(own))
 	}

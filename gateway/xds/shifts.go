@@ -48,7 +48,7 @@ func (s *shiftable) resources(a route.Assignment) []typed {
 	if s.own != "" && len(a.ShiftedFrom) > 0 {
 		body := proto.CloneOf(cluster.Body)
 		conf.Rewrite(body, &clusterv3.Cluster{}, func(c *clusterv3.Cluster) {
-			c.Metadata = fromMetadata(reflex.FromShifted(s.own, a.ShiftedFrom))
+			c.Metadata = fromMetadata(reflex.FromHomes(s.own, a.ShiftedFrom, a.Suspect))
 		})
 		cluster = resource.Versioned(cluster.Name, body)
 	}

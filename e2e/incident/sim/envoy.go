@@ -140,7 +140,7 @@ func (a *attempt) traits() reflex.Traits {
 	local, shifted := p.site == a.to.Site, len(p.ShiftedFrom) > 0
 	home := slices.Contains(p.ShiftedFrom, model.ClusterName(a.to.Site)) || !shifted && p.AtHome && local
 	return reflex.Movable | when(a.kind == incident.Upload, reflex.Large) | when(local, reflex.Local) |
-		when(shifted || p.AtHome, reflex.Homed) | when(home, reflex.Home) | when(shifted, reflex.Shifted) |
+		when(shifted || p.AtHome, reflex.Homed) | when(home, reflex.Home) | when(p.Suspect, reflex.Shifted) |
 		when(a.refusedIn != "", reflex.Refused) | when(a.refusedIn == a.to.Site, reflex.RefusedHere) |
 		when(a.cause == reflex.CauseFailing, reflex.Errors)
 }

@@ -51,6 +51,9 @@ func (p *proxy) count(r *request, status int) {
 	} else if status != statusOK {
 		c.Rejected++
 	}
+	if status == statusError {
+		c.Errors++
+	}
 	if status != statusCancelled {
 		c.durations.Add(int((p.now - r.began).Milliseconds()), 1)
 	}

@@ -1702,10 +1702,12 @@ type PortResults struct {
 	// zone is empty for other clusters than the Envoy's.
 	Zone string `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	// failed and rejected are parts of requests.
-	Requests      uint64 `protobuf:"varint,6,opt,name=requests,proto3" json:"requests,omitempty"`
-	Failed        uint64 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`
-	Rejected      uint64 `protobuf:"varint,8,opt,name=rejected,proto3" json:"rejected,omitempty"`
-	Durations     string `protobuf:"bytes,9,opt,name=durations,proto3" json:"durations,omitempty"`
+	Requests  uint64 `protobuf:"varint,6,opt,name=requests,proto3" json:"requests,omitempty"`
+	Failed    uint64 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`
+	Rejected  uint64 `protobuf:"varint,8,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	Durations string `protobuf:"bytes,9,opt,name=durations,proto3" json:"durations,omitempty"`
+	// errors is the part of failed that shows no lack of capacity.
+	Errors        uint64 `protobuf:"varint,10,opt,name=errors,proto3" json:"errors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1801,6 +1803,13 @@ func (x *PortResults) GetDurations() string {
 		return x.Durations
 	}
 	return ""
+}
+
+func (x *PortResults) GetErrors() uint64 {
+	if x != nil {
+		return x.Errors
+	}
+	return 0
 }
 
 // ServiceOutcome counts the requests to a service that failed, or were rejected, in one way.
@@ -3206,7 +3215,7 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\boutcomes\x18\a \x03(\v2\x18.hanse.v1.ServiceOutcomeR\boutcomes\x12/\n" +
 	"\aresults\x18\x14 \x03(\v2\x15.hanse.v1.PortResultsR\aresults\x12#\n" +
 	"\rtells_results\x18\x15 \x01(\bR\ftellsResults\x12\x18\n" +
-	"\apinning\x18\x16 \x01(\bR\apinning\"\xf3\x01\n" +
+	"\apinning\x18\x16 \x01(\bR\apinning\"\x8b\x02\n" +
 	"\vPortResults\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x1a\n" +
@@ -3216,7 +3225,9 @@ const file_hanse_v1_site_proto_rawDesc = "" +
 	"\brequests\x18\x06 \x01(\x04R\brequests\x12\x16\n" +
 	"\x06failed\x18\a \x01(\x04R\x06failed\x12\x1a\n" +
 	"\brejected\x18\b \x01(\x04R\brejected\x12\x1c\n" +
-	"\tdurations\x18\t \x01(\tR\tdurations\"\xce\x01\n" +
+	"\tdurations\x18\t \x01(\tR\tdurations\x12\x16\n" +
+	"\x06errors\x18\n" +
+	" \x01(\x04R\x06errors\"\xce\x01\n" +
 	"\x0eServiceOutcome\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x18\n" +

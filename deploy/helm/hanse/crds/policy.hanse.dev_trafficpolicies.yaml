@@ -209,8 +209,10 @@ spec:
                     type: string
                   errorPercent:
                     description: Percentage of its recent requests that a workload
-                      must fail to be ejected. Default 50. The error rate of the service's
-                      other workloads must be below half of this value
+                      must fail to be ejected. Default 20 in comparison with the workloads
+                      of its zone, and 50 with those of other zones or with session
+                      affinity. The error rate of the other workloads must be below
+                      half of its own
                     format: int32
                     maximum: 100
                     minimum: 20
