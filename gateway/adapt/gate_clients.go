@@ -37,4 +37,7 @@ func followRefusals(j job, f filter) {
 	}
 	refused := conf.WithHeader(isPresent(reflex.RefusedHeader))
 	f.http.AccessLog = append(f.http.AccessLog, outcomeLog(accesslog.MovedFormat, j.facts, refused))
+	if j.facts.Reports != "" && !hasGateLayer(j) {
+		keepPinParts(j, f)
+	}
 }

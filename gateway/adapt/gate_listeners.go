@@ -18,7 +18,7 @@ import (
 
 // isGated reports whether a filter's requests can be refused.
 func (j job) isGated(f filter) bool {
-	return hasGates(j) && f.hasDistantClients()
+	return servesGated(j) && f.hasDistantClients()
 }
 
 // withRefusals adds the cause of a refusal to the format of a gated filter's log or counters.
@@ -38,6 +38,10 @@ func reportToGates(j job, f filter) {
 	for _, log := range f.http.GetAccessLog() {
 		log.Filter = conf.AllFilters(atStage(logdatav3.AccessLogType_DownstreamEnd), log.GetFilter())
 	}
+	if !hasGateLayer(j) {
+		keepGateParts(j, f)
+		return
+	}
 	routes := f.http.GetRds().GetRouteConfigName()
 	beginnings := conf.AllFilters(atStage(logdatav3.AccessLogType_DownstreamStart), sampled(reflex.BeginningsKey(routes)))
 	ends := conf.AllFilters(
@@ -48,8 +52,10 @@ func reportToGates(j job, f filter) {
 	f.http.AccessLogOptions = &hcmv3.HttpConnectionManager_HcmAccessLogOptions{
 		FlushAccessLogOnNewRequest: true, AccessLogFlushInterval: durationpb.New(reflex.Patience),
 	}
+	lastAttempt := conf.WithHeader(inRange(conf.AttemptHeader, reflex.LastAttempt, 0))
+	final := conf.AnyFilter(lastAttempt, conf.WithHeader(isPresent(reflex.PinnedHeader)))
 	replies := f.http.GetLocalReplyConfig()
-	replies.Mappers = slices.Concat(gateMappers(string(j.facts.Cluster)), replies.GetMappers())
+	replies.Mappers = slices.Concat(gateMappers(string(j.facts.Cluster), final), replies.GetMappers())
 }
 
 // sampled matches the percentage of requests that a key in Envoy's runtime has, or else all.
@@ -80,12 +86,11 @@ func fileLog(path, format string, filter *accesslogv3.AccessLogFilter) *accesslo
 	}
 }
 
-// gateMappers mark the responses that Envoy itself makes on a gate's routes.
-func gateMappers(cluster string) []*hcmv3.ResponseMapper {
-	final := conf.AnyFilter(
-		conf.WithHeader(inRange(conf.AttemptHeader, reflex.LastAttempt, 0)), conf.WithHeader(isPresent(reflex.PinnedHeader)))
+// gateMappers mark the responses that Envoy itself makes on a gate's routes. final matches the attempts that are not
+// retried.
+func gateMappers(cluster string, final *accesslogv3.AccessLogFilter) []*hcmv3.ResponseMapper {
 	overflow := conf.ResponseFlags("UO")
-	body := conf.InlineString("hanse: the workload has no room for the requests of other places\n")
+	body := conf.InlineString("hanse: the workload is overloaded\n")
 	traits := traitMatchers(cluster)
 	rejected := conf.AnyFilter(
 		withStatus(accesslogv3.ComparisonFilter_EQ, 403), withStatus(accesslogv3.ComparisonFilter_EQ, 429))

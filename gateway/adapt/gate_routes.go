@@ -30,13 +30,15 @@ type gate struct {
 	copies    resource.Set
 }
 
-// gatesSince is the first bootstrap version with the runtime layer for a gate's settings. An older Envoy admits all.
-const gatesSince = 6
+// hasGateLayer reports whether Envoy's bootstrap has the runtime layer for gates. An older Envoy admits all requests.
+func hasGateLayer(j job) bool { return j.facts.Bootstrap >= 6 }
 
-func hasGates(j job) bool {
-	serves := j.purpose == resource.ForInbound || j.purpose == resource.ForGateway
-	return serves && j.facts.Reports != "" && j.facts.Bootstrap >= gatesSince
+// servesGated reports whether a resource is for requests that gates may refuse.
+func servesGated(j job) bool {
+	return j.facts.Reports != "" && (j.purpose == resource.ForInbound || j.purpose == resource.ForGateway)
 }
+
+func hasGates(j job) bool { return servesGated(j) && hasGateLayer(j) }
 
 // addGateRoutes replaces the route to the application with reflex.Rules.
 func addGateRoutes(j job) {

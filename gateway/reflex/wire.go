@@ -26,6 +26,8 @@ const (
 	CauseDeclined = "declined/"
 	// CauseShed is final: it marks a guest beyond the limit that can neither be retried nor wait.
 	CauseShed = "shed/"
+	// CauseProbe marks a failed probe, which has reached the application. 0.5.0 sends it.
+	CauseProbe = "probe/"
 	// CauseDenied marks a policy's rejection of a request that only another cluster's refusal has brought here.
 	CauseDenied = "denied/"
 )

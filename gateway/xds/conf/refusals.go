@@ -18,7 +18,7 @@ function envoy_on_request(request)
   local state = metadata:get(key) or {}
   if state.refusal then
     request:headers():replace(refused, state.refusal)
-    if not state.last then
+    if not state.last and not state.refusal:find("^` + reflex.CauseProbe + `") then
       local sent, received = request:headers():get("` + ProgressHeader + `"):match("(%d+) (%d+)")
       metadata:set(key, "last", {sent = sent, received = received, deliveries = 0})
     end
