@@ -31,12 +31,17 @@ func (s *sample) take(r Report) {
 // step returns the percentage of requests to report, which is 100 if the gate needs all.
 func (s *sample) step(all bool, now time.Time) int {
 	if span := now.Sub(s.since); span >= sampleSpan {
-		rate := max(sampleRate, s.requests/span.Seconds())
-		*s = sample{percent: int(math.Ceil(100 * sampleRate / rate)), since: now}
+		*s = sample{percent: percentFor(s.requests, span), since: now}
 	}
-	s.inForce = s.percent
+	// A burst of twice the usual size need not wait for the end of its span.
+	s.inForce = min(s.percent, percentFor(s.requests/2, sampleSpan))
 	if all {
 		s.inForce = 100
 	}
 	return s.inForce
+}
+
+// percentFor returns the share of some requests in a span that amounts to sampleRate.
+func percentFor(requests float64, span time.Duration) int {
+	return int(math.Ceil(100 * sampleRate / max(sampleRate, requests/span.Seconds())))
 }
