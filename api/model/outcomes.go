@@ -33,7 +33,7 @@ const (
 	// OutcomeDiverted counts the attempts that a server's Envoy has refused before the application saw them, because
 	// the workload is failing or full. Their clients retry elsewhere, so they are not failed requests.
 	OutcomeDiverted OutcomeReason = "diverted"
-	// OutcomeShed is a request that was refused under overload and is not retried, so it has failed.
+	// OutcomeShed is a guest that was refused under overload and is not retried, so it has failed.
 	OutcomeShed OutcomeReason = "shed"
 	// OutcomeMoved counts the requests that a client's Envoy has retried after OutcomeDiverted. It is not a failure.
 	OutcomeMoved OutcomeReason = "moved"

@@ -161,7 +161,7 @@ const (
 	ProblemProxyUnsupported ProblemCode = "proxy-unsupported"
 	// ProblemConfigUndecodable: the proxy cannot decode a resource from its agent.
 	ProblemConfigUndecodable ProblemCode = "config-undecodable"
-	// ProblemRequestsRefused: the proxy refuses or sheds requests, as its application fails, hangs or is overloaded.
+	// ProblemRequestsRefused: the proxy refuses requests, because its application fails or hangs.
 	ProblemRequestsRefused ProblemCode = "requests-refused"
 	// ProblemRouteNoFailover: a route object sends the requests for an exported Service, the related one, to
 	// backends that cannot fail over.

@@ -42,7 +42,7 @@ type RegionOrder struct {
 	SpillBelow int `json:"spillBelow,omitempty" minimum:"1" maximum:"100" example:"50" invalid:": {value} is not a percentage from {min} to {max}" doc:"Percentage of ready capacity below which a zone, region or step spills part of its traffic over to the next. Default 71; in a file, 0 means the default"`
 	// Failback is nil for the default: 10, 25, 50 and 100 % over 30 s.
 	Failback *Failback `json:"failback,omitempty" doc:"How traffic returns to capacity that has recovered from an outage"`
-	// Shift is nil for the default, true. False also turns off servers' refusals and load shedding.
+	// Shift is nil for the default, true. False also turns off servers' refusals.
 	Shift *bool `json:"shift,omitempty" doc:"Move traffic away from zones and clusters that are ready but failing, and from slow zones, and order unlisted regions by distance. False also stops servers from refusing requests and shedding load. Default true"`
 	// ShiftSlow is off by default, because another cluster may lack the data that a slow one has.
 	ShiftSlow bool `json:"shiftSlow,omitempty" doc:"Also move requests out of a cluster that is slow but succeeds. Between the zones of a cluster, they move without this. Not valid with shift: false. Default false"`

@@ -25,7 +25,7 @@ http {
   server { listen %s; location / { return 200 %s; } }
 }`
 
-// dataPath compares the CPU time that Envoys spend on a request from wrk to nginx.
+// dataPath compares the CPU time that Envoys and their proxies spend on a request from wrk to nginx.
 func (b *bench) dataPath(ctx context.Context) ([]trial, error) {
 	rows := []string{"CPU per request through two Envoys", "… to a service that another cluster offers too", "… and a gateway between them"}
 	_, baseline, paths, err := b.startPaths(ctx)
@@ -80,12 +80,13 @@ func (b *bench) startPaths(ctx context.Context) (*store, path, []path, error) {
 // path is an address that leads to nginx through some Envoys.
 type path struct {
 	address string
-	envoys  []int
+	// envoys has their process IDs, and those of their proxies.
+	envoys []int
 }
 
 var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
 
-// wrk returns the CPU time of a path's Envoys per request. Any failed request is an error.
+// wrk returns the CPU time of a path's processes per request. Any failed request is an error.
 func (b *bench) wrk(ctx context.Context, p path) (time.Duration, error) {
 	url := "http://" + p.address + "/"
 	if err := awaitOK(ctx, url); err != nil {
@@ -157,7 +158,7 @@ func startSidecars(ctx context.Context, s *store, nginx string) ([]path, error) 
 		p := path{address: address}
 		for _, proxy := range proxies {
 			pid, failed := s.EnvoyPID(proxy)
-			p.envoys, err = append(p.envoys, pid), errors.Join(err, failed)
+			p.envoys, err = append(p.envoys, pid, s.Processes.Pid(proxy)), errors.Join(err, failed)
 		}
 		return p
 	}

@@ -114,7 +114,7 @@ var (
 	}
 	requestsRefused = kind{
 		code: "requests-refused", severity: Warning, group: Proxies,
-		remedy: "the application fails, hangs or is overloaded: read its log, and fix it or add capacity. " +
+		remedy: "no request to the application succeeds: read its log, and fix it or add capacity. " +
 			"Requests return when it recovers; 'shift: false' in a FailoverPolicy turns the refusals off",
 	}
 	routeNoFailover = kind{

@@ -20,8 +20,8 @@ func isDiverted(o model.Outcome) bool {
 // isUnserved matches the attempts that a server has refused or failed.
 func isUnserved(o model.Outcome) bool { return isDiverted(o) || o.Inbound && o.Reason.Fails() }
 
-// refusal returns a match for the servers' counts of the moved requests. At a low rate, most of these are probes,
-// which count as failures of the application.
+// refusal returns a match for the servers' counts of the moved requests. 0.5.0 sends probes, which count as
+// failures of the application, and at a low rate are most of them.
 func (t *traffic) refusal() func(model.Outcome) bool {
 	counts := map[model.OutcomeReason]model.Count{}
 	for _, o := range t.outcomes {

@@ -1,9 +1,7 @@
 package reflex
 
 import (
-	"maps"
 	"math"
-	"strings"
 	"time"
 )
 
@@ -15,8 +13,6 @@ const (
 	confirmation = 2 * Tick
 	// shortestSilence is the least time without a response that counts as a hang, however soon clients give up.
 	shortestSilence = time.Second
-	// mostClients bounds the clients that a gate remembers.
-	mostClients = 1000
 )
 
 // health closes a gate while nothing succeeds. Any response but a server error is a success.
@@ -126,60 +122,4 @@ func (h *health) step(now time.Time) State {
 		return h.cause
 	}
 	return StateOpen
-}
-
-// clients are those of the last minute. With them, one client's failures close no gate that another one is using.
-type clients map[string]*client
-
-type client struct {
-	seen, failed time.Time
-	// counts is false while all of its requests have failed, which says nothing about the application.
-	counts bool
-}
-
-// of returns a client's record, which is a temporary one if there is no room.
-func (cs *clients) of(name string, now time.Time) *client {
-	c := (*cs)[name]
-	if c == nil {
-		c = &client{}
-		if *cs == nil {
-			*cs = clients{}
-		}
-		if len(*cs) < mostClients {
-			(*cs)[strings.Clone(name)] = c
-		}
-	}
-	if now.After(c.seen) {
-		c.seen = now
-	}
-	return c
-}
-
-func (cs *clients) serve(name string, now time.Time) { cs.of(name, now).counts = true }
-
-func (cs *clients) fail(name string, now time.Time) { cs.of(name, now).failed = now }
-
-// refuse counts a client that has had no chance yet.
-func (cs *clients) refuse(name string, now time.Time) {
-	c := cs.of(name, now)
-	c.counts = c.counts || c.failed.IsZero()
-}
-
-func (cs *clients) forget(now time.Time) {
-	maps.DeleteFunc(*cs, func(_ string, c *client) bool { return now.Sub(c.seen) > memory })
-}
-
-// agreeSince reports whether two clients that count have failed since a time, or all if there are fewer.
-func (cs *clients) agreeSince(t time.Time) bool {
-	counted, failed := 0, 0
-	for _, c := range *cs {
-		if !c.counts {
-			continue
-		}
-		counted++
-		if !c.failed.Before(t) {
-			failed++
-		}
-	}
-	return failed >= min(2, counted)
 }

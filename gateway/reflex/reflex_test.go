@@ -179,7 +179,7 @@ func TestWhatClosesAGate(t *testing.T) {
 			}
 		}, StateOpen},
 		"one of two clients": {func(p *port) {
-			p.repeat(1, "job", Succeeded, 0)
+			p.repeat(2, "job", Succeeded, 0)
 			p.repeat(100, "job", Failed, 0)
 		}, StateOpen},
 		"two clients that never succeed": {func(p *port) {
@@ -187,8 +187,12 @@ func TestWhatClosesAGate(t *testing.T) {
 			p.repeat(10, "job-2", Failed, 0)
 		}, StateOpen},
 		"both clients": {func(p *port) {
-			p.repeat(1, "job", Succeeded, 0)
+			p.repeat(2, "job", Succeeded, 0)
 			p.repeat(1, "job", Failed, 0)
+			down(p)
+		}, StateFailing},
+		"a client that has come once": {func(p *port) {
+			p.repeat(1, "job", Succeeded, 0)
 			down(p)
 		}, StateFailing},
 		"a new client that is refused": {func(p *port) {
@@ -231,7 +235,7 @@ func TestWhatClosesAGate(t *testing.T) {
 		}, StateOpen},
 	} {
 		p := newPort()
-		p.repeat(1, "web", Succeeded, 0)
+		p.repeat(2, "web", Succeeded, 0)
 		c.play(p)
 		if p.State() != c.want {
 			t.Errorf("%s: the state is %q", name, p.State())
