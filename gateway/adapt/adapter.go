@@ -74,6 +74,7 @@ func (a *Adapter) Apply(agent, own resource.Set, facts Facts) (resource.Set, []s
 	for typeURL, copies := range r.gateCopies() {
 		out[typeURL] = resource.Sorted(append(out[typeURL], copies...))
 	}
+	r.addDetachedRoutes(out)
 	r.addUpgradesCopies(out)
 	a.rejected.close(out)
 	a.served = out

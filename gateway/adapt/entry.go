@@ -52,9 +52,10 @@ type entry struct {
 	moved    movedFilters
 	gate     *gate
 
-	// upgrades is a cluster's copy, and diverted has the clusters whose copies a listener uses.
+	// upgrades is a cluster's copy.
 	upgrades upgradesCopy
-	diverted []string
+	// detached has the route configurations that were inline in a listener.
+	detached []*entry
 }
 
 // decoded is a decoded resource. Only the field of its type is set, and message points to the same value.

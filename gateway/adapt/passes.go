@@ -46,7 +46,7 @@ var passes = map[string][]pass{
 		{run: shareInterpretersInRoutes, when: hasSharableScripts},
 		{run: markRoutesMovable, when: isOfClient, extends: true},
 		{run: downgradeRoutes, when: isOlderEnvoy},
-		{run: divertUpgradesInRoutes, when: mayRouteUpgrades},
+		{run: divertUpgradesInRoutes, when: mayRouteUpgrades, alsoOwn: true},
 	},
 	resource.ListenerType: {
 		{run: ignoreAddressesInListener, when: usesClusterIdentity},
@@ -60,7 +60,6 @@ var passes = map[string][]pass{
 		{run: eachManager(reportToGates)},
 		{run: eachManager(followRefusals)},
 		{run: eachManager(narrowForLocalClients)},
-		{run: eachManager(divertUpgradesInManager), when: knowsStreamEnds},
 		{run: limitUnsentBytes, tcpOnly: true},
 		{run: copyChains},
 		{run: logRejections, tcpOnly: true},
@@ -69,6 +68,8 @@ var passes = map[string][]pass{
 		{run: eachManager(streamBodiesInManager), when: hasBodyLimits},
 		{run: shareInterpretersInListener, when: isOfIngress},
 		{run: eachManager(downgradeManager), when: isOlderEnvoy},
+		// It is last, because other passes change inline routes.
+		{run: detachRoutes, when: knowsStreamEnds},
 	},
 }
 

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"strings"
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
@@ -21,14 +24,16 @@ import (
 // reset for a failure to connect. No setting tells them apart. So upgrade requests go to a copy of their cluster that
 // has no outlier detection.
 //
-// Inline routes use their copy from the start, because changing them would close the listener's connections. A route
-// configuration may lead to thousands of clusters, so it uses the copies only of those that have carried an upgrade.
+// A copy costs as much as its cluster, so only a cluster that has carried an upgrade gets one. The routes to it change
+// then, so they must not be part of a listener, whose connections a change would close.
 
 const (
 	// upgradesVariant ends the name of a cluster's copy, and its name in statistics.
 	upgradesVariant = "|+upgrades"
 	// upgradedKey is the metadata of a cluster that has carried an upgrade.
 	upgradedKey = "hanse.upgraded"
+	// detachedVariant precedes the digest in the name of a route configuration that was inline.
+	detachedVariant = "|+routes-"
 )
 
 // upgradesCopy is the copy of a cluster and of its endpoints.
@@ -98,21 +103,63 @@ func divertUpgradesInRoutes(j job) {
 	}
 }
 
-// divertUpgradesInManager changes the inline routes to a service port, whose virtual host is named after its cluster.
-func divertUpgradesInManager(j job, f filter) {
-	if f.Kind != resource.OutboundStat {
-		return
-	}
-	for _, host := range f.http.GetRouteConfig().GetVirtualHosts() {
-		cluster := host.GetName()
-		if j.find(resource.ClusterType, cluster).upstream.external {
+// detachRoutes makes a listener get its inline routes to service ports by RDS.
+func detachRoutes(j job) {
+	j.detached = nil
+	for _, f := range j.filters {
+		config := f.http.GetRouteConfig()
+		if config == nil || f.Kind != resource.OutboundStat {
 			continue
 		}
-		host.Routes = withUpgradeRoutes(host.GetRoutes(), []string{cluster})
-		if !slices.Contains(j.diverted, cluster) {
-			j.diverted = append(j.diverted, cluster)
+		// With a digest in the name, listeners share a route configuration only if their routes are equal.
+		config.Name += detachedVariant + resource.Encode(config.GetName(), config).Version[:16]
+		source := resource.Encode(config.GetName(), config)
+		j.detached = append(j.detached, newEntry(resource.RouteType, source, true, j.facts))
+		f.http.RouteSpecifier = &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{
+			RouteConfigName: config.GetName(),
+			ConfigSource: &corev3.ConfigSource{
+				ConfigSourceSpecifier: &corev3.ConfigSource_Ads{Ads: &corev3.AggregatedConfigSource{}},
+				ResourceApiVersion:    corev3.ApiVersion_V3,
+				// After a timeout, the listener would respond 404.
+				InitialFetchTimeout: durationpb.New(0),
+			},
+		}}
+	}
+}
+
+// addDetachedRoutes adds the route configurations of detachRoutes. The listeners must have been adapted.
+func (r round) addDetachedRoutes(to resource.Set) {
+	var routes []*resource.Resource
+	inputsOf := r.inputsFor(resource.RouteType)
+	for _, listener := range r.entries[resource.ListenerType] {
+		if listener.err != nil {
+			routes = append(routes, r.servedRoutesOf(listener.name)...)
+		}
+		for _, e := range listener.detached {
+			r.adapt(e, inputsOf(e))
+			routes = append(routes, e.result)
 		}
 	}
+	if len(routes) > 0 {
+		to[resource.RouteType] = resource.Sorted(append(to[resource.RouteType], routes...))
+	}
+}
+
+// servedRoutesOf returns the detached routes of a listener's previous version, which stays in place of one that
+// cannot be decoded. A new Envoy would wait for them without end.
+func (r round) servedRoutesOf(name string) []*resource.Resource {
+	listener := resource.Layers{r.served}.Find(resource.ListenerType, name)
+	if listener == nil {
+		return nil
+	}
+	var out []*resource.Resource
+	for _, routes := range r.served[resource.RouteType] {
+		detached := strings.Contains(routes.Name, detachedVariant)
+		if detached && bytes.Contains(listener.Body.GetValue(), []byte(routes.Name)) {
+			out = append(out, routes)
+		}
+	}
+	return out
 }
 
 // withUpgradeRoutes puts a route for upgrades before each route that leads to one of the clusters.
@@ -173,14 +220,10 @@ func changeRouteLists(m *xdsmatcherv3.Matcher, change func(*routev3.RouteList)) 
 
 // addUpgradesCopies adds the clusters and endpoints to which upgrades go. The other resources must have been adapted.
 func (r round) addUpgradesCopies(to resource.Set) {
-	names := r.upgradedClusters()
-	for _, e := range r.entries[resource.ListenerType] {
-		names = append(names, e.diverted...)
-	}
-	if len(names) == 0 {
+	if len(r.upgraded) == 0 {
 		return
 	}
-	for _, name := range names {
+	for name := range r.upgraded {
 		e := r.find(resource.ClusterType, name)
 		e.upgrades.copyFrom(e.result, r.find(resource.EndpointType, name).result)
 		if e.upgrades.cluster != nil {

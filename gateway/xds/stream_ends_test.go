@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -106,17 +107,45 @@ func testClosedWebSockets(t *testing.T, address, host string, path ...*envoytest
 	}
 }
 
+// keepRequesting sends requests that must succeed, until stop is called or the test ends.
+func keepRequesting(t *testing.T, target string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var requests sync.WaitGroup
+	requests.Go(func() {
+		for ctx.Err() == nil {
+			if err := expect(http.DefaultClient, "POST", target, 200, "first")(); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	stop = func() {
+		cancel()
+		requests.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
 func TestClosedWebSocketsEjectNoHost(t *testing.T) {
 	t.Run("sidecars", func(t *testing.T) {
 		f := startFederation(t)
 		web := f.envoys["web"]
 		eventually(t, "a request", expect(http.DefaultClient, "GET", f.url(), 200, "first"))
-		before := ejections(t, web)
-		closeByServer(t, openWebSockets(t, loopback(f.http), "payments"))
-		if n := ejections(t, web) - before; n > 0 {
-			t.Errorf("the first WebSockets of a declared upstream have caused %d ejections", n)
-		}
 		testClosedWebSockets(t, loopback(f.open), "payments.shop", web, f.envoys["gate"])
+	})
+	t.Run("a declared upstream", func(t *testing.T) {
+		f := startFederation(t)
+		web := f.envoys["web"]
+		eventually(t, "a request", expect(http.DefaultClient, "GET", f.url(), 200, "first"))
+		const changes = `^listener_manager\.listener_(added|modified|removed|in_place_updated)$`
+		before := fixture.Must(web.Admin.Stats(t.Context(), changes))
+		stop := keepRequesting(t, f.url())
+		testClosedWebSockets(t, loopback(f.http), "payments", web)
+		stop()
+		if after := fixture.Must(web.Admin.Stats(t.Context(), changes)); !maps.Equal(before, after) {
+			t.Errorf("the changes of listeners have grown from %v to %v", before, after)
+		}
 
 		// Without outlier detection, a retry takes an upgrade away from a dead host.
 		f.reach(endpoint("127.0.0.1", freePort(t)), endpoint("127.0.0.1", f.inbound[1]))
