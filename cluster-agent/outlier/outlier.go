@@ -253,14 +253,18 @@ func failing(s Service, in []candidate, now int) []finding {
 		}
 	}
 	slices.SortFunc(out, func(a, b finding) int {
-		return cmp.Or(cmp.Compare(b.mine.share(), a.mine.share()), strings.Compare(a.id, b.id), cmp.Compare(b.mine.calls, a.mine.calls))
+		return cmp.Or(
+			cmp.Compare(b.mine.share(), a.mine.share()),
+			strings.Compare(a.id, b.id),
+			cmp.Compare(b.mine.calls, a.mine.calls))
 	})
 	return out
 }
 
 // among returns the workloads that fail at a port while the others of a group do not.
 func (l Limits) among(group []candidate, port uint16, now int) []finding {
-	suspects := slices.DeleteFunc(slices.Clone(group), func(c candidate) bool { return !l.failing(c.lately[port], now) })
+	healthy := func(c candidate) bool { return !l.failing(c.lately[port], now) }
+	suspects := slices.DeleteFunc(slices.Clone(group), healthy)
 	if len(suspects) == 0 {
 		return nil
 	}

@@ -43,7 +43,7 @@ func reasonByGate(s Said) (model.OutcomeReason, string) {
 		_, text := reasonByEnvoy(s)
 		return model.OutcomeDiverted, "refused for a retry elsewhere: " + text
 	case reflex.CauseShed:
-		return model.OutcomeShed, "shed: the application has no room for the requests of other places, and none other took it"
+		return model.OutcomeShed, "shed: the application has no room for a guest, and no other place took it"
 	}
 	return "", ""
 }

@@ -43,7 +43,9 @@ func reportToGates(j job, f filter) {
 		return
 	}
 	routes := f.http.GetRds().GetRouteConfigName()
-	beginnings := conf.AllFilters(atStage(logdatav3.AccessLogType_DownstreamStart), sampled(reflex.BeginningsKey(routes)))
+	beginnings := conf.AllFilters(
+		atStage(logdatav3.AccessLogType_DownstreamStart),
+		sampled(reflex.BeginningsKey(routes)))
 	ends := conf.AllFilters(
 		atStage(logdatav3.AccessLogType_DownstreamEnd, logdatav3.AccessLogType_DownstreamPeriodic),
 		sampled(reflex.EndsKey(routes)))

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"maps"
 	"slices"
-	"strings"
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -32,8 +31,6 @@ const (
 	upgradesVariant = "|+upgrades"
 	// upgradedKey is the metadata of a cluster that has carried an upgrade.
 	upgradedKey = "hanse.upgraded"
-	// detachedVariant precedes the digest in the name of a route configuration that was inline.
-	detachedVariant = "|+routes-"
 )
 
 // upgradesCopy is the copy of a cluster and of its endpoints.
@@ -112,7 +109,7 @@ func detachRoutes(j job) {
 			continue
 		}
 		// With a digest in the name, listeners share a route configuration only if their routes are equal.
-		config.Name += detachedVariant + resource.Encode(config.GetName(), config).Version[:16]
+		config.Name += resource.DetachedVariant + resource.Encode(config.GetName(), config).Version[:16]
 		source := resource.Encode(config.GetName(), config)
 		j.detached = append(j.detached, newEntry(resource.RouteType, source, true, j.facts))
 		f.http.RouteSpecifier = &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{
@@ -133,7 +130,8 @@ func (r round) addDetachedRoutes(to resource.Set) {
 	inputsOf := r.inputsFor(resource.RouteType)
 	for _, listener := range r.entries[resource.ListenerType] {
 		if listener.err != nil {
-			routes = append(routes, r.servedRoutesOf(listener.name)...)
+			// Its previous version stays, and a new Envoy would wait for the routes of that without end.
+			routes = append(routes, resource.Layers{r.served}.DetachedRoutes(listener.name)...)
 		}
 		for _, e := range listener.detached {
 			r.adapt(e, inputsOf(e))
@@ -143,23 +141,6 @@ func (r round) addDetachedRoutes(to resource.Set) {
 	if len(routes) > 0 {
 		to[resource.RouteType] = resource.Sorted(append(to[resource.RouteType], routes...))
 	}
-}
-
-// servedRoutesOf returns the detached routes of a listener's previous version, which stays in place of one that
-// cannot be decoded. A new Envoy would wait for them without end.
-func (r round) servedRoutesOf(name string) []*resource.Resource {
-	listener := resource.Layers{r.served}.Find(resource.ListenerType, name)
-	if listener == nil {
-		return nil
-	}
-	var out []*resource.Resource
-	for _, routes := range r.served[resource.RouteType] {
-		detached := strings.Contains(routes.Name, detachedVariant)
-		if detached && bytes.Contains(listener.Body.GetValue(), []byte(routes.Name)) {
-			out = append(out, routes)
-		}
-	}
-	return out
 }
 
 // withUpgradeRoutes puts a route for upgrades before each route that leads to one of the clusters.

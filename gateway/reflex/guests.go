@@ -6,6 +6,8 @@ const (
 	// Requests suffer when the bad ones exceed twice their usual share, and tolerance, by harmful requests. One that
 	// fails for lack of capacity counts as failedWeight slow ones.
 	tolerance, harmful, failedWeight = 0.1, 2.5, 4
+	// strainful replaces harmful while there are no guests. A pause of the application should not reach it.
+	strainful = 4 * harmful
 	// limitLife is the time after which a limit ends, if nothing has exceeded it.
 	limitLife = 10 * time.Second
 	// fewSuspects is the first limit once suspect guests arrive, and the number of them that may run unusually long.
@@ -24,7 +26,7 @@ type room struct {
 	// requests and bad count since the last step, and harm sums up the excess of bad ones.
 	requests, bad int
 	harm          float64
-	// doubted is the time of the last counted request if that was bad, and strained the last one of harm without guests.
+	// doubted is the time of the last counted request, if that was bad. strained is that of harm without guests.
 	doubted, strained time.Time
 
 	// limit is the number of young guests in flight while limited is set.
@@ -169,10 +171,10 @@ func (m *room) step(now time.Time) {
 		m.exceeded = now
 	}
 	switch {
-	case m.harm >= harmful && !m.hosting(now):
+	case m.harm >= strainful && !m.hosting(now):
 		m.harm = 0
 		m.strained = now
-	case m.harm >= harmful:
+	case m.harm >= harmful && m.hosting(now):
 		m.reduce(now)
 	case now.Sub(m.exceeded) > limitLife:
 		m.limited = false

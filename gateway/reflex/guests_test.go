@@ -101,7 +101,7 @@ func TestWhenSuspectsAreDeclined(t *testing.T) {
 		"two run long":      {func() *port { return neighbour("suspect", 2) }, true},
 		"others run long":   {func() *port { return neighbour("away", 2) }, false},
 		"own ones are long": {func() *port { return withSuspects(1, 5*time.Second, 2) }, false},
-		"own ones suffer":   {func() *port { return withSuspects(5, time.Second, 0) }, true},
+		"own ones suffer":   {func() *port { return withSuspects(25, time.Second, 0) }, true},
 		"a standby": {func() *port {
 			p := newPort()
 			p.begin("suspect")

@@ -46,7 +46,8 @@ func TestParseReport(t *testing.T) {
 			t.Errorf("%s: %+v, want the result %d", rest, got, want)
 		}
 	}
-	for _, line := range []string{"", "-", "- DownstreamEnd 1f 1", "local in|80", route + " x", route + " DownstreamEnd"} {
+	damaged := []string{"", "-", "- DownstreamEnd 1f 1", "local in|80", route + " x", route + " DownstreamEnd"}
+	for _, line := range damaged {
 		if got, ok := ParseReport(line); ok {
 			t.Errorf("%q: %+v", line, got)
 		}
@@ -112,7 +113,8 @@ func TestAGateOpensAfterAnyReports(t *testing.T) {
 		}
 		if rapid.Bool().Draw(t, "success") {
 			p.end("local", "c", Succeeded, 0)
-			if p.Step(p.now); p.State() != StateOpen {
+			p.Step(p.now)
+			if p.State() != StateOpen {
 				t.Fatal("a success has not opened the gate")
 			}
 		}

@@ -79,7 +79,8 @@ func ParseReport(line string) (Report, bool) {
 	var timed, responded bool
 	r.Took, timed = parseMillis(next())
 	complete := next() != "-"
-	if r.Response, responded = parseMillis(next()); !responded {
+	r.Response, responded = parseMillis(next())
+	if !responded {
 		r.Response = r.Took
 	}
 	e := ending{complete: complete, streamed: next() != "0", status: next(), grpc: next(), details: next()}

@@ -55,7 +55,8 @@ func (s Shift) suspect() bool {
 // near reports whether two shifts differ by rounding errors at most.
 func (s Shift) near(o Shift) bool {
 	return slices.EqualFunc(s, o, func(a, b Move) bool {
-		return a.Place == b.Place && a.Errors == b.Errors && math.Abs(a.Gives-b.Gives)+math.Abs(a.Gets-b.Gets) < negligible
+		distance := math.Abs(a.Gives-b.Gives) + math.Abs(a.Gets-b.Gets)
+		return a.Place == b.Place && a.Errors == b.Errors && distance < negligible
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/api/model"
+	"github.com/hanse-mesh/hanse/gateway/xds/resource"
 )
 
 // maxReason is the largest length in bytes of a refusal's reason; longer ones are cut.
@@ -113,7 +114,19 @@ func (c *Cache) Holds(class, typeURL, name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cl := c.classes[class]
-	if cl == nil || len(cl.sessions) == 0 || cl.set.Find(typeURL, name) == nil {
+	if cl == nil || !cl.holds(typeURL, name) {
+		return false
+	}
+	if typeURL != resource.ListenerType {
+		return true
+	}
+	// Envoy accepts a listener before it has its routes, and gives it no connection until then.
+	lacks := func(routes *resource.Resource) bool { return !cl.holds(resource.RouteType, routes.Name) }
+	return !slices.ContainsFunc(cl.set.DetachedRoutes(name), lacks)
+}
+
+func (cl *class) holds(typeURL, name string) bool {
+	if len(cl.sessions) == 0 || cl.set.Find(typeURL, name) == nil {
 		return false
 	}
 	for _, s := range cl.sessions {

@@ -38,3 +38,19 @@ func TestHoldsOnlyAnAcceptedVersion(t *testing.T) {
 	r.events.wait(t, "nacked w Listener bad", 1)
 	holds("after a NACK", false)
 }
+
+func TestAListenerIsHeldOnlyWithItsDetachedRoutes(t *testing.T) {
+	const name = "a" + resource.DetachedVariant + "1"
+	r := newRig(t)
+	// The listener's body has its version.
+	r.cache.Set("w", resource.Set{lds: set(lds, "l="+name), rds: set(rds, name+"=1")})
+	c := r.open(t, "w")
+	c.subscribe(lds)
+	c.expect("Listener l=" + name)
+	r.events.wait(t, "acked w Listener", 1)
+	equal(t, "without its routes", r.cache.Holds("w", lds, "l"), false)
+	c.subscribe(rds, name)
+	c.expect("RouteConfiguration " + name + "=1")
+	r.events.wait(t, "acked w RouteConfiguration", 1)
+	equal(t, "with them", r.cache.Holds("w", lds, "l"), true)
+}

@@ -70,7 +70,8 @@ func (l *Layer) newest() *revision {
 	return l.current
 }
 
-// DeltaRuntime sends each revision to an Envoy. Its requests say nothing new: it has one layer, and accepts any numbers.
+// DeltaRuntime sends each revision to an Envoy. Its requests say nothing new: it has one layer, and accepts any
+// numbers.
 func (l *Layer) DeltaRuntime(stream runtimev3.RuntimeDiscoveryService_DeltaRuntimeServer) error {
 	first, err := stream.Recv()
 	if err != nil {

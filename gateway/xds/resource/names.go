@@ -36,6 +36,9 @@ const (
 	FirstPrefix = "first|"
 	// InboundRoutesPrefix begins the names of the route configurations of a workload's ports.
 	InboundRoutesPrefix = "inbound|"
+	// DetachedVariant precedes the digest in the name of a route configuration that the proxy has taken out of a
+	// listener.
+	DetachedVariant = "|+routes-"
 	// ClientsHTTP ends the names of a pod's clusters for clients that are applications, not Envoys.
 	ClientsHTTP = "any-http"
 	// OpenRoutes is the listener that offers every HTTP service by Host, and its route configuration.

@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 )
@@ -34,6 +35,17 @@ func (l Layers) Of(typeURL string) []*Resource {
 		}
 	}
 	return out
+}
+
+// DetachedRoutes returns the route configurations that the proxy has taken out of a listener.
+func (l Layers) DetachedRoutes(listener string) []*Resource {
+	found := l.Find(ListenerType, listener)
+	if found == nil {
+		return nil
+	}
+	return slices.DeleteFunc(l.Of(RouteType), func(r *Resource) bool {
+		return !strings.Contains(r.Name, DetachedVariant) || !bytes.Contains(found.Body.GetValue(), []byte(r.Name))
+	})
 }
 
 // Merged returns the set as a single layer.
