@@ -22,7 +22,12 @@ func TestAShiftReachesSnapshotStatusAndDisk(t *testing.T) {
 		return s
 	}
 	atHome := func(s *site) uint32 {
-		return s.Build().Services[0].Assignments[0].Assignment.Priorities[0].Groups[0].Weight
+		port := s.Build().Services[0]
+		a, shifted := port.Shifted[sick.ID]
+		if !shifted {
+			a = port.Assignments[0].Assignment
+		}
+		return a.Priorities[0].Groups[0].Weight
 	}
 	s := start()
 	for _, delayed := range []bool{true, false} {

@@ -92,7 +92,7 @@ func fileLog(path, format string, filter *accesslogv3.AccessLogFilter) *accesslo
 // retried.
 func gateMappers(cluster string, final *accesslogv3.AccessLogFilter) []*hcmv3.ResponseMapper {
 	overflow := conf.ResponseFlags("UO")
-	body := conf.InlineString("hanse: the workload is overloaded\n")
+	body := conf.InlineString(overloadedText)
 	traits := traitMatchers(cluster)
 	rejected := conf.AnyFilter(
 		withStatus(accesslogv3.ComparisonFilter_EQ, 403), withStatus(accesslogv3.ComparisonFilter_EQ, 429))

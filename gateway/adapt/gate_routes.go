@@ -93,7 +93,7 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 	}
 	r.GetRoute().ClusterSpecifier = &routev3.RouteAction_Cluster{Cluster: rule.Action.Cluster(j.gate.name)}
 	if rule.Refuses() {
-		r = refusal(rule.Cause + own)
+		r = refusal(rule.Cause, own)
 	}
 	// A first attempt counts, or a client could escape this cluster's limits by making its application fail.
 	if rule.Refuses() && !rule.SendsAway() {
@@ -104,9 +104,16 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 	return r
 }
 
-func refusal(value string) *routev3.Route {
-	r := conf.DirectResponse(nil, 503, "hanse: the workload refuses requests that can be retried elsewhere\n")
-	r.ResponseHeadersToAdd = refusalHeaders(value)
+// overloadedText is the body of a guest's response for lack of room.
+const overloadedText = "hanse: the workload is overloaded\n"
+
+func refusal(cause, cluster string) *routev3.Route {
+	text := "hanse: the workload refuses requests that can be retried elsewhere\n"
+	if cause == reflex.CauseShed {
+		text = overloadedText
+	}
+	r := conf.DirectResponse(nil, 503, text)
+	r.ResponseHeadersToAdd = refusalHeaders(cause + cluster)
 	return r
 }
 

@@ -1,7 +1,7 @@
 package reflex
 
 import (
-	"maps"
+	"math"
 	"strings"
 	"time"
 )
@@ -11,6 +11,8 @@ const (
 	mostClients = 1000
 	// wrongedMemory replaces memory for a client that was refused for the failures of others.
 	wrongedMemory = 10 * memory
+	// weightLife is the time within which a client's successes lose most of their weight.
+	weightLife = 10 * time.Second
 )
 
 // clients are those of a gate's last minute, by name. With them, one client's failures close no gate that another one
@@ -20,13 +22,15 @@ type clients map[string]*client
 type client struct {
 	seen, failed time.Time
 	successes    int
+	// weight counts its recent successes.
+	weight float64
 	// wronged is set if it was refused, and no request of its own has failed.
 	wronged bool
 }
 
-// counts reports whether a gate waits for a client to fail too. One that has never succeeded shows nothing by failing,
+// regular reports whether a gate waits for a client to fail too. One that has never succeeded shows nothing by failing,
 // and one that has succeeded once may not come again.
-func (c *client) counts() bool { return c.successes > 1 || c.wronged }
+func (c *client) regular() bool { return c.successes > 1 || c.wronged }
 
 // of returns a client's record, which is a temporary one if there is no room.
 func (cs *clients) of(name string, now time.Time) *client {
@@ -46,7 +50,11 @@ func (cs *clients) of(name string, now time.Time) *client {
 	return c
 }
 
-func (cs *clients) serve(name string, now time.Time) { cs.of(name, now).successes++ }
+func (cs *clients) serve(name string, now time.Time) {
+	c := cs.of(name, now)
+	c.successes++
+	c.weight++
+}
 
 func (cs *clients) fail(name string, now time.Time) {
 	c := cs.of(name, now)
@@ -59,23 +67,33 @@ func (cs *clients) refuse(name string, now time.Time) {
 	c.wronged = c.failed.IsZero()
 }
 
-func (cs *clients) forget(now time.Time) {
-	maps.DeleteFunc(*cs, func(_ string, c *client) bool {
-		return now.Sub(c.seen) > wrongedMemory || now.Sub(c.seen) > memory && !c.wronged
-	})
-}
-
-// agreeSince reports whether two clients that count have failed since a time, or all if there are fewer.
-func (cs *clients) agreeSince(t time.Time) bool {
-	counted, failed := 0, 0
-	for _, c := range *cs {
-		if !c.counts() {
-			continue
-		}
-		counted++
-		if !c.failed.Before(t) {
-			failed++
+// age lets some time pass.
+func (cs *clients) age(passed time.Duration, now time.Time) {
+	kept := math.Exp(-float64(passed) / float64(weightLife))
+	for name, c := range *cs {
+		c.weight *= kept
+		if now.Sub(c.seen) > wrongedMemory || now.Sub(c.seen) > memory && !c.wronged {
+			delete(*cs, name)
 		}
 	}
-	return failed >= min(2, counted)
+}
+
+// failedSince tells how widely clients have failed since a time. two is set if two regular ones have, or all if there
+// are fewer. most is set if they have had at least half of the recent successes.
+func (cs *clients) failedSince(t time.Time) (two, most bool) {
+	var regular, failed int
+	var balance float64
+	for _, c := range *cs {
+		switch {
+		case !c.regular():
+		case c.failed.Before(t):
+			regular++
+			balance -= c.weight
+		default:
+			regular++
+			failed++
+			balance += c.weight
+		}
+	}
+	return failed >= min(2, regular), balance >= 0
 }

@@ -49,7 +49,7 @@ const (
 // Take records one of Envoy's reports.
 func (g *Gate) Take(r Report, now time.Time) {
 	g.reported = now
-	if r.Rule.Returned {
+	if r.Rule.Returned && g.state != StateOpen {
 		g.returned = now
 	}
 	g.sample.take(r)
@@ -77,7 +77,7 @@ func (g *Gate) Step(now time.Time) Settings {
 		}
 		s.Percent[Quiet] = 0
 		s.Percent[Down] = 100
-		s.Percent[Closed] = g.trials.refusedPercent(now)
+		s.Percent[Closed] = g.trials.step(&g.health.clients, now)
 	}
 	if g.state == StateFailing {
 		s.Percent[Failing] = s.Percent[Closed]

@@ -19,6 +19,8 @@ const (
 type room struct {
 	// The guests in flight. suspects are among hosted.
 	hosted, suspects, waiting flight
+	// left has the times at which clients have left unfamiliar suspects. The application may still be working on them.
+	left flight
 	// visited is the time of the last report of a guest, and suspected that of a suspect one.
 	visited, suspected time.Time
 
@@ -57,7 +59,7 @@ func (m *room) take(r Report, inGateway bool, now time.Time) {
 	}
 	// Requests may have waited behind suspect ones.
 	if now.Sub(m.suspected) > memory {
-		m.usual.addDuration(r.Took, now)
+		m.usual.longest.add(r.Took, 5*memory, now)
 	}
 	if own {
 		m.usual.served = now
@@ -83,7 +85,13 @@ func (m *room) visit(r Report, now time.Time) {
 		m.suspects.take(r, now)
 		m.suspected = now
 	}
+	if r.Rule.Suspect && r.Result == Abandoned && r.Took > m.unfamiliarFrom() {
+		m.left = append(m.left[max(0, len(m.left)-fewSuspects):], now)
+	}
 }
+
+// unfamiliarFrom returns the duration from which a request is much longer than any that the workload has had lately.
+func (m *room) unfamiliarFrom() time.Duration { return 2*m.usual.longest.value + slowMargin }
 
 // startSlowly limits guests when the first suspect one arrives. Until there is harm, each quick response adds one.
 func (m *room) startSlowly(r Report, now time.Time) {
@@ -147,9 +155,9 @@ func (m *room) apply(s *Settings, now time.Time) {
 }
 
 // wary reports whether further suspect guests could stop the workload's own requests without any warning: these suffer
-// even without guests, or some suspects run much longer than any familiar request.
+// even without guests, or some suspects are unfamiliar.
 func (m *room) wary(now time.Time) bool {
-	unfamiliar := m.suspects.olderThan(2*m.usual.longest+slowMargin, now)
+	unfamiliar := m.suspects.olderThan(m.unfamiliarFrom(), now) + m.left.since(now.Add(-memory))
 	return now.Sub(m.usual.served) < memory && (unfamiliar >= fewSuspects || now.Sub(m.strained) < memory/2)
 }
 

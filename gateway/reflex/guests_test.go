@@ -102,6 +102,13 @@ func TestWhenSuspectsAreDeclined(t *testing.T) {
 		"others run long":   {func() *port { return neighbour("away", 2) }, false},
 		"own ones are long": {func() *port { return withSuspects(1, 5*time.Second, 2) }, false},
 		"own ones suffer":   {func() *port { return withSuspects(25, time.Second, 0) }, true},
+		"two were left by their clients": {func() *port {
+			p := neighbour("suspect", 2)
+			p.wait(2 * time.Second)
+			p.end("suspect", "far", Abandoned, 2*time.Second)
+			p.end("suspect", "far", Abandoned, 2*time.Second)
+			return p
+		}, true},
 		"a standby": {func() *port {
 			p := newPort()
 			p.begin("suspect")

@@ -23,6 +23,9 @@ type health struct {
 	served time.Time
 	// usualRun is the longest recent run that has ended without closing the gate. It fades within memory.
 	usualRun float64
+	// slowestResponse is the longest recent time until a successful response, and succeeded the time of the last.
+	slowestResponse peak
+	succeeded       time.Time
 	// own is the time of the last report of a request that was no guest.
 	own     time.Time
 	stepped time.Time
@@ -57,6 +60,7 @@ func (h *health) take(r Report, now time.Time) {
 	case r.Rule.Refuses():
 		h.clients.refuse(r.Client, now)
 	case r.Result == Succeeded:
+		h.slowestResponse.add(r.Response, memory, now)
 		h.succeed(r.Client, began, began.Add(r.Response))
 	case began.Before(h.served):
 		// A later request has been served.
@@ -84,6 +88,7 @@ func (h *health) succeed(client string, began, responded time.Time) {
 	if began.After(h.served) {
 		h.served = began
 	}
+	h.succeeded = responded
 	if !h.closed {
 		h.usualRun = max(h.usualRun, float64(h.failures))
 	}
@@ -113,13 +118,23 @@ func (h *health) step(now time.Time) State {
 	if passed := now.Sub(h.stepped); passed >= time.Second {
 		h.stepped = now
 		h.usualRun *= math.Exp(-float64(passed) / float64(memory))
-		h.clients.forget(now)
+		h.clients.age(passed, now)
 	}
 	confirmed := !h.suspected.IsZero() && h.last.Sub(h.suspected) >= confirmation
-	impatient := h.cause == StateHanging && h.last.Sub(h.began) < shortestSilence
-	h.closed = confirmed && !impatient && h.clients.agreeSince(h.first)
+	h.closed = confirmed && !h.mayBeSlow() && h.widespread()
 	if h.closed {
 		return h.cause
 	}
 	return StateOpen
+}
+
+// mayBeSlow reports whether clients give up sooner than the application has lately needed for a response.
+func (h *health) mayBeSlow() bool {
+	silence := min(h.last.Sub(h.began), h.last.Sub(h.succeeded))
+	return h.cause == StateHanging && silence < max(shortestSilence, h.slowestResponse.value)
+}
+
+func (h *health) widespread() bool {
+	two, most := h.clients.failedSince(h.first)
+	return two && most
 }

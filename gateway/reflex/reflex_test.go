@@ -77,6 +77,9 @@ func TestWhoIsNeverRefusedOrLimited(t *testing.T) {
 		if rule.Refuses() && (traits&Movable == 0 || traits&(Pinned|Large) != 0) {
 			t.Fatalf("%s refuses a request that cannot be retried", rule.Name)
 		}
+		if rule.Refuses() && (attempt == LastAttempt) != (rule.Cause == CauseShed) {
+			t.Fatalf("%s has the cause %s at attempt %d", rule.Name, rule.Cause, attempt)
+		}
 		if own && attempt == LastAttempt && rule.Action != Serve {
 			t.Fatalf("%s can fail an own request", rule.Name)
 		}
@@ -193,6 +196,17 @@ func TestWhatClosesAGate(t *testing.T) {
 			p.repeat(1, "job", Failed, 0)
 			down(p)
 		}, StateFailing},
+		"two clients with few successes": {func(p *port) {
+			p.repeat(50, "web", Succeeded, 0)
+			for _, result := range []Result{Succeeded, Failed} {
+				p.repeat(5, "job-1", result, 0)
+				p.repeat(5, "job-2", result, 0)
+			}
+		}, StateOpen},
+		"clients that leave sooner than responses come": {func(p *port) {
+			p.repeat(1, "web", Succeeded, 8*time.Second)
+			p.repeat(70, "web", Abandoned, Tick)
+		}, StateOpen},
 		"a client that has come once": {func(p *port) {
 			p.repeat(1, "job", Succeeded, 0)
 			down(p)
@@ -265,6 +279,24 @@ func TestAClosedGateTriesRarelyAndRestsWhenRequestsReturn(t *testing.T) {
 		}
 		if tried < want[0] || tried > want[1] {
 			t.Errorf("returning is %t: %d of 600 first attempts are admitted", returning, tried)
+		}
+	}
+}
+
+func TestOneClientCannotUseUpTheTrials(t *testing.T) {
+	for second, wantTrials := range map[string]bool{"job": true, "web": false} {
+		p := newPort()
+		for _, result := range []Result{Succeeded, Failed} {
+			p.repeat(5, "web", result, 0)
+			p.repeat(5, "job", result, 0)
+		}
+		p.wait(shortestPause)
+		for _, client := range []string{"job", second} {
+			p.begin("other")
+			p.repeat(1, client, Failed, 0)
+		}
+		if trials := p.settings.Percent[Closed] < 100; p.State() == StateOpen || trials != wantTrials {
+			t.Errorf("after trials of job and %s: %+v", second, p.settings)
 		}
 	}
 }

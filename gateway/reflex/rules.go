@@ -120,13 +120,17 @@ var Rules = []Rule{
 	// With two places, this also gives the other one a second chance.
 	{Name: "closed-again", When: Closed, First: 2, Last: ReturnAttempt, Action: Refuse, Cause: CauseDown},
 	{
-		Name: "closed-foreign", When: Closed, With: Refused, Without: RefusedHere, Last: LastAttempt - 1,
+		Name: "closed-foreign", When: Closed, With: Refused, Without: RefusedHere | Home, Last: LastAttempt - 1,
 		Action: Refuse, Cause: CauseDeclined,
 	},
 
 	// An upgraded connection would hold its place in a limit for hours.
 	{Name: "upgrade", With: Upgrade},
-	{Name: "wary-shifted", When: Wary, With: Shifted, Without: native, Action: Refuse, Cause: CauseDeclined},
+	{
+		Name: "wary-shifted", When: Wary, With: Shifted, Without: native, Last: LastAttempt - 1,
+		Action: Refuse, Cause: CauseDeclined,
+	},
+	{Name: "wary-last", When: Wary, With: Shifted, Without: native, Action: Refuse, Cause: CauseShed},
 	{
 		Name: "wary", When: Wary, With: Refused, Without: native | RefusedHere | Errors, Last: LastAttempt - 1,
 		Action: Refuse, Cause: CauseDeclined,
@@ -140,7 +144,7 @@ var Rules = []Rule{
 	{Name: "away", With: Homed, Without: native, Action: Host},
 
 	{Name: "returned", When: Down, With: RefusedHere, First: ReturnAttempt, Returned: true},
-	{Name: "home", With: Home, Without: RefusedHere},
+	{Name: "home", With: Home | Refused, Without: RefusedHere, Returned: true},
 	{Name: "moved", With: Refused, Last: LastAttempt - 1, Action: Host},
 	{Name: "other"},
 }

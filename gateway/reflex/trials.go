@@ -17,9 +17,14 @@ const (
 
 // trials admits single requests through a closed gate. They are ordinary requests, so none runs twice.
 type trials struct {
-	// closed is the time of the closing, and tried that of the last trial, after which the next waits for pause.
+	// closed is the time of the closing, and tried that of the last trial.
 	closed, tried time.Time
-	pause         time.Duration
+	// round is the time at which the last trials began, and pause the time from then until the next.
+	round time.Time
+	pause time.Duration
+	// unsettled is set while the trials since then have failed for too few clients. They then go on, because one client
+	// with bad requests could otherwise use up all of them.
+	unsettled bool
 	// arrivals counts the attempts since tried, and pending the trials in flight.
 	arrivals int
 	pending  pending
@@ -28,7 +33,9 @@ type trials struct {
 	resting           bool
 }
 
-func newTrials(now time.Time) trials { return trials{closed: now, tried: now, pause: shortestPause} }
+func newTrials(now time.Time) trials {
+	return trials{closed: now, tried: now, round: now, pause: shortestPause}
+}
 
 func (t *trials) take(r Report, now time.Time) {
 	t.pending.take(r, t.closed, now)
@@ -44,14 +51,18 @@ func (t *trials) take(r Report, now time.Time) {
 }
 
 func (t *trials) begin(r *Rule, now time.Time) {
-	if r.Returned {
+	// A closed gate admits a guest only as a trial, or as its last attempt.
+	if r.Returned || r.Action != Serve {
 		t.returned++
 	}
-	if now.Sub(t.tried) >= t.pause {
-		t.tried = now
-		t.arrivals = 0
+	if now.Sub(t.round) >= t.pause {
+		t.round = now
 		t.pause = min(pauseGrowth*t.pause, longestPause)
+	} else if !t.unsettled {
+		return
 	}
+	t.tried = now
+	t.arrivals = 0
 }
 
 func (t *trials) countRefusal(r *Rule) {
@@ -71,14 +82,17 @@ func (t *trials) outlive(slowest time.Duration, now time.Time) bool {
 	return t.pending > 0 && t.pause > shortestPause && now.Sub(t.tried) > 2*slowest+shortestSilence
 }
 
-func (t *trials) refusedPercent(now time.Time) int {
-	since := now.Sub(t.tried)
+// step returns the percentage of attempts to refuse.
+func (t *trials) step(cs *clients, now time.Time) int {
+	two, _ := cs.failedSince(t.round)
+	t.unsettled = !two && t.pause > shortestPause
+	since := max(Tick, now.Sub(t.tried))
 	// A trial that hangs may hold one of the client's few threads.
 	awaited := t.pending > 0 && t.pause > shortestPause && since < Patience
 	switch {
 	case t.resting:
 		return restingPercent
-	case since < t.pause || awaited:
+	case now.Sub(t.round) < t.pause && !t.unsettled || awaited:
 		return 100
 	}
 	rate := float64(max(1, t.arrivals)) / since.Seconds()

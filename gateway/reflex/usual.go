@@ -20,9 +20,8 @@ type usual struct {
 	slowFrom  time.Duration
 	// bad is the share of bad requests.
 	bad float64
-	// longest is the longest recent request, which ended at longestAt.
-	longest   time.Duration
-	longestAt time.Time
+	// longest is the duration of the longest recent request.
+	longest peak
 	// served is the time of the last own success.
 	served time.Time
 }
@@ -38,14 +37,20 @@ func (u *usual) addResponse(response time.Duration) {
 	}
 }
 
-func (u *usual) addDuration(took time.Duration, now time.Time) {
-	if took >= u.longest || now.Sub(u.longestAt) > 5*memory {
-		u.longest = took
-		u.longestAt = now
-	}
-}
-
 // addBad lets the usual share follow that of some more requests.
 func (u *usual) addBad(bad, requests float64) {
 	u.bad += (bad - requests*u.bad) / (requests + 2*samples)
+}
+
+// peak is the longest of some recent durations.
+type peak struct {
+	value time.Duration
+	at    time.Time
+}
+
+// add takes a duration, which replaces a longer one that is older than life.
+func (p *peak) add(value, life time.Duration, now time.Time) {
+	if value >= p.value || now.Sub(p.at) > life {
+		*p = peak{value: value, at: now}
+	}
 }

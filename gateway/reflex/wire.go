@@ -24,7 +24,7 @@ const (
 	// CauseFull marks a guest beyond the limit, and CauseDeclined any other that the workload does not take.
 	CauseFull     = "full/"
 	CauseDeclined = "declined/"
-	// CauseShed is final: it marks a guest beyond the limit that can neither be retried nor wait.
+	// CauseShed is final: it marks a guest without room that can neither be retried nor wait.
 	CauseShed = "shed/"
 	// CauseProbe marks a failed probe, which has reached the application. 0.5.0 sends it.
 	CauseProbe = "probe/"

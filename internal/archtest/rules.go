@@ -347,6 +347,7 @@ var exclusive = map[string][]string{
 	"github.com/vishvananda/netns":   {"e2e/wan"},
 	"github.com/envoyproxy/go-control-plane/envoy": {
 		"gateway/xds", "gateway/adapt", "gateway/envoytest", "gateway/bootstrap", "gateway/serve", "gateway/publish",
+		"gateway/reflex/keeper",
 		"gateway/relay", "cmd/hanse", "e2e",
 	},
 	"github.com/envoyproxy/go-control-plane/pkg": {"gateway/serve", "gateway/publish"},

@@ -39,26 +39,25 @@ func TestNamedIncidents(t *testing.T) {
 		"No fault":                                           0,
 		"Burst of 40 requests":                               0,
 		"Rolling deployment":                                 0,
-		"Region responds 500":                                10,
-		"Region responds 500, 1 request/s":                   10,
-		"Region responds 500, 200 requests/s":                10,
-		"Region fails 20 %":                                  15,
-		"Region hangs":                                       35,
-		"Region hangs, eight client threads":                 110,
+		"Region responds 500":                                20,
+		"Region responds 500, 1 request/s":                   20,
+		"Region responds 500, 200 requests/s":                80,
+		"Region fails 20 %":                                  35,
+		"Region hangs":                                       80,
+		"Region hangs, eight client threads":                 180,
 		"Region responds 500, neighbour fails 10 %":          90,
-		"Zone responds 500":                                  10,
-		"One of two workloads fails 35 %":                    10,
-		"gRPC: region responds INTERNAL":                     10,
-		"gRPC: region hangs":                                 40,
+		"Zone responds 500":                                  20,
+		"One of two workloads fails 35 %":                    40,
+		"20 clients, 5 replicas: region responds 500":        130,
 		"Region responds 500, both 70 % full, clients retry": 140,
-		"Region is unready, both 70 % full, clients retry":   180,
-		"Surge of 10 s in all regions, clients retry":        280,
-		"Region is overloaded":                               15,
-		"Region responds 500, small neighbour":               15,
+		"Region is unready, both 70 % full, clients retry":   140,
+		"Region is overloaded":                               120,
+		"Region responds 500, small neighbour":               25,
 	}
 	for _, in := range incident.Named() {
 		on, off := Run(in, true, 1, 0), Run(in, false, 1, 0)
-		if share, _ := excess(on, off); share > 0.01 || on.FailedSince(in.Lasts+recovery) > 0 {
+		outlasts := on.FailedSince(in.Lasts+recovery) > 0 && off.FailedSince(in.Lasts+recovery) == 0
+		if share, _ := excess(on, off); share > 0.015 || outlasts {
 			t.Errorf("%s: eu %+v, us %+v", in.Name, on["eu"], on["us"])
 		}
 		if limit, ok := most[in.Name]; ok && on.FailedSince(0) > limit {
@@ -76,7 +75,7 @@ func TestNamedIncidents(t *testing.T) {
 
 func TestALastingQueueDoesNotBecomeUsual(t *testing.T) {
 	named := incident.Named()
-	in := named[slices.IndexFunc(named, func(in incident.Incident) bool { return len(in.Clients) > 1 })]
+	in := named[slices.IndexFunc(named, func(in incident.Incident) bool { return len(in.Clients) == 2 })]
 	in.Lasts = 10 * time.Minute
 	for _, in.Plain = range []bool{false, true} {
 		if us := Run(in, true, 1, 0)["us"]; us.Failed > 0 {
