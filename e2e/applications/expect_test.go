@@ -54,6 +54,15 @@ func stays(hanse, control outcomes) error {
 		suite.Expect(moved <= tolerance, "%d requests moved, want at most %d", moved, tolerance))
 }
 
+// fewMove is for a client that Hanse cannot tell from a troubled one, because they share a proxy or it is new. A trial
+// or its first burst may move, but no more than a fifth of its requests.
+func fewMove(hanse, control outcomes) error {
+	moved, limit := hanse.moved(), len(hanse)/5
+	return errors.Join(
+		served(hanse, control),
+		suite.Expect(moved <= limit, "%d requests moved, want at most %d", moved, limit))
+}
+
 // served expects that no more requests fail or run twice than in the control, wherever they are served.
 func served(hanse, control outcomes) error {
 	return errors.Join(

@@ -19,6 +19,9 @@ var rounds = [][]group{
 		{name: "healthy", situations: healthy},
 	},
 	{
+		{name: "healthy-reported", situations: reported},
+	},
+	{
 		{name: "outage", situations: outages},
 		{name: "proxy", situations: stoppedProxies, separate: true},
 	},

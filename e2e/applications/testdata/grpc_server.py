@@ -17,6 +17,9 @@ def begin(context):
     if "cached" not in query and not state.database_works():
         context.set_trailing_metadata(SITE_METADATA)
         context.abort(grpc.StatusCode.UNAVAILABLE, "the database is down")
+    if query["status"] != "200":
+        context.set_trailing_metadata(SITE_METADATA)
+        context.abort(grpc.StatusCode.UNKNOWN, "the input is bad")
     return int(query["ms"]) / 1000
 
 
