@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/hanse-mesh/hanse/e2e/suite"
+	"github.com/hanse-mesh/hanse/gateway/reflex"
 	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 )
 
@@ -50,9 +51,11 @@ func (t trial) staticConfig(proxy, credentials string) string {
 	var config object
 	text, err := os.ReadFile(t.Data(proxy) + "/envoy/bootstrap.json")
 	t.must(err, json.Unmarshal(text, &config))
-	named := map[any]object{}
+	named, sampled := map[any]object{}, object{}
 	for _, r := range t.dumped(proxy, "dynamic_route_configs", "route_config") {
 		named[fmt.Sprint("routes ", r["name"])] = r
+		sampled[reflex.BeginningsKey(fmt.Sprint(r["name"]))] = 0
+		sampled[reflex.EndsKey(fmt.Sprint(r["name"]))] = 1
 	}
 	for _, e := range t.dumped(proxy, "dynamic_endpoint_configs", "endpoint_config") {
 		named[e["cluster_name"]] = e
@@ -68,6 +71,13 @@ func (t trial) staticConfig(proxy, credentials string) string {
 		"listeners": t.dumped(proxy, "dynamic_listeners", "active_state", "listener"),
 		"clusters":  append(clusters, t.dumped(proxy, "static_clusters", "cluster")...),
 		"secrets":   secrets,
+	}
+	// Gates have the settings of a busy, healthy port.
+	layers := config["layeredRuntime"].(object)["layers"].([]any)
+	for i, layer := range layers {
+		if layer.(object)["name"] == reflex.RuntimeLayer {
+			layers[i] = object{"name": reflex.RuntimeLayer, "staticLayer": sampled}
+		}
 	}
 	delete(config, "dynamicResources")
 	delete(config, "admin")

@@ -21,6 +21,7 @@ import (
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/gateway/adapt"
 	"github.com/hanse-mesh/hanse/gateway/bootstrap"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/route"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
@@ -204,6 +205,7 @@ func serveResources(socket string, set resource.Set) error {
 	s := serve.NewServer(cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "envoy", nil }, Clock: clock.Real{}, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}).NewGRPCServer()
+	keeper.NewLayer(clock.Real{}).Register(s)
 	go func() { _ = s.Serve(l) }()
 	return nil
 }

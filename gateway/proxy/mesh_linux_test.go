@@ -36,6 +36,7 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/capture/nft"
 	"github.com/hanse-mesh/hanse/gateway/envoy"
 	"github.com/hanse-mesh/hanse/gateway/envoytest"
+	"github.com/hanse-mesh/hanse/gateway/reflex/keeper"
 	"github.com/hanse-mesh/hanse/gateway/serve"
 	"github.com/hanse-mesh/hanse/gateway/snapshot"
 	"github.com/hanse-mesh/hanse/gateway/telemetry"
@@ -191,6 +192,7 @@ func (m *mesh) start(p *testPod, ips []netip.Addr) {
 	server := serve.NewServer(p.cache, serve.Config{
 		ClassOf: func(context.Context) (string, error) { return "", nil }, Events: events{m.t, c}, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 	}).NewGRPCServer()
+	keeper.NewLayer(clock.Real{}).Register(server)
 	telemetry.ServeLogs(server, func(logs *logsv1.LogsData) { p.rejections.Take(logs, time.Time{}) })
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.KeepBypass(m.t.Context(), &Bypass{File: in("bypassed"), Signal: p.signalRules}) })
