@@ -22,6 +22,9 @@ func (x *explainer) shiftSettings(a route.Assignment) []string {
 	if !a.Adaptive {
 		return []string{"requests are neither refused by failing or full workloads nor shifted: " + x.fixedBecause()}
 	}
+	if len(route.Options(x.port.Request)) == 1 {
+		return append(x.refusals(), "no other zone or cluster can serve these requests, so they cannot leave theirs")
+	}
 	slow := "requests stay in a cluster that is slow but succeeds (shiftSlow: false)"
 	if x.port.Request.Order.ShiftSlow {
 		slow = "requests also leave a cluster that is slow but succeeds (shiftSlow: true)"
