@@ -104,7 +104,7 @@
   {/if}
 </section>
 
-<main id="content" tabindex="-1" class:old={live.old}>
+<main id="content" tabindex="-1" class={{ old: live.old }}>
   {#if session.who?.grants.length === 0}
     <h1 tabindex="-1">You have no access yet</h1>
     <p>You are signed in as {session.who.name}, but have no role. Ask an admin to create a RoleBinding for you.</p>

@@ -1706,12 +1706,6 @@ export interface ParentReference {
   "sectionName"?: string
 }
 
-export interface PassedOn {
-  "answer"?: unknown
-  "code": string
-  "message"?: string
-}
-
 export interface Path {
   "address": string
   "degraded"?: boolean

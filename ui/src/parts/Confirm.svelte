@@ -37,8 +37,7 @@
 </script>
 
 <button
-  class="danger"
-  class:brief
+  class={['danger', { brief }]}
   aria-label={label}
   onclick={() => {
     typed = failure = ''

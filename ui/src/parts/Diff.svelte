@@ -8,7 +8,7 @@
 </script>
 
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-<pre tabindex="0" role="region" aria-label="What changes">{#each lines as l}<span class:added={l.sign === '+'} class:removed={l.sign === '-'}><span class="unseen">{names[l.sign]}</span><span aria-hidden="true">{l.sign} </span>{l.text}{'\n'}</span>{/each}</pre>
+<pre tabindex="0" role="region" aria-label="What changes">{#each lines as l}<span class={{ added: l.sign === '+', removed: l.sign === '-' }}><span class="unseen">{names[l.sign]}</span><span aria-hidden="true">{l.sign} </span>{l.text}{'\n'}</span>{/each}</pre>
 
 <style>
   pre {

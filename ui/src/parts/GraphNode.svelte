@@ -16,7 +16,7 @@
   })
 </script>
 
-<a {href} class="{node.state} {node.kind}" class:origin={node.origin} aria-current={selected || undefined} title={placedName(node)}>
+<a {href} class={[node.state, node.kind, { origin: node.origin }]} aria-current={selected || undefined} title={placedName(node)}>
   <span class="icon">
     {#if node.state === 'ok' || node.state === 'idle'}
       <Icon of={node.kind === 'service' && isTCP(node.traffic) ? 'tcp' : node.kind} />

@@ -44,8 +44,8 @@
       <div class="region" style={box(rect)}><span>region {name}</span></div>
     {/each}
     {#each graph.clusters as c (c.name)}
-      {@const rect = layout.clusters.get(c.name)}
-      {#if rect}<div class="cluster" class:missing={c.missing} class:lost={c.lost} style={box(rect)}></div>{/if}
+      {const rect = $derived(layout.clusters.get(c.name))}
+      {#if rect}<div class={['cluster', { missing: c.missing, lost: c.lost }]} style={box(rect)}></div>{/if}
     {/each}
     <svg width={layout.width} height={layout.height} aria-hidden="true">
       {#each ['plain', 'detour', 'warning', 'error'] as name (name)}
@@ -54,7 +54,7 @@
         </marker>
       {/each}
       {#each graph.edges as e (edgeKey(e))}
-        {@const { path, direct } = layout.edges.get(edgeKey(e))!}
+        {const { path, direct } = $derived(layout.edges.get(edgeKey(e))!)}
         <a href={address(e.from, e.to)} aria-label={figures(e.traffic)} tabindex="-1"
           class={[tone(e), { dashed: e.detour, lit: lit(e), dim: (anyLit || direct) && !lit(e) }]}>
           <path d={path} class="target" />
@@ -63,7 +63,7 @@
       {/each}
     </svg>
     {#each graph.clusters as c (c.name)}
-      {@const rect = layout.clusters.get(c.name)}
+      {const rect = $derived(layout.clusters.get(c.name))}
       {#if rect}
         <p class="title" style:left="{rect.x + 12}px" style:top="{rect.y}px" style:max-width="{rect.width - 24}px">
           <b>{c.name}</b>
@@ -72,10 +72,10 @@
       {/if}
     {/each}
     {#each graph.edges as e (edgeKey(e))}
-      {@const at = layout.edges.get(edgeKey(e))?.label}
+      {const at = $derived(layout.edges.get(edgeKey(e))?.label)}
       {#if at && (layout.labelled || (anyLit ? lit(e) : e.state === 'error'))}
         <!-- The keyboard reaches edges through their nodes and the table, which name both ends. -->
-        <a href={address(e.from, e.to)} tabindex="-1" aria-hidden="true" class="label {tone(e)}" class:lit={lit(e)} style:left="{at.x}px" style:top="{at.y}px">
+        <a href={address(e.from, e.to)} tabindex="-1" aria-hidden="true" class={['label', tone(e), { lit: lit(e) }]} style:left="{at.x}px" style:top="{at.y}px">
           <span title={e.encryption && encryptions[e.encryption]}>
             {#if e.encryption}<Icon of="lock" size={11} filled={e.encryption !== 'partial'} />{/if}{figures(e.traffic)}
           </span>
@@ -85,7 +85,7 @@
     {/each}
     <ul>
       {#each graph.nodes as n (n.id)}
-        {@const [enter, leave] = [() => (pointed = n.id), () => (pointed = '')]}
+        {const [enter, leave] = $derived([() => (pointed = n.id), () => (pointed = '')])}
         <li style={box(layout.nodes.get(n.id)!)} onpointerenter={enter} onpointerleave={leave} onfocusin={enter} onfocusout={leave}>
           <GraphNode node={n} href={address(n.id)} selected={n.id === node && !to} />
         </li>

@@ -27,7 +27,7 @@
       <path class="failing" d={steps(points, p => (p.rates?.peakFailing ? p.rates.peakFailing / worst : undefined))} />
     </svg>
     {#each markers as [i, changes] (i)}
-      {@const type = (changes.find(c => c.type !== 'problem') ?? changes[0]!).type}
+      {const type = $derived((changes.find(c => c.type !== 'problem') ?? changes[0]!).type)}
       <span class="marker {type}" style:left={left(i)}><span title={changes.map(c => c.message).join('\n')}>{signs[type]}</span></span>
     {/each}
     <span class="cursor" style:left={left(position)}></span>

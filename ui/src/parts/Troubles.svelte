@@ -21,7 +21,7 @@
 </script>
 
 {#snippet about(subject: string)}
-  {@const address = subjectAddress(subject)}
+  {const address = $derived(subjectAddress(subject))}
   {#if address}<a href={address}>{subject}</a>{:else}{subject}{/if}
 {/snippet}
 

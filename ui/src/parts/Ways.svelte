@@ -17,7 +17,7 @@
   {/snippet}
   {#snippet row(w)}
     <td class="name">{w.from.name}</td><td class="name">{w.to.name}</td><td><Word of={marks[flowState(w)] ?? 'unknown'} says={flowWords[flowState(w)]} /></td>
-    <td class="number">{rate(w.calls)}</td><td class="number" class:bad={w.failing > 0}>{share(w.failing, w.calls)}</td>
+    <td class="number">{rate(w.calls)}</td><td class={['number', { bad: w.failing > 0 }]}>{share(w.failing, w.calls)}</td>
     <td class="number">{w.calls > 0 ? within(w.p99) : '–'}</td><td class="number">{rate(w.elsewhere)}</td>
   {/snippet}
 </Table>

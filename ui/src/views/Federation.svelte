@@ -53,7 +53,7 @@
   <Table name="Nodes" items={o.nodes}>
     {#snippet head()}<th>Node</th><th>Region</th><th>State</th><th>Address</th>{#if admin}<th><span class="unseen">Action</span></th>{/if}{/snippet}
     {#snippet row(n)}
-      {@const state = nodeState(n)}
+      {const state = $derived(nodeState(n))}
       <td>{n.name}{n.name === o.node ? ' (this node)' : ''}</td><td>{n.region}</td><td><Word of={state.state} says={state.word} /></td><td>{n.restAddress}</td>
       {#if admin}
         <td>

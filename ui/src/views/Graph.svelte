@@ -86,8 +86,8 @@
 
 <GraphHistory {service} {namespace} at={time} address={(chosen: string) => at(['graph'], { service, namespace, by, ...when, at: chosen })} />
 
-<div class="panes" class:split={node}>
-  <section class="card" class:old={resource.failure} class:past={time} aria-label="Picture">
+<div class={['panes', { split: node }]}>
+  <section class={['card', { old: resource.failure, past: time }]} aria-label="Picture">
     {#if service || namespace}<p>Showing <b>{service || namespace}</b> and its neighbors. <a href={at(['graph'], { by, ...when })}>Show everything</a></p>{/if}
     {#if graph}
       <GraphGaps {graph} />
@@ -107,7 +107,7 @@
 </div>
 
 {#if graph}
-  <section class="card" class:old={resource.failure}>
+  <section class={['card', { old: resource.failure }]}>
     <h2>Edges</h2>
     <Table name="Edges" items={worstFirst(graph.edges)} first={25} none={graph.by === 'namespace' ? 'No traffic between namespaces was recorded.' : 'No traffic was recorded.'}>
       {#snippet head()}
@@ -116,7 +116,7 @@
       {#snippet row(e: GraphEdge)}
         <td><a href={address(e.from, e.to)}>{placedName(nodes.get(e.from)!)} → {placedName(nodes.get(e.to)!)}</a></td>
         <td><Word of={health[e.state].mark} says={[health[e.state].word, e.detour].filter(Boolean).join(', ')} /></td>
-        <td class="number">{rate(total(e.traffic))}</td><td class="number" class:bad={e.traffic.failing}>{errors(e.traffic)}</td>
+        <td class="number">{rate(total(e.traffic))}</td><td class={['number', { bad: e.traffic.failing }]}>{errors(e.traffic)}</td>
         <td class="number">{latency(e.traffic.p99)}</td><td>{encryptions[e.encryption ?? 'unknown']}</td>
       {/snippet}
     </Table>

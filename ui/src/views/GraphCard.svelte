@@ -12,7 +12,7 @@
   const address = (node: string, to = ''): string => at(['graph'], { service, node, to })
 </script>
 
-<section class="card" class:old={resource.failure}>
+<section class={['card', { old: resource.failure }]}>
   <div class="row apart">
     <h2><a href={at(['graph'], { service })}>Service graph</a></h2>
     <Fresh of={resource} />

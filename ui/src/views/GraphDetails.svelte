@@ -33,7 +33,7 @@
 {#snippet traffic(t: GraphTraffic)}
   {#if t.requests}<dt>Requests</dt><dd>{rate(t.requests)}/s</dd>{/if}
   {#if t.connections}<dt>Connections</dt><dd>{rate(t.connections)}/s</dd>{/if}
-  {#if t.requests || t.connections}<dt>Errors</dt><dd class:bad={t.failing}>{errors(t)}</dd>{/if}
+  {#if t.requests || t.connections}<dt>Errors</dt><dd class={{ bad: t.failing }}>{errors(t)}</dd>{/if}
   {#if t.rejected}<dt>Rejected</dt><dd>{rate(t.rejected)}/s</dd>{/if}
   {#each t.reasons ?? [] as r, i (i)}<dt>Reason</dt><dd>{r.detail ?? r.reason} <span class="quiet">{rate(r.rate)}/s</span></dd>{/each}
   {#if t.cancelled}<dt>Cancelled</dt><dd>{rate(t.cancelled)}/s</dd>{/if}
@@ -47,7 +47,7 @@
     <h3>{title}</h3>
     <ul>
       {#each worstFirst(edges) as e (e[end])}
-        <li><a href={address(e.from, e.to)}>{nameOf(e[end])}</a> <span class="quiet">{figures(e.traffic)} <b class:bad={e.state === 'error'}>{remark(e)}</b></span></li>
+        <li><a href={address(e.from, e.to)}>{nameOf(e[end])}</a> <span class="quiet">{figures(e.traffic)} <b class={{ bad: e.state === 'error' }}>{remark(e)}</b></span></li>
       {/each}
     </ul>
   {/if}

@@ -22,7 +22,7 @@
   const mostChanges = 5
 </script>
 
-<section class="card" class:old={resource.failure} aria-label="History">
+<section class={['card', { old: resource.failure }]} aria-label="History">
   <div class="row apart">
     <p>
       {#if at}<a href={address('')}>Back to now</a>{:else}<b>Now.</b> <span class="quiet">Move the slider to see the past.</span>{/if}

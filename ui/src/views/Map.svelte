@@ -97,7 +97,7 @@
   </p>
 {/if}
 
-<div class="sheet" class:narrow={sheet.narrow} bind:clientWidth={width}>
+<div class={['sheet', { narrow: sheet.narrow }]} bind:clientWidth={width}>
   {#if width > 0}
     <svg {width} height={sheet.height} role="group" aria-label="Map of clusters. The table below has all its numbers">
       {#each sheet.areas as area}
@@ -122,10 +122,10 @@
         {/each}
       </g>
       {#each sheet.spots.values() as { box, x, y } (box.key)}
-        {@const lines = sheet.narrow ? nameLines(box.name) : [fit(box.name, sheet.box.width - 34)]}
+        {const lines = $derived(sheet.narrow ? nameLines(box.name) : [fit(box.name, sheet.box.width - 34)])}
         <a
           href={address(box)}
-          class:chosen={box.name === chosen?.name}
+          class={{ chosen: box.name === chosen?.name }}
           aria-current={box.name === chosen?.name ? 'true' : undefined}
         >
           <rect class="box {box.state}" {x} {y} width={sheet.box.width} height={sheet.box.height} rx="6"><title>{box.name}{callsOf(box) && `: ${callsOf(box)}`}</title></rect>

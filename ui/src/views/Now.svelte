@@ -63,7 +63,7 @@
   </div>
   <div class="card">
     <dt>Failing requests</dt>
-    <dd class:bad={o.failing > 0}>{@render perSecond(o.failing)}</dd>
+    <dd class={{ bad: o.failing > 0 }}>{@render perSecond(o.failing)}</dd>
     <dd class="more quiet">
       {#if known}{share(o.failing, o.calls)} of all requests{#if o.refused > 0}; {rate(o.refused)}/s more are denied by policy{/if}{#if o.cancelled > 0}; {rate(o.cancelled)}/s more are cancelled by clients{/if}{/if}
     </dd>

@@ -79,9 +79,9 @@
   {#if failure}<p class="bad" role="alert">{failure}</p>{/if}
   {#if done}<p role="status"><Mark of="ok" /> {done} <a href={at(['federation'])}>Show proxy sync status</a></p>{/if}
   <div class="row">
-    <button class:main={!current} disabled={busy || text.trim() === ''} onclick={() => send(true)}>Dry run</button>
+    <button class={{ main: !current }} disabled={busy || text.trim() === ''} onclick={() => send(true)}>Dry run</button>
     {#if session.may('operator')}
-      <button class:main={current} disabled={busy || changes.length === 0} onclick={() => send(false)}>Apply</button>
+      <button class={{ main: current }} disabled={busy || changes.length === 0} onclick={() => send(false)}>Apply</button>
     {/if}
     <span class="quiet">
       {#if !session.may('operator')}You can do a dry run; applying requires the operator role.

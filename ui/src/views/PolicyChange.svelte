@@ -22,7 +22,7 @@
 <details ontoggle={event => (opened = event.currentTarget.open)}>
   <summary class="quiet">Details</summary>
   {#if opened}
-    {@const by = change.author}
+    {const by = $derived(change.author)}
     <p class="quiet">Change {change.index} by {by.name}, {by.credential}{by.address ? `, from ${by.address}` : ''}</p>
     {#await ask<PolicyChange>(path) then whole}
       {#each whole.policies.slice(0, mostShown) as p, i (i)}

@@ -67,8 +67,8 @@
     <Table name="Exporting clusters" items={offers} none="No cluster.">
       {#snippet head()}<th>Cluster</th><th>State</th><th class="number">Ready</th><th>Gateways</th><th>Imported by</th><th class="number">Confirmed</th>{/snippet}
       {#snippet row(offer)}
-        {@const sum = capacityOf(offer)}
-        {@const fares = offer.stale ? { state: 'silent' as const, word: 'silent: used last' } : stateOfRow(sum)}
+        {const sum = $derived(capacityOf(offer))}
+        {const fares = $derived(offer.stale ? { state: 'silent' as const, word: 'silent: used last' } : stateOfRow(sum))}
         <td><a href={at(['map'], { cluster: offer.cluster })}>{offer.cluster}</a></td>
         <td><Word of={fares.state} says={fares.word} /></td>
         <td class="number">{sum.ready} of {sum.total}</td>
@@ -94,7 +94,7 @@
       {/snippet}
       {#snippet row(c)}
         <td title={c.callerIdentity}>{c.caller || 'pods without a sidecar'}</td><td>{c.callerCluster || 'unknown'}</td><td>{servedBy(c)}</td>
-        <td class="number">{rate(uses(c) / seconds)}</td><td class="number" class:bad={failed(c) > 0}>{share(failed(c), uses(c))}</td>
+        <td class="number">{rate(uses(c) / seconds)}</td><td class={['number', { bad: failed(c) > 0 }]}>{share(failed(c), uses(c))}</td>
         <td class="number">{share(c.cancelled ?? 0, uses(c))}</td>
         <td class="number">{within(percentile(c.latency, 99))}</td>
       {/snippet}

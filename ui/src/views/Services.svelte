@@ -60,15 +60,15 @@
         <th>Ready in</th>
       {/snippet}
       {#snippet row(s)}
-        {@const node = nodes.get(s.key)}
-        {@const state = stateWithTraffic(s, node, nowhere.get(s.key))}
+        {const node = $derived(nodes.get(s.key))}
+        {const state = $derived(stateWithTraffic(s, node, nowhere.get(s.key)))}
         <td class="name"><a href={at(['services', s.namespace, s.name])}>{s.namespace}/{s.name}</a></td>
         <td><Word of={state.state} says={state.word} /></td>
         <td class="number">{node && current?.seconds ? rate(total(node.traffic)) : '–'}</td>
-        <td class="number" class:bad={node?.traffic.failing}>{errors(node?.traffic ?? {})}</td>
+        <td class={['number', { bad: node?.traffic.failing }]}>{errors(node?.traffic ?? {})}</td>
         <td class="number">{latency(node?.traffic.p99)}</td>
         <td class="number">{s.unexported ? '–' : `${count(s.ready)} of ${count(s.total)}`}</td>
-        <td class:quiet={s.unexported}>{s.unexported ?? (list(s.readyIn, 4) || 'none')}</td>
+        <td class={{ quiet: s.unexported }}>{s.unexported ?? (list(s.readyIn, 4) || 'none')}</td>
       {/snippet}
     </Table>
   {/if}

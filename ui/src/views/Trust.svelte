@@ -65,7 +65,7 @@
     <Table name="Roots of trust domains" items={roots} none="No cluster has joined yet.">
       {#snippet head()}<th>Trust domain</th><th>Cluster</th><th>Root</th><th>Expires</th><th>SHA-256</th>{/snippet}
       {#snippet row({ d, root })}
-        {@const state = fares(root)}
+        {const state = $derived(fares(root))}
         <td>{d.name}</td><td>{d.cluster}</td><td><Word of={state.state} says={state.word} /></td>
         <td>{#if root}{date(ends(root))}, in {span((ends(root) - live.now) / 1000)}{:else}–{/if}</td>
         <td>{#if root}<details><summary>{root.sha256.slice(0, 12)}…</summary><code>{root.sha256}</code></details>{/if}</td>

@@ -39,7 +39,7 @@
     <Table name="Foreign bundles" items={troubledFirst(keys.value.foreign, bundleState)}>
       {#snippet head()}<th>Trust domain</th><th>Cluster</th><th>Fetched</th><th>Roots</th><th>Problem</th>{/snippet}
       {#snippet row(b: ForeignBundle)}
-        {@const unfetched = b.roots ? 'inline' : 'unavailable'}
+        {const unfetched = $derived(b.roots ? 'inline' : 'unavailable')}
         <td>{b.trustDomain}</td>
         <td>{b.cluster}</td>
         <td><Word of={bundleState(b)} says={b.ageSeconds === undefined ? unfetched : `${span(b.ageSeconds)} ago`} /></td>

@@ -29,7 +29,7 @@
       <Table name="Affected services" items={found.services} none="No service would be affected.">
         {#snippet head()}<th>Service</th><th>Outcome</th><th class="number">Lost/s</th><th>Would be served by</th>{/snippet}
         {#snippet row(s)}
-          {@const result = resultOf(s)}
+          {const result = $derived(resultOf(s))}
           <td><a href={serviceAddress(s.service)}>{s.service}</a></td><td><Word of={result.state} says={result.text} /></td><td class="number">{rate(s.lost)}</td>
           <td>{s.servers.filter(v => v.ready > 0).slice(0, 4).map(v => `${v.cluster} (${many(v.ready, 'workload')})`).join(', ') || 'none'}</td>
         {/snippet}
