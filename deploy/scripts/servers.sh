@@ -4,7 +4,7 @@
 # PATH, or else Debian's.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-from="$root/gateway/xds/testdata/servers" to="$root/.cache/servers" tomcat=10.1.34
+from="$root/gateway/xds/testdata/servers" to="$root/.cache/servers" tomcat=11.0.30
 
 for tool in java mvn node npm python3; do
   command -v $tool >/dev/null || { echo "$tool is missing. On Debian and Ubuntu: apt-get install default-jdk-headless maven nodejs npm python3-venv" >&2; exit 1; }

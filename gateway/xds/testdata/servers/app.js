@@ -16,7 +16,7 @@ const operations = {
   "/b%C3%BCcher/list": "/b%C3%BCcher/list",
   "/users/:id/admin": "/users/7/admin",
   "/users/:id/profile": "/users/7/profile",
-  "/files/*": "/files/x",
+  "/files/{*rest}": "/files/x",
 };
 for (const [route, name] of Object.entries(operations)) {
   for (const method of ["GET", "POST", "DELETE"]) {
