@@ -187,7 +187,7 @@ record: #: Record data directories of the newest release as test data for all la
 
 # The packages of the operators' page, as its lockfile has them. Node.js runs no script of theirs.
 ui/node_modules: ui/package-lock.json
-	@command -v npm >/dev/null || { echo "this needs Node.js 20 or newer with npm (Debian and Ubuntu: apt-get install nodejs npm)"; exit 1; }
+	@command -v npm >/dev/null || { echo "this needs Node.js 26 or newer with npm"; exit 1; }
 	@cd ui && PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD=1 npm ci --ignore-scripts --no-audit --no-fund && touch node_modules
 
 ui: ui/node_modules #: Check the sources of the web UI, and rebuild ui/dist (needs Node.js)

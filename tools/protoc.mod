@@ -1,6 +1,6 @@
 module github.com/hanse-mesh/hanse/tools/protoc
 
-go 1.26.0
+go 1.27.0
 
 tool google.golang.org/protobuf/cmd/protoc-gen-go
 

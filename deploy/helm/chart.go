@@ -10,10 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"helm.sh/helm/v3/pkg/chart"
-	"helm.sh/helm/v3/pkg/chart/loader"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
+	"helm.sh/helm/v4/pkg/chart/common"
+	commonutil "helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/chart/loader/archive"
+	chart "helm.sh/helm/v4/pkg/chart/v2"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	"helm.sh/helm/v4/pkg/engine"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 )
@@ -70,8 +73,8 @@ func Injection(values map[string]any) ([]byte, error) {
 		return nil, err
 	}
 	const name = "templates/injection.json"
-	c.Templates = slices.DeleteFunc(c.Templates, func(f *chart.File) bool { return path.Ext(f.Name) != ".tpl" })
-	c.Templates = append(c.Templates, &chart.File{Name: name, Data: []byte(`{{ include "hanse.injection" . }}`)})
+	c.Templates = slices.DeleteFunc(c.Templates, func(f *common.File) bool { return path.Ext(f.Name) != ".tpl" })
+	c.Templates = append(c.Templates, &common.File{Name: name, Data: []byte(`{{ include "hanse.injection" . }}`)})
 	// No setting depends on the version, so any supported one will do.
 	texts, err := render(c, Options{Values: values, KubeVersion: strings.TrimPrefix(c.Metadata.KubeVersion, ">=")})
 	return []byte(texts[path.Join(folder, name)]), err
@@ -79,18 +82,18 @@ func Injection(values map[string]any) ([]byte, error) {
 
 // render returns the text of each template.
 func render(c *chart.Chart, o Options) (map[string]string, error) {
-	version, err := chartutil.ParseKubeVersion(o.KubeVersion)
+	version, err := common.ParseKubeVersion(o.KubeVersion)
 	if err != nil {
 		return nil, fmt.Errorf("the Kubernetes version %q: %w", o.KubeVersion, err)
 	}
 	if !chartutil.IsCompatibleRange(c.Metadata.KubeVersion, version.Version) {
 		return nil, fmt.Errorf("this is Kubernetes %s, but Hanse requires %s", o.KubeVersion, strings.TrimSuffix(c.Metadata.KubeVersion, "-0"))
 	}
-	capabilities := *chartutil.DefaultCapabilities
+	capabilities := *common.DefaultCapabilities
 	capabilities.KubeVersion = *version
 	capabilities.APIVersions = append(slices.Clone(capabilities.APIVersions), o.APIs...)
-	release := chartutil.ReleaseOptions{Name: Release, Namespace: Namespace, Revision: 1, IsInstall: true}
-	values, err := chartutil.ToRenderValues(c, o.Values, release, &capabilities)
+	release := common.ReleaseOptions{Name: Release, Namespace: Namespace, Revision: 1, IsInstall: true}
+	values, err := commonutil.ToRenderValues(c, o.Values, release, &capabilities)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrValues, err)
 	}
@@ -102,13 +105,13 @@ func render(c *chart.Chart, o Options) (map[string]string, error) {
 
 // load reads the chart from the binary.
 func load() (*chart.Chart, error) {
-	var in []*loader.BufferedFile
+	var in []*archive.BufferedFile
 	err := fs.WalkDir(files, folder, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
 		data, err := files.ReadFile(name)
-		in = append(in, &loader.BufferedFile{Name: strings.TrimPrefix(name, folder+"/"), Data: data})
+		in = append(in, &archive.BufferedFile{Name: strings.TrimPrefix(name, folder+"/"), Data: data})
 		return err
 	})
 	if err != nil {

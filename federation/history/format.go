@@ -3,6 +3,7 @@ package history
 import (
 	"archive/zip"
 	"bytes"
+	"compress/flate"
 	"errors"
 	"io"
 	"slices"
@@ -127,10 +128,14 @@ func histogram(c *coder, d *model.Durations) (total uint64) {
 	return total
 }
 
+// deflate compresses more than the package zip does, with which a minute of 5,000 edges exceeds maxFileBytes.
+func deflate(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, flate.BestCompression) }
+
 // encode returns a minute's file.
 func encode(m *minute) ([]byte, error) {
 	var file bytes.Buffer
 	archive := zip.NewWriter(&file)
+	archive.RegisterCompressor(zip.Deflate, deflate)
 	for _, p := range allParts {
 		c := coder{numbered: map[string]uint64{}}
 		p.layout(&c, m)

@@ -330,7 +330,7 @@ var exclusive = map[string][]string{
 	"github.com/hashicorp/raft-wal":   {"federation/consensus"},
 	"github.com/hashicorp/memberlist": {"federation/gossip"},
 	"github.com/danielgtaylor/huma":   {"federation/rest"},
-	"github.com/go-jose/go-jose":      {"trust/jwt", "trust/svid"},
+	"github.com/go-jose/go-jose":      {"trust/jwt", "trust/svid", "trust/foreign"},
 	"github.com/spf13/cobra":          {"cmd/hanse", "cmd/hanse-proxy"},
 	"github.com/vishvananda/netlink":  {"cluster-agent/vmcapture", "e2e/wan"},
 	"github.com/libp2p/go-yamux":      {"gateway/tunnel"},

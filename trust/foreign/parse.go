@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/spiffe/go-spiffe/v2/bundle/spiffebundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
@@ -82,6 +83,10 @@ func parseJSON(domain string, data []byte) (Bundle, error) {
 
 // addKey parses one key by itself, because go-spiffe rejects a whole bundle for one key that it cannot read.
 func (b *Bundle) addKey(td spiffeid.TrustDomain, key json.RawMessage) error {
+	// A bundle would skip a key of an unknown type without a word.
+	if err := new(jose.JSONWebKey).UnmarshalJSON(key); err != nil {
+		return err
+	}
 	one, err := spiffebundle.Parse(td, fmt.Appendf(nil, `{"keys":[%s]}`, key))
 	if err != nil {
 		return err

@@ -40,11 +40,11 @@ func TestObservations(t *testing.T) {
 		{URL: "http://" + address + "/a", TTL: 190, Times: 3}:                  "3 200 {echo /a  190} false",
 		{URL: proxy.URL, Upload: plan.MaxPayload, Download: plan.MaxPayload}:   "1 200 {echo / spiffe://a/client 64} false",
 		{URL: "http://" + strings.Replace(address, "127.0.0.1", "0.0.0.0", 1)}: "{echo /  64} true",
-		{URL: "tcp://" + address}:                                 "1 0 {   0} false",
-		{URL: proxy.URL + "/denied", Times: 3}:                    "1 403 {   0} false status 403: no",
-		{URL: proxy.URL + "/other"}:                               "the response is not from a test pod",
-		{URL: proxy.URL + "/short", Download: 10}:                 "the response is corrupt: it has 5 of 10 bytes",
-		{URL: "http://" + address, Download: plan.MaxPayload + 1}: "status 400: the request is corrupt or too large",
+		{URL: "tcp://" + address}:                                              "1 0 {   0} false",
+		{URL: proxy.URL + "/denied", Times: 3}:                                 "1 403 {   0} false status 403: no",
+		{URL: proxy.URL + "/other"}:                                            "the response is not from a test pod",
+		{URL: proxy.URL + "/short", Download: 10}:                              "the response is corrupt: it has 5 of 10 bytes",
+		{URL: "http://" + address, Download: plan.MaxPayload + 1}:              "status 400: the request is corrupt or too large",
 	} {
 		seen := Send(t.Context(), []plan.Request{request})[0]
 		o := seen[len(seen)-1]

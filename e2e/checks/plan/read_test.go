@@ -58,7 +58,7 @@ func TestChangedFiles(t *testing.T) {
 func TestReadTree(t *testing.T) {
 	root := t.TempDir()
 	write(t, root, map[string]string{
-		"go.mod":                   "module " + strings.TrimSuffix(module, "/") + "\ngo 1.26\n",
+		"go.mod":                   "module " + strings.TrimSuffix(module, "/") + "\ngo 1.27\n",
 		"cmd/hanse/main.go":        "package main",
 		"cmd/hanse/a_linux.go":     `package main; import _ "` + module + `node"`,
 		"cmd/hanse/a_windows.go":   `package main; import _ "` + module + `chart"`,

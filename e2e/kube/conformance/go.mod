@@ -1,6 +1,6 @@
 module github.com/hanse-mesh/hanse/e2e/kube/conformance
 
-go 1.26.0
+go 1.27.0
 
 require (
 	google.golang.org/grpc v1.85.0
