@@ -6,10 +6,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/validation"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/hanse-mesh/hanse/api/model"
@@ -99,7 +99,7 @@ func metadataOf(g *gatewayv1.Gateway, base metav1.ObjectMeta) metav1.ObjectMeta 
 	maps.Copy(out.Annotations, base.Annotations)
 	delete(out.Annotations, gatewayapi.AnnotationReport)
 	out.Labels[labelManagedBy], out.Labels[gatewayapi.LabelIngress] = Manager, accountOf(g).Name
-	if len(validation.IsValidLabelValue(g.Name)) == 0 {
+	if len(content.IsLabelValue(g.Name)) == 0 {
 		out.Labels[labelGateway] = g.Name
 	}
 	return out
@@ -129,7 +129,7 @@ func serviceSpec(g *gatewayapi.Gateway) corev1.ServiceSpec {
 	}
 	// externalIPs would let a Gateway's author intercept the cluster's traffic to any address.
 	if s.Type == corev1.ServiceTypeLoadBalancer && len(g.Requested) > 0 {
-		s.LoadBalancerIP = g.Requested[0]
+		s.LoadBalancerIP = g.Requested[0] //nolint:staticcheck // Its replacements are each provider's annotations.
 	}
 	return s
 }

@@ -42,7 +42,8 @@ func openWebSockets(t *testing.T, address, host string) []webSocket {
 		const request = "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
 		fixture.Must(fmt.Fprintf(conn, request, host))
 		s := webSocket{Conn: conn, reader: bufio.NewReader(conn)}
-		res := fixture.Must(http.ReadResponse(s.reader, nil))
+		res, err := http.ReadResponse(s.reader, nil)
+		suite.Must(t, err)
 		suite.Must(t, res.Body.Close())
 		if res.StatusCode != http.StatusSwitchingProtocols {
 			t.Fatalf("an upgrade got %s", res.Status)

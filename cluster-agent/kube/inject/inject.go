@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/hanse-mesh/hanse/gateway/capture"
 )
@@ -148,7 +148,7 @@ var notInLabels = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 // LabelValue returns the value of capture.LabelSidecar for a version, which may contain characters that a label cannot.
 func LabelValue(version string) string {
 	value := notInLabels.ReplaceAllString(version, "_")
-	return strings.Trim(value[:min(len(value), validation.LabelValueMaxLength)], "._-")
+	return strings.Trim(value[:min(len(value), content.LabelValueMaxLength)], "._-")
 }
 
 // with returns a copy of a map in which a key has a value, or is absent if the value is empty.

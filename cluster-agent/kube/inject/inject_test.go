@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"pgregory.net/rapid"
 	"sigs.k8s.io/yaml"
 
@@ -186,7 +186,7 @@ func TestRefusals(t *testing.T) {
 func TestEveryVersionIsALabelValue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := LabelValue("v1" + rapid.StringN(0, 100, -1).Draw(t, "suffix"))
-		if wrong := validation.IsValidLabelValue(value); len(wrong) > 0 || value == "" {
+		if wrong := content.IsLabelValue(value); len(wrong) > 0 || value == "" {
 			t.Fatalf("%q: %v", value, wrong)
 		}
 	})

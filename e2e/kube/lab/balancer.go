@@ -46,8 +46,10 @@ type balancers struct {
 
 // serve writes the status of a Service that has none, or not the requested address. A Service keeps its addresses while it and the lab live.
 func (b *balancers) serve(ctx context.Context, s *corev1.Service) error {
-	has, reserved := s.Status.LoadBalancer.Ingress, s.Spec.LoadBalancerIP == b.cluster.Addresses.Reserved().String()
-	if s.Spec.Type != corev1.ServiceTypeLoadBalancer || s.Spec.LoadBalancerClass != nil || len(has) > 0 && (!reserved || has[0].IP == s.Spec.LoadBalancerIP) {
+	requested := s.Spec.LoadBalancerIP //nolint:staticcheck // An ingress requests its address with it.
+	has, reserved := s.Status.LoadBalancer.Ingress, requested == b.cluster.Addresses.Reserved().String()
+	if s.Spec.Type != corev1.ServiceTypeLoadBalancer || s.Spec.LoadBalancerClass != nil ||
+		len(has) > 0 && (!reserved || has[0].IP == requested) {
 		return nil
 	}
 	n := reservedBalancer
