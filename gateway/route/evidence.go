@@ -15,6 +15,8 @@ const (
 	fewestTimed = 10
 	// streamMillis is the duration from which a response counts as a stream or a long poll.
 	streamMillis = 10_000
+	// reportSteps is the time that a request's result can take to arrive.
+	reportSteps = 3
 	// A usual value follows a better one by the weight quickly in each step, and a worse one by slowly.
 	quickly, slowly = 0.1, 0.005
 )
@@ -35,6 +37,10 @@ type evidence struct {
 	errors bool
 	// streak counts the requests since the last step with a bad one.
 	streak float64
+	// silent counts the steps in which it had a share and ended no request, and awaited the least number of requests
+	// that it got in them.
+	silent  int
+	awaited float64
 }
 
 // judge adds a step's requests.
@@ -43,6 +49,10 @@ func (e *evidence) judge(usualRate float64) {
 	e.streak += e.step.requests
 	if bad > 0 {
 		e.streak = 0
+	}
+	if e.step.requests > 0 {
+		e.silent = 0
+		e.awaited = 0
 	}
 	recovered := e.streak*e.recent.rate(e.recent.bad(e.slowFrom)) >= 2*fewestBad
 	collapsed := e.step.failed >= fewestTimed && e.step.rate(e.step.failed) >= downRate
@@ -84,6 +94,20 @@ func (e *evidence) learnLatency() {
 // follow moves a usual value towards the present one.
 func follow(usual, present float64) float64 {
 	return usual + min(quickly*(present-usual), slowly*(present-usual))
+}
+
+// await counts a receiver's requests as failed if none has ended for much longer than slowFrom milliseconds. In a hang,
+// they would otherwise be no evidence until the client's timeout, which can be minutes.
+func (e *evidence) await(requests, slowFrom float64) {
+	e.silent++
+	e.awaited += requests
+	waited := model.CountPause.Milliseconds() * int64(e.silent-reportSteps)
+	if e.awaited >= 2*fewestBad && float64(waited) > slowFrom {
+		e.step = tally{requests: e.awaited, failed: e.awaited}
+		e.recent.add(1, &e.step)
+		e.silent = 0
+		e.awaited = 0
+	}
 }
 
 func (e *evidence) down() bool { return e.failing > 0 && e.recent.rate(e.recent.failed) >= downRate }

@@ -115,6 +115,9 @@ func (ps parties) giveBack(p *party) {
 			continue
 		}
 		slowFrom := p.slowAt(from)
+		if from.step.requests == 0 && slowFrom > 0 {
+			from.await(p.step.requests*from.share, slowFrom)
+		}
 		amount := returnGrowth * float64(p.calm-calmSteps)
 		if from.step.failed+from.step.bad(slowFrom) > 0 && from.compare(p.evidence, slowFrom) == noBetter {
 			amount = max(largestTrial, from.gain()/2)

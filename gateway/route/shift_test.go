@@ -95,6 +95,8 @@ type condition struct {
 	saturated bool
 	// queueMillis, if set, is the duration of the other places' responses.
 	queueMillis int
+	// imperfect fails a tenth of the own place's requests, and silent lets no request to another place end.
+	imperfect, silent bool
 }
 
 // report runs some steps with 200 requests each.
@@ -114,6 +116,12 @@ func report(s *Shifts, steps int, request Request, c condition) {
 			affected := i == 0 || c.everywhere
 			if affected && c.fails {
 				r.Failed = n
+			}
+			if affected && c.imperfect {
+				r.Failed = n / 10
+			}
+			if i > 0 && c.silent {
+				continue
 			}
 			if c.errors {
 				r.Errors = r.Failed
@@ -230,6 +238,17 @@ func TestRequestsReturnQuicklyFromAQueue(t *testing.T) {
 		report(&s, 5, threeRegions(), condition{queueMillis: millis})
 		if moved := s.Current()[payFlow].Moved; (moved < 0.1) != returned {
 			t.Errorf("a receiver that takes %d ms keeps %.2f", millis, moved)
+		}
+	}
+}
+
+func TestATrialLeavesPlacesThatHang(t *testing.T) {
+	for silent, want := range map[bool]bool{false: true, true: false} {
+		var s Shifts
+		report(&s, 5, threeRegions(), condition{})
+		report(&s, 15, threeRegions(), condition{imperfect: true, silent: silent})
+		if moved := s.Current()[payFlow].Moved; (moved > 0) != want {
+			t.Errorf("silent %v: %.2f of the requests are moved", silent, moved)
 		}
 	}
 }
