@@ -136,6 +136,10 @@ func (g *Gateway) readAddresses() Fault {
 		switch ip, err := netip.ParseAddr(a.Value); {
 		case ptr.Deref(a.Type, gatewayv1.IPAddressType) != gatewayv1.IPAddressType, a.Value != "" && err != nil:
 			return fault(gatewayv1.GatewayReasonUnsupportedAddress, "spec.addresses[%d] is not an IP address of type IPAddress", i)
+		case a.Routability != "":
+			// The Service's type decides who reaches it.
+			return fault(gatewayv1.GatewayReasonUnsupportedAddress,
+				"spec.addresses[%d].routability is not supported: set the parameter serviceType instead", i)
 		case a.Value != "":
 			g.Requested = append(g.Requested, ip.String())
 		}

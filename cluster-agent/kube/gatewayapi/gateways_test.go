@@ -169,6 +169,15 @@ var gatewayScenarios = []scenario{
 	{"invalid listeners", []string{gateway("", "{name: udp, port: 53, protocol: UDP}", "{name: health, port: 7720, protocol: TCP}",
 		"{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: Selector, selector: {matchExpressions: [{key: a, operator: Like}]}}}}")}, "",
 		[]string{"public Accepted=False ListenersNotValid", "UnsupportedProtocol", "PortUnavailable", "http Accepted=False UnsupportedValue", "!Programmed=True"}},
+	{
+		"a listener's filter",
+		[]string{gateway("", "{name: http, port: 80, protocol: HTTP, filters: {requests: [{type: ExternalAuth}]}}")},
+		"", []string{"http Accepted=False UnsupportedValue", "filters are not supported", "!Programmed=True"},
+	},
+	{
+		"an address for the cluster alone", []string{gateway("addresses: [{routability: Cluster}]")},
+		"", []string{"public Accepted=False UnsupportedAddress", "routability"},
+	},
 	{"another address", []string{gateway("addresses: [{value: 192.0.2.2}]")}, "", []string{"AddressNotUsable", "addresses=[]"}},
 	{"backend TLS", []string{
 		gateway(""), "HTTPRoute shop/r parentRefs: [{name: public}], rules: [{backendRefs: [{name: cart, port: 80}, {IMPORT, name: cart, port: 80}]}]", backendPolicy("old", "CART"),

@@ -37,6 +37,11 @@ func (o Objects) addListener(g *Gateway, owner reference, source gatewayv1.Liste
 		// Without a protocol, neither Envoy nor the Service gets the port.
 		l.Protocol, l.rejected = "", fault(gatewayv1.ListenerReasonPortUnavailable, "Port %d serves the proxy's probes and metrics: use another", l.Port)
 	}
+	// A filter may be what protects the listener.
+	if source.Filters != nil && len(source.Filters.Requests) > 0 {
+		closed := fault(gatewayv1.ListenerReasonUnsupportedValue, "Connections are closed: filters are not supported")
+		l.rejected = cmp.Or(l.rejected, closed)
+	}
 	o.allowRoutes(&l, ptr.Deref(source.AllowedRoutes, gatewayv1.AllowedRoutes{}))
 	tls := ptr.Deref(source.TLS, gatewayv1.ListenerTLSConfig{})
 	if l.Encrypted() {

@@ -45,6 +45,7 @@ func (k Kind) ReadRoute(u *unstructured.Unstructured, gateways bool) (*Route, bo
 	r.Object.LocalBackends = strings.EqualFold(u.GetAnnotations()[capture.AnnotationFailover], "false")
 	r.Object.Hostnames = recode[[]string](items(u, "spec", "hostnames"))
 	for _, rule := range recode[[]any](items(u, "spec", "rules")) {
+		translateSession(rule)
 		r.Object.AddRule(rule)
 	}
 	r.remote = slices.DeleteFunc(r.Object.Backends(), func(b policy.BackendReference) bool { return b.Namespace == r.Object.Namespace })

@@ -164,8 +164,8 @@ var routeEdits = [][2]string{
 	{backendRefs: [{name: stable, port: 80, weight: 90}, {name: canary, port: 80, weight: 10,
 	filters: [{type: ResponseHeaderModifier, responseHeaderModifier: {add: [{name: Set-Cookie, value: 'flagger-cookie=KqTzuWbNea; Max-Age=600'}]}}]}]}`, "100 % canary.shop:80\n/*: 90 % stable"},
 	// The API server adds defaults to these fields.
-	{`{filters: [{type: CORS, cors: {allowOrigins: ['https://shop.test']}}], sessionPersistence: {cookieConfig: {}}, retry: {attempts: 2},
-	backendRefs: [{name: stable, port: 80}, {name: canary, port: 80}]}`, "50 % canary"},
+	{`{filters: [{type: CORS, cors: {allowOrigins: ['https://shop.test']}}], sessionPersistence: {cookie: {}},
+	retry: {attempts: 2}, backendRefs: [{name: stable, port: 80}, {name: canary, port: 80}]}`, "50 % canary"},
 }
 
 func TestRoutesAtARealAPIServer(t *testing.T) {
