@@ -60,9 +60,9 @@ check-plan: #: Print the steps of make check, and what it leaves out (SINCE=COMM
 test-long: ## Run the suites that CI omits, as root, and record each result in .run/results.tsv (ONLY='sim|trust')
 	@. deploy/scripts/steps.sh && plan_steps long '$(ONLY)' && conclude
 
-test-outages: #: Simulate 2,000 generated incidents beside shift: false, in ten minutes (SEEDS=200, FIRST=0)
+test-outages: #: Simulate 2,000 generated incidents beside shift: false, in two minutes (SEEDS=200, FIRST=0)
 	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents \
-		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),400000)
+		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),600000)
 
 test-lifetimes: #: Follow a federation's certificates through twenty years day by day, where make test-scenarios skips the days without a change
 	$(GO) test ./federation/node -stride 1

@@ -78,12 +78,21 @@ func (ps parties) relieve(p *party) {
 			p.give(to, min(room, wanted, max(largestTrial, mostGrowth*to.share)))
 			return
 		case unknown:
-			trial := p.share * fewestBad / max(1, p.step.bad(p.slowFrom))
-			p.give(to, min(room, min(max(excess, trial), largestTrial)-to.share))
+			p.give(to, min(room, p.trialFor(to, excess)-to.share))
 			return
 		case noBetter:
 		}
 	}
+}
+
+// trialFor returns the share with which a place is tried. Until it has responded, it gets only a few requests: it may
+// hang, and hold all of the client's threads.
+func (p *party) trialFor(to *party, excess float64) float64 {
+	share := max(excess, p.share*fewestBad/max(1, p.step.bad(p.slowFrom)))
+	if to.recent.requests < 1 && !p.down() {
+		share = max(probeShare, p.share*fewestBad/max(1, p.step.requests))
+	}
+	return min(share, largestTrial)
 }
 
 // excessFor returns the rate of the bad requests that justify a shift to a place, and the duration from which a

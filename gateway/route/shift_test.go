@@ -253,6 +253,19 @@ func TestATrialLeavesPlacesThatHang(t *testing.T) {
 	}
 }
 
+func TestAPlaceGetsFewRequestsUntilItResponds(t *testing.T) {
+	var s Shifts
+	report(&s, 5, threeRegions(), condition{})
+	most := 0.0
+	for range 15 {
+		report(&s, 1, threeRegions(), condition{imperfect: true, silent: true})
+		most = max(most, s.Current()[payFlow].Moved)
+	}
+	if most == 0 || most > 0.03 {
+		t.Errorf("up to %.3f of the requests are moved", most)
+	}
+}
+
 func TestAShiftShowsItsEvidenceAndDecaysWithoutIt(t *testing.T) {
 	var s Shifts
 	report(&s, 10, threeRegions(), condition{fails: true})

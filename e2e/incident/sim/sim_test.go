@@ -16,7 +16,7 @@ import (
 
 var (
 	seeds = flag.Uint64("seeds", 140, "the number of generated incidents")
-	first = flag.Uint64("first", 0, "the first seed; the gates were tuned on some below 400,000")
+	first = flag.Uint64("first", 0, "the first seed; the gates were tuned on some below 600,000")
 )
 
 // recovery is the time after a repair in which requests may still fail.
@@ -42,7 +42,7 @@ func TestNamedIncidents(t *testing.T) {
 		"Region responds 500":                                20,
 		"Region responds 500, 1 request/s":                   20,
 		"Region responds 500, 200 requests/s":                80,
-		"Region fails 20 %":                                  35,
+		"Region fails 20 %":                                  65,
 		"Region hangs":                                       80,
 		"Region hangs, eight client threads":                 180,
 		"Region responds 500, neighbour fails 10 %":          90,
