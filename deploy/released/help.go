@@ -28,7 +28,7 @@ func (s *surface) readCommands(binary, path string) error {
 }
 
 var (
-	flagLine    = regexp.MustCompile(`^ +(?:-(\w), )?--([\w-]+)(?: (\w+))? {2,}(.*)$`)
+	flagLine    = regexp.MustCompile(`^ +(?:-(\w), )?--([\w-]+)(?:\[=true\|false]| (\w+))? {2,}(.*)$`)
 	presetText  = regexp.MustCompile(`\(default ([^:)][^)]*)\)$`)
 	commandLine = regexp.MustCompile(`^  ([a-z][\w-]*) +\S`)
 	codesText   = regexp.MustCompile(`(?s)Exit codes: (.*?)\n\n`)
