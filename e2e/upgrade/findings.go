@@ -40,10 +40,13 @@ func (w *world) faults(ctx context.Context, binary string) ([]finding, error) {
 	return slices.DeleteFunc(found.Findings, func(f finding) bool { return f.Severity == "info" && f.Code != outdatedCode }), nil
 }
 
-// outdated are the proxies whose Envoy needs a restart to take the present settings.
-func (w *world) outdated() ([]string, error) {
+// outdated are the proxies whose Envoy needs a restart to take the present settings. Only an upgraded agent knows that.
+func (w *world) outdated(upgraded []*member) ([]string, error) {
 	var out []string
 	for _, m := range w.of("proxy") {
+		if !slices.ContainsFunc(upgraded, func(a *member) bool { return a.role == "agent" && a.site == m.site }) {
+			continue
+		}
 		text, err := os.ReadFile(filepath.Join(w.Data(m.name), "envoy", "bootstrap.json"))
 		if err != nil {
 			return nil, err

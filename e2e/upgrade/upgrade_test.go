@@ -72,12 +72,13 @@ func TestUpgrade(t *testing.T) {
 	callerKey := filepath.Join(w.Data(w.caller().name), "key.pem")
 	firstKey, err := os.ReadFile(callerKey)
 	must(t, err)
-	outdated, err := w.outdated()
-	must(t, err)
 	members, err := w.order(ctx)
 	must(t, err)
+	var outdated []string
 	for some := range slices.Chunk(members, len(sites)) {
 		sum.replaced += replaceAll(t, ctx, w, w.Hanse, some)
+		outdated, err = w.outdated(members[:sum.replaced])
+		must(t, err)
 		check(t, "what 'hanse check' finds among mixed releases", w.finds(ctx, faults, outdated))
 	}
 	time.Sleep(after)
