@@ -30,7 +30,7 @@ var reported = []situation{
 	// alibaba/tengine#1880: one of the domains on a port is broken in all regions.
 	{name: "broken-domain", server: node, clients: []client{
 		{name: "users", expect: fewMove, rate: 1},
-		neighbours,
+		{name: "us", proxy: webUS, expect: fewMove, rate: 1},
 		{name: "domain-eu", expect: troubled, from: trouble, rate: 3, status: http.StatusBadGateway},
 		{name: "domain-us", proxy: webUS, expect: troubled, from: trouble, rate: 3, status: http.StatusBadGateway},
 	}},
@@ -95,7 +95,7 @@ var reported = []situation{
 	// afreidah/s3-orchestrator#1472: after a short fault of all regions, a worker's one bad key uses up the trials.
 	{name: "poisoned-trials", server: node, events: database(down, 3*second, eu, us), clients: []client{
 		{name: "earlier-users", expect: troubled, rate: 3, until: trouble + 3*second},
-		{name: "users", rate: 2, from: trouble + 5*second},
+		{name: "users", expect: fewMove, rate: 2, from: trouble + 5*second},
 		{name: "us", proxy: webUS, rate: 1, from: trouble + 5*second},
 		warmUp(job),
 		{
