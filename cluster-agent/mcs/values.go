@@ -53,7 +53,7 @@ func distribution(e model.ServiceExport) string {
 	switch e.TrafficDistribution {
 	case "":
 		return "none"
-	case corev1.ServiceTrafficDistributionPreferClose:
+	case corev1.ServiceTrafficDistributionPreferClose: //nolint:staticcheck // Services still have it.
 		return corev1.ServiceTrafficDistributionPreferSameZone
 	default:
 		return e.TrafficDistribution

@@ -166,7 +166,7 @@ func internalTrafficPolicy(s *stage) error {
 }
 
 func trafficDistribution(s *stage) error {
-	near := ptr.To(corev1.ServiceTrafficDistributionPreferClose)
+	near := ptr.To(corev1.ServiceTrafficDistributionPreferClose) //nolint:staticcheck // Services still have it.
 	if err := s.offer(func(service *corev1.Service) { service.Spec.TrafficDistribution = near }, nil); err != nil {
 		return err
 	}
