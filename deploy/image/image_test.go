@@ -143,3 +143,15 @@ func TestAnImageHasTheSmallProxyIfItWasBuilt(t *testing.T) {
 		}
 	}
 }
+
+func TestLibrariesGoWhereTheLinkerLooks(t *testing.T) {
+	for library, want := range map[string]string{
+		"/lib64/ld-linux-x86-64.so.2":         "usr/lib64/ld-linux-x86-64.so.2",
+		"/usr/lib/x86_64-linux-gnu/libc.so.6": "usr/lib/x86_64-linux-gnu/libc.so.6",
+		"/usr/local/lib64/libstdc++.so.6":     "usr/lib/libstdc++.so.6",
+	} {
+		if got := usrMerged(library); got != want {
+			t.Errorf("%s goes to %s, want %s", library, got, want)
+		}
+	}
+}

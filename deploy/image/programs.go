@@ -71,11 +71,15 @@ func libraries(program string) []string {
 	return paths
 }
 
-// usrMerged is where a library's path leads to in an image that has the folders of Base.
+// usrMerged is where a library's path leads to in an image that has the folders of Base. An image has no ld.so.cache,
+// so a library from elsewhere, such as a newer compiler's, goes to a folder that the linker searches by default.
 func usrMerged(library string) string {
 	library = strings.TrimPrefix(library, "/")
 	if !strings.HasPrefix(library, "usr/") {
 		library = "usr/" + library
+	}
+	if !strings.HasPrefix(library, "usr/lib") {
+		return "usr/lib/" + path.Base(library)
 	}
 	return library
 }
