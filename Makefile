@@ -133,7 +133,7 @@ dev: build #: Run the demo's three regions, and restart their processes one by o
 
 bench: bench-$(or $(SUITE),propagation) ## Run a benchmark (SUITE=propagation, peers, ingress, mesh, ...)
 
-bench-outages: build #: Compare whole incidents with shift: false and a bare Envoy, in nine minutes (RUN=hangs for some; CHART=docs/images/outages.svg; FLAGS=-h lists more)
+bench-outages: build #: Compare whole incidents with shift: false and a bare Envoy, in 15 minutes (RUN=hangs for some; CHART=docs/images/outages.svg; FLAGS=-h lists more)
 	@envoy="$$(deploy/scripts/envoy.sh)" && $(GO) run ./e2e/outages -hanse $(BIN) -envoy "$$envoy" -run '$(RUN)' -chart '$(CHART)' $(FLAGS)
 
 bench-propagation: build #: Measure how fast a change travels from one region's workload to another region's Envoy
