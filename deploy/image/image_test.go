@@ -150,7 +150,7 @@ func TestLibrariesGoWhereTheLinkerLooks(t *testing.T) {
 		"/usr/lib/x86_64-linux-gnu/libc.so.6": "usr/lib/x86_64-linux-gnu/libc.so.6",
 		"/usr/local/lib64/libstdc++.so.6":     "usr/lib/libstdc++.so.6",
 	} {
-		if got := usrMerged(library); got != want {
+		if got := libraryPath(library); got != want {
 			t.Errorf("%s goes to %s, want %s", library, got, want)
 		}
 	}

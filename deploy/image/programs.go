@@ -49,7 +49,7 @@ func Programs(installed map[string]string) ([]File, error) {
 			if err != nil {
 				return nil, fmt.Errorf("library of %s: %w", source, err)
 			}
-			in := usrMerged(inImage)
+			in := libraryPath(inImage)
 			files[in] = File{Path: in, Source: resolved}
 		}
 	}
@@ -71,9 +71,9 @@ func libraries(program string) []string {
 	return paths
 }
 
-// usrMerged is where a library's path leads to in an image that has the folders of Base. An image has no ld.so.cache,
+// libraryPath returns a library's path in an image with the folders of Base. An image has no ld.so.cache,
 // so a library from elsewhere, such as a newer compiler's, goes to a folder that the linker searches by default.
-func usrMerged(library string) string {
+func libraryPath(library string) string {
 	library = strings.TrimPrefix(library, "/")
 	if !strings.HasPrefix(library, "usr/") {
 		library = "usr/" + library
