@@ -6,11 +6,11 @@ const (
 	// Requests suffer when the bad ones exceed twice their usual share, and tolerance, by harmful requests. One that
 	// fails for lack of capacity counts as failedWeight slow ones.
 	tolerance, harmful, failedWeight = 0.1, 2.5, 4
-	// strainful replaces harmful while there are no guests. A pause of the application should not reach it.
-	strainful = 4 * harmful
+	// strained is the number of bad own requests in a row from which a workload takes no suspect guests.
+	strained = 2
 	// limitLife is the time after which a limit ends, if nothing has exceeded it.
 	limitLife = 10 * time.Second
-	// fewSuspects is the first limit once suspect guests arrive, and the number of them that may run unusually long.
+	// fewSuspects is the first limit once suspect guests arrive.
 	fewSuspects = 2
 )
 
@@ -19,8 +19,8 @@ const (
 type room struct {
 	// The guests in flight. suspects are among hosted.
 	hosted, suspects, waiting flight
-	// left has the times at which clients have left unfamiliar suspects. The application may still be working on them.
-	left flight
+	// left is the last time at which a client left an unfamiliar suspect. The application may still be working on it.
+	left time.Time
 	// visited is the time of the last report of a guest, and suspected that of a suspect one.
 	visited, suspected time.Time
 
@@ -28,14 +28,18 @@ type room struct {
 	// requests and bad count since the last step, and harm sums up the excess of bad ones.
 	requests, bad int
 	harm          float64
-	// doubted is the time of the last counted request, if that was bad. strained is that of harm without guests.
-	doubted, strained time.Time
+	// doubted is the time of the last counted request, if that was bad.
+	doubted time.Time
+	// badRun counts the bad own requests since the last good one.
+	badRun int
 
 	// limit is the number of young guests in flight while limited is set.
 	limited bool
 	limit   int
-	// shedding is set once a waiting guest's client has given up, until the limit ends. Envoy's queue is first in,
-	// first out, so the application would get each further one just before its client leaves.
+	// givenUp counts the waiting guests whose clients have left, less those that were served since.
+	givenUp int
+	// shedding is set once most waiting guests are given up, until the limit ends. Envoy's queue is first in, first
+	// out, so the application would get each further one just before its client leaves.
 	shedding bool
 	// The last times of a guest beyond the limit, of a change of the limit, and of a reduction.
 	exceeded, changed, reduced time.Time
@@ -75,8 +79,7 @@ func (m *room) visit(r Report, now time.Time) {
 		m.exceeded = now
 	}
 	if r.Rule.Action == Wait {
-		m.waiting.take(r, now)
-		m.shedding = m.shedding || r.Result == Abandoned
+		m.wait(r, now)
 		return
 	}
 	m.hosted.take(r, now)
@@ -86,8 +89,19 @@ func (m *room) visit(r Report, now time.Time) {
 		m.suspected = now
 	}
 	if r.Rule.Suspect && r.Result == Abandoned && r.Took > m.unfamiliarFrom() {
-		m.left = append(m.left[max(0, len(m.left)-fewSuspects):], now)
+		m.left = now
 	}
+}
+
+// wait records a report of a waiting guest. One impatient client among patient ones sheds nothing.
+func (m *room) wait(r Report, now time.Time) {
+	m.waiting.take(r, now)
+	if r.Result == Abandoned {
+		m.givenUp++
+	} else if r.Result == Succeeded {
+		m.givenUp = max(0, m.givenUp-1)
+	}
+	m.shedding = m.shedding || m.givenUp >= several
 }
 
 // unfamiliarFrom returns the duration from which a request is much longer than any that the workload has had lately.
@@ -122,6 +136,11 @@ func (m *room) judge(r Report, own bool, now time.Time) {
 		m.doubted = time.Time{}
 	}
 	m.requests++
+	if m.doubted.IsZero() {
+		m.badRun = 0
+	} else if r.Rule.Action == Serve {
+		m.badRun++
+	}
 }
 
 // hosting reports whether there are guests.
@@ -155,10 +174,10 @@ func (m *room) apply(s *Settings, now time.Time) {
 }
 
 // wary reports whether further suspect guests could stop the workload's own requests without any warning: these suffer
-// even without guests, or some suspects are unfamiliar.
+// already, or a suspect is unfamiliar.
 func (m *room) wary(now time.Time) bool {
-	unfamiliar := m.suspects.olderThan(m.unfamiliarFrom(), now) + m.left.since(now.Add(-memory))
-	return now.Sub(m.usual.served) < memory && (unfamiliar >= fewSuspects || now.Sub(m.strained) < memory/2)
+	unfamiliar := m.suspects.olderThan(m.unfamiliarFrom(), now) > 0 || now.Sub(m.left) < memory
+	return now.Sub(m.usual.served) < memory && (unfamiliar || m.badRun >= strained)
 }
 
 func (m *room) step(now time.Time) {
@@ -174,18 +193,17 @@ func (m *room) step(now time.Time) {
 		m.hosted = nil
 		m.suspects = nil
 		m.waiting = nil
+		m.harm = 0
 	}
 	if len(m.waiting) > m.limit {
 		m.exceeded = now
 	}
 	switch {
-	case m.harm >= strainful && !m.hosting(now):
-		m.harm = 0
-		m.strained = now
-	case m.harm >= harmful && m.hosting(now):
+	case m.harm >= harmful:
 		m.reduce(now)
 	case now.Sub(m.exceeded) > limitLife:
 		m.limited = false
+		m.givenUp = 0
 		m.shedding = false
 	case m.needsMore(now) && now.Sub(m.changed) > m.effect() && now.Sub(m.doubted) > limitLife:
 		m.setLimit(m.limit+1+m.limit/2, now)

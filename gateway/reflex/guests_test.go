@@ -79,16 +79,20 @@ func TestSlownessThatGuestsDoNotCauseBecomesUsual(t *testing.T) {
 	}
 }
 
-func TestGuestsWaitUntilOneGivesUp(t *testing.T) {
-	p := neighbour("away", 4)
-	p.repeat(1, "web", Unavailable, 0)
-	p.begin("waiting")
-	p.wait(time.Second)
-	waits := !p.settings.Shedding
-	p.end("waiting", "far", Abandoned, time.Second)
-	p.wait(Tick)
-	if !waits || !p.settings.Shedding {
-		t.Errorf("waited: %t; then %+v", waits, p.settings)
+func TestGuestsWaitUntilMostAreGivenUp(t *testing.T) {
+	for other, shedding := range map[Result]bool{Succeeded: false, Abandoned: true} {
+		p := neighbour("away", 4)
+		p.repeat(1, "web", Unavailable, 0)
+		for range 20 {
+			p.begin("waiting")
+			p.begin("waiting")
+			p.wait(Tick)
+			p.end("waiting", "monitor", Abandoned, Tick)
+			p.end("waiting", "far", other, Tick)
+		}
+		if p.settings.Shedding != shedding {
+			t.Errorf("beside a monitor, with the result %d: %+v", other, p.settings)
+		}
 	}
 }
 
@@ -97,15 +101,19 @@ func TestWhenSuspectsAreDeclined(t *testing.T) {
 		play func() *port
 		wary bool
 	}{
-		"one runs long":     {func() *port { return neighbour("suspect", 1) }, false},
-		"two run long":      {func() *port { return neighbour("suspect", 2) }, true},
-		"others run long":   {func() *port { return neighbour("away", 2) }, false},
-		"own ones are long": {func() *port { return withSuspects(1, 5*time.Second, 2) }, false},
-		"own ones suffer":   {func() *port { return withSuspects(25, time.Second, 0) }, true},
-		"two were left by their clients": {func() *port {
-			p := neighbour("suspect", 2)
+		"one runs long":      {func() *port { return neighbour("suspect", 1) }, true},
+		"others run long":    {func() *port { return neighbour("away", 2) }, false},
+		"own ones are long":  {func() *port { return withSuspects(1, 5*time.Second, 2) }, false},
+		"an own one is slow": {func() *port { return withSuspects(1, time.Second, 0) }, false},
+		"own ones suffer":    {func() *port { return withSuspects(2, time.Second, 0) }, true},
+		"own ones have recovered": {func() *port {
+			p := withSuspects(10, time.Second, 0)
+			p.repeat(1, "web", Succeeded, quick)
+			return p
+		}, false},
+		"one was left by its client": {func() *port {
+			p := neighbour("suspect", 1)
 			p.wait(2 * time.Second)
-			p.end("suspect", "far", Abandoned, 2*time.Second)
 			p.end("suspect", "far", Abandoned, 2*time.Second)
 			return p
 		}, true},
