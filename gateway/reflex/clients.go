@@ -78,22 +78,33 @@ func (cs *clients) age(passed time.Duration, now time.Time) {
 	}
 }
 
-// failedSince tells how widely clients have failed since a time. two is set if two regular ones have, or all if there
-// are fewer. most is set if they have had at least half of the recent successes.
-func (cs *clients) failedSince(t time.Time) (two, most bool) {
+// twoFailedSince reports whether two regular clients have failed since a time, or all if there are fewer.
+func (cs *clients) twoFailedSince(t time.Time) bool {
 	var regular, failed int
+	for _, c := range *cs {
+		if !c.regular() {
+			continue
+		}
+		regular++
+		if !c.failed.Before(t) {
+			failed++
+		}
+	}
+	return failed >= min(2, regular)
+}
+
+// mostFailedSince reports whether the regular clients that have failed since a time have had at least half of the
+// recent successes.
+func (cs *clients) mostFailedSince(t time.Time) bool {
 	var balance float64
 	for _, c := range *cs {
 		switch {
 		case !c.regular():
 		case c.failed.Before(t):
-			regular++
 			balance -= c.weight
 		default:
-			regular++
-			failed++
 			balance += c.weight
 		}
 	}
-	return failed >= min(2, regular), balance >= 0
+	return balance >= 0
 }

@@ -135,6 +135,5 @@ func (h *health) mayBeSlow() bool {
 }
 
 func (h *health) widespread() bool {
-	two, most := h.clients.failedSince(h.first)
-	return two && most
+	return h.clients.twoFailedSince(h.first) && h.clients.mostFailedSince(h.first)
 }

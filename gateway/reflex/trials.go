@@ -84,8 +84,7 @@ func (t *trials) outlive(slowest time.Duration, now time.Time) bool {
 
 // step returns the percentage of attempts to refuse.
 func (t *trials) step(cs *clients, now time.Time) int {
-	two, _ := cs.failedSince(t.round)
-	t.unsettled = !two && t.pause > shortestPause
+	t.unsettled = t.pause > shortestPause && !cs.twoFailedSince(t.round)
 	since := max(Tick, now.Sub(t.tried))
 	// A trial that hangs may hold one of the client's few threads.
 	awaited := t.pending > 0 && t.pause > shortestPause && since < Patience
