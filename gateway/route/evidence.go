@@ -36,11 +36,15 @@ type evidence struct {
 	// errors is set if most of its latest failures show no lack of capacity.
 	errors bool
 	// streak counts the requests since the last step with a bad one.
-	streak float64
-	// silent counts the steps in which it had a share and ended no request, and awaited the least number of requests
-	// that it got in them.
-	silent  int
-	awaited float64
+	streak  float64
+	silence silence
+}
+
+// silence is a run of steps in which a receiver has ended no request.
+type silence struct {
+	steps int
+	// requests is the least number that it got in them.
+	requests float64
 }
 
 // judge adds a step's requests.
@@ -49,10 +53,6 @@ func (e *evidence) judge(usualRate float64) {
 	e.streak += e.step.requests
 	if bad > 0 {
 		e.streak = 0
-	}
-	if e.step.requests > 0 {
-		e.silent = 0
-		e.awaited = 0
 	}
 	recovered := e.streak*e.recent.rate(e.recent.bad(e.slowFrom)) >= 2*fewestBad
 	collapsed := e.step.failed >= fewestTimed && e.step.rate(e.step.failed) >= downRate
@@ -99,14 +99,13 @@ func follow(usual, present float64) float64 {
 // await counts a receiver's requests as failed if none has ended for much longer than slowFrom milliseconds. In a hang,
 // they would otherwise be no evidence until the client's timeout, which can be minutes.
 func (e *evidence) await(requests, slowFrom float64) {
-	e.silent++
-	e.awaited += requests
-	waited := model.CountPause.Milliseconds() * int64(e.silent-reportSteps)
-	if e.awaited >= 2*fewestBad && float64(waited) > slowFrom {
-		e.step = tally{requests: e.awaited, failed: e.awaited}
+	s := &e.silence
+	s.steps++
+	s.requests += requests
+	waited := model.CountPause.Milliseconds() * int64(s.steps-reportSteps)
+	if s.requests >= 2*fewestBad && float64(waited) > slowFrom {
+		e.step = tally{requests: s.requests, failed: s.requests}
 		e.recent.add(1, &e.step)
-		e.silent = 0
-		e.awaited = 0
 	}
 }
 

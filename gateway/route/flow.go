@@ -123,7 +123,10 @@ func (f *flowState) failRefusals(options []Option) {
 }
 
 func (f *flowState) endStep() {
-	for _, p := range f.places {
+	for place, p := range f.places {
+		if p.step.requests > 0 || f.shift.of(place).Gets == 0 {
+			p.silence = silence{}
+		}
 		p.step = tally{}
 	}
 	f.refused = 0

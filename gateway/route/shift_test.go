@@ -253,6 +253,21 @@ func TestATrialLeavesPlacesThatHang(t *testing.T) {
 	}
 }
 
+func TestEachTrialHasTheSameTimeToRespond(t *testing.T) {
+	var s Shifts
+	report(&s, 5, threeRegions(), condition{})
+	report(&s, 2+reportSteps, threeRegions(), condition{imperfect: true, silent: true})
+	us := s.flows[payFlow].at(Place{Cluster: "us"})
+	if us.silence.steps == 0 {
+		t.Fatalf("no trial is waiting: %+v", s.Current())
+	}
+	s.flows[payFlow].shift = nil
+	report(&s, 1, threeRegions(), condition{silent: true})
+	if us.silence != (silence{}) {
+		t.Errorf("the next trial begins with %+v", us.silence)
+	}
+}
+
 func TestAPlaceGetsFewRequestsUntilItResponds(t *testing.T) {
 	var s Shifts
 	report(&s, 5, threeRegions(), condition{})
