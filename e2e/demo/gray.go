@@ -35,8 +35,10 @@ func (s *story) grayFailure(ctx context.Context) error {
 		}
 		return errors.Join(err, errors.New(out))
 	}))
-	s.say("the fault ends; requests return when the next trial succeeds")
+	s.say("the fault ends, and the requests return by themselves")
 	return set("failing/0")
 }
 
-var shiftLine = regexp.MustCompile(`cart-eu-[^;\n]* in eu: [^\n]* are served in us`)
+// shiftLine matches the gates' refusals, and the agent's shift. That comes first if the workloads have had another
+// client within the last minute, because their gates wait for its requests to fail too.
+var shiftLine = regexp.MustCompile(`cart-eu-[^;\n]* in eu: [^\n]* (are served in|go to) us\b`)

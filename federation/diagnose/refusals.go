@@ -89,11 +89,15 @@ func (t *traffic) mainRefusal() *cause {
 	if len(causes) == 0 {
 		return nil
 	}
-	// The beginning of the detail would repeat the rest of the message.
-	if _, why, ok := strings.Cut(causes[0].Detail, ": "); ok && isDiverted(causes[0].Outcome) {
-		causes[0].Detail = why
+	return causes[0].brief()
+}
+
+// brief drops the beginning of a refusal's detail, which would repeat the rest of a message about moved requests.
+func (c *cause) brief() *cause {
+	if _, why, ok := strings.Cut(c.Detail, ": "); ok && isDiverted(c.Outcome) {
+		c.Detail = why
 	}
-	return causes[0]
+	return c
 }
 
 // receivers describes the share of the affected clients' requests that succeed in clusters without the fault. It is
@@ -128,6 +132,25 @@ func (t *traffic) servers(match func(model.Outcome) bool) map[string]bool {
 	for _, o := range t.outcomes {
 		if match(o.Outcome) {
 			out[serverOf(o.Outcome)] = true
+		}
+	}
+	return out
+}
+
+// WithFaults begins the message of each agent's shift with the workloads that fail, and how. Their few remaining
+// requests make no finding of their own, and the agent knows only localities.
+func WithFaults(known []Finding, outcomes []model.OutcomeCount) []Finding {
+	out := slices.Clone(known)
+	all := traffic{outcomes: outcomes}
+	for i, f := range out {
+		if f.Code != TrafficShifted {
+			continue
+		}
+		causes := all.causes(func(o model.Outcome) bool {
+			return isUnserved(o) && "service/"+o.Service == f.Subject && slices.Contains(f.Clusters, o.ServingCluster)
+		})
+		if len(causes) > 0 {
+			out[i].Message = causes[0].brief().String() + "; " + f.Message
 		}
 	}
 	return out

@@ -70,6 +70,21 @@ func TestRefusalsAreAShift(t *testing.T) {
 		"requests-cancelled: 100% of requests from shop/cart are cancelled before it responds; this affects shop/cart")
 }
 
+func TestAShiftNamesTheFailingWorkloads(t *testing.T) {
+	known := []Finding{
+		{Code: TrafficShifted, Subject: "service/shop/cart", Clusters: []model.ClusterName{"eu"}, Message: "to us"},
+	}
+	for want, w := range map[string]window{
+		"cart-1 in eu: it fails; to us":       window{}.refused(2).inEU("cart-1", model.OutcomeError, 1),
+		"cart-2 in eu: error-response; to us": window{}.inEU("cart-2", model.OutcomeError, 1).broken("web", "cart", 9),
+		"to us":                               window{}.broken("user", "web", 9),
+	} {
+		if got := WithFaults(known, w.Outcomes)[0].Message; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestRefusalsAreReportedOnce(t *testing.T) {
 	known := []Finding{
 		{Code: requestsRefused.code, Subject: "proxy/eu/cart-1"},

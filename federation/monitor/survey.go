@@ -50,6 +50,7 @@ func (m *Monitor) survey(ctx context.Context, look Look, only model.ClusterName,
 func (m *Monitor) findings(look Look, s survey, calls view.Calls, admin bool) []diagnose.Finding {
 	known := slices.DeleteFunc(s.Apply(look.local), func(f diagnose.Finding) bool { return f.Confidential() && !admin })
 	traffic := diagnose.OfTraffic(look.Report, calls, *m.usual.Load(), known)
+	known = diagnose.WithFaults(known, calls.Outcomes)
 	return diagnose.Weighed(diagnose.WithTraffic(known, traffic), calls.Calls)
 }
 
