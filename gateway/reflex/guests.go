@@ -124,6 +124,9 @@ func (m *room) judge(r Report, own bool, now time.Time) {
 		return
 	}
 	switch {
+	case r.Result == Abandoned && r.Rule.Action != Serve && r.Took < max(slowMargin, m.usual.slowFrom):
+		// Its client has used up its time elsewhere, or is impatient.
+		return
 	case r.Result == Abandoned || r.Result == Unavailable:
 		m.bad += failedWeight
 		m.doubted = now

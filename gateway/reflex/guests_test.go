@@ -46,6 +46,19 @@ func TestWhenGuestsAreLimited(t *testing.T) {
 	}
 }
 
+func TestOnlyGuestsThatHaveWaitedShowALackOfCapacity(t *testing.T) {
+	for took, limited := range map[time.Duration]bool{quick: false, time.Second: true} {
+		p := neighbour("away", 40)
+		for range 10 {
+			p.end("away", "far", Abandoned, took)
+		}
+		p.wait(Tick)
+		if (p.settings != Open) != limited {
+			t.Errorf("guests are abandoned after %v: %+v", took, p.settings)
+		}
+	}
+}
+
 func TestGuestsOfAnyDurationAreAdmittedWhileOwnRequestsDoWell(t *testing.T) {
 	p := neighbour("away", 100)
 	p.repeat(300, "web", Succeeded, quick)
