@@ -242,7 +242,7 @@ type CallReport struct {
 	// Results are those of the Envoy's own requests in the last seconds. Only 0.5.0 reads TellsResults.
 	Results      []PortResults `json:"results,omitempty"`
 	TellsResults bool          `json:"tellsResults,omitempty"`
-	// Pinning is set while servers refuse the proxy's requests, and its Envoy lacks the CPU to retry them.
+	// Pinning is set if the proxy's Envoy has had no CPU time to spare.
 	Pinning bool `json:"pinning,omitempty"`
 	// Delayed is set by the agent if the report may have waited for a connection: nobody knows when its calls were made.
 	Delayed bool `json:"-"`

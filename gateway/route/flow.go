@@ -45,7 +45,7 @@ type flowState struct {
 	deferred int
 	// lost counts the failures in those steps, which are of requests that no gate can refuse, or has.
 	lost float64
-	// saturated is set if the client's Envoy lacks the CPU to retry refused requests.
+	// saturated is set if the client's Envoy lacks CPU time. A retry costs it more than a shifted request.
 	saturated bool
 	// idle counts the steps without requests.
 	idle int

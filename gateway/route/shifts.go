@@ -44,6 +44,11 @@ func (s *Shifts) Hear(client string, from model.Locality, report model.CallRepor
 		if f == nil || r.Requests == 0 || f.places[p] == nil && len(f.places) >= maxPlaces {
 			continue
 		}
+		if report.Pinning && refused[r.Service.Path()] == 0 {
+			// Its timeouts and delays are its own, and a trial's connections would cost it more CPU time.
+			r.Failed = r.Errors
+			r.Durations = ""
+		}
 		f.idle = 0
 		f.at(p).step.add(1, tallyOf(r))
 		f.saturated = report.Pinning

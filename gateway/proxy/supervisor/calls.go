@@ -55,13 +55,6 @@ type counting struct {
 	backlog func() time.Duration
 }
 
-// saturated reports whether servers have refused the Envoy's requests, and it has had no CPU time to spare since the
-// last such reading. A retry costs it several times as much as a request that the agent has shifted.
-func (c *counting) saturated(outcomes []model.OutcomeCount) bool {
-	moved := func(o model.OutcomeCount) bool { return o.Reason == model.OutcomeMoved }
-	return slices.ContainsFunc(outcomes, moved) && c.backlog() >= saturatedBacklog
-}
-
 // idle reports whether a sidecar's reading can be skipped, because its counters have settled and nothing has flowed since. What the workers do not show is in
 // the reading that each ledger.Span has regardless.
 func (c *counting) idle(pid int, now time.Time) bool {
@@ -221,7 +214,7 @@ func (p *Supervisor) count(ctx context.Context, c *counting, pid int) error {
 			d.Calls = append(d.Calls, c.meter.Read(now, nil).Calls...)
 		}
 		report = model.CallReport{Calls: d.Calls, Refusals: d.Refusals, Outcomes: d.Outcomes, Answers: d.Answers, Results: d.Results, Open: d.Open, TellsOpen: true}
-		report.Pinning = c.saturated(d.Outcomes)
+		report.Pinning = len(d.Results) > 0 && c.backlog() >= saturatedBacklog
 	}
 	c.pid = pid
 	p.core.Client.AddCalls(report)

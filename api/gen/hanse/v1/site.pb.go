@@ -1584,7 +1584,7 @@ type CallReport struct {
 	// results are those of the Envoy's own requests in the last seconds. Only 0.5.0 reads tells_results.
 	Results      []*PortResults `protobuf:"bytes,20,rep,name=results,proto3" json:"results,omitempty"`
 	TellsResults bool           `protobuf:"varint,21,opt,name=tells_results,json=tellsResults,proto3" json:"tells_results,omitempty"`
-	// pinning is set while the proxy keeps servers from refusing its requests, because its Envoy is short of CPU.
+	// pinning is set if the proxy's Envoy has had no CPU time to spare.
 	Pinning       bool `protobuf:"varint,22,opt,name=pinning,proto3" json:"pinning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
