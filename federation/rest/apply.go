@@ -161,6 +161,11 @@ func (s *service) applyOnce(ctx context.Context, docs []policy.Document, in Appl
 	if err := plan.permit(callerOf(ctx), dryRun); err != nil {
 		return Applied{}, err
 	}
+	for _, d := range docs {
+		if err := s.keepsWriter(v, d, false); err != nil {
+			return Applied{}, err
+		}
+	}
 	s.warnOfLastAdmin(&plan)
 	s.warnOfOrphans(ctx, &plan)
 	s.warnOfUnenforced(ctx, &plan, docs)

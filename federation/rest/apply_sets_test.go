@@ -89,19 +89,3 @@ func TestThousandsOfDocumentsInOneStep(t *testing.T) {
 		t.Error("something was written")
 	}
 }
-
-func TestAWriteThatMovesAWriterIsWarnedOf(t *testing.T) {
-	g := newGroup(t)
-	for _, step := range [][2]string{
-		{`"active":"eu"`, ""}, {`"active":"us"`, "makes us active instead of eu"}, {`"active":"us","paused":true`, ""}, {`"active":"us"`, "ends the pause"},
-		{`"active":"us","paused":true`, ""}, {`"active":"eu"`, ""}, {`"to":["us"]`, "removes the active cluster eu"},
-	} {
-		var out rest.Applied
-		body := `{"documents":[{"kind":"FailoverPolicy","name":"db","spec":{"namespace":"shop","services":["db"],"failover":[{"from":"*",` + step[0] + `}]}}]}`
-		g.do("lead", http.MethodPost, "/v1/apply", body).ok(http.StatusOK, &out)
-		got := strings.Join(slices.DeleteFunc(out.Results[0].Warnings, func(w string) bool { return strings.HasPrefix(w, "spec.") }), "\n")
-		if !strings.HasPrefix(got, step[1]) || step[1] == "" && got != "" {
-			t.Errorf("%s: warnings are %q", step[0], got)
-		}
-	}
-}

@@ -74,14 +74,14 @@ func TestUndoLeavesWritersAndObjectsAlone(t *testing.T) {
 	g := newGroup(t)
 	joined(g, "eu", 1)
 	joined(g, "us", 2)
-	const writer = `{"kind":"FailoverPolicy","name":"db",` +
-		`"spec":{"namespace":"shop","services":["db"],"failover":[{"from":"*","active":%q}]}}`
-	g.applyDocuments(fmt.Sprintf(writer, "eu"))
-	g.undo(g.applyDocuments(fmt.Sprintf(writer, "us")).Index).problem(http.StatusConflict,
-		"hanse switchover db --to eu")
+	g.applyDocuments(writerPolicy("db", `"active":"eu"`))
+	g.switchWriter(`"active":"eu","paused":true`).ok(http.StatusOK, nil)
+	var moved rest.Written
+	g.switchWriter(`"active":"us"`).ok(http.StatusOK, &moved)
+	g.undo(moved.Index).problem(http.StatusConflict, "hanse switchover db --to eu")
 	var renamed rest.Applied
 	body := `{"delete":[{"kind":"FailoverPolicy","name":"db"}],"documents":[` +
-		strings.Replace(fmt.Sprintf(writer, "eu"), "db", "db2", 1) + `]}`
+		writerPolicy("db2", `"active":"us","paused":true`) + `]}`
 	g.do("lead", http.MethodPost, "/v1/apply", body).ok(http.StatusOK, &renamed)
 	g.undo(renamed.Index).problem(http.StatusConflict, "hanse switchover db2 --to us")
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -150,10 +151,16 @@ func (s *service) putDocument(ctx context.Context, kind policy.Kind, name string
 	}
 	ref := model.Ref{Kind: string(kind), Name: name}
 	held, affected := heldOrAll(v, ref)
+	namespaces := slices.Concat(d.Affects(), affected)
+	// The conflict names another policy. A caller without the right gets the write's error instead.
+	err = s.keepsWriter(v, d, strings.HasPrefix(options.IfMatch, `"`))
+	if err != nil && callerOf(ctx).May(verbOn(kind), namespaces) == nil {
+		return nil, err
+	}
 	warnings, _ := s.limitWarnings(ctx, s.enforcement(v, d)).warnings(d, func(lint.Code) bool { return true })
 	warnings = slices.Concat(leavesSet(held, d), ofObject(v, held, d), warnings)
 	out, err := s.write(ctx, write{
-		command: put, verb: verbOn(kind), namespaces: slices.Concat(d.Affects(), affected), on: ref, options: options,
+		command: put, verb: verbOn(kind), namespaces: namespaces, on: ref, options: options,
 	}, warnings...)
 	if err != nil {
 		return nil, err

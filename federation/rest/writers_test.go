@@ -1,0 +1,48 @@
+package rest_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+const dbPath = "/v1/failover-policies/db"
+
+func writerPolicy(name, entry string) string {
+	const format = `{"kind":"FailoverPolicy","name":%q,` +
+		`"spec":{"namespace":"shop","services":["db"],"failover":[{"from":"*",%s}]}}`
+	return fmt.Sprintf(format, name, entry)
+}
+
+// switchWriter makes one write of a switchover, and returns its response.
+func (g *group) switchWriter(entry string) answer {
+	etag := g.do("lead", http.MethodGet, dbPath, "").header.Get("ETag")
+	ifMatch := func(r *http.Request) { r.Header.Set("If-Match", etag) }
+	return g.do("lead", http.MethodPut, dbPath, writerPolicy("db", entry), ifMatch)
+}
+
+func TestOnlyASwitchoverMovesAWriter(t *testing.T) {
+	const eu, us, paused = `"active":"eu"`, `"active":"us"`, `"active":"eu","paused":true`
+	g := newGroup(t)
+	apply := func(name, entry string) answer {
+		return g.do("lead", http.MethodPost, "/v1/apply", `{"documents":[`+writerPolicy(name, entry)+`]}`)
+	}
+	g.applyDocuments(writerPolicy("db", eu))
+	apply("db", us).problem(http.StatusConflict, "hanse switchover db --to us")
+	apply("a-db", us).problem(http.StatusConflict, "hanse switchover db --to us")
+	g.do("lead", http.MethodPut, dbPath, writerPolicy("db", us)).problem(http.StatusConflict, "'active: eu'")
+	g.switchWriter(us).problem(http.StatusConflict, "'active: eu'")
+
+	g.applyDocuments(writerPolicy("db", paused))
+	apply("db", eu).problem(http.StatusConflict, "'active: eu, paused: true'")
+	apply("db", us).problem(http.StatusConflict, "'active: eu, paused: true'")
+	g.switchWriter(us).ok(http.StatusOK, nil)
+
+	apply("db", eu).problem(http.StatusConflict, "'active: us'")
+	g.applyDocuments(writerPolicy("db", us))
+	warnings := g.applyDocuments(writerPolicy("db", `"to":["us"]`)).Results[0].Warnings
+	if !strings.Contains(strings.Join(warnings, "\n"), "removes the active cluster us") {
+		t.Errorf("without a writer, the warnings are %q", warnings)
+	}
+}
