@@ -29,7 +29,9 @@ spec:
   parentRefs: [{kind: Service, namespace: shop, name: cart}]
   rules:
   - backendRefs: [{name: cart}]
-    filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: X-Api-Key, value: PLANTED}, {name: x-tenant, value: blue}]}}]
+    filters:
+    - type: RequestHeaderModifier
+      requestHeaderModifier: {set: [{name: X-Api-Key, value: PLANTED}, {name: x-tenant, value: PLANTED}]}
 `
 	plantedLog   = "12:00 starting with --token hanse-cluster-1.PLANTED\n12:01 sent Authorization: Bearer PLANTED\n12:02 all is well\n"
 	plantedEnvoy = `{"configs": [{"name": "kept", "private_key": {"inline_string": "PLANTED"}, "header": {"key": "authorization", "value": "PLANTED"}}]}`
@@ -58,7 +60,8 @@ func TestASysdumpHasNoSecrets(t *testing.T) {
 	}
 	machine := "machine" + dir
 	for name, says := range map[string]string{
-		"overview.json": `"federation": "acme"`, "check.json": `"findings"`, "clusters.json": "eu.example.org", "http-routes.json": "blue", "version.json": "go1.",
+		"overview.json": `"federation": "acme"`, "check.json": `"findings"`, "clusters.json": "eu.example.org",
+		"http-routes.json": "x-tenant", "version.json": "go1.",
 		"logs/hanse.log.txt": "all is well", machine + "/envoy-config_dump.txt": "kept", "machine" + s.agent + "/agent.json": `"cluster": "eu"`, "missing.txt": "nodes/n2/status.json",
 	} {
 		if !strings.Contains(files["hanse-sysdump/"+name], says) {

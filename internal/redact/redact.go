@@ -24,7 +24,7 @@ func JSON(data []byte) []byte {
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if enc.Encode(cleaned(content, false)) != nil {
+	if enc.Encode(cleaned(content, anywhere)) != nil {
 		return []byte(Removed)
 	}
 	return out.Bytes()
@@ -37,18 +37,41 @@ func decoded(data []byte) (content any, ok bool) {
 	return content, in.Decode(&content) == nil && !in.More()
 }
 
-// cleaned returns a decoded document without secrets. With secret, all that is in it is one.
-func cleaned(content any, secret bool) any {
+// scope is what the fields around a part of a document say about it.
+type scope int
+
+const (
+	anywhere scope = iota
+	// inHeaders is within a field about headers or query parameters.
+	inHeaders
+	// inSecret is within a secret, so all of it is one.
+	inSecret
+)
+
+// of returns the scope of a field. inCredential is set if its object names a header whose value must go.
+func (s scope) of(field string, inCredential bool) scope {
+	switch {
+	case isSecret(field) || inCredential && isValue(field):
+		return inSecret
+	case containsAny(plain(field), "header", "queryparam"):
+		return max(s, inHeaders)
+	}
+	return s
+}
+
+// cleaned returns a decoded document without secrets.
+func cleaned(content any, in scope) any {
+	secret := in == inSecret
 	switch c := content.(type) {
 	case map[string]any:
-		about := namesCredential(c)
+		about := namesCredential(c, in)
 		out := make(map[string]any, len(c))
 		for name, value := range c {
 			if text, isText := value.(string); isText && describes[name] {
 				out[name] = Text(text)
 				continue
 			}
-			out[Text(name)] = cleaned(value, secret || isSecret(name) || about && isValue(name))
+			out[Text(name)] = cleaned(value, in.of(name, about))
 		}
 		return out
 	case []any:
@@ -59,7 +82,7 @@ func cleaned(content any, secret bool) any {
 			if word, isText := value.(string); isText {
 				value = args.clean(word)
 			}
-			out[i] = cleaned(value, secret)
+			out[i] = cleaned(value, in)
 		}
 		return out
 	case string:
@@ -97,10 +120,16 @@ func isHeaderSecret(name string) bool {
 	return isSecret(name) || containsAny(plain(name), "auth", "key", "session", "jwt", "csrf", "xsrf")
 }
 
-// namesCredential reports whether an object says in one field which header the others are about, as in {"name": "x-api-key", "value": …}.
-func namesCredential(object map[string]any) bool {
+// isMeshHeader reports whether a header is a pseudo-header, or one of Envoy's or Hanse's own.
+func isMeshHeader(name string) bool {
+	return strings.HasPrefix(name, ":") || strings.HasPrefix(name, "x-envoy-") || strings.HasPrefix(name, "x-hanse-")
+}
+
+// namesCredential reports whether an object says in one field which header the others are about, as in
+// {"name": "x-api-key", "value": …}. Among headers, any that a user has chosen may carry a credential.
+func namesCredential(object map[string]any, in scope) bool {
 	for _, field := range []string{"name", "key", "header", "headerName", "header_name"} {
-		if name, ok := object[field].(string); ok && isHeaderSecret(name) {
+		if name, ok := object[field].(string); ok && (isHeaderSecret(name) || in == inHeaders && !isMeshHeader(name)) {
 			return true
 		}
 	}
@@ -193,7 +222,7 @@ func cleanedLine(line string) string {
 			var out bytes.Buffer
 			enc := json.NewEncoder(&out)
 			enc.SetEscapeHTML(false)
-			if enc.Encode(cleaned(content, false)) == nil {
+			if enc.Encode(cleaned(content, anywhere)) == nil {
 				return strings.TrimSuffix(out.String(), "\n") + line[len(strings.TrimRight(line, "\r\n")):]
 			}
 		}

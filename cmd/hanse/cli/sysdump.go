@@ -35,7 +35,7 @@ respond in time are skipped and listed in missing.txt, with the reason.
 On a machine that runs Hanse, --data-dir adds an agent's status, or the configuration, clusters and statistics of a
 proxy's Envoy. --log adds the last megabyte of a log file; "-" reads standard input.
 
-Tokens, passwords, private keys, credentials in URLs, and header values that look like credentials are redacted. The
+Tokens, passwords, private keys, credentials in URLs, and the values of policies' headers are redacted. The
 archive still contains the names of services, clusters, regions and machines, and their addresses, so review it before
 sharing. It is at most 128 MiB before compression.`,
 		Example: "  hanse sysdump\n  journalctl -u 'hanse*' -n 10000 | hanse sysdump --data-dir /var/lib/hanse/proxy --log -", Args: daemon.NoArgs,
