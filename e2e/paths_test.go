@@ -67,7 +67,7 @@ func (p processSite) Send(_ string, requests []caller.Call) ([]caller.Outcome, e
 
 func (p processSite) Enforce(t *testing.T, kind, name, target, spec string) (string, func()) {
 	target = strings.Replace(target, "services:", "ports: [http], services:", 1) // They have a TCP port, too.
-	apply := exec.CommandContext(t.Context(), p.Config.Hanse, "apply", "-f", "-")
+	apply := exec.CommandContext(t.Context(), p.Config.Hanse, "apply", "--yes", "-f", "-")
 	apply.Env = append(environment(t), "HANSE_OPERATOR_TOKEN_FILE="+p.OperatorTokenFile())
 	apply.Stdin = strings.NewReader(fmt.Sprintf("{kind: %s, name: %s, spec: {target: {namespaces: [shop], %s}, %s}}", kind, name, target, spec))
 	told, err := apply.CombinedOutput()
@@ -79,7 +79,7 @@ func (p processSite) Enforce(t *testing.T, kind, name, target, spec string) (str
 		})
 	}
 	return string(told), func() {
-		_, err := p.Hanse("delete", kind+"/"+name)
+		_, err := p.Hanse("delete", "--yes", kind+"/"+name)
 		suite.Must(t, err)
 	}
 }

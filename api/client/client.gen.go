@@ -4608,6 +4608,9 @@ type Impact struct {
 	// NotJudged What it might break, depending on facts that the node does not have
 	NotJudged []ImpactEffect `json:"notJudged,omitempty"`
 
+	// Opens The restrictions of access that the change would lift. Repeated in warnings
+	Opens []ImpactEffect `json:"opens,omitempty"`
+
 	// Pairs Number of observed pairs of client and service to which the change applies
 	Pairs int64 `json:"pairs"`
 
@@ -4635,7 +4638,7 @@ type ImpactEffect struct {
 	// Clients The clients that it affects
 	Clients []ImpactSource `json:"clients,omitempty"`
 
-	// Code denied, unreachable, route, timeout, rate-limited, fault, settings, capacity, writer, access or unobserved. Later releases may add values
+	// Code denied, unreachable, route, timeout, rate-limited, fault, settings, capacity, writer, access, opened or unobserved. Later releases may add values
 	Code string `json:"code"`
 
 	// Latent Whether it may not show as errors soon after the change, as with a redirect or an open connection

@@ -59,7 +59,7 @@ func TestSetsKeepTheirDocuments(t *testing.T) {
 	s.does("hanse apply -f a.yaml", process.ExitOK, "exportrule/a changed, removed from set bank (index")
 }
 
-func TestASetWithoutFilesIsEmptied(t *testing.T) {
+func TestAnEmptyInputPrunesOnlyOnPurpose(t *testing.T) {
 	s := newSession(t)
 	s.put("shop/a.yaml", ruleText("a", "shop"))
 	s.does("hanse apply -f shop --set shop", process.ExitOK)
@@ -74,19 +74,27 @@ func TestASetWithoutFilesIsEmptied(t *testing.T) {
 	s.does("hanse apply -f nowhere --set shop --prune", process.ExitUsage, "nowhere")
 	s.put("nothing", "")
 	s.does("hanse apply -f - --set shop --prune < nothing", process.ExitUsage, "contains no policy")
-	s.does("hanse diff -f shop --set shop --prune", process.ExitDifferences, "exportrule/a deleted")
-	s.does("hanse apply -f shop --set shop --prune", process.ExitOK, "exportrule/a deleted")
-
-	var many strings.Builder
-	for i := range 11 {
-		many.WriteString(ruleText(fmt.Sprint("r", i), "shop") + "---\n")
-	}
-	s.put("many.yaml", many.String())
-	s.does("hanse apply -f many.yaml --set shop", process.ExitOK)
-	s.does("hanse apply -f shop --set shop --prune", process.ExitUsage, "shop contains no policies: this deletes 11 policies in the set shop", "--yes")
+	s.does("hanse diff -f shop --set shop --prune", process.ExitUsage, "shop contains no policies")
+	s.does("hanse apply -f shop --set shop --prune --yes", process.ExitUsage, "shop contains no policies")
 	s.put("none.json", "[]")
-	s.does("hanse apply -f none.json --set shop --prune --yes", process.ExitOK, "exportrule/r10 deleted")
-	s.does("hanse get exportrules", process.ExitOK, "there are no exportrules")
+	s.does("hanse apply -f none.json --set shop --prune", process.ExitUsage, "this deletes exportrule/a", "--yes")
+	s.does("hanse apply -f none.json --set shop --prune --yes", process.ExitOK, "exportrule/a deleted")
+	s.does("hanse apply -f none.json --set shop --prune", process.ExitOK)
+}
+
+func TestAScriptOpensNothingByPruning(t *testing.T) {
+	const prune = "hanse apply -f shop --set shop --prune"
+	s := newSession(t)
+	s.put("shop/a.yaml", ruleText("a", "shop"))
+	s.put("shop/closed.yaml", "{kind: AuthorizationPolicy, name: closed, "+
+		"spec: {target: {namespaces: [shop], services: [cart]}, action: Allow}}")
+	s.does(prune+" --yes", process.ExitOK)
+	if err := os.Remove("shop/closed.yaml"); err != nil {
+		t.Fatal(err)
+	}
+	s.does(prune, process.ExitDifferences, "would open shop/cart to every client", "pruning would open access")
+	s.does("hanse get authorizationpolicy/closed", process.ExitOK)
+	s.does(prune+" --yes", process.ExitOK, "authorizationpolicy/closed deleted", "would open shop/cart")
 }
 
 // A file that an editor has given another ending, or that stands in a folder below, is not read. What it says is not deleted either.

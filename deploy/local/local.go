@@ -114,7 +114,7 @@ func (f *Federation) Read(ctx context.Context, into any, args ...string) error {
 	return nil
 }
 
-// Apply writes policy documents, with further flags of the command.
+// Apply writes policy documents whatever their preview says, with further flags of the command.
 func (f *Federation) Apply(ctx context.Context, documents string, flags ...string) error {
 	file, err := os.CreateTemp(f.Dir, "policies-*.yaml")
 	if err != nil {
@@ -125,7 +125,7 @@ func (f *Federation) Apply(ctx context.Context, documents string, flags ...strin
 	if err = errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	_, err = f.Run(ctx, append([]string{"apply", "-f", file.Name()}, flags...)...)
+	_, err = f.Run(ctx, append([]string{"apply", "--yes", "-f", file.Name()}, flags...)...)
 	return err
 }
 

@@ -50,7 +50,7 @@ func TestPreviewsAgainstRealRequests(t *testing.T) {
 		// A rate limit's bucket is full at first, and a removed listener is drained.
 		failing(t, perSecond, clients)
 		s.add(t, c, failing(t, 3*perSecond, clients), out.Impact)
-		w.hanse(t, "undo", author)
+		w.hanse(t, "undo", "--yes", author)
 		recovered(t, c, clients)
 		if after := w.policies(t, l.service, author); after != before {
 			t.Errorf("the undo of %s leaves %s instead of %s", c, after, before)

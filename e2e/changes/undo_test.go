@@ -47,7 +47,7 @@ func (w *world) stack(t *testing.T) (steps []step) {
 
 func (w *world) unstack(t *testing.T, steps []step, leader *local.Node) {
 	for _, s := range slices.Backward(steps) {
-		w.hanse(t, "undo", s.index, "--server", leader.REST)
+		w.hanse(t, "undo", "--yes", s.index, "--server", leader.REST)
 		if got := w.policies(t, "", "--server", leader.REST); got != s.before {
 			t.Fatalf("the undo of change %s leaves\n%s\ninstead of\n%s", s.index, got, s.before)
 		}

@@ -39,7 +39,7 @@ func TestVerify(t *testing.T) {
 			w.hanse(t, "wait", author)
 			failing(t, perSecond, l.clients)
 			failed := failing(t, 3*perSecond, l.clients)
-			w.hanse(t, "undo", author)
+			w.hanse(t, "undo", "--yes", author)
 			recovered(t, c, l.clients)
 			switch {
 			case failed > 0.1 && sample.harmful.Add(1) <= sampled:
@@ -70,7 +70,7 @@ func (w *world) verifyHarmful(t *testing.T, l *lane, author string, c change) {
 		} else {
 			t.Errorf("not undone: %s: %v", c, err)
 		}
-		w.hanse(t, "undo", author)
+		w.hanse(t, "undo", "--yes", author)
 	}
 	recovered(t, c, l.clients)
 }
@@ -88,9 +88,9 @@ func (w *world) verifyHarmless(t *testing.T, l *lane, author string, c change, o
 	out, err := w.write(t.Context(), author, c, "--verify")
 	meanwhile.Wait()
 	t.Logf("harmless, outage %t: %s %+v", outage, c, out.Verification)
-	if err != nil {
+	if err != nil && !strings.Contains(err.Error(), "could not be verified, and stays in effect") {
 		t.Error(err)
 	}
-	w.hanse(t, "undo", author)
+	w.hanse(t, "undo", "--yes", author)
 	recovered(t, c, l.clients)
 }

@@ -196,13 +196,13 @@ type written struct {
 	}
 }
 
-// write makes a change as an author. Unlike Run, it allows the time that --verify takes.
+// write makes a change as an author, whatever its preview says. Unlike Run, it has time for --verify.
 func (w *world) write(ctx context.Context, author string, c change, flags ...string) (out written, err error) {
 	args := []string{"apply", "-f", "-"}
 	if c.deletes != "" {
 		args = []string{"delete", c.deletes}
 	}
-	cmd := exec.CommandContext(ctx, w.Hanse, slices.Concat(args, flags, []string{"-o", "json", author})...)
+	cmd := exec.CommandContext(ctx, w.Hanse, slices.Concat(args, flags, []string{"--yes", "-o", "json", author})...)
 	var stderr strings.Builder
 	cmd.Env = []string{"HOME=" + w.Dir}
 	cmd.Stdin = strings.NewReader(c.documents)

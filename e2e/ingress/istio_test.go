@@ -53,7 +53,7 @@ func TestConvertedIstioGateway(t *testing.T) {
 			t.Errorf("round %d: %v\n%s%s", round, err, c, notes)
 		}
 		if policies, _ := os.ReadFile(filepath.Join(dir, "policies")); len(policies) > 0 {
-			_, err = s.Run(t.Context(), "delete", "-f", filepath.Join(dir, "policies"))
+			_, err = s.Run(t.Context(), "delete", "--yes", "-f", filepath.Join(dir, "policies"))
 			must(t, err)
 		}
 	}

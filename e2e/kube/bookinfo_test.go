@@ -91,7 +91,7 @@ func (b bookinfo) configure(t *testing.T, objects ...string) {
 	out, err = os.ReadFile(services)
 	must(t, err)
 	b.run(t, string(out))
-	_, err = world.lab.Federation.CLI(b.ctx, "apply", "--set=bookinfo", "--prune", "-f", policies)
+	_, err = world.lab.Federation.CLI(b.ctx, "apply", "--yes", "--set=bookinfo", "--prune", "-f", policies)
 	must(t, err)
 }
 

@@ -120,7 +120,7 @@ func (s *stage) applyDocuments(text string) error {
 		return err
 	}
 	defer func() { _ = os.Remove(file) }()
-	_, err := world.lab.Federation.CLI(s.ctx, "apply", "-f", file)
+	_, err := world.lab.Federation.CLI(s.ctx, "apply", "--yes", "-f", file)
 	return err
 }
 
@@ -128,7 +128,7 @@ func (s *stage) applyDocuments(text string) error {
 func (s *stage) deletePolicies(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	args := []string{"delete", "--ignore-not-found", "authorizationpolicies"}
+	args := []string{"delete", "--yes", "--ignore-not-found", "authorizationpolicies"}
 	for _, door := range []string{byREST, byCommand} {
 		for _, g := range s.guardsOf(door) {
 			args = append(args, g.name)

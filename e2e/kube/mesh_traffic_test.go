@@ -224,7 +224,7 @@ func (m mesh) policyEverywhere(t *testing.T) {
 name: %[1]s
 spec: {target: {namespaces: [%[1]s], services: [guarded]}, action: Allow, rules: [{from: [{identities: [%[2]q]}]}]}`, m.namespace, m.client.identity(t))))
 	defer func() {
-		_, err := world.lab.Federation.CLI(m.ctx, "delete", "authorizationpolicies", m.namespace)
+		_, err := world.lab.Federation.CLI(m.ctx, "delete", "--yes", "authorizationpolicies", m.namespace)
 		must(t, err)
 	}()
 	m.await(t, func() error { return containing(m.plain.try(t, targets[0])[0].Err, "status 403") })

@@ -209,8 +209,8 @@ func underPolicies(o *operator, test []string) {
 {kind: FailoverPolicy, name: stay, spec: {failover: [{from: c1, steps: [{clusters: [c1]}], only: true}]}}
 ---
 {kind: ImportRule, name: residency, spec: {to: [c3], from: [c2, c3], namespaces: ["*"]}}`)
-	o.says("", "apply", "-f", policies)
-	defer o.says("", "delete", "-f", policies)
+	o.says("", "apply", "--yes", "-f", policies)
+	defer o.says("", "delete", "--yes", "-f", policies)
 	var errs []error
 	for _, r := range o.report(test).Results {
 		forbidden := strings.HasPrefix(r.From, "c3") && strings.HasPrefix(r.To, "c1")

@@ -90,7 +90,7 @@ func TestShop(t *testing.T) {
 	s.configure(t, hardened+"ingress: {enabled: true}", hardened)
 	t.Cleanup(func() {
 		for kind, name := range map[string]string{"authorizationpolicies": "ratings", "httproutes": "reviews"} {
-			_, err := world.lab.Federation.CLI(world.ctx, "delete", "--ignore-not-found", kind, name)
+			_, err := world.lab.Federation.CLI(world.ctx, "delete", "--yes", "--ignore-not-found", kind, name)
 			must(t, err)
 		}
 	})
@@ -226,7 +226,7 @@ func (s shop) split(t *testing.T) {
 	if counts["v2"] < 60 || counts["v2"] > 140 {
 		t.Fatal("want about 100 for v2")
 	}
-	_, err := world.lab.Federation.CLI(s.ctx, "delete", "httproutes", "reviews")
+	_, err := world.lab.Federation.CLI(s.ctx, "delete", "--yes", "httproutes", "reviews")
 	must(t, err)
 }
 

@@ -79,7 +79,7 @@ func (g guards) provide(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "providers.yaml")
 	key, _, err := ed25519.GenerateKey(nil)
 	suite.Must(t, err, os.WriteFile(file, fmt.Appendf(nil, providers, g.namespace, base64.RawURLEncoding.EncodeToString(key)), 0o600))
-	g.run(t, "apply", "-f", file)
+	g.run(t, "apply", "--yes", "-f", file)
 	t.Cleanup(func() { g.run(t, "delete", "--yes", "jwtprovider/"+g.namespace, "externalauthorizer/"+g.namespace) })
 }
 
@@ -94,7 +94,7 @@ func (g guards) fetchesKeys(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "providers.yaml")
 	suite.Must(t, os.WriteFile(file, []byte(strings.Join(documents, "\n---\n")), 0o600))
-	g.run(t, "apply", "-f", file)
+	g.run(t, "apply", "--yes", "-f", file)
 	g.enforce(t, authorization, "keys", "action: Allow, rules: [{to: [{paths: [/echo]}]}, {tokens: [{provider: "+strings.Join(names, "}, {provider: ")+"}]}]")
 	for i, token := range tokens {
 		suite.Eventually(t, "tokens of "+names[i]+" pass", func() error {

@@ -136,7 +136,7 @@ func (w *world) tryFault(ctx context.Context, service string, canary *version, f
 		errs = append(errs, w.StartWorkloadProxy(canary.Workload))
 	}
 	for _, kind := range []string{"rollout", "httproute"} {
-		_, err := w.Run(ctx, "delete", kind, service)
+		_, err := w.Run(ctx, "delete", "--yes", kind, service)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

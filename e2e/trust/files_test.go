@@ -31,7 +31,7 @@ func (w *triangle) fails(line, says string) {
 func declareForeign(t *testing.T, f *local.Federation) (remove func()) {
 	file, roots := f.Data("foreign.yaml"), foreigntest.PEM(foreigntest.NewCA(t).Root.Raw)
 	must(t, os.WriteFile(file, fmt.Appendf(nil, "{kind: ForeignTrustDomain, name: partner, spec: {trustDomain: %s, bundle: %q}}", foreigntest.Domain, roots), 0o600))
-	_, err := f.Run(t.Context(), "apply", "-f", file)
+	_, err := f.Run(t.Context(), "apply", "--yes", "-f", file)
 	must(t, err)
 	return func() {
 		_, err := f.Run(t.Context(), "delete", "foreigntrustdomain", "partner", "--yes")

@@ -60,7 +60,7 @@ func (c scene) apply(kind, spec string) {
 		"UNTIL", "until: "+time.Now().Add(12*time.Hour).UTC().Format(time.RFC3339)).Replace(spec)
 	must(c.t, c.Apply(c.ctx, document(kind, "planted", strings.ReplaceAll(spec, "NAME", c.at.name))))
 	c.t.Cleanup(func() {
-		_, err := c.Run(c.ctx, "delete", kind+"/planted")
+		_, err := c.Run(c.ctx, "delete", "--yes", kind+"/planted")
 		must(c.t, err)
 	})
 }

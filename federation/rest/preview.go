@@ -70,14 +70,14 @@ func (s *service) previewWrite(ctx context.Context, w write) *impact.Impact {
 func (w *Written) addImpact(found *impact.Impact) {
 	w.Impact = found
 	if found != nil {
-		w.Warnings = append(w.Warnings, mapped(impact.Brief(found.Harms), impact.Effect.String)...)
+		w.Warnings = append(w.Warnings, mapped(found.Warnings(), impact.Effect.String)...)
 	}
 }
 
 // addImpact adds a preview, and repeats each harm as a warning of the policy that causes it.
 func (a *Applied) addImpact(found *impact.Impact) {
 	a.Impact = found
-	for _, harm := range impact.Brief(found.Harms) {
+	for _, harm := range found.Warnings() {
 		r := &a.Results[max(0, slices.IndexFunc(a.Results, func(r AppliedResult) bool {
 			return string(r.Kind) == harm.Policy.Kind && r.Name == harm.Policy.Name
 		}))]
@@ -99,7 +99,7 @@ func (s *service) previewObject(ctx context.Context, in model.PolicyObjects) mod
 	p.Visible = func(namespace string) bool { return o.Namespace == namespace || o.Namespace == model.SystemNamespace }
 	found := s.monitor.Preview(ctx, p)
 	out := model.PolicyObjectsApplied{Index: w.view.Index, Previewed: true}
-	for _, e := range impact.Brief(found.Harms) {
+	for _, e := range found.Warnings() {
 		out.Impact = append(out.Impact, e.Message)
 	}
 	for _, e := range impact.Brief(found.NotJudged) {

@@ -46,6 +46,8 @@ type Verdict struct {
 	Requests  uint64   `json:"requests"`
 	Harms     []string `json:"harms,omitempty"`
 	NotJudged []string `json:"notJudged,omitempty"`
+	// Conclusive is set if the change applies to some requests, and all were judged, except those that it may deny.
+	Conclusive bool `json:"conclusive"`
 }
 
 // Watch compares the traffic after a change with its baseline. It is not safe for concurrent use.
@@ -149,6 +151,7 @@ func worse(f fault, now, before counts) bool {
 func (w *Watch) Verdict() Verdict {
 	var v Verdict
 	watched := map[string]bool{}
+	excused := 0
 	for _, p := range slices.SortedFunc(maps.Keys(w.records), pair.compare) {
 		if _, affected := w.affected[p.service]; !affected {
 			continue
@@ -162,6 +165,9 @@ func (w *Watch) Verdict() Verdict {
 			v.Harms = append(v.Harms, fmt.Sprintf("%s: %s", p, harm))
 		case doubt != "":
 			v.NotJudged = append(v.NotJudged, fmt.Sprintf("%s: %s", p, doubt))
+			if w.forecasts[p].restricted {
+				excused++
+			}
 		default:
 			v.Requests += w.records[p].since.sent
 		}
@@ -174,6 +180,7 @@ func (w *Watch) Verdict() Verdict {
 	if len(w.silent) > 0 {
 		v.NotJudged = append(v.NotJudged, "there is no traffic data from "+model.FewNames(w.silent))
 	}
+	v.Conclusive = len(watched) > 0 && len(v.NotJudged) == excused
 	return v
 }
 

@@ -123,6 +123,10 @@ func TestVerdicts(t *testing.T) {
 		if got != harmed && len(w.Verdict().NotJudged) > 0 {
 			got = doubted
 		}
+		conclusive := got == verified || c.intent == PossibleDenials
+		if got != harmed && w.Verdict().Conclusive != conclusive {
+			t.Errorf("%s: %+v", name, w.Verdict())
+		}
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s: %+v", name, got, c.want, w.Verdict())
 		}

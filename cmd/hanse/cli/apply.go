@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	restapi "github.com/hanse-mesh/hanse/api/client"
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/client"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
@@ -39,7 +40,7 @@ type appliedResult struct {
 }
 
 // actionUnchanged is the action of a document that the federation already has in this form.
-const actionUnchanged = "unchanged"
+const actionUnchanged, actionDeleted = "unchanged", "deleted"
 
 // applyOptions holds the flags of "apply" and "diff".
 type applyOptions struct {
@@ -47,7 +48,6 @@ type applyOptions struct {
 	out    output.Output
 	dryRun bool
 	diff   bool
-	prune  bool
 	set    string
 	previewGate
 	verify verifyOptions
@@ -68,11 +68,13 @@ from the input are deleted in the same transaction. A policy applied without --s
 applied with a different set moves to it, which the output reports. To remove a policy from its set, give it the label
 ` + policy.SetLabel + `: "".
 
-Each write is previewed against the last 24 hours of traffic. If it would fail observed requests, a terminal asks for
-confirmation, and a script gets a warning; with --check, nothing is written and the exit code is 7. --verify watches the
-affected requests after the write, and undoes a change that harms them (exit code 7). See also 'hanse undo'.
+Each write is previewed against the last 24 hours of traffic. If it would fail observed requests, or open access by
+pruning, a terminal asks for confirmation, and a script writes nothing and exits with 7, unless it passes --yes. A
+script's Deny policy, drain or removal of a role goes ahead. --verify watches the affected requests after the write, and
+exits with 7 if it has undone the change for harming them, or could not judge it. See also 'hanse undo'.
 
-To delete all policies in a set, apply an empty directory, or a file containing only [], with --set and --prune.
+An empty directory is an error. To delete all policies in a set, apply a file containing only [], with --set, --prune
+and --yes.
 
 The output of 'hanse get -o yaml' or '-o json' can be applied unchanged, as can the "before" and "after" fields of an
 audit log entry. One apply can change at most 512 KiB, or about 3,000 small policies.
@@ -112,9 +114,11 @@ Sample file:
 	f := cmd.Flags()
 	f.BoolVar(&a.dryRun, "dry-run", false, "validate only; do not write anything")
 	f.BoolVar(&a.diff, "diff", false, "show the changes to each policy")
-	f.BoolVarP(&a.yes, "yes", "y", false, "do not ask before failing observed requests, or emptying a large set")
+	f.BoolVarP(&a.yes, "yes", "y", false, yesHelp+", or pruning opens access")
 	a.bindCheck(cmd)
 	a.verify.bind(cmd)
+	f.BoolVar(&a.expectDenials, "expect-denials", false,
+		"with --verify, the denials that the preview names are intended")
 	a.bindSet(cmd)
 	f.Uint64Var(&a.since, "unchanged-since", 0, "write only if these policies are unchanged since this state index, shown by 'apply --dry-run -o json'")
 	_ = cmd.RegisterFlagCompletionFunc("unchanged-since", cobra.NoFileCompletions)
@@ -128,7 +132,7 @@ func (a *applyOptions) bindSet(cmd *cobra.Command) {
 }
 
 func (a *applyOptions) run(cmd *cobra.Command, opts *client.Options) error {
-	if err := a.verify.validate(); err != nil {
+	if err := a.validateVerify(); err != nil {
 		return err
 	}
 	s, err := a.prepare(cmd, opts)
@@ -217,7 +221,7 @@ func (s submission) try(ctx context.Context) (applied, error) {
 
 // clear makes a dry run if anything depends on one, and returns an error unless the write may go ahead.
 func (a *applyOptions) clear(cmd *cobra.Command, s *submission) (applied, error) {
-	if !s.mayPruneByMistake() && !a.needsPreview(cmd) && !a.verify.on {
+	if !s.mayPruneByMistake() && !a.needsPreview() && !a.verify.on {
 		return applied{}, nil
 	}
 	would, err := s.try(cmd.Context())
@@ -263,6 +267,16 @@ func (a applied) names() []string {
 		out[i] = r.ref()
 	}
 	return out
+}
+
+// resultOf returns the result of a policy; the zero value if there is none.
+func (a applied) resultOf(ref model.Ref) appliedResult {
+	for _, r := range a.Results {
+		if r.Kind == ref.Kind && r.Name == ref.Name {
+			return r
+		}
+	}
+	return appliedResult{}
 }
 
 // ref returns the document's name as "get -o name" shows it.

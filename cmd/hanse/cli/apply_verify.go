@@ -16,8 +16,8 @@ import (
 
 // verifyOptions holds the flags with which "apply" watches a change.
 type verifyOptions struct {
-	on, expectDenials bool
-	during            time.Duration
+	on     bool
+	during time.Duration
 }
 
 // shortestVerify lets a change be seen in several reports of each proxy, and lets requests that vanish be missed.
@@ -25,19 +25,18 @@ const shortestVerify = 15 * time.Second
 
 func (o *verifyOptions) bind(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&o.on, "verify", false, "watch the affected requests, and undo the change if it harms them (exit code 7)")
+	f.BoolVar(&o.on, "verify", false,
+		"watch the affected requests, and undo the change if it harms them; exit with 7 unless it is verified")
 	f.DurationVar(&o.during, "verify-for", 30*time.Second,
 		"how long --verify watches after all proxies have the change")
-	f.BoolVar(&o.expectDenials, "expect-denials", false,
-		"with --verify, the denials that the preview names are intended")
 	_ = cmd.RegisterFlagCompletionFunc("verify-for", cobra.NoFileCompletions)
 }
 
-func (o verifyOptions) validate() error {
-	switch {
+func (a *applyOptions) validateVerify() error {
+	switch o := a.verify; {
 	case o.during < shortestVerify:
 		return process.UsageError("--verify-for %s is too short to see harm: use at least %s", o.during, shortestVerify)
-	case o.expectDenials && !o.on:
+	case a.expectDenials && !o.on:
 		return process.UsageError("--expect-denials requires --verify")
 	}
 	return nil
@@ -52,7 +51,7 @@ type verification struct {
 
 func (a *applyOptions) intent() verify.Intent {
 	switch {
-	case a.verify.expectDenials:
+	case a.expectDenials:
 		return verify.PossibleDenials
 	case a.confirmed:
 		return verify.CertainDenials
@@ -94,6 +93,9 @@ func (a *applyOptions) writeAndVerify(cmd *cobra.Command, s submission, would ap
 	answer.Verification = &verification{Verdict: verdict}
 	if len(verdict.Harms) > 0 {
 		err = answer.Verification.undo(ctx, s.client, answer.Index)
+	} else if !verdict.Conclusive {
+		err = process.WithCode(process.ExitDifferences, fmt.Errorf(
+			"change %d could not be verified, and stays in effect: 'hanse undo %[1]d' reverts it", answer.Index))
 	}
 	return cmp.Or(a.out.PrintNamed(cmd, answer, answer.names(), answer.Verification.tell), err)
 }
@@ -125,8 +127,10 @@ func (v *verification) tell(w io.Writer) {
 	}
 	list("not judged", v.NotJudged)
 	switch {
+	case v.Requests == 0 && v.Conclusive:
+		fmt.Fprintln(w, "verified: the change affects only the clients that it is meant to deny")
 	case v.Requests == 0:
-		fmt.Fprintln(w, "not verified: no requests could be judged, and the change stays in effect")
+		fmt.Fprintln(w, "not verified: no requests could be judged")
 	case len(v.NotJudged) > 0:
 		fmt.Fprintf(w, "partly verified: %d other requests fared no worse than before\n", v.Requests)
 	default:

@@ -167,6 +167,7 @@ func (w *changeWatch) verdict(a rest.Acknowledgement) verify.Verdict {
 	}
 	for _, c := range a.Clusters {
 		if !c.Acknowledged {
+			v.Conclusive = false
 			v.NotJudged = append(v.NotJudged,
 				"not all proxies of "+string(c.Cluster)+" have the change: see 'hanse wait'")
 		}

@@ -37,7 +37,7 @@ Requires the admin role. Warnings list the existing services that the cluster ga
 			return err
 		},
 		RunE: withClient(opts, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if gate.check || gate.asks(cmd) && !dryRun {
+			if gate.check || !gate.yes && !dryRun {
 				would, err := labelCluster(cmd.Context(), c, args[0], change, true)
 				if err == nil {
 					err = gate.pass(cmd, asApplied(args[0], would))
@@ -57,7 +57,7 @@ Requires the admin role. Warnings list the existing services that the cluster ga
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect; do not change anything")
-	cmd.Flags().BoolVarP(&gate.yes, "yes", "y", false, "do not ask before failing observed requests")
+	cmd.Flags().BoolVarP(&gate.yes, "yes", "y", false, yesHelp)
 	gate.bindCheck(cmd)
 	out.Bind(cmd)
 	return cmd

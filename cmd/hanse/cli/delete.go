@@ -70,7 +70,7 @@ deleted, or among other objects, they are deleted one at a time, and the command
 	f.BoolVar(&d.dryRun, "dry-run", false, "validate only; do not delete anything")
 	f.BoolVar(&d.ignoreMissing, "ignore-not-found", false, "succeed if the object does not exist")
 	f.BoolVarP(&d.yes, "yes", "y", false,
-		"do not ask before failing observed requests, or removing a cluster or the last admin credential")
+		yesHelp+", and do not ask before removing a cluster or the last admin credential")
 	d.bindCheck(cmd)
 	return cmd
 }

@@ -24,7 +24,7 @@ type given struct {
 	docs []policy.Document
 	// places are those of docs.
 	places []documentPlace
-	// empty lists files that hold only an empty list, which says on purpose that there is no document, and folders without files.
+	// empty lists files that hold only an empty list, which says on purpose that there is no document.
 	empty []string
 	// passedOver lists files and folders within the given folders that may hold documents but are not read.
 	passedOver []string
@@ -61,12 +61,13 @@ func (f *documentFiles) read(cmd *cobra.Command) ([]policy.Document, error) {
 	return g.docs, err
 }
 
-// requireDocuments refuses files and folders without a document.
+// requireDocuments refuses an empty list.
 func (g given) requireDocuments(cmd *cobra.Command) error {
 	if len(g.empty) == 0 {
 		return nil
 	}
-	return process.UsageError("%s: %s contains no policies (only 'hanse apply --set NAME --prune' accepts empty input, which empties the set)", cmd.Name(), g.empty[0])
+	return process.UsageError("%s: %s contains no policies (only 'hanse apply --set NAME --prune' accepts [])",
+		cmd.Name(), g.empty[0])
 }
 
 // gather parses all files; errors name file, line and field.
@@ -79,6 +80,10 @@ func (f *documentFiles) gather(cmd *cobra.Command) (given, error) {
 		paths, passedOver, err := expand(name)
 		if err != nil {
 			return g, process.UsageError("%s: %w", cmd.Name(), err)
+		}
+		if len(paths) == 0 {
+			// A failed step of a pipeline leaves such a directory, and a prune would delete the whole set.
+			return g, process.UsageError("%s: %s contains no policies", cmd.Name(), name)
 		}
 		g.passedOver = append(g.passedOver, passedOver...)
 		before := len(g.docs)

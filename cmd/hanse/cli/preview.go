@@ -1,71 +1,112 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/cmd/hanse/daemon"
 	"github.com/hanse-mesh/hanse/federation/impact"
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
-// previewGate decides from a dry run whether a write goes ahead: a terminal asks before it fails observed requests, and
-// --check stops a script.
+// previewGate decides from a dry run whether a write goes ahead. If it would fail observed requests, or open access by
+// pruning, a terminal asks and a script stops.
 type previewGate struct {
 	check, yes bool
+	// prune is set if the write deletes policies that the user has not named.
+	prune bool
+	// expectDenials is set if the user means to lock clients out.
+	expectDenials bool
 	// confirmed is set once the user has accepted the harm at a prompt.
 	confirmed bool
 	// said has the lines that were printed, so that the write does not repeat those of its dry run.
 	said map[string]bool
 }
 
+// yesHelp is the help of --yes.
+const yesHelp = "write even if the preview expects observed requests to fail"
+
 func (g *previewGate) bindCheck(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&g.check, "check", false,
-		"write nothing, and exit with 7, if the change would fail observed requests or cannot be previewed")
+		"write nothing, and exit with 7, for any harm, also a new Deny, or if the change cannot be previewed")
 	// HANSE_CHECK is the health check of a proxy on the same machine.
 	daemon.WithoutVariable(cmd, "check")
 }
 
-// asks reports whether somebody would see a prompt, and could respond.
-func (g *previewGate) asks(cmd *cobra.Command) bool {
+// canPrompt reports whether somebody would see a prompt, and could respond.
+func canPrompt(cmd *cobra.Command) bool {
 	screen, ok := cmd.ErrOrStderr().(io.Reader)
-	return !g.yes && !g.confirmed && output.CanAsk(cmd.InOrStdin()) && ok && output.CanAsk(screen)
+	return output.CanAsk(cmd.InOrStdin()) && ok && output.CanAsk(screen)
 }
 
-func (g *previewGate) needsPreview(cmd *cobra.Command) bool { return g.check || g.asks(cmd) }
+func (g *previewGate) needsPreview() bool { return g.check || !g.yes }
+
+// danger returns what a dry run has found, without the harms that a function excuses; empty if there is nothing.
+func (g *previewGate) danger(would applied, excused func(impact.Effect) bool) string {
+	pruned := func(e impact.Effect) bool { return would.resultOf(e.Policy).Action == actionDeleted }
+	switch {
+	case would.Impact == nil:
+		return ""
+	case slices.ContainsFunc(would.Impact.Harms, func(e impact.Effect) bool { return !excused(e) }):
+		return "the preview has found harm"
+	case g.prune && slices.ContainsFunc(would.Impact.Opens, pruned):
+		return "pruning would open access"
+	}
+	return ""
+}
+
+func noExcuse(impact.Effect) bool { return false }
+
+// intended reports whether a harm is the purpose of its policy. A script that locks somebody out, or drains a cluster,
+// may be responding to an incident.
+func (g *previewGate) intended(would applied, e impact.Effect) bool {
+	var after struct{ Spec struct{ Action string } }
+	_ = json.Unmarshal(would.resultOf(e.Policy).After, &after)
+	denied := e.Code == impact.Denied && after.Spec.Action == policy.ActionDeny
+	drained := policy.Kind(e.Policy.Kind) == policy.KindClusterDrain
+	return denied || drained || e.Code == impact.Access || g.expectDenials && e.Denies()
+}
 
 // verdict returns why --check stops a write; nil if it does not.
 func (g *previewGate) verdict(would applied) error {
-	var why string
-	switch {
-	case !g.check || len(would.changes().Results) == 0:
-		return nil
-	case would.Impact == nil || !would.Impact.Complete:
-		why = "the change could not be previewed"
-	case len(would.Impact.Harms) > 0:
-		why = "the preview has found harm"
-	default:
+	if !g.check || len(would.changes().Results) == 0 {
 		return nil
 	}
-	return process.WithCode(process.ExitDifferences,
-		fmt.Errorf("not written, because %s: omit --check to proceed", why))
+	if would.Impact == nil || !would.Impact.Complete {
+		return notWritten("the change could not be previewed", "omit --check")
+	}
+	return notWritten(g.danger(would, noExcuse), "replace --check with --yes")
+}
+
+// notWritten returns the error of a write that is stopped for a reason; nil if there is none.
+func notWritten(why, remedy string) error {
+	if why == "" {
+		return nil
+	}
+	return process.WithCode(process.ExitDifferences, fmt.Errorf("not written, because %s: %s to proceed", why, remedy))
 }
 
 // pass returns nil if the write of a dry run may go ahead.
 func (g *previewGate) pass(cmd *cobra.Command, would applied) error {
-	if err := g.verdict(would); err != nil {
+	err := g.verdict(would)
+	switch {
+	case err != nil || g.yes || g.confirmed:
+	case !canPrompt(cmd):
+		err = notWritten(g.danger(would, func(e impact.Effect) bool { return g.intended(would, e) }), "add --yes")
+	case g.danger(would, noExcuse) != "":
 		g.warn(cmd, would)
-		return err
+		err = output.Ask(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), "Make this change anyway?", "yes")
+		g.confirmed = err == nil
 	}
-	if would.Impact == nil || len(would.Impact.Harms) == 0 || !g.asks(cmd) {
-		return nil
+	if err != nil {
+		g.warn(cmd, would)
 	}
-	g.warn(cmd, would)
-	err := output.Ask(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), "Make this change anyway?", "yes")
-	g.confirmed = err == nil
 	return err
 }
 

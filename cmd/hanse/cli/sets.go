@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/cmd/hanse/cli/output"
 	"github.com/hanse-mesh/hanse/internal/process"
@@ -54,9 +54,6 @@ func setOf(document json.RawMessage) string {
 	return head.Labels[policy.SetLabel]
 }
 
-// manyDeleted is the number of documents that an empty folder may delete without a confirmation.
-const manyDeleted = 10
-
 // needsDryRun reports whether a prune might delete documents by mistake, so that a dry run has to show which first: files or folders are empty or
 // were not read.
 func (g given) needsDryRun() bool { return len(g.empty) > 0 || len(g.passedOver) > 0 }
@@ -65,7 +62,7 @@ func (g given) needsDryRun() bool { return len(g.empty) > 0 || len(g.passedOver)
 func (a applied) deleted() []string {
 	var out []string
 	for _, r := range a.Results {
-		if r.Action == "deleted" {
+		if r.Action == actionDeleted {
 			out = append(out, r.ref())
 		}
 	}
@@ -95,14 +92,14 @@ func (g given) checkPruned(would applied) error {
 	return nil
 }
 
-// confirmEmptying asks before many documents are deleted because a folder or a list is empty: it may be the wrong one.
+// confirmEmptying asks before documents are deleted because a list is empty: it may be the result of a failed query.
 func (a *applyOptions) confirmEmptying(cmd *cobra.Command, g given, would applied) error {
 	gone := would.deleted()
-	if len(g.empty) == 0 || len(gone) <= manyDeleted || a.yes {
+	if len(g.empty) == 0 || len(gone) == 0 || a.yes {
 		return nil
 	}
-	return output.Confirm(cmd, fmt.Sprintf("%s contains no policies: this deletes %d policies in the set %s, including %s.",
-		g.empty[0], len(gone), a.set, strings.Join(gone[:3], ", ")), a.set)
+	return output.Confirm(cmd, fmt.Sprintf("%s contains no policies: this deletes %s from the set %s.",
+		g.empty[0], model.Few(gone, 3), a.set), a.set)
 }
 
 // refOf returns a document's name as "get -o name" shows it.

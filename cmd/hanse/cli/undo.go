@@ -45,7 +45,7 @@ Nothing is written, and the exit code is 5, in these cases:
 	f := cmd.Flags()
 	f.BoolVar(&a.dryRun, "dry-run", false, "validate only; do not write anything")
 	f.BoolVar(&a.diff, "diff", false, "show the changes to each policy")
-	f.BoolVarP(&a.yes, "yes", "y", false, "do not ask before failing observed requests")
+	f.BoolVarP(&a.yes, "yes", "y", false, yesHelp)
 	return cmd
 }
 
@@ -55,8 +55,7 @@ func (a *applyOptions) undo(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	// A dry run can take seconds, during which the change still does harm.
-	previews := a.dryRun || a.needsPreview(cmd)
+	previews := a.dryRun || a.needsPreview()
 	answer, err := undoChange(ctx, c, index, previews)
 	switch {
 	case process.CodeOf(err) == process.ExitConflict:

@@ -1156,6 +1156,7 @@ export interface Impact {
   "complete": boolean
   "harms"?: Array<ImpactEffect>
   "notJudged"?: Array<ImpactEffect>
+  "opens"?: Array<ImpactEffect>
   "pairs": number
   "since"?: string
 }

@@ -1,0 +1,51 @@
+package impact
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestWhatAChangeOpens(t *testing.T) {
+	const (
+		allow   = "action: Allow, rules: [{from: [{namespaces: [shop]}]}]"
+		blog    = "{from: [{namespaces: [blog]}]}"
+		wiki    = "{from: [{namespaces: [wiki]}]}"
+		opened  = "would open shop/cart"
+		deleted = "AuthorizationPolicy/a"
+		imports = `ImportRule/a {to: [eu], from: ["*"], namespaces: [shop]}`
+		gateway = "AuthorizationPolicy/a {target: {namespaces: [shop], gateways: [public]}, action: Allow}"
+	)
+	cart := func(fields string) string { return at(authorization, "cart", fields) }
+	deny := func(rules string) string { return cart("action: Deny, rules: [" + rules + "]") }
+	renamed := func(line string) string { return strings.Replace(line, "/a ", "/b ", 1) }
+	allowed, denied := cart(allow), deny(blog)
+	for name, c := range map[string]struct {
+		stored, change []string
+		want           string
+	}{
+		"a new Allow":       {change: []string{allowed}},
+		"the last Allow":    {[]string{allowed}, []string{deleted}, opened + " to every client"},
+		"a tried Allow":     {[]string{cart(allow + ", mode: DryRun")}, []string{deleted}, ""},
+		"one of two":        {[]string{allowed, renamed(allowed)}, []string{deleted}, ""},
+		"a wider one stays": {[]string{allowed, renamed(at(authorization, "'*'", allow))}, []string{deleted}, ""},
+		"a Deny stays":      {[]string{allowed, renamed(denied)}, []string{deleted}, opened},
+		"a misspelt target": {[]string{allowed}, []string{at(authorization, "carts", allow)}, opened},
+		"now only tried":    {[]string{allowed}, []string{cart(allow + ", mode: DryRun")}, opened},
+		"at a Gateway":      {[]string{gateway}, []string{deleted}, "would open the Gateway shop/public"},
+		"renamed there":     {[]string{gateway}, []string{deleted, renamed(gateway)}, ""},
+		"a Deny":            {[]string{denied}, []string{deleted}, opened + " to requests that"},
+		"a renamed Deny":    {[]string{denied}, []string{deleted, renamed(deny(blog + ", " + wiki))}, ""},
+		"another one stays": {[]string{denied, renamed(deny(wiki))}, []string{deleted}, opened},
+		"a rule less":       {[]string{deny(blog + ", " + wiki)}, []string{deny(wiki)}, opened},
+		"a rule more":       {[]string{denied}, []string{deny(blog + ", " + wiki)}, ""},
+		"an ImportRule":     {[]string{imports}, []string{"ImportRule/a"}, "would let eu import every"},
+		"two ImportRules":   {[]string{imports, renamed(imports)}, []string{"ImportRule/a"}, ""},
+	} {
+		before := openShop().with(c.stored...)
+		opens := Of(before, before.with(c.change...), shopWorld(), never).Opens
+		named := len(opens) == 1 && strings.HasPrefix(opens[0].Message, c.want) && opens[0].Policy.Name == "a"
+		if c.want == "" && len(opens) > 0 || c.want != "" && !named {
+			t.Errorf("%s: got %+v, want %q", name, opens, c.want)
+		}
+	}
+}
