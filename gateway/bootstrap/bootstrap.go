@@ -83,6 +83,7 @@ func Build(c Config) ([]byte, error) {
 		DynamicResources: dynamicResources(),
 		OverloadManager:  overload,
 		LayeredRuntime:   runtimeLayers(),
+		InlineHeaders:    inlineHeaders(),
 		// Only histograms need a flush. With thousands of clusters it takes the main thread a tenth of a second, so it is done only when somebody reads
 		// them.
 		StatsFlush: &bootstrapv3.Bootstrap_StatsFlushOnAdmin{StatsFlushOnAdmin: true},

@@ -77,10 +77,11 @@ func SameSettings(running, current []byte) bool {
 	}
 	if VersionOf(running) < VersionOf(current) {
 		is.Node.Metadata.Fields[versionKey] = was.GetNode().GetMetadata().GetFields()[versionKey]
-		// 0.5.0 sends its gates' settings through the admin interface.
+		// 0.5.0 sends its gates' settings through the admin interface, and has no inline headers.
 		is.LayeredRuntime.Layers = slices.DeleteFunc(is.LayeredRuntime.Layers, func(l *bootstrapv3.RuntimeLayer) bool {
 			return l.GetName() == reflex.RuntimeLayer
 		})
+		is.InlineHeaders = nil
 	}
 	return proto.Equal(&was, &is)
 }

@@ -64,7 +64,7 @@ func TestSameNode(t *testing.T) {
 	}
 }
 
-// asVersion returns a bootstrap with another version. An earlier one has no layer for gates.
+// asVersion returns a bootstrap with another version. An earlier one has no layer for gates, and no inline headers.
 func asVersion(text []byte, version int) []byte {
 	var b bootstrapv3.Bootstrap
 	if err := protojson.Unmarshal(text, &b); err != nil {
@@ -73,6 +73,7 @@ func asVersion(text []byte, version int) []byte {
 	b.Node.Metadata.Fields[versionKey] = structpb.NewNumberValue(float64(version))
 	if version < model.BootstrapVersion {
 		b.LayeredRuntime.Layers = slices.Delete(b.LayeredRuntime.Layers, 1, 2)
+		b.InlineHeaders = nil
 	}
 	return []byte(protojson.Format(&b))
 }

@@ -23,9 +23,6 @@ const (
 	callerKey = "hanse.caller"
 	// ownCallerName is who calls at an Envoy beside a workload: its host, which is the pod in Kubernetes. The address would be the loopback everywhere.
 	ownCallerName = "%HOSTNAME%"
-	// affinityHeader tells the gateway of another cluster who calls a service with session affinity: the connection is the egress gateway's. It decides
-	// about nothing else, as callers could forge it. Gateways and the Envoys beside workloads remove it.
-	affinityHeader = "x-hanse-affinity"
 )
 
 // ownCaller returns the network filter that notes who calls at an Envoy beside a workload.
@@ -38,7 +35,7 @@ func ownCaller() *listenerv3.Filter {
 // withCaller has a gateway note who calls from another cluster.
 func withCaller(m *hcmv3.HttpConnectionManager) {
 	note := conf.HTTPFilter("envoy.filters.http.set_filter_state", &callstatev3.Config{
-		OnRequestHeaders: callerIs("%REQ(" + affinityHeader + ")%"),
+		OnRequestHeaders: callerIs("%REQ(" + conf.AffinityHeader + ")%"),
 	})
 	m.HttpFilters = slices.Insert(m.HttpFilters, 0, note)
 }

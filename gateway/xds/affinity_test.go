@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/gateway/route"
+	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
 // testOwnAffinity has clients of a workload with an Envoy open a connection for each call and session: with session affinity, all lead to the same one of
@@ -91,7 +92,7 @@ func testFarAffinity(t *testing.T, p *pods) {
 	p.far.Workloads = p.far.Workloads[:1:1]
 	for _, name := range []string{"far-6", "far-7"} {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			told <- r.Header.Get(affinityHeader)
+			told <- r.Header.Get(conf.AffinityHeader)
 			_, _ = fmt.Fprintln(w, name, "answers")
 		}))
 		t.Cleanup(app.Close)

@@ -26,7 +26,8 @@ import (
 )
 
 const (
-	// principalHeader tells an authorizer over HTTP who calls, as a SPIFFE ID. In identityHeader, its own Envoy writes who asks.
+	// principalHeader tells an authorizer over HTTP the client's SPIFFE ID. In conf.IdentityHeader, its own Envoy
+	// writes who asks.
 	principalHeader = "x-hanse-principal"
 	peerIdentity    = "%DOWNSTREAM_PEER_URI_SAN%"
 	setCookie       = "set-cookie"

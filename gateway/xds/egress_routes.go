@@ -20,13 +20,13 @@ const (
 )
 
 // labelled returns the mutation that writes conf.PortHeader and callerHeader, by which egressConfig routes calls, and
-// affinityHeader.
+// conf.AffinityHeader.
 func labelled(sp *snapshot.ServicePort) []*corev3.TypedExtensionConfig {
 	m := &headermutationv3.HeaderMutation{
 		Mutations: conf.Appending(conf.SetHeader(conf.PortHeader, sp.SNI), conf.SetHeader(callerHeader, callerAddress)),
 	}
 	if sp.Affinity {
-		m.Mutations = append(m.Mutations, conf.Appending(conf.SetHeader(affinityHeader, callerAddress))...)
+		m.Mutations = append(m.Mutations, conf.Appending(conf.SetHeader(conf.AffinityHeader, callerAddress))...)
 	}
 	return []*corev3.TypedExtensionConfig{conf.EarlyMutation(m)}
 }
@@ -49,7 +49,7 @@ func egressConfig(own handOver, denied []*conf.FieldRule, services []*snapshot.S
 }
 
 // handedOverConfig returns the routes for calls that the cluster's egress gateways hand over to a namespace's. Their connections do not tell which
-// pod calls, but affinityHeader does.
+// pod calls, but conf.AffinityHeader does.
 func handedOverConfig(services []*snapshot.ServicePort) *resource.Resource {
 	host := egressHost()
 	routePorts(host, services, false)
@@ -59,7 +59,7 @@ func handedOverConfig(services []*snapshot.ServicePort) *resource.Resource {
 }
 
 // egressHost returns the virtual host that the calls of all ports share. Some calls go to this cluster's own workloads in the clear, and no Envoy
-// behind this one removes headers that imitate identityHeader, so this one does.
+// behind this one removes headers that imitate conf.IdentityHeader, so this one does.
 func egressHost() *routev3.VirtualHost {
 	return &routev3.VirtualHost{
 		Name: resource.EgressRoutes, Domains: []string{"*"}, IncludeRequestAttemptCount: true,
@@ -70,7 +70,7 @@ func egressHost() *routev3.VirtualHost {
 
 // portRoutes returns the routes that send each call to the cluster named by conf.PortHeader. The hash of the caller has
 // no effect on clusters without session affinity. It is that of the connection's address, if direct is set, or of
-// affinityHeader.
+// conf.AffinityHeader.
 func portRoutes(direct bool) []*routev3.Route {
 	routes := conf.DefaultRoutes("")
 	for _, r := range routes {
@@ -87,7 +87,7 @@ func leaving(routes []*routev3.Route, direct bool) []*routev3.Route {
 			continue
 		}
 		by := &routev3.RouteAction_HashPolicy{PolicySpecifier: &routev3.RouteAction_HashPolicy_Header_{
-			Header: &routev3.RouteAction_HashPolicy_Header{HeaderName: affinityHeader},
+			Header: &routev3.RouteAction_HashPolicy_Header{HeaderName: conf.AffinityHeader},
 		}}
 		if direct {
 			by.PolicySpecifier = &routev3.RouteAction_HashPolicy_ConnectionProperties_{

@@ -103,7 +103,7 @@ func serviceCluster(sp *snapshot.ServicePort, k kinds) *clusterv3.Cluster {
 // their host. A table of a few thousand places is enough for the endpoints of one service, and small, because each worker has one for each service.
 //
 // All egress gateways send the calls of one address to the same endpoint. Unlike in Kubernetes, there is no timeout after which a client may get another
-// one. Where that is another cluster's gateway, affinityHeader tells it who calls.
+// one. Where that is another cluster's gateway, conf.AffinityHeader tells it who calls.
 func byHash(c *clusterv3.Cluster) {
 	c.LbPolicy = clusterv3.Cluster_MAGLEV
 	c.LbConfig = &clusterv3.Cluster_MaglevLbConfig_{MaglevLbConfig: &clusterv3.Cluster_MaglevLbConfig{TableSize: wrapperspb.UInt64(affinityPlaces)}}

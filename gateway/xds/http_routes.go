@@ -42,7 +42,7 @@ func hostTo(sp *snapshot.ServicePort, domains ...string) *routev3.VirtualHost {
 	}
 	if sp.Affinity {
 		host.Routes = callsByCaller(host.Routes)
-		host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, conf.SetHeader(affinityHeader, ownCallerName))
+		host.RequestHeadersToAdd = append(host.RequestHeadersToAdd, conf.SetHeader(conf.AffinityHeader, ownCallerName))
 	}
 	return host
 }

@@ -11,11 +11,9 @@ import (
 	"github.com/hanse-mesh/hanse/gateway/xds/conf"
 )
 
-// identityHeader tells an application who calls. Envoy writes it anew for each call.
-const identityHeader = "x-forwarded-client-cert"
-
-// withoutImitations removes headers of callers whose names an application behind CGI or WSGI cannot tell from identityHeader: those interfaces make
-// no difference between underscore and hyphen. Other names with underscores pass.
+// withoutImitations removes the request headers whose names an application behind CGI or WSGI cannot tell from
+// conf.IdentityHeader: those interfaces make no difference between underscore and hyphen. Other names with underscores
+// pass.
 func withoutImitations() []*corev3.TypedExtensionConfig {
 	m := &headermutationv3.HeaderMutation{}
 	for _, name := range identityImitations() {
@@ -24,7 +22,8 @@ func withoutImitations() []*corev3.TypedExtensionConfig {
 	return []*corev3.TypedExtensionConfig{conf.EarlyMutation(m)}
 }
 
-// identityImitations returns the other spellings of identityHeader. Their order must stay, because a changed listener closes connections.
+// identityImitations returns the other spellings of conf.IdentityHeader. Their order must stay, because a changed
+// listener closes connections.
 func identityImitations() []string {
-	return slices.Sorted(slices.Values(policy.HeaderSpellings(identityHeader)[1:]))
+	return slices.Sorted(slices.Values(policy.HeaderSpellings(conf.IdentityHeader)[1:]))
 }

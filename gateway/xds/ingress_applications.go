@@ -40,7 +40,8 @@ func originHeaders(clients policy.GatewayClients, port int32, encrypted bool) []
 	return out
 }
 
-// clientCertificateHeaders returns the headers with a verified client certificate, which is URL-encoded PEM. A backend's sidecar replaces identityHeader.
+// clientCertificateHeaders returns the headers with a verified client certificate, which is URL-encoded PEM. A
+// backend's sidecar replaces conf.IdentityHeader.
 func clientCertificateHeaders() []*corev3.HeaderValueOption {
 	return []*corev3.HeaderValueOption{
 		conf.SetHeader("ssl-client-cert", "%DOWNSTREAM_PEER_CERT%"),

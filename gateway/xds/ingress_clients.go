@@ -27,7 +27,7 @@ const (
 	// clientAddress is the address of an ingress's client, as far as trusted load balancers state it.
 	clientAddress = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"
 	// reservedHeaders are removed from all requests, and forwardingHeaders unless a trusted load balancer sends them. CGI and WSGI applications cannot tell
-	// an underscore from a hyphen. Envoy removes identityHeader itself.
+	// an underscore from a hyphen. Envoy removes conf.IdentityHeader itself.
 	reservedHeaders   = `x[-_](envoy|hanse)[-_].*|x[-_]real[-_]ip|x_forwarded.*|x-forwarded.*_.*`
 	forwardingHeaders = `x-forwarded-.*|forwarded`
 	forwardedFor      = "x-forwarded-for"

@@ -153,7 +153,8 @@ func (h ingressHost) build(b *builder) *resource.Resource {
 
 // byClientAddress applies a backend's client IP affinity to a route.
 func byClientAddress(r *routev3.Route) {
-	r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd), conf.SetHeader(affinityHeader, clientAddress))
+	r.RequestHeadersToAdd = append(slices.Clip(r.RequestHeadersToAdd),
+		conf.SetHeader(conf.AffinityHeader, clientAddress))
 	r.GetRoute().HashPolicy = []*routev3.RouteAction_HashPolicy{{PolicySpecifier: &routev3.RouteAction_HashPolicy_ConnectionProperties_{
 		ConnectionProperties: &routev3.RouteAction_HashPolicy_ConnectionProperties{SourceIp: true},
 	}}}

@@ -33,7 +33,9 @@ func callHost(sni string, domains ...string) *routev3.VirtualHost {
 
 // inboundConfig returns the route configuration of a served port, without its policies.
 func inboundConfig(name string, routes ...*routev3.Route) *routev3.RouteConfiguration {
-	host := &routev3.VirtualHost{Name: name, Domains: []string{"*"}, Routes: routes, RequestHeadersToRemove: []string{affinityHeader}}
+	host := &routev3.VirtualHost{
+		Name: name, Domains: []string{"*"}, Routes: routes, RequestHeadersToRemove: []string{conf.AffinityHeader},
+	}
 	return &routev3.RouteConfiguration{Name: name, VirtualHosts: []*routev3.VirtualHost{host}}
 }
 

@@ -142,7 +142,10 @@ var rules = []rule{
 	{path: "gateway/envoytest", ours: []string{"api/model", "gateway/...", "internal/..."}},
 	{path: "gateway/learn", pure: true, ours: []string{"api/model", "gateway/capture", "gateway/xds/..."}},
 	{path: "gateway/detect", ours: []string{"api/model"}},
-	{path: "gateway/bootstrap", pure: true, ours: []string{"api/...", "gateway/reflex", "gateway/snapshot"}},
+	{
+		path: "gateway/bootstrap", pure: true,
+		ours: []string{"api/...", "gateway/reflex", "gateway/snapshot", "gateway/xds/conf"},
+	},
 	{path: "gateway/publish", ours: []string{"api/...", "gateway/snapshot", "gateway/xds/...", "internal/..."}},
 	{path: "gateway/serve", ours: []string{"api/...", "gateway/snapshot", "gateway/xds/resource", "internal/..."}},
 	{path: "gateway/relay", ours: []string{"api/...", "gateway/xds/resource", "internal/..."}},

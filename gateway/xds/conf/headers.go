@@ -19,6 +19,11 @@ const (
 	// PortHeader carries the SNI of the service port that a request to an egress gateway is for. The listener
 	// overwrites it, whatever the client has sent, and the route by which the request leaves the cluster removes it.
 	PortHeader = "x-hanse-port"
+	// AffinityHeader names the client of a service with session affinity to another cluster's gateway, whose connection
+	// is the egress gateway's. It decides nothing else, as clients could forge it. Gateways and sidecars remove it.
+	AffinityHeader = "x-hanse-affinity"
+	// IdentityHeader tells an application the client's identity. Envoy replaces it in each request.
+	IdentityHeader = "x-forwarded-client-cert"
 )
 
 // SetHeader replaces a header. The value may have Envoy's variables; if it turns out empty, nothing is set.
