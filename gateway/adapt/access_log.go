@@ -23,17 +23,17 @@ func addAccessLog(j job, f filter) {
 	name := f.LogSwitch()
 	format := j.logFormat(f)
 	if f.tcp != nil {
-		f.tcp.AccessLog = []*accesslogv3.AccessLog{switchedLog(name, format, slowOrPicked(name)...)}
+		f.tcp.AccessLog = []*accesslogv3.AccessLog{j.switchedLog(name, format, slowOrPicked(name)...)}
 		return
 	}
 	failed := []*accesslogv3.AccessLogFilter{withStatus(accesslogv3.ComparisonFilter_GE, 500), conf.ResponseFlags()}
 	logged := slices.Concat(failed, deniedOrRetried(), slowOrPicked(name))
-	f.http.AccessLog = []*accesslogv3.AccessLog{switchedLog(name, format, logged...)}
+	f.http.AccessLog = []*accesslogv3.AccessLog{j.switchedLog(name, format, logged...)}
 	// Only the upstream log names the hosts of failed attempts. For it, Envoy copies the headers of every response,
 	// even while the log is off, so inbound listeners that do not retry go without.
 	if f.Kind != resource.InboundStat || j.purpose == resource.ForGateway {
 		f.changeRouter(func(r *routerv3.Router) {
-			r.UpstreamLog = []*accesslogv3.AccessLog{switchedLog(name, format, failed...)}
+			r.UpstreamLog = []*accesslogv3.AccessLog{j.switchedLog(name, format, failed...)}
 		})
 	}
 }
@@ -77,8 +77,11 @@ func logRejections(j job) {
 }
 
 // switchedLog returns a log of the requests that match one of the filters, which a runtime key turns on.
-func switchedLog(name, format string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
-	return conf.ProxyLog(format, conf.AllFilters(byRuntime(conf.LogOn+name, 0), conf.AnyFilter(which...)))
+func (j job) switchedLog(name, format string, which ...*accesslogv3.AccessLogFilter) *accesslogv3.AccessLog {
+	on := byRuntime(conf.LogOn+name, 0)
+	// The percentage is 0 or 100, so Envoy need not parse each request's ID.
+	on.GetRuntimeFilter().UseIndependentRandomness = j.facts.Bootstrap >= 6
+	return conf.ProxyLog(format, conf.AllFilters(on, conf.AnyFilter(which...)))
 }
 
 // slowOrPicked matches slow requests, and a share of all others.

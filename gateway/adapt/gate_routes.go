@@ -74,20 +74,26 @@ func addGateRoutes(j job) {
 }
 
 // skipRateLimits keeps a refused attempt from using up a token.
-func skipRateLimits(r *routev3.Route) {
+func skipRateLimits(r *routev3.Route) { disable(r, conf.LimitFilter, conf.TrialLimitFilter) }
+
+// disable leaves some filters out of the filter chain of a route's requests.
+func disable(r *routev3.Route, filters ...string) {
 	if r.TypedPerFilterConfig == nil {
 		r.TypedPerFilterConfig = map[string]*anypb.Any{}
 	}
-	for _, name := range []string{conf.LimitFilter, conf.TrialLimitFilter} {
+	for _, name := range filters {
 		r.TypedPerFilterConfig[name] = conf.Pack(&routev3.FilterConfig{Disabled: true})
 	}
 }
+
+// serviceTimeHeader need not travel between Envoys, because the client's replaces it.
+const serviceTimeHeader = "x-envoy-upstream-service-time"
 
 func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.Route {
 	own := string(j.facts.Cluster)
 	r := proto.CloneOf(application)
 	r.RequestHeadersToRemove = append(r.RequestHeadersToRemove, reflex.FromHeader)
-	r.ResponseHeadersToRemove = append(r.ResponseHeadersToRemove, reflex.RefusedHeader)
+	r.ResponseHeadersToRemove = append(r.ResponseHeadersToRemove, reflex.RefusedHeader, serviceTimeHeader)
 	if rule.When != reflex.Quiet {
 		r.RequestHeadersToRemove = append(r.RequestHeadersToRemove, reflex.PinnedHeader, reflex.RefusedHeader)
 	}
@@ -98,6 +104,10 @@ func (j job) gateRoute(rule *reflex.Rule, application *routev3.Route) *routev3.R
 	// A first attempt counts, or a client could escape this cluster's limits by making its application fail.
 	if rule.Refuses() && !rule.SendsAway() {
 		skipRateLimits(r)
+	}
+	// A client in this cluster comes through no gateway, so it can choose another workload by itself.
+	if rule.With&reflex.Local != 0 {
+		disable(r, conf.LeaveOnErrorFilter)
 	}
 	r.Name = rule.RouteName(j.gate.name)
 	r.Match = ruleMatch(rule, j.gate.name, own)
