@@ -128,6 +128,11 @@ func isMeshHeader(name string) bool {
 // namesCredential reports whether an object says in one field which header the others are about, as in
 // {"name": "x-api-key", "value": …}. Among headers, any that a user has chosen may carry a credential.
 func namesCredential(object map[string]any, in scope) bool {
+	// A predicate of Envoy's matching API names the header in its input.
+	input, _ := object["input"].(map[string]any)
+	if config, ok := input["typed_config"].(map[string]any); ok && namesCredential(config, inHeaders) {
+		return true
+	}
 	for _, field := range []string{"name", "key", "header", "headerName", "header_name"} {
 		if name, ok := object[field].(string); ok && (isHeaderSecret(name) || in == inHeaders && !isMeshHeader(name)) {
 			return true

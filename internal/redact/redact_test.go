@@ -25,6 +25,7 @@ func TestNoPlantedSecretIsLeft(t *testing.T) {
 		"any header that is matched":   `{"notHeaders": [{"name": "x-door", "values": ["PLANTED"]}]}`,
 		"any header of Envoy":          `{"request_headers_to_add": [{"header": {"key": "door", "value": "PLANTED"}}]}`,
 		"any match of Envoy":           `{"header": {"name": "door", "string_match": {"exact": "PLANTED"}}}`,
+		"any predicate of Envoy":       `{"input": {"typed_config": {"header_name": "a"}}, "value_match": "PLANTED"}`,
 		"any query parameter":          `{"queryParams": [{"name": "door", "value": "PLANTED"}]}`,
 		"a map of headers":             `{"headers": {"Cookie": "PLANTED"}}`,
 		"a URL":                        `{"url": "https://ann:PLANTED@login.test/keys"}`,
