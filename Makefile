@@ -62,7 +62,7 @@ test-long: ## Run the suites that CI omits, as root, and record each result in .
 
 test-outages: #: Simulate 2,000 generated incidents beside shift: false, in two minutes (SEEDS=200, FIRST=0)
 	@$(GO) test ./e2e/incident/sim -v -timeout 0 -run TestGeneratedIncidents \
-		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),600000)
+		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),700000)
 
 test-lifetimes: #: Follow a federation's certificates through twenty years day by day, where make test-scenarios skips the days without a change
 	$(GO) test ./federation/node -stride 1
