@@ -97,18 +97,11 @@ func keepsWriters(v *state.View, c *state.PolicyChange) error {
 		for _, after := range present {
 			was, now := fenceOf(before), fenceOf(after)
 			moves := was.Active != now.Active || was.Paused != now.Paused
-			if moves && before.Targets()[0].Overlaps(after.Targets()[0]) {
+			if moves && shareService(before, after) {
 				return huma.Error409Conflict(fmt.Sprintf("change %d moved or paused a single writer, which an undo "+
 					"cannot reverse safely: run 'hanse switchover %s --to %s'", c.Index, after.Name(), was.Active))
 			}
 		}
 	}
 	return nil
-}
-
-// fenceOf returns the entry of a FailoverPolicy that names a single writer; the zero value if there is none.
-func fenceOf(d policy.Document) policy.RegionOrder {
-	spec, _ := d.Spec().(policy.FailoverPolicySpec)
-	fence, _ := spec.Fence()
-	return fence
 }

@@ -66,7 +66,7 @@ func (s *service) previewWrite(ctx context.Context, w write) *impact.Impact {
 	return s.preview(ctx, v, w.command, w.options.DryRun)
 }
 
-// addImpact adds a preview, and repeats its harms as warnings, which every client shows.
+// addImpact adds a preview, and repeats its harms and openings as warnings, which every client shows.
 func (w *Written) addImpact(found *impact.Impact) {
 	w.Impact = found
 	if found != nil {
@@ -74,7 +74,7 @@ func (w *Written) addImpact(found *impact.Impact) {
 	}
 }
 
-// addImpact adds a preview, and repeats each harm as a warning of the policy that causes it.
+// addImpact adds a preview, and repeats each harm or opening as a warning of the policy that causes it.
 func (a *Applied) addImpact(found *impact.Impact) {
 	a.Impact = found
 	for _, harm := range found.Warnings() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/hanse-mesh/hanse/api/model"
 	"github.com/hanse-mesh/hanse/api/policy"
 	"github.com/hanse-mesh/hanse/federation/state"
 )
@@ -18,18 +19,16 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 	if now.Active == "" {
 		return nil
 	}
-	own, _ := v.Failover.Get(d.Name())
-	held, _ := own.Spec.Fence()
-	if switching && held.Paused {
+	held, _ := v.Policy(model.Ref{Kind: string(d.Kind), Name: d.Name()})
+	if switching && fenceOf(held).Paused {
 		return nil
 	}
-	target := d.Targets()[0]
-	for _, e := range s.monitor.Policies(v).About(policy.KindFailoverPolicy, target) {
-		was := fenceOf(e.Document)
+	for _, e := range s.monitor.Policies(v).About(policy.KindFailoverPolicy, d.Targets()[0]) {
 		// A conflict that is stored already must not block the writes that may resolve it.
-		if was.Active == "" || held.Active != "" && e.Name() != d.Name() || !e.Targets()[0].Overlaps(target) {
+		if !shareService(e.Document, d) || e.Name() != d.Name() && shareService(e.Document, held) {
 			continue
 		}
+		was := fenceOf(e.Document)
 		if was.Active != now.Active || was.Paused && !now.Paused {
 			const format = "FailoverPolicy %s would make %s the single writer, but the stored %s has %s: copy that " +
 				"into an outdated file, or run 'hanse switchover %[3]s --to %[2]s'"
@@ -37,6 +36,18 @@ func (s *service) keepsWriter(v *state.View, d policy.Document, switching bool) 
 		}
 	}
 	return nil
+}
+
+// shareService reports whether two policies both name a single writer for some service.
+func shareService(a, b policy.Document) bool {
+	return fenceOf(a).Active != "" && fenceOf(b).Active != "" && a.Targets()[0].Overlaps(b.Targets()[0])
+}
+
+// fenceOf returns the entry of a FailoverPolicy that names a single writer; the zero value if there is none.
+func fenceOf(d policy.Document) policy.RegionOrder {
+	spec, _ := d.Spec().(policy.FailoverPolicySpec)
+	fence, _ := spec.Fence()
+	return fence
 }
 
 func fenceText(fence policy.RegionOrder) string {

@@ -32,6 +32,8 @@ func TestOnlyASwitchoverMovesAWriter(t *testing.T) {
 	apply("db", us).problem(http.StatusConflict, "hanse switchover db --to us")
 	apply("a-db", us).problem(http.StatusConflict, "hanse switchover db --to us")
 	g.do("lead", http.MethodPut, dbPath, writerPolicy("db", us)).problem(http.StatusConflict, "'active: eu'")
+	g.applyDocuments(strings.Replace(writerPolicy("other", us), `["db"]`, `["queue"]`, 1))
+	apply("other", us).problem(http.StatusConflict, "hanse switchover db --to us")
 	g.switchWriter(us).problem(http.StatusConflict, "'active: eu'")
 
 	g.applyDocuments(writerPolicy("db", paused))

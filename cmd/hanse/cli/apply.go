@@ -39,7 +39,7 @@ type appliedResult struct {
 	Warnings []string        `json:"warnings,omitempty"`
 }
 
-// actionUnchanged is the action of a document that the federation already has in this form.
+// The actions of a document that the federation already has in this form, and of one that it deletes.
 const actionUnchanged, actionDeleted = "unchanged", "deleted"
 
 // applyOptions holds the flags of "apply" and "diff".
