@@ -301,6 +301,18 @@ func TestOneClientCannotUseUpTheTrials(t *testing.T) {
 	}
 }
 
+func TestRequestsThatReturnCannotUseUpTheTrials(t *testing.T) {
+	p := newPort()
+	p.repeat(10, "web", Failed, 0)
+	p.wait(shortestPause)
+	p.begin("returned")
+	p.end("returned", "web", Failed, 0)
+	p.wait(Tick)
+	if p.State() == StateOpen || p.settings.Percent[Closed] == 100 {
+		t.Errorf("no other request gets a trial: %+v", p.settings)
+	}
+}
+
 func TestABusyPortReportsFewRequestsUntilSomeFail(t *testing.T) {
 	p := newPort()
 	p.wait(Tick)

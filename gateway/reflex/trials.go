@@ -55,6 +55,10 @@ func (t *trials) begin(r *Rule, now time.Time) {
 	if r.Returned || r.Action != Serve {
 		t.returned++
 	}
+	// Requests that have failed elsewhere return first, and would leave no trial for the others.
+	if r.Returned {
+		return
+	}
 	if now.Sub(t.round) >= t.pause {
 		t.round = now
 		t.pause = min(pauseGrowth*t.pause, longestPause)

@@ -43,7 +43,8 @@ type flowState struct {
 	// refused counts the step's requests that a server has refused, and deferred the steps left of refusalSteps.
 	refused  float64
 	deferred int
-	// lost counts the failures in those steps, which are of requests that no gate can refuse, or has.
+	// lost counts the failures in those steps at the flow's own places, which no gate has prevented. A shift would not
+	// prevent those elsewhere.
 	lost float64
 	// saturated is set if the client's Envoy lacks CPU time. A retry costs it more than a shifted request.
 	saturated bool
@@ -60,7 +61,7 @@ func (f *flowState) at(p Place) *evidence {
 
 // judge turns the step's results into evidence, and reports whether the rule has anything to decide.
 func (f *flowState) judge(options func() []Option) bool {
-	leftToGates := f.deferToGates()
+	leftToGates := f.deferToGates(options)
 	if f.refused > 0 && !leftToGates {
 		f.failRefusals(options())
 	}
@@ -90,12 +91,14 @@ func (f *flowState) judge(options func() []Option) bool {
 
 // deferToGates reports whether refusals move the client's requests well enough. They bring them back sooner than
 // weights could.
-func (f *flowState) deferToGates() bool {
+func (f *flowState) deferToGates(options func() []Option) bool {
 	if f.deferred == 0 {
 		f.lost = 0
 	} else {
-		for _, p := range f.places {
-			f.lost += p.step.failed
+		for _, o := range options() {
+			if p := f.places[o.Place]; p != nil && o.Base > 0 {
+				f.lost += p.step.failed
+			}
 		}
 	}
 	if f.refused > 0 {

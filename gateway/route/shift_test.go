@@ -91,6 +91,8 @@ type condition struct {
 	everywhere bool
 	// refused is the share of the requests that the own place refuses, and the next one serves.
 	refused float64
+	// failsAway fails a third of the requests to the other places.
+	failsAway bool
 	// saturated is set if the client's Envoy lacks CPU.
 	saturated bool
 	// queueMillis, if set, is the duration of the other places' responses.
@@ -119,6 +121,9 @@ func report(s *Shifts, steps int, request Request, c condition) {
 			}
 			if affected && c.imperfect {
 				r.Failed = n / 10
+			}
+			if i > 0 && c.failsAway {
+				r.Failed = n / 3
 			}
 			if i > 0 && c.silent {
 				continue
@@ -160,6 +165,7 @@ func TestWhatAShiftMoves(t *testing.T) {
 		"failures":                  {threeRegions(), condition{fails: true}, 0.95, 1},
 		"failures everywhere":       {threeRegions(), condition{fails: true, everywhere: true}, 0, largestTrial},
 		"refusals":                  {threeRegions(), condition{fails: true, refused: 1}, 0, 0},
+		"refusals that fail there":  {threeRegions(), condition{refused: 1, failsAway: true}, 0, 0},
 		"some that are not refused": {threeRegions(), condition{fails: true, refused: 0.99}, 0.95, 1},
 		"a client that lacks CPU":   {threeRegions(), condition{refused: 1, saturated: true}, 0.95, 1},
 		"its timeouts":              {threeRegions(), condition{fails: true, saturated: true}, 0, 0},
