@@ -84,17 +84,20 @@ func TestAnEmptyInputPrunesOnlyOnPurpose(t *testing.T) {
 
 func TestAScriptOpensNothingByPruning(t *testing.T) {
 	const prune = "hanse apply -f shop --set shop --prune"
+	const closed = "{kind: AuthorizationPolicy, name: closed, " +
+		"spec: {target: {namespaces: [shop], services: [cart]}, action: Allow}}"
 	s := newSession(t)
 	s.put("shop/a.yaml", ruleText("a", "shop"))
-	s.put("shop/closed.yaml", "{kind: AuthorizationPolicy, name: closed, "+
-		"spec: {target: {namespaces: [shop], services: [cart]}, action: Allow}}")
+	s.put("shop/closed.yaml", closed)
 	s.does(prune+" --yes", process.ExitOK)
 	if err := os.Remove("shop/closed.yaml"); err != nil {
 		t.Fatal(err)
 	}
-	s.does(prune, process.ExitDifferences, "would open shop/cart to every client", "pruning would open access")
-	s.does("hanse get authorizationpolicy/closed", process.ExitOK)
-	s.does(prune+" --yes", process.ExitOK, "authorizationpolicy/closed deleted", "would open shop/cart")
+	s.does(prune, process.ExitDifferences, "would open shop/cart to every client", "add --yes")
+	s.put("shop/closed.yaml", strings.Replace(closed, "cart", "crat", 1))
+	s.does(prune, process.ExitDifferences, "would open shop/cart to every client")
+	s.does("hanse get authorizationpolicy/closed -o yaml", process.ExitOK, "- cart")
+	s.does(prune+" --yes", process.ExitOK, "authorizationpolicy/closed changed", "would open shop/cart")
 }
 
 // A file that an editor has given another ending, or that stands in a folder below, is not read. What it says is not deleted either.

@@ -66,7 +66,7 @@ func TestMoveFromIstio(t *testing.T) {
 	m.follow(t, "Move it back", "shop", "bank")
 	m.follow(t, "Move it back")
 	m.setOpen(t)
-	m.shell(t, "hanse delete --yes -f policies.yaml; kubectl delete -f objects.yaml")
+	m.shell(t, "hanse delete -f policies.yaml; kubectl delete -f objects.yaml")
 	m.verify(t, "the end")
 }
 
@@ -124,10 +124,8 @@ func (m *istioMove) shell(t *testing.T, script string) {
 	cmd.Dir = m.work
 	cmd.Env = append(world.lab.Federation.Environment(), "KUBECONFIG="+m.first.KubeconfigFile(),
 		"PATH="+filepath.Dir(os.Getenv("HANSE_BINARY"))+":"+os.Getenv("PATH"))
-	if strings.Contains(script, "--permissive= ") {
-		// A user confirms that the last step empties the set.
-		cmd.Env = append(cmd.Env, "HANSE_YES=true")
-	}
+	// A user confirms the steps that open a namespace, or empty the set.
+	cmd.Env = append(cmd.Env, "HANSE_YES=true")
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
 	// The push stands for the wait for 'istioctl proxy-status'.

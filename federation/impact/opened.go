@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -16,8 +17,15 @@ func (c *comparison) compareRestrictions() {
 		if e.Before == nil {
 			continue
 		}
-		if was, ok := e.Before.Policy.(*policy.AuthorizationPolicy); ok && was.Spec.Enforced() && !c.after.keeps(*was) {
-			c.opens(e.Ref(), "would open "+targetText(was.Spec.Target)+" to "+gainers[was.Spec.Action])
+		switch was := e.Before.Policy.(type) {
+		case *policy.AuthorizationPolicy:
+			if was.Spec.Enforced() && !c.after.keeps(*was) {
+				c.opens(e.Ref(), fmt.Sprintf(openings[was.Spec.Action], targetText(was.Spec.Target)))
+			}
+		case *policy.FailoverPolicy:
+			if t := e.Before.Targets()[0]; confines(*was) && !c.after.confines(t) {
+				c.opens(e.Ref(), "would let requests to "+targetText(t)+" leave the regions that 'only' keeps them in")
+			}
 		}
 	}
 	var freed []model.ClusterName
@@ -33,11 +41,11 @@ func (c *comparison) compareRestrictions() {
 	}
 }
 
-// gainers says who gains access without an AuthorizationPolicy, by its action.
-var gainers = map[string]string{
-	policy.ActionAllow:  "every client, because no other Allow policy has the whole target",
-	policy.ActionDeny:   "requests that the policy denies",
-	policy.ActionCustom: "requests that its authorizer denies",
+// openings describe the end of an AuthorizationPolicy for a target, by its action.
+var openings = map[string]string{
+	policy.ActionAllow:  "would open %s to every client, because no other Allow policy has the whole target",
+	policy.ActionDeny:   "may open %s to requests that the policy denies",
+	policy.ActionCustom: "may open %s to requests that its authorizer denies",
 }
 
 func (c *comparison) opens(by model.Ref, message string) {
@@ -58,6 +66,19 @@ func (s *side) keeps(former policy.AuthorizationPolicy) bool {
 		edited := p.Name == former.Name && len(now.Rules) >= len(was.Rules)
 		denies := (edited || containsAll(now.Rules, was.Rules)) && containsAll(was.Except, now.Except)
 		return was.Action == policy.ActionAllow || denies
+	})
+}
+
+// confines reports whether a policy keeps some clients' requests in certain regions.
+func confines(p policy.FailoverPolicy) bool {
+	return slices.ContainsFunc(p.Spec.Failover, func(o policy.RegionOrder) bool { return o.Only })
+}
+
+// confines reports whether one of the state's policies does that for a whole target.
+func (s *side) confines(t policy.Target) bool {
+	return slices.ContainsFunc(s.Policies.About(policy.KindFailoverPolicy, t), func(e *policy.Entry) bool {
+		p, ok := e.Policy.(*policy.FailoverPolicy)
+		return ok && confines(*p) && e.Targets()[0].Includes(t)
 	})
 }
 

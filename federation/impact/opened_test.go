@@ -10,7 +10,8 @@ func TestWhatAChangeOpens(t *testing.T) {
 		allow   = "action: Allow, rules: [{from: [{namespaces: [shop]}]}]"
 		blog    = "{from: [{namespaces: [blog]}]}"
 		wiki    = "{from: [{namespaces: [wiki]}]}"
-		opened  = "would open shop/cart"
+		opened  = "open shop/cart"
+		only    = "FailoverPolicy/a {namespace: shop, services: [cart], failover: [{from: eu, only: true}]}"
 		deleted = "AuthorizationPolicy/a"
 		imports = `ImportRule/a {to: [eu], from: ["*"], namespaces: [shop]}`
 		gateway = "AuthorizationPolicy/a {target: {namespaces: [shop], gateways: [public]}, action: Allow}"
@@ -38,12 +39,14 @@ func TestWhatAChangeOpens(t *testing.T) {
 		"another one stays": {[]string{denied, renamed(deny(wiki))}, []string{deleted}, opened},
 		"a rule less":       {[]string{deny(blog + ", " + wiki)}, []string{deny(wiki)}, opened},
 		"a rule more":       {[]string{denied}, []string{deny(blog + ", " + wiki)}, ""},
+		"only":              {[]string{only}, []string{"FailoverPolicy/a"}, "shop/cart leave the regions"},
+		"only, renamed":     {[]string{only}, []string{"FailoverPolicy/a", renamed(only)}, ""},
 		"an ImportRule":     {[]string{imports}, []string{"ImportRule/a"}, "would let eu import every"},
 		"two ImportRules":   {[]string{imports, renamed(imports)}, []string{"ImportRule/a"}, ""},
 	} {
 		before := openShop().with(c.stored...)
 		opens := Of(before, before.with(c.change...), shopWorld(), never).Opens
-		named := len(opens) == 1 && strings.HasPrefix(opens[0].Message, c.want) && opens[0].Policy.Name == "a"
+		named := len(opens) == 1 && strings.Contains(opens[0].Message, c.want) && opens[0].Policy.Name == "a"
 		if c.want == "" && len(opens) > 0 || c.want != "" && !named {
 			t.Errorf("%s: got %+v, want %q", name, opens, c.want)
 		}

@@ -39,8 +39,8 @@ type appliedResult struct {
 	Warnings []string        `json:"warnings,omitempty"`
 }
 
-// The actions of a document that the federation already has in this form, and of one that it deletes.
-const actionUnchanged, actionDeleted = "unchanged", "deleted"
+// actionUnchanged is the action of a document that the federation already has in this form.
+const actionUnchanged = "unchanged"
 
 // applyOptions holds the flags of "apply" and "diff".
 type applyOptions struct {
@@ -68,8 +68,8 @@ from the input are deleted in the same transaction. A policy applied without --s
 applied with a different set moves to it, which the output reports. To remove a policy from its set, give it the label
 ` + policy.SetLabel + `: "".
 
-Each write is previewed against the last 24 hours of traffic. If it would fail observed requests, or open access by
-pruning, a terminal asks for confirmation, and a script writes nothing and exits with 7, unless it passes --yes. A
+Each write is previewed against the last 24 hours of traffic. If it would fail observed requests, or open access with
+--prune, a terminal asks for confirmation, and a script writes nothing and exits with 7, unless it passes --yes. A
 script's Deny policy, drain or removal of a role goes ahead. --verify watches the affected requests after the write, and
 exits with 7 if it has undone the change for harming them, or could not judge it. See also 'hanse undo'.
 
@@ -114,7 +114,7 @@ Sample file:
 	f := cmd.Flags()
 	f.BoolVar(&a.dryRun, "dry-run", false, "validate only; do not write anything")
 	f.BoolVar(&a.diff, "diff", false, "show the changes to each policy")
-	f.BoolVarP(&a.yes, "yes", "y", false, yesHelp+", or pruning opens access")
+	f.BoolVarP(&a.yes, "yes", "y", false, yesHelp+", or access to open")
 	a.bindCheck(cmd)
 	a.verify.bind(cmd)
 	f.BoolVar(&a.expectDenials, "expect-denials", false,

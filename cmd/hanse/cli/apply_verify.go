@@ -26,7 +26,7 @@ const shortestVerify = 15 * time.Second
 func (o *verifyOptions) bind(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&o.on, "verify", false,
-		"watch the affected requests, and undo the change if it harms them; exit with 7 unless it is verified")
+		"watch the affected requests; exit with 7 after undoing a change that harms them, or if it cannot judge")
 	f.DurationVar(&o.during, "verify-for", 30*time.Second,
 		"how long --verify watches after all proxies have the change")
 	_ = cmd.RegisterFlagCompletionFunc("verify-for", cobra.NoFileCompletions)

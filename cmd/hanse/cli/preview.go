@@ -15,11 +15,11 @@ import (
 	"github.com/hanse-mesh/hanse/internal/process"
 )
 
-// previewGate decides from a dry run whether a write goes ahead. If it would fail observed requests, or open access by
-// pruning, a terminal asks and a script stops.
+// previewGate decides from a dry run whether a write goes ahead. If it would fail observed requests, or open access
+// with --prune, a terminal asks and a script stops.
 type previewGate struct {
 	check, yes bool
-	// prune is set if the write deletes policies that the user has not named.
+	// prune is set if files replace a whole set, so that a lost or mistyped one can lift a restriction.
 	prune bool
 	// expectDenials is set if the user means to lock clients out.
 	expectDenials bool
@@ -34,7 +34,7 @@ const yesHelp = "write even if the preview expects observed requests to fail"
 
 func (g *previewGate) bindCheck(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&g.check, "check", false,
-		"write nothing, and exit with 7, for any harm, also a new Deny, or if the change cannot be previewed")
+		"write nothing, and exit with 7, if the change would deny or fail requests, opens access or has no preview")
 	// HANSE_CHECK is the health check of a proxy on the same machine.
 	daemon.WithoutVariable(cmd, "check")
 }
@@ -49,19 +49,19 @@ func (g *previewGate) needsPreview() bool { return g.check || !g.yes }
 
 // danger returns what a dry run has found, without the harms that a function excuses; empty if there is nothing.
 func (g *previewGate) danger(would applied, excused func(impact.Effect) bool) string {
-	pruned := func(e impact.Effect) bool { return would.resultOf(e.Policy).Action == actionDeleted }
 	switch {
 	case would.Impact == nil:
 		return ""
 	case slices.ContainsFunc(would.Impact.Harms, func(e impact.Effect) bool { return !excused(e) }):
 		return "the preview has found harm"
-	case g.prune && slices.ContainsFunc(would.Impact.Opens, pruned):
-		return "pruning would open access"
+	case len(would.Impact.Opens) > 0 && (g.prune || g.check):
+		return "the change would open access"
 	}
 	return ""
 }
 
-func noExcuse(impact.Effect) bool { return false }
+// expected reports whether the user has announced a harm.
+func (g *previewGate) expected(e impact.Effect) bool { return g.expectDenials && e.Denies() }
 
 // intended reports whether a harm is the purpose of its policy. A script that locks somebody out, or drains a cluster,
 // may be responding to an incident.
@@ -70,7 +70,7 @@ func (g *previewGate) intended(would applied, e impact.Effect) bool {
 	_ = json.Unmarshal(would.resultOf(e.Policy).After, &after)
 	denied := e.Code == impact.Denied && after.Spec.Action == policy.ActionDeny
 	drained := policy.Kind(e.Policy.Kind) == policy.KindClusterDrain
-	return denied || drained || e.Code == impact.Access || g.expectDenials && e.Denies()
+	return denied || drained || e.Code == impact.Access || g.expected(e)
 }
 
 // verdict returns why --check stops a write; nil if it does not.
@@ -81,7 +81,7 @@ func (g *previewGate) verdict(would applied) error {
 	if would.Impact == nil || !would.Impact.Complete {
 		return notWritten("the change could not be previewed", "omit --check")
 	}
-	return notWritten(g.danger(would, noExcuse), "replace --check with --yes")
+	return notWritten(g.danger(would, g.expected), "replace --check with --yes")
 }
 
 // notWritten returns the error of a write that is stopped for a reason; nil if there is none.
@@ -99,7 +99,7 @@ func (g *previewGate) pass(cmd *cobra.Command, would applied) error {
 	case err != nil || g.yes || g.confirmed:
 	case !canPrompt(cmd):
 		err = notWritten(g.danger(would, func(e impact.Effect) bool { return g.intended(would, e) }), "add --yes")
-	case g.danger(would, noExcuse) != "":
+	case g.danger(would, g.expected) != "":
 		g.warn(cmd, would)
 		err = output.Ask(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), "Make this change anyway?", "yes")
 		g.confirmed = err == nil

@@ -62,7 +62,7 @@ func (g given) needsDryRun() bool { return len(g.empty) > 0 || len(g.passedOver)
 func (a applied) deleted() []string {
 	var out []string
 	for _, r := range a.Results {
-		if r.Action == actionDeleted {
+		if r.Action == "deleted" {
 			out = append(out, r.ref())
 		}
 	}
