@@ -102,9 +102,6 @@ func TestCommonErrorsDoNotOverloadAPeer(t *testing.T) {
 type comparison struct {
 	// worse and better are the largest shares of a site's requests that one side loses beyond the other.
 	worse, better float64
-	// unfair is worse, without what the clients of an unready site lose to its neighbours' own. Those come first, so a
-	// lack of capacity cannot be shared as it is with shift: false.
-	unfair float64
 	// failed and moved are the largest numbers of a site's requests that only the defaults lose, or serve elsewhere.
 	failed, moved float64
 	outlasts      bool
@@ -132,18 +129,8 @@ func compare(seed uint64, runs int) (c comparison) {
 		lateOn += on.FailedSince(in.Lasts + recovery)
 		lateOff += off.FailedSince(in.Lasts + recovery)
 	}
-	unready := slices.ContainsFunc(in.Workloads, func(w incident.Workload) bool { return w.Fault.Unready })
-	spared := 0.0
-	for _, site := range incident.Sites[1:] {
-		spared += max(0, -sites[site].failed)
-	}
-	for site, s := range sites {
+	for _, s := range sites {
 		c.worse = max(c.worse, s.failed/s.requests)
-		if unready && site == incident.Sites[0] {
-			c.unfair = max(c.unfair, (s.failed-spared)/s.requests)
-		} else {
-			c.unfair = max(c.unfair, s.failed/s.requests)
-		}
 		c.better = max(c.better, -s.failed/s.requests)
 		c.failed = max(c.failed, s.failed/float64(runs))
 		c.moved = max(c.moved, s.moved/float64(runs))
@@ -234,10 +221,7 @@ func TestGeneratedIncidents(t *testing.T) {
 		byCause[cause].add(c)
 		text := fmt.Sprintf("seed %d, %s: a site loses %.1f requests more, %.1f %%, and %.1f more move",
 			seed, incident.Causes[cause], c.failed, 100*c.worse, c.moved)
-		if c.unfair < c.worse {
-			text += fmt.Sprintf("; %.1f %% without what its neighbours are spared", 100*c.unfair)
-		}
-		if c.unfair > 0.05 || c.harms(seed) {
+		if c.worse > 0.05 || c.harms(seed) {
 			t.Error(text)
 		} else if c.worse > 0.01 {
 			t.Log(text)
