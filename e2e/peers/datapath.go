@@ -1,15 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"os/exec"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -25,28 +21,29 @@ http {
   server { listen %s; location / { return 200 %s; } }
 }`
 
-// dataPath compares the CPU time that Envoys and their proxies spend on a request from wrk to nginx.
+// dataPath compares the CPU time that a request from wrk to nginx takes in Hanse's processes and in two bare Envoys.
 func (b *bench) dataPath(ctx context.Context) ([]trial, error) {
-	rows := []string{"CPU per request through two Envoys", "… to a service that another cluster offers too", "… and a gateway between them"}
+	const peer = "two bare Envoys"
+	rows := []string{
+		"CPU per request to a local service", "… to a service in several clusters", "… through a gateway",
+	}
 	_, baseline, paths, err := b.startPaths(ctx)
 	if err != nil {
 		return nil, err
 	}
-	measure := func(p path, system string, rows ...string) trial {
-		return func(ctx context.Context) error {
-			cpu, err := b.wrk(ctx, p)
+	var trials []trial
+	for i, p := range paths {
+		trials = append(trials, func(ctx context.Context) error {
+			costs, err := b.costsInTurns(ctx, baseline, p)
 			if err != nil {
 				return err
 			}
-			for _, row := range rows {
-				b.table.addTime(row, system, cpu, "µs")
-			}
+			b.table.addTime(rows[i], peer, costs[0].envoys, "µs")
+			b.table.addTime(rows[i], hanse, costs[1].envoys+costs[1].others, "µs")
+			b.table.addTime(rows[i]+", in Envoys alone", peer, costs[0].envoys, "µs")
+			b.table.addTime(rows[i]+", in Envoys alone", hanse, costs[1].envoys, "µs")
 			return nil
-		}
-	}
-	trials := []trial{measure(baseline, "two bare Envoys", rows...)}
-	for i, p := range paths {
-		trials = append(trials, measure(p, hanse, rows[i]))
+		})
 	}
 	return trials, nil
 }
@@ -77,44 +74,17 @@ func (b *bench) startPaths(ctx context.Context) (*store, path, []path, error) {
 	return s, baseline, paths, err
 }
 
-// path is an address that leads to nginx through some Envoys.
-type path struct {
-	address string
-	// envoys has their process IDs, and those of their proxies.
-	envoys []int
-}
-
-var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
-
-// wrk returns the CPU time of a path's processes per request. Any failed request is an error.
-func (b *bench) wrk(ctx context.Context, p path) (time.Duration, error) {
-	url := "http://" + p.address + "/"
-	if err := awaitOK(ctx, url); err != nil {
-		return 0, err
-	}
-	log.Printf("wrk %s through the Envoys %v", url, p.envoys)
-	var out []byte
-	u, err := meter(p.envoys, func() (err error) {
-		out, err = exec.CommandContext(ctx, "wrk", "-t1", "-c16", fmt.Sprintf("-d%.0fs", b.duration.Seconds()), url).CombinedOutput()
-		return err
-	})
-	requests := 0
-	if found := wrkRequests.FindSubmatch(out); found != nil {
-		requests, _ = strconv.Atoi(string(found[1]))
-	}
-	if err != nil || requests == 0 || bytes.Contains(out, []byte("Non-2xx")) || bytes.Contains(out, []byte("Socket errors")) {
-		return 0, errors.Join(fmt.Errorf("wrk %s failed: %s", url, out), err)
-	}
-	return u.cpu / time.Duration(requests), nil
-}
-
 func startBare(f *local.Federation, nginx string) (path, error) {
 	credentials, p, between := f.Data("bare.pem"), path{address: f.Ports.Address()}, f.Ports.Address()
 	if err := os.WriteFile(credentials, bare.Credentials(), 0o600); err != nil {
 		return p, err
 	}
-	for name, config := range map[string]string{"bare-client": bare.Client(p.address, between, credentials), "bare-server": bare.Server(between, nginx, credentials)} {
-		if err := f.Start(name, f.Envoy, "--config-yaml", config, "--concurrency", "1", "--disable-hot-restart"); err != nil {
+	for i, config := range []string{
+		bare.Client(p.address, between, credentials), bare.Server(between, nginx, credentials),
+	} {
+		name := fmt.Sprint("bare-", i)
+		err := f.Start(name, f.Envoy, "--config-yaml", config, "--concurrency", "1", "--disable-hot-restart")
+		if err != nil {
 			return p, err
 		}
 		p.envoys = append(p.envoys, f.Processes.Pid(name))
@@ -123,6 +93,7 @@ func startBare(f *local.Federation, nginx string) (path, error) {
 }
 
 // startSidecars starts a client, and sidecars for nginx in two sites. It returns the client's paths to a service of its own site, of both, and of the other.
+// The node and both agents count for each path.
 func startSidecars(ctx context.Context, s *store, nginx string) ([]path, error) {
 	near, both, far := s.Ports.Address(), s.Ports.Address(), s.Ports.Address()
 	var health []string
@@ -156,9 +127,14 @@ func startSidecars(ctx context.Context, s *store, nginx string) ([]path, error) 
 	err = local.WaitReady(ctx, time.Minute, health...)
 	through := func(address string, proxies ...string) path {
 		p := path{address: address}
+		for _, name := range append([]string{s.replicas[0].name}, s.others...) {
+			p.others = append(p.others, s.Processes.Pid(name))
+		}
 		for _, proxy := range proxies {
 			pid, failed := s.EnvoyPID(proxy)
-			p.envoys, err = append(p.envoys, pid, s.Processes.Pid(proxy)), errors.Join(err, failed)
+			err = errors.Join(err, failed)
+			p.envoys = append(p.envoys, pid)
+			p.others = append(p.others, s.Processes.Pid(proxy))
 		}
 		return p
 	}

@@ -37,16 +37,18 @@ func (b *bench) ingress(ctx context.Context) ([]trial, error) {
 	if err := b.ingressSize(ctx, d, 5000); err != nil {
 		return nil, err
 	}
-	measure := func(system string, p path) trial {
-		return func(ctx context.Context) error {
-			cpu, err := b.wrk(ctx, path{p.address, p.envoys[:1]})
-			if err == nil {
-				b.table.add("Requests per second of the first Envoy's CPU time", system, 1/cpu.Seconds(), "")
-			}
+	baseline.envoys = baseline.envoys[:1]
+	measure := func(ctx context.Context) error {
+		costs, err := b.costsInTurns(ctx, baseline, d.path)
+		if err != nil {
 			return err
 		}
+		for i, system := range []string{"bare Envoy", hanse} {
+			b.table.add("Requests per second of the first Envoy's CPU time", system, 1/costs[i].envoys.Seconds(), "")
+		}
+		return nil
 	}
-	return []trial{measure("bare Envoy", baseline), measure(hanse, d.path)}, nil
+	return []trial{measure}, nil
 }
 
 func (d *frontDoor) start(ctx context.Context) error {
@@ -59,7 +61,7 @@ func (d *frontDoor) start(ctx context.Context) error {
 		return err
 	}
 	pid, err := d.EnvoyPID("edge")
-	d.path = path{fmt.Sprint("localhost:", port), []int{pid}}
+	d.path = path{address: fmt.Sprint("localhost:", port), envoys: []int{pid}}
 	return err
 }
 
