@@ -157,6 +157,8 @@ func (l *requestLab) restartCounted(configs map[string]string) (client, server f
 	for name := range configs {
 		l.awaitWorkers(name)
 	}
+	// On a busy machine, the first request can outlast the bare Envoys' timeout while callgrind translates their code.
+	l.awaitResponse(front)
 	each := l.countRequests(front, countedRequests/5, "bare-client", "bare-server")
 	return each[0], each[1]
 }
