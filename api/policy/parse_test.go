@@ -233,7 +233,7 @@ func genDocument(t *rapid.T) Document {
 func genExtension(t *rapid.T, o *RegionOrder, names func(string) []string) {
 	o.SpillBelow = rapid.IntRange(-1, 101).Draw(t, "spill below")
 	if rapid.Bool().Draw(t, "failback") {
-		texts := rapid.SampledFrom([]string{"", "0s", "10s", "1h30m", "1.5h", "soon"})
+		texts := rapid.SampledFrom([]string{"", "0s", "10s", "1h30m", "0.5s", "soon"})
 		o.Failback = &Failback{Hold: texts.Draw(t, "hold"), Over: texts.Draw(t, "over"), Manual: rapid.Bool().Draw(t, "manual")}
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "steps") {
