@@ -55,8 +55,9 @@ func (b *bench) costsInTurns(ctx context.Context, paths ...path) ([]requestCost,
 		}
 		loads = append(loads, w)
 	}
+	settle := func() error { return clock.Sleep(ctx, clock.Real{}, lastResponses) }
 	for i := range int(b.duration/turn) * len(loads) {
-		if err := loads[i%len(loads)].takeTurn(ctx); err != nil {
+		if err := loads[i%len(loads)].takeTurn(ctx, syscall.SIGSTOP, settle); err != nil {
 			return nil, err
 		}
 	}
@@ -87,11 +88,12 @@ func startWrk(ctx context.Context, p path) (*wrk, error) {
 	return w, w.cmd.Process.Signal(syscall.SIGSTOP)
 }
 
-func (w *wrk) takeTurn(ctx context.Context) error {
+// takeTurn lets wrk run, ends the turn with a signal, and counts its cost until settle returns.
+func (w *wrk) takeTurn(ctx context.Context, end os.Signal, settle func() error) error {
 	return errors.Join(
 		w.count(-1),
 		w.cmd.Process.Signal(syscall.SIGCONT), clock.Sleep(ctx, clock.Real{}, turn),
-		w.cmd.Process.Signal(syscall.SIGSTOP), clock.Sleep(ctx, clock.Real{}, lastResponses),
+		w.cmd.Process.Signal(end), settle(),
 		w.count(1))
 }
 
@@ -114,11 +116,7 @@ var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
 // finish ends wrk in a last turn, and returns the number of its requests.
 func (w *wrk) finish(ctx context.Context) (requests int, err error) {
 	// Only its main thread ends wrk, and any thread may get a signal that arrives while it is stopped.
-	err = errors.Join(
-		w.count(-1),
-		w.cmd.Process.Signal(syscall.SIGCONT), clock.Sleep(ctx, clock.Real{}, turn),
-		w.cmd.Process.Signal(os.Interrupt), w.cmd.Wait(),
-		w.count(1))
+	err = w.takeTurn(ctx, os.Interrupt, w.cmd.Wait)
 	out := w.output.Bytes()
 	if found := wrkRequests.FindSubmatch(out); found != nil {
 		requests, _ = strconv.Atoi(string(found[1]))
