@@ -37,7 +37,7 @@ func decoded(data []byte) (content any, ok bool) {
 	return content, in.Decode(&content) == nil && !in.More()
 }
 
-// scope is what the fields around a part of a document say about it.
+// scope is the sensitivity that a part of a document inherits from the fields around it.
 type scope int
 
 const (
